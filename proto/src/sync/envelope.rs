@@ -17,11 +17,16 @@ use crate::time::Flicks;
 const WINDOW_NS: i64 = 90_000_000_000;
 const POINTS_MAX: usize = 2048;
 /// Before so many, and so long, there is no line.
-const POINTS_MIN: usize = 32;
-const SPAN_NS_MIN: i64 = 3_000_000_000;
+const POINTS_MIN: usize = 16;
+const SPAN_NS_MIN: i64 = 500_000_000;
 /// Two crystals run apart by no more than this: ns/s.
 const SLOPE_MAX: f64 = 200_000.0;
-/// Golden sections of that: down to a hundredth of a ns/s.
+/// Most are much closer to each other. A slope that is steeper by this much is taken for e times less likely: ns/s.
+const SLOPE_USUAL: f64 = 25_000.0;
+/// Slopes that are weighed against each other. They reach as far as the envelopes come closer by so many times what the floors are known to.
+const SLOPES_WEIGHED: u32 = 64;
+const WEIGHED_SLACK: f64 = 8.0;
+/// Golden sections of the range of slopes: down to a hundredth of a ns/s.
 const SECTIONS: u32 = 36;
 /// From so many of the lowest points it is taken how densely they lie there.
 const LOWEST: usize = 8;
@@ -121,10 +126,11 @@ impl Envelope {
         let best = hulls.furthest_apart();
         let (_, gap) = self.settled(hulls.levels(best), best);
         let (least, most) = hulls.as_good_as(best, SLACK * gap);
-        let slope = (least + most) / 2.0;
+        let slope = hulls.likely_slope(best, gap);
         let ((out, back), gap) = self.settled(hulls.levels(slope), slope);
         let span_s = span_ns as f64 * 1e-9;
-        let drift_sigma = (most - least) / 2.0;
+        // What is usual may choose the slope, but only the exchanges say how well it is known.
+        let drift_sigma = ((most - least) / 2.0).hypot(slope - (least + most) / 2.0);
         let walk = WALK_NS_PER_S * (span_s.powi(3) / 12.0).sqrt();
         let at_s = (last.raw_ns - base.raw_ns) as f64 * 1e-9;
         let offset_ns = (out + back) / 2.0 + slope * at_s;
@@ -191,6 +197,20 @@ impl Hulls {
             }
         }
         (low + high) / 2.0
+    }
+
+    /// The mean of the slopes, each weighed by how likely it is (the posterior mean). Where points lie `gap` apart, a slope that leaves a
+    /// strip of that width empty is e times less likely. In the first seconds all slopes fit, and the usual ones count most.
+    fn likely_slope(&self, best: f64, gap: f64) -> f64 {
+        let (least, most) = self.as_good_as(best, WEIGHED_SLACK * gap);
+        let (step, furthest) = ((most - least) / f64::from(SLOPES_WEIGHED), self.apart(best));
+        let (mut sum, mut weights) = (0.0, 0.0);
+        for slope in (0..=SLOPES_WEIGHED).map(|number| least + f64::from(number) * step) {
+            let weight = ((self.apart(slope) - furthest) / gap - slope.abs() / SLOPE_USUAL).exp();
+            sum += weight * slope;
+            weights += weight;
+        }
+        if weights > 0.0 { sum / weights } else { best }
     }
 
     /// From which to which slope the envelopes lie nearly as far apart as at the best one.
@@ -295,6 +315,33 @@ mod tests {
         assert!(within >= 190 && worst < 300e3, "{within} of 200, worst {worst} ns");
     }
 
+    /// The root mean square of the error after so many exchanges, ns, and the share of errors within two sigmas.
+    fn error_after(count: u64, ppm: f64) -> (f64, f64) {
+        let (mut squares, mut within) = (0.0, 0.0);
+        for seed in 0..200 {
+            let mut envelope = Envelope::default();
+            envelope.observe(&probes(ppm, 45_000_000, count, seed));
+            envelope.draw();
+            let fit = envelope.fit().expect("there is enough");
+            let truth = 7_000_000_000.0 + fit.map.raw_ns as f64 * (1.0 + ppm * 1e-6);
+            let error = fit.map.shared.as_nanos() as f64 - truth;
+            squares += error * error / 200.0;
+            within += f64::from(error.abs() <= 2.0 * fit.sigma_ns) / 200.0;
+        }
+        (f64::sqrt(squares), within)
+    }
+
+    #[test]
+    fn the_first_seconds_tell_much_and_an_unusual_crystal_is_within_the_sigma() {
+        for (count, ppm, most_ns) in
+            [(25, 20.0, 800e3), (220, 0.0, 100e3), (220, 20.0, 120e3), (220, 150.0, 400e3)]
+        {
+            let (error_ns, within) = error_after(count, ppm);
+            eprintln!("{count} exchanges, {ppm} ppm: {error_ns:.0} ns, {within:.2} within 2 sigma");
+            assert!(error_ns < most_ns && within >= 0.95);
+        }
+    }
+
     #[test]
     fn an_envelope_touches_the_hull_and_nothing_else() {
         let mut envelope = Envelope::default();
@@ -312,7 +359,7 @@ mod tests {
     #[test]
     fn with_too_little_there_is_no_line() {
         let mut envelope = Envelope::default();
-        envelope.observe(&probes(0.0, 60_000_000, 20, 1));
+        envelope.observe(&probes(0.0, 60_000_000, 12, 1));
         envelope.draw();
         assert!(envelope.fit().is_none());
         envelope.observe(&probes(0.0, 1_000_000, 200, 1));
