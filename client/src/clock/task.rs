@@ -36,10 +36,7 @@ pub(super) async fn run(config: ClockConfig, mut until: oneshot::Receiver<()>) {
             links.spawn(link.run());
         }
         tokio::select! {
-            Some(answer) = answered.recv() => {
-                task.take(answer);
-                task.publish();
-            }
+            Some(answer) = answered.recv() => task.take(answer),
             _ = tick.tick() => {
                 task.publish();
                 task.tell_if_unheard();
@@ -103,6 +100,7 @@ impl ClockTask {
                 lost.into_iter().for_each(|change| self.config.reporter.tell(change.into()));
             }
         }
+        self.publish();
         let policy = self.follower.policy();
         self.policy.send_if_modified(|old| std::mem::replace(old, policy) != policy);
     }
@@ -201,7 +199,6 @@ mod tests {
         let stranger =
             TimeReply { cluster_id: vec![9], leads: true, term: 1, ..Default::default() };
         task.take(Answer { link, burst: Ok(Burst { last: stranger, ..Burst::default() }) });
-        task.publish();
         assert!(view.load().is_none());
         let Ok(News::Trouble(told)) = news.try_recv() else { panic!("it is told") };
         assert!(told.contains("another cluster"), "{told}");

@@ -122,6 +122,8 @@ pub struct ProbePolicy {
     pub leader: Option<LinkId>,
     /// The leader's round trips scatter, and more of them would tell more.
     pub eager: bool,
+    /// The leader has answered, but its time is not known well enough to play by: the music waits.
+    pub urgent: bool,
 }
 
 /// Something that changed about who leads.
@@ -208,6 +210,7 @@ impl ClockFollower {
         ProbePolicy {
             leader: self.leader.filter(|leader| leader.answers).map(|leader| leader.link),
             eager: self.reference.as_ref().is_some_and(|reference| reference.filter.scatters()),
+            urgent: self.reference.is_some() && !self.publisher.has_begun(),
         }
     }
 

@@ -18,6 +18,8 @@ const FIRST_REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 /// The bursts after the first one with a new leader, all in its first half second.
 const QUICK_BURSTS: u32 = 3;
 const QUICK_PAUSE: Duration = Duration::from_millis(150);
+/// The same while the music waits for them: long enough for a busy machine to turn to something else.
+const URGENT_PAUSE: Duration = Duration::from_millis(5);
 /// Then a burst a second for ten seconds, then one every other second, with a single probe in between.
 const SETTLED_AFTER: u32 = 14;
 const LEADER_PAUSE: Duration = Duration::from_secs(1);
@@ -73,6 +75,7 @@ impl Prober {
         let (probes, pause) = match (policy.leader, self.led_for) {
             (None, _) => (1, SEARCH_PAUSE),
             (Some(_), 0) => (PROBES, WARM_PAUSE),
+            (Some(_), ..=QUICK_BURSTS) if policy.urgent => (PROBES, URGENT_PAUSE),
             (Some(_), ..=EAGER_FOR) if policy.eager => (PROBES, EAGER_PAUSE),
             (Some(_), _) if policy.eager => (PROBES, EAGER_LATER_PAUSE),
             (Some(_), ..=QUICK_BURSTS) => (PROBES, QUICK_PAUSE),

@@ -42,6 +42,11 @@ impl Publisher {
         Some(self.holdover.steer(raw_now_ns, &estimate.map, may_step))
     }
 
+    /// Whether anything was published.
+    pub fn has_begun(&self) -> bool {
+        self.first_ns.is_some()
+    }
+
     /// How far what is published is from an estimate, ns.
     fn off_ns(&self, raw_now_ns: i64, estimate: &SharedMap) -> i64 {
         self.holdover.published().map_or(0, |published| {

@@ -254,7 +254,7 @@ fn a_leader_with_two_addresses_is_lost_with_the_one_that_is_asked() {
 
 /// Bursts of a link to the leader: how many probes each has, and how long after it began the next one is due, ms.
 fn paces(eager: bool, bursts: usize) -> Vec<(usize, u128)> {
-    let policy = ProbePolicy { leader: Some(link(1)), eager };
+    let policy = ProbePolicy { leader: Some(link(1)), eager, urgent: false };
     let mut prober = Prober::new(link(1));
     let quick = Probe { sent_ns: 0, received: SharedTime(0), replied: SharedTime(0), back_ns: 1 };
     let mut pace = || {
@@ -277,9 +277,26 @@ fn a_leader_is_asked_quickly_at_first_and_more_often_where_round_trips_scatter()
 }
 
 #[test]
+fn while_the_music_waits_one_burst_follows_the_other() {
+    let (mut listener, mut prober) = (Listener::new(), Prober::new(link(1)));
+    let leads = TimeReply { leads: true, ..reply(source(1, 1, 1)) };
+    listener.takes(leads, 8, 5 * MILLI, &truth(0));
+    assert!(listener.published.is_none(), "the machine was busy");
+    assert_eq!(prober.begin(listener.follower.policy(), 0).as_millis(), 5);
+    listener.hears(source(1, 1, 1), &truth(0));
+    assert!(listener.published.is_some());
+    assert!(prober.begin(listener.follower.policy(), 0).as_millis() >= 150);
+}
+
+#[test]
 fn others_are_asked_seldom_unless_nobody_leads() {
     let mut prober = Prober::new(link(2));
-    assert_eq!(prober.begin(ProbePolicy { leader: Some(link(1)), eager: true }, 0).as_secs(), 10);
+    assert_eq!(
+        prober
+            .begin(ProbePolicy { leader: Some(link(1)), eager: true, urgent: false }, 0)
+            .as_secs(),
+        10
+    );
     assert_eq!(prober.begin(ProbePolicy::default(), 0).as_millis(), 100);
 }
 
@@ -287,7 +304,7 @@ fn others_are_asked_seldom_unless_nobody_leads() {
 fn a_burst_over_a_long_path_ends_early_with_two_probes() {
     let mut prober = Prober::new(link(1));
     assert_eq!(prober.reply_timeout().as_secs(), 5, "how far away it is has to be found out first");
-    prober.begin(ProbePolicy { leader: Some(link(1)), eager: false }, 0);
+    prober.begin(ProbePolicy { leader: Some(link(1)), eager: false, urgent: false }, 0);
     let instant = SharedTime(0);
     let slow =
         |sent_ns| Probe { sent_ns, received: instant, replied: instant, back_ns: sent_ns + SECOND };
@@ -302,7 +319,7 @@ fn a_burst_over_a_long_path_ends_early_with_two_probes() {
 #[test]
 fn what_was_asked_before_a_sleep_does_not_count() {
     let mut prober = Prober::new(link(1));
-    prober.begin(ProbePolicy { leader: Some(link(1)), eager: false }, 0);
+    prober.begin(ProbePolicy { leader: Some(link(1)), eager: false, urgent: false }, 0);
     let instant = SharedTime(0);
     let probe = |sent_ns| Probe { sent_ns, received: instant, replied: instant, back_ns: sent_ns };
     assert_eq!(prober.take(probe(0), TimeReply::default()), None);
