@@ -16,6 +16,8 @@ pub struct DeviceClock {
     nominal_ns: f64,
     settle: u32,
     to_drop: u32,
+    /// The stamp that was dropped last, once the device's buffer is full: (frame, ns).
+    dropped: Option<(u64, i64)>,
     /// The first stamps, from which the line is anchored: (frame, ns).
     first: [(u64, i64); COARSE_ANCHOR_STAMPS],
     taken: u32,
@@ -64,6 +66,10 @@ const DRIFT_SIGMA: f64 = 60e-6;
 /// How fast offset (ns/√s) and drift (1/√s) wander; the drift's is that of a crystal that warms up.
 const OFFSET_WANDER_NS: f64 = 200.0;
 const DRIFT_WANDER: f64 = 1e-8;
+/// A device fills its buffer in so many callbacks, before it runs. Their stamps agree with each other, right or wrong.
+const FILLING_STAMPS: u32 = 2;
+/// Two later stamps in a row that are this close to one line are right: the device has settled.
+const AGREE_NS: f64 = 50e3;
 /// Of a few stamps the earliest is least likely to be wrong.
 const ANCHOR_STAMPS: usize = 3;
 /// The same where stamps are coarse.
@@ -84,12 +90,13 @@ const WINDOW_STAMPS: u32 = 32;
 
 impl DeviceClock {
     /// For a device with `rate` frames a second whose first `settle` stamps after a start or an
-    /// underrun are wrong; 0: for one whose stamps are exact.
+    /// underrun may be wrong; 0: for one whose stamps are exact.
     pub fn new(rate: u32, settle: u32) -> Self {
         Self {
             nominal_ns: 1e9 / f64::from(rate),
             settle,
             to_drop: settle,
+            dropped: None,
             first: [(0, 0); COARSE_ANCHOR_STAMPS],
             taken: 0,
             base_frame: 0,
@@ -109,6 +116,7 @@ impl DeviceClock {
     /// Frames no longer follow the line (an underrun): anchor anew, and keep the drift.
     pub fn restart(&mut self) {
         self.to_drop = self.settle;
+        self.dropped = None;
         self.taken = 0;
         self.strange = 0;
         self.last_late_ns = None;
@@ -139,7 +147,7 @@ impl DeviceClock {
     /// which begins anew.
     pub fn observe(&mut self, frame: u64, raw_ns: i64) -> bool {
         if self.to_drop > 0 {
-            self.to_drop -= 1;
+            self.observe_early(frame, raw_ns);
             return true;
         }
         self.note_jump(frame, raw_ns);
@@ -163,6 +171,22 @@ impl DeviceClock {
             self.restart();
         }
         !moved
+    }
+
+    /// Takes one of the first stamps. It is dropped, unless it shows that the device has settled: somebody waits for the sound.
+    fn observe_early(&mut self, frame: u64, raw_ns: i64) {
+        self.to_drop -= 1;
+        if self.settle - self.to_drop <= FILLING_STAMPS || self.is_coarse() {
+            return;
+        }
+        let Some(before) = self.dropped.replace((frame, raw_ns)) else { return };
+        let due_ns = (frame as i64 - before.0 as i64) as f64 * self.nominal_ns;
+        if ((raw_ns - before.1) as f64 - due_ns).abs() <= AGREE_NS {
+            self.first.fill((frame, raw_ns));
+            self.first[0] = before;
+            (self.to_drop, self.taken) = (0, ANCHOR_STAMPS as u32);
+            self.anchor();
+        }
     }
 
     /// Whether the device moved.

@@ -185,3 +185,17 @@ fn stamps_that_jump_by_a_whole_period_are_no_moves() {
         assert!(moved <= 3 && least > -2e6 && most < 3e6, "{ppm} ppm: {moved}, {least}..{most}");
     }
 }
+
+#[test]
+fn a_card_is_believed_as_soon_as_its_stamps_agree() {
+    let card = Card { ppm: 50.0, jitter_ns: 12e3 };
+    for (wrong_ms, stamps) in [([3, 3, 0, 0], 4), ([3, 3, 3, 0], 7), ([0, 0, 2, 1], 7)] {
+        let mut clock = DeviceClock::new(48_000, 4);
+        let ready_after = (1..).zip(wrong_ms.into_iter().chain([0; 4])).find(|(number, ms)| {
+            clock.observe(number * 1024, card.stamp(number * 1024) - ms * 1_000_000);
+            clock.ready()
+        });
+        assert_eq!(ready_after.map(|(number, _)| number), Some(stamps), "{wrong_ms:?}");
+        assert!((clock.raw_at(10_000) as f64 - card.sounds(10_000)).abs() < 30e3, "{wrong_ms:?}");
+    }
+}
