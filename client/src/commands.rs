@@ -41,7 +41,7 @@ pub async fn run(options: &Options, verb: Verb, output: Output) -> Result<(), Fa
         Verb::Rooms(args) => rooms::list(options, &args, output).await,
         Verb::Add(args) => add::add(options, &args, output).await,
         Verb::Remove { words } => remove::remove(options, &words, output).await,
-        Verb::Join(args) => crate::join::join(options, args, key::press, output).await,
+        Verb::Join(args) => crate::join::join(options, args, key::edits, output).await,
         Verb::Outputs { host } => crate::join::outputs(options, host.as_deref(), output),
         Verb::Calibrate(args) => crate::calibrate::run(options, args, output).await,
         Verb::Cluster(verb) => cluster::run(options, verb, output).await,
@@ -99,6 +99,12 @@ struct View {
 impl View {
     async fn of(target: &mut Target) -> Result<Self, Failure> {
         Self::read(target, false).await
+    }
+
+    /// From a room that is followed here.
+    fn at(room: &Room, now: SharedTime) -> Self {
+        let reply = wire::StatusReply { shared_time: now.0, ..Default::default() };
+        Self { room: room.clone(), reply }
     }
 
     /// `is_stale`: from what the node has that answers, which asks no other one.

@@ -28,6 +28,7 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(2500);
 const ANSWER_MARGIN: Duration = Duration::from_millis(200);
 
 /// The node that commands go to, and how to find another.
+#[derive(Clone)]
 pub struct ClusterConnection {
     dialer: Dialer,
     servers: Vec<Address>,

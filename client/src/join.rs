@@ -35,7 +35,7 @@ use crate::songs::disk::DiskCache;
 use crate::target::Target;
 use crate::text;
 use controls::Controls;
-pub use controls::{Edit, Pressed};
+pub use controls::{Edit, Pressed, Seen};
 use keys::Key;
 pub use keys::RoomKey;
 use line::LineView;
@@ -73,11 +73,11 @@ pub fn outputs(options: &Options, host: Option<&str>, output: Output) -> Result<
     Ok(())
 }
 
-/// Listens until the time is over, a key or a signal ends it. `edit` does what keys ask of the room.
+/// Listens until the time is over, a key or a signal ends it. `edits` does what keys ask of the room.
 pub async fn join(
     options: &Options,
     args: JoinArgs,
-    edit: Edit,
+    edits: fn(&Options, Target) -> Edit<'_>,
     output: Output,
 ) -> Result<(), Failure> {
     let spec = OutputSpec::parse(args.output.as_deref().unwrap_or("default"));
@@ -116,7 +116,10 @@ pub async fn join(
         muted: false,
         in_detail: false,
         with_keys: false,
-        controls: Controls::new(options, room.clone(), edit),
+        controls: Controls::new(edits(
+            options,
+            Target::new(options, cluster.clone(), room.clone()),
+        )),
         unheard: None,
         is_json: output.is_json(),
         synced_at: None,
@@ -262,10 +265,11 @@ impl Listening<'_> {
         match key {
             Key::Room(key) => {
                 let look = self.listener.look();
+                let seen = Seen::of(&look);
                 let meant = look.room.zip(look.now);
                 let meant = meant.and_then(|(room, now)| meant_by_skip(&room, &self.user, now));
                 let skips = meant.map(|entry| entry.id);
-                self.controls.press(Pressed { key, skips });
+                self.controls.press(Pressed { key, skips, seen });
             }
             Key::Louder => self.set_volume(self.volume.saturating_add(VOLUME_STEP).min(100)),
             Key::Softer => self.set_volume(self.volume.saturating_sub(VOLUME_STEP)),

@@ -6,13 +6,14 @@ mod order;
 use jam_proto::command::{Command, Rejection};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
-use jam_proto::ids::{EntryId, RoomCode, check_room_name};
+use jam_proto::ids::{EntryId, Revision, RoomCode, check_room_name};
 use jam_proto::time::SharedTime;
 use serde_json::{Value, json};
 
 use super::View;
 use crate::cli::{MoveArgs, Options, SeekTo};
 use crate::error::Failure;
+use crate::join::Seen;
 use crate::output::Output;
 use crate::reaction::meant_by_skip;
 use crate::session::{Session, Settled};
@@ -27,6 +28,10 @@ pub(super) struct Editor<'a> {
     options: &'a Options,
     target: Target,
     output: Output,
+    /// The room for the next edit, if it need not be asked for.
+    seen: Option<View>,
+    /// The revision that a room must have to show all edits that were made here. `None`: the last edit failed, so that is not known.
+    edited: Option<Revision>,
 }
 
 /// What to send, and what to say once it is done.
@@ -55,27 +60,39 @@ impl<'a> Editor<'a> {
 
     /// For a room that was found.
     pub(super) fn of(options: &'a Options, target: Target, output: Output) -> Self {
-        Self { options, target, output }
+        Self { options, target, output, seen: None, edited: Some(Revision(0)) }
+    }
+
+    /// Gets ready for one more edit over the same connection. What a listener has `seen` saves a round trip.
+    pub(super) async fn go_on(&mut self, seen: Option<Seen>) {
+        let cluster = &mut self.target.cluster;
+        cluster.extend(self.options.deadline);
+        if seen.as_ref().is_some_and(|seen| seen.leader != cluster.status().leader) {
+            // The node in use may hang. If no other one answers, the edit says so.
+            let _ = cluster.refind().await;
+        }
+        let is_current = |seen: &Seen| self.edited.is_some_and(|last| seen.room.revision() >= last);
+        self.seen = seen.filter(is_current).map(|seen| View::at(&seen.room, seen.now));
     }
 
     /// `jam play`
-    pub(super) async fn play(self) -> Result<(), Failure> {
+    pub(super) async fn play(&mut self) -> Result<(), Failure> {
         self.edit("play", "playing", play).await
     }
 
     /// `jam pause`
-    pub(super) async fn pause(self) -> Result<(), Failure> {
+    pub(super) async fn pause(&mut self) -> Result<(), Failure> {
         self.edit("pause", "paused", pause).await
     }
 
     /// `jam toggle`
-    pub(super) async fn toggle(self) -> Result<(), Failure> {
+    pub(super) async fn toggle(&mut self) -> Result<(), Failure> {
         let toggle = |view: &View| if view.sounding().playing { pause(view) } else { play(view) };
         self.edit("toggle", "paused or played", toggle).await
     }
 
     /// `jam seek`
-    pub(super) async fn seek(self, to: SeekTo) -> Result<(), Failure> {
+    pub(super) async fn seek(&mut self, to: SeekTo) -> Result<(), Failure> {
         let seek = |view: &View| {
             let entry = view.heard().ok_or_else(|| nothing_current("seek in"))?;
             // Two steps forward in quick succession are two, though the first one is not heard yet.
@@ -93,7 +110,7 @@ impl<'a> Editor<'a> {
     }
 
     /// `jam skip`; `entry`: only if this one is current.
-    pub(super) async fn skip(self, entry: Option<EntryId>) -> Result<(), Failure> {
+    pub(super) async fn skip(&mut self, entry: Option<EntryId>) -> Result<(), Failure> {
         let intent = entry.map_or_else(|| "skip".to_owned(), |entry| format!("skip {entry}"));
         let user = self.options.user()?;
         let skip = |view: &View| {
@@ -114,7 +131,7 @@ impl<'a> Editor<'a> {
     }
 
     /// `jam back`
-    pub(super) async fn back(mut self) -> Result<(), Failure> {
+    pub(super) async fn back(&mut self) -> Result<(), Failure> {
         let back = |view: &View| {
             let entry = view.shown().map(|entry| entry.id);
             Edit::new(Command::Back { entry }, "back to the song before")
@@ -132,7 +149,7 @@ impl<'a> Editor<'a> {
     }
 
     /// `jam move`
-    pub(super) async fn shift(self, args: &MoveArgs) -> Result<(), Failure> {
+    pub(super) async fn shift(&mut self, args: &MoveArgs) -> Result<(), Failure> {
         let (before, after) = (args.before.map(EntryId), args.after.map(EntryId));
         let intent = format!("move {} {before:?} {after:?}", args.entry);
         let shift = |view: &View| {
@@ -154,7 +171,7 @@ impl<'a> Editor<'a> {
     }
 
     /// `jam clear`
-    pub(super) async fn clear(self) -> Result<(), Failure> {
+    pub(super) async fn clear(&mut self) -> Result<(), Failure> {
         let clear = |view: &View| {
             let current = view.room.at(view.settled()).entry.map(|entry| entry.id);
             let queue = view.room.queue_at(view.settled());
@@ -169,7 +186,7 @@ impl<'a> Editor<'a> {
     }
 
     /// `jam rename`
-    pub(super) async fn rename(mut self, name: String) -> Result<(), Failure> {
+    pub(super) async fn rename(&mut self, name: String) -> Result<(), Failure> {
         check_room_name(&name)?;
         let (intent, done) = (format!("rename {name}"), format!("the room is now {name}"));
         let rename = |_: &View| Edit::new(Command::Rename { name: name.clone() }, done.clone());
@@ -182,7 +199,7 @@ impl<'a> Editor<'a> {
     /// Sends the edit that `to_edit` makes of the room as it is now. An earlier run of the same command line may have sent it
     /// already: that one was about the song of its moment, and `earlier` says what it did.
     async fn edit(
-        mut self,
+        &mut self,
         intent: &str,
         earlier: &str,
         to_edit: impl Fn(&View) -> Result<Edit, Failure>,
@@ -198,13 +215,16 @@ impl<'a> Editor<'a> {
         earlier: &str,
         to_edit: impl Fn(&View) -> Result<Edit, Failure>,
     ) -> Result<(Settled, String), Failure> {
-        let Self { options, target, .. } = self;
+        let Self { options, target, seen, .. } = self;
         let mut session = claim(options, target, intent)?;
         let edited = async {
             if let Some(settled) = session.resume(&mut target.cluster, STEP).await? {
                 return Ok((settled, format!("{earlier} (by the run before this one)")));
             }
-            let view = View::of(target).await?;
+            let view = match seen.take() {
+                Some(view) => view,
+                None => View::of(target).await?,
+            };
             let Edit { command, done, refused } = to_edit(&view)?;
             let (cluster, room) = (&mut target.cluster, &target.room);
             let submitted = session.submit(cluster, STEP, room, command.to_wire()).await;
@@ -215,6 +235,7 @@ impl<'a> Editor<'a> {
             Ok((settled, done))
         };
         let edited = edited.await;
+        self.edited = edited.as_ref().ok().map(|(settled, _)| Revision(settled.reply.revision));
         finish(session, edited)
     }
 

@@ -2,42 +2,63 @@
 
 use std::collections::VecDeque;
 use std::future::pending;
+use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
-use jam_proto::ids::{EntryId, RoomCode};
+use jam_proto::ids::EntryId;
+use jam_proto::room::Room;
+use jam_proto::time::SharedTime;
 
 use super::keys::RoomKey;
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::listener::ListenerSnapshot;
 
 /// More keys than this are not waited for: somebody leans on the keyboard.
 const WAITING_MAX: usize = 8;
 
 /// Does what a key asks for.
-pub type Edit =
-    for<'a> fn(&'a Options, RoomCode, Pressed) -> LocalBoxFuture<'a, Result<(), Failure>>;
+pub type Edit<'a> = Box<dyn Fn(Pressed) -> LocalBoxFuture<'a, Result<(), Failure>> + 'a>;
 
 /// A key that was pressed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct Pressed {
     /// Which one.
     pub key: RoomKey,
     /// The song that is meant by a skip.
     pub skips: Option<EntryId>,
+    /// What the listener knew at that moment, if it was up to date.
+    pub seen: Option<Seen>,
+}
+
+/// What a listener knows that an edit needs.
+#[derive(Clone, Debug)]
+pub struct Seen {
+    /// The room.
+    pub room: Arc<Room>,
+    /// Shared time.
+    pub now: SharedTime,
+    /// The node that leads.
+    pub leader: u64,
+}
+
+impl Seen {
+    /// `None`: the room may be old, or the time is not known.
+    pub(super) fn of(look: &ListenerSnapshot) -> Option<Self> {
+        look.followed.filter(|followed| followed.outdated.is_none())?;
+        Some(Self { room: look.room.clone()?, now: look.now?, leader: look.clock.as_ref()?.leader })
+    }
 }
 
 /// The edits that wait, one after the other.
 pub(super) struct Controls<'a> {
-    options: &'a Options,
-    room: RoomCode,
-    edit: Edit,
+    edit: Edit<'a>,
     waiting: VecDeque<Pressed>,
     running: Option<LocalBoxFuture<'a, Result<(), Failure>>>,
 }
 
 impl<'a> Controls<'a> {
-    pub fn new(options: &'a Options, room: RoomCode, edit: Edit) -> Self {
-        Self { options, room, edit, waiting: VecDeque::new(), running: None }
+    pub fn new(edit: Edit<'a>) -> Self {
+        Self { edit, waiting: VecDeque::new(), running: None }
     }
 
     /// Takes a key. Steps within a song add up while they wait, and a song is skipped once.
@@ -48,7 +69,9 @@ impl<'a> Controls<'a> {
                 last.key = RoomKey::Seek { secs: secs + more };
                 return;
             }
-            if pressed.key == RoomKey::Skip && *last == pressed {
+            if pressed.key == RoomKey::Skip
+                && (last.key, last.skips) == (pressed.key, pressed.skips)
+            {
                 return;
             }
         }
@@ -70,7 +93,7 @@ impl<'a> Controls<'a> {
         if self.running.is_none()
             && let Some(pressed) = self.waiting.pop_front()
         {
-            self.running = Some((self.edit)(self.options, self.room.clone(), pressed));
+            self.running = Some((self.edit)(pressed));
         }
         let Some(running) = &mut self.running else { return pending().await };
         let ended = running.await;
@@ -81,28 +104,25 @@ impl<'a> Controls<'a> {
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser;
     use futures_util::FutureExt;
     use jam_proto::error_code::ErrorCode;
 
     use super::*;
-    use crate::cli::Cli;
 
     /// Says what it was asked for, as an error.
-    fn told(_: &Options, _: RoomCode, pressed: Pressed) -> LocalBoxFuture<'_, Result<(), Failure>> {
+    fn told(pressed: Pressed) -> LocalBoxFuture<'static, Result<(), Failure>> {
         let told = format!("{:?}", pressed.key);
         async move { Err(Failure::refused(ErrorCode::NotCurrent, told)) }.boxed_local()
     }
 
     #[tokio::test]
     async fn steps_add_up_and_a_song_is_skipped_once() {
-        let options = Cli::parse_from(["jam", "join"]).options;
-        let mut controls = Controls::new(&options, RoomCode::from_random(1), told);
+        let mut controls = Controls::new(Box::new(told));
         let step = |secs| RoomKey::Seek { secs };
         for key in [step(10), step(10), step(-10), RoomKey::Skip, RoomKey::Skip, RoomKey::Toggle] {
-            controls.press(Pressed { key, skips: Some(EntryId(1)) });
+            controls.press(Pressed { key, skips: Some(EntryId(1)), seen: None });
         }
-        controls.press(Pressed { key: RoomKey::Skip, skips: Some(EntryId(2)) });
+        controls.press(Pressed { key: RoomKey::Skip, skips: Some(EntryId(2)), seen: None });
         for want in ["Seek { secs: 10 }", "Skip", "Toggle", "Skip"] {
             let refused = controls.next().await.expect_err("it is told");
             assert_eq!(refused.to_string(), want);

@@ -11,7 +11,7 @@ use crate::text;
 
 impl Editor<'_> {
     /// `jam play ENTRY`
-    pub(in crate::commands) async fn jump(self, id: EntryId) -> Result<(), Failure> {
+    pub(in crate::commands) async fn jump(&mut self, id: EntryId) -> Result<(), Failure> {
         let jump = |view: &View| {
             let song = song_of(id, view.room.entry(id));
             Edit::new(Command::Jump { entry: id }, format!("playing {song}"))
@@ -20,7 +20,7 @@ impl Editor<'_> {
     }
 
     /// `jam shuffle`
-    pub(in crate::commands) async fn shuffle(self) -> Result<(), Failure> {
+    pub(in crate::commands) async fn shuffle(&mut self) -> Result<(), Failure> {
         let shuffle = |view: &View| {
             let current = view.room.at(view.settled()).entry.map(|entry| entry.id);
             let queue = view.room.queue_at(view.settled());
@@ -34,7 +34,7 @@ impl Editor<'_> {
     }
 
     /// `jam repeat`
-    pub(in crate::commands) async fn repeat(self, repeat: Repeat) -> Result<(), Failure> {
+    pub(in crate::commands) async fn repeat(&mut self, repeat: Repeat) -> Result<(), Failure> {
         let set = |view: &View| {
             let current = view.room.at(view.settled()).entry;
             let done = match (repeat, current) {
