@@ -63,10 +63,19 @@ impl Message {
 
 /// A message as it goes over the line, header and all. Clones share the bytes.
 pub fn framed(message: &impl prost::Message) -> Bytes {
-    let length = message.encoded_len();
-    let mut framed = BytesMut::with_capacity(HEADER_BYTES + length);
-    put_header(&mut framed, length);
-    message.encode(&mut framed).expect("a buffer grows");
+    framed_all(std::iter::once(message))
+}
+
+/// As [`framed`], of several messages one behind the other.
+pub fn framed_all<'a>(
+    messages: impl Iterator<Item = &'a (impl prost::Message + 'a)> + Clone,
+) -> Bytes {
+    let lengths = messages.clone().map(|message| HEADER_BYTES + message.encoded_len());
+    let mut framed = BytesMut::with_capacity(lengths.sum());
+    for message in messages {
+        put_header(&mut framed, message.encoded_len());
+        message.encode(&mut framed).expect("a buffer grows");
+    }
     framed.freeze()
 }
 
@@ -153,6 +162,10 @@ impl Sending {
                     Err(status) => return Some(Err(status)),
                 },
             };
+            if message.pieces.size_hint().1 == Some(0) {
+                self.message = None;
+                continue;
+            }
             let room = self.line.piece(message.piece_bytes).await;
             match message.pieces.next() {
                 Some(piece) => return Some(Ok(self.line.give(piece, room))),

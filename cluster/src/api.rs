@@ -5,6 +5,7 @@ pub(crate) mod admission;
 pub(crate) mod auth;
 pub(crate) mod clocks;
 pub(crate) mod cluster;
+pub(crate) mod commands;
 pub(crate) mod encodings;
 pub(crate) mod forward;
 pub(crate) mod large;

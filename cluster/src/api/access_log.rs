@@ -12,8 +12,9 @@ use crate::server::Who;
 
 /// Raft's calls: many, and each is one of openraft's own steps.
 const RAFT_PATHS: &str = "/jam.peer.v1.Peer/";
-const SERVICES: [&str; 8] = [
+const SERVICES: [&str; 9] = [
     "jam.v1.Rooms",
+    "jam.v1.Commands",
     "jam.v1.Time",
     "jam.v1.Songs",
     "jam.v1.Segments",
@@ -70,7 +71,7 @@ mod tests {
     use super::*;
     use jam_proto::wire::peer::v1::{blobs_server, clocks_server, forward_server};
     use jam_proto::wire::v1::{
-        cluster_server, rooms_server, segments_server, songs_server, time_server,
+        cluster_server, commands_server, rooms_server, segments_server, songs_server, time_server,
     };
 
     #[test]
@@ -95,6 +96,7 @@ mod tests {
             blobs_server::SERVICE_NAME,
             clocks_server::SERVICE_NAME,
             cluster_server::SERVICE_NAME,
+            commands_server::SERVICE_NAME,
             forward_server::SERVICE_NAME,
             rooms_server::SERVICE_NAME,
             segments_server::SERVICE_NAME,

@@ -97,25 +97,7 @@ impl Rooms for RoomsService {
         &self,
         request: Request<SubmitRequest>,
     ) -> Result<Response<SubmitReply>, Status> {
-        let mut request = request.into_inner();
-        request.session = session_id(&request.session)?.to_wire();
-        let mut command = RoomCommand::from_request(&request).map_err(ApiError::from)?;
-        let in_force = self.group.read(Shard::level);
-        if let Command::Enqueue { title, .. } = &mut command.command
-            && in_force < FeatureLevel::NAMED
-        {
-            title.clear();
-        }
-        let op = Op::Command(command.to_wire());
-        let (needed, name) = (level::needed(&op), About::op(&op).what);
-        if needed > in_force {
-            return Err(ApiError::LevelNeeded { command: name, needed, in_force }.into());
-        }
-        self.rates.take(command.session, self.work_of(&command), Instant::now())?;
-        match self.forwarder.propose(op, deadline(request.deadline_ms)).await? {
-            Outcome::Command(reply) => Ok(Response::new(reply.to_wire())),
-            other => Err(ApiError::strange(&other).into()),
-        }
+        Ok(Response::new(self.apply(request.into_inner()).await?))
     }
 
     async fn list_rooms(
@@ -199,6 +181,34 @@ impl Rooms for RoomsService {
 }
 
 impl RoomsService {
+    /// Checks a command, and has the log judge it.
+    pub(super) async fn apply(&self, request: SubmitRequest) -> Result<SubmitReply, ApiError> {
+        let timeout = deadline(request.deadline_ms);
+        match self.forwarder.propose(self.operation(request)?, timeout).await? {
+            Outcome::Command(reply) => Ok(reply.to_wire()),
+            other => Err(ApiError::strange(&other)),
+        }
+    }
+
+    /// What the log is to hold of a command, if it may be proposed now.
+    fn operation(&self, mut request: SubmitRequest) -> Result<Op, ApiError> {
+        request.session = session_id(&request.session)?.to_wire();
+        let mut command = RoomCommand::from_request(&request)?;
+        let in_force = self.group.read(Shard::level);
+        if let Command::Enqueue { title, .. } = &mut command.command
+            && in_force < FeatureLevel::NAMED
+        {
+            title.clear();
+        }
+        let op = Op::Command(command.to_wire());
+        let needed = level::needed(&op);
+        if needed > in_force {
+            return Err(ApiError::LevelNeeded { command: About::op(&op).what, needed, in_force });
+        }
+        self.rates.take(command.session, self.work_of(&command), Instant::now())?;
+        Ok(op)
+    }
+
     /// As how many ordinary commands one counts: a few look at each entry of the queue.
     fn work_of(&self, command: &RoomCommand) -> usize {
         if !matches!(command.command, Command::Shuffle { .. } | Command::Repeat { .. }) {
@@ -208,7 +218,7 @@ impl RoomsService {
         1 + self.group.read(entries) / ENTRIES_A_COMMAND
     }
 
-    fn line_of<T>(&self, request: &Request<T>) -> Arc<Line> {
+    pub(super) fn line_of<T>(&self, request: &Request<T>) -> Arc<Line> {
         self.lines.of(RemoteAddress::of(request.extensions()))
     }
 

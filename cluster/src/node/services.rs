@@ -8,6 +8,7 @@ use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::clocks_server::ClocksServer;
 use jam_proto::wire::peer::v1::forward_server::ForwardServer;
 use jam_proto::wire::v1::cluster_server::ClusterServer;
+use jam_proto::wire::v1::commands_server::CommandsServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
 use jam_proto::wire::v1::time_server::TimeServer;
 use tonic::service::Routes;
@@ -16,6 +17,7 @@ use super::Parts;
 use crate::answers;
 use crate::api::clocks::ClocksService;
 use crate::api::cluster::ClusterService;
+use crate::api::commands::CommandsService;
 use crate::api::forward::ForwardService;
 use crate::api::large::AnswerEncoder;
 use crate::api::rooms::RoomsService;
@@ -49,6 +51,7 @@ impl Parts {
         };
         let rooms = self.rooms(joined);
         let forward = ForwardService::new(forwarder.clone(), rooms.clone());
+        let commands = CommandsService(Arc::new(rooms.clone()));
         let clocks = ClocksService { group: (*group).clone(), clock: self.clock.clone() };
         let cluster = ClusterService {
             group: (*group).clone(),
@@ -60,6 +63,7 @@ impl Parts {
         let limit = REQUEST_BYTES_MAX;
         let time = TimeServer::new(self.time(joined, receipts)).max_decoding_message_size(limit);
         Routes::new(RoomsServer::new(rooms).max_decoding_message_size(limit))
+            .add_service(CommandsServer::new(commands).max_decoding_message_size(limit))
             .add_service(time)
             .add_service(ClusterServer::new(cluster).max_decoding_message_size(limit))
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))

@@ -18,6 +18,7 @@ mod moving;
 mod operators;
 mod proxy;
 mod rooms;
+mod streams;
 mod surviving;
 mod tls;
 mod tokens;
