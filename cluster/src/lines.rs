@@ -49,6 +49,19 @@ struct Open {
     lines: BTreeMap<SocketAddr, Weak<Line>>,
     /// The budget that the lines of an address share.
     shared: BTreeMap<Prefix, Weak<Budget>>,
+    /// With so many lines, those that have ended are forgotten.
+    sweep_at: usize,
+}
+
+impl Open {
+    /// Forgets what has ended, so seldom that a new connection costs the same however many there are.
+    fn sweep(&mut self) {
+        if self.lines.len() >= self.sweep_at {
+            self.lines.retain(|_, line| line.strong_count() > 0);
+            self.shared.retain(|_, shared| shared.strong_count() > 0);
+            self.sweep_at = 2 * self.lines.len();
+        }
+    }
 }
 
 /// One connection.
@@ -96,8 +109,7 @@ impl Lines {
     /// A connection from `peer` begins. It counts as long as this is kept.
     pub fn open(&self, peer: SocketAddr) -> Arc<Line> {
         let (prefix, mut open) = (Prefix::of(peer.ip()), lock(&self.open));
-        open.lines.retain(|_, line| line.strong_count() > 0);
-        open.shared.retain(|_, shared| shared.strong_count() > 0);
+        open.sweep();
         let shared = open.shared.get(&prefix).and_then(Weak::upgrade).unwrap_or_else(|| {
             let [pieces, sources] =
                 [PIECES_BYTES, SOURCES_BYTES].map(|bytes| bytes / OF_ONE_ADDRESS);

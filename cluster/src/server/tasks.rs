@@ -40,6 +40,8 @@ pub struct Shares {
 struct Inner {
     /// Those in use, and those that were used up a moment ago.
     shares: BTreeMap<Prefix, Arc<Share>>,
+    /// With so many shares, those that are of no use are forgotten.
+    sweep_at: usize,
     company: Company<Prefix>,
 }
 
@@ -81,7 +83,10 @@ impl Shares {
             return known.clone();
         }
         let now = Instant::now();
-        inner.shares.retain(|_, share| Arc::strong_count(share) > 1 || !share.is_whole(now));
+        if inner.shares.len() >= inner.sweep_at {
+            inner.shares.retain(|_, share| Arc::strong_count(share) > 1 || !share.is_whole(now));
+            inner.sweep_at = 2 * inner.shares.len();
+        }
         let bucket = Bucket::new(BURST_US, EVERY, now);
         let share = Arc::new(Share { prefix, state: Mutex::new(Used { bucket, step_us: 0 }) });
         inner.shares.insert(prefix, share.clone());
