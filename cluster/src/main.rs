@@ -29,6 +29,7 @@ fn main() -> ExitCode {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_as_told();
     allocator::give_back_early();
+    server::reserve_descriptors();
     let args = match JAMD.read::<Args>() {
         Ok(args) => args,
         Err(code) => return code,
@@ -58,7 +59,6 @@ fn main() -> ExitCode {
         Ok(runtime) => runtime,
         Err(error) => return fail(FAILURE, &format!("can't start: {error}")),
     };
-    server::raise_descriptor_limit();
     let running =
         node::run(config, world, observer, Some(log.lost()), Box::pin(node::terminated()));
     let ended = runtime.block_on(running);

@@ -6,6 +6,7 @@
 
 pub(crate) mod bucket;
 mod connection;
+mod descriptors;
 mod door;
 mod frames;
 mod proxies;
@@ -42,6 +43,7 @@ use tasks::Shares;
 use visit::Visit;
 
 pub use connection::Caller;
+pub use descriptors::reserve_descriptors;
 pub use proxies::Proxies;
 pub use slots::{Full, STRANGERS_MAX, Who};
 pub use tasks::Tasks;
@@ -249,17 +251,6 @@ fn protocols(tasks: Tasks) -> Builder<Tasks> {
         .max_header_list_size(HEADER_BYTES_MAX)
         .max_concurrent_streams(STREAMS_MAX);
     protocols
-}
-
-/// As many file descriptors as the system lets us have: each connection takes one, and the usual
-/// soft limit is made for programs that use select(2).
-pub fn raise_descriptor_limit() {
-    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-    let limit = getrlimit(Resource::Nofile);
-    let raised = Rlimit { current: limit.maximum, maximum: limit.maximum };
-    if let Err(error) = setrlimit(Resource::Nofile, raised) {
-        tracing::debug!(%error, "the limit of open files stays as it is");
-    }
 }
 
 async fn accept(listener: &dyn Listener, door: &Arc<Door>) -> (Connection, Arc<Visit>) {

@@ -1,0 +1,42 @@
+//! File descriptors: each connection takes one.
+
+use std::io::stderr;
+
+use rustix::io::fcntl_dupfd_cloexec;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+/// Twice the places of a door. The kernel takes 8 bytes for each.
+const RESERVED: u64 = 16_384;
+
+/// Makes room for all connections. To be called before the process has a second thread.
+///
+/// The usual soft limit is made for programs that use select(2), so it is raised. The kernel's table is enlarged as well. Linux does that
+/// whenever it is full, and a process with threads waits for an RCU grace period each time (`expand_fdtable` in `fs/file.c`): a crowd of
+/// newcomers would hold up the thread that serves everybody.
+pub fn reserve_descriptors() {
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    // If either fails the node works all the same, and says so when it can't accept a connection.
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+    let highest = maximum.map_or(RESERVED, |most| most.min(RESERVED)) as i32 - 1;
+    let _ = fcntl_dupfd_cloexec(stderr(), highest);
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use jam_world::World;
+
+    use super::*;
+
+    #[test]
+    fn the_table_is_large_before_anybody_connects() {
+        reserve_descriptors();
+        let status = World::real().disk.read(Path::new("/proc/self/status")).expect("Linux");
+        let status = String::from_utf8_lossy(&status);
+        let size =
+            status.lines().find_map(|line| line.strip_prefix("FDSize:")?.trim().parse().ok());
+        let allowed = getrlimit(Resource::Nofile).current.unwrap_or(RESERVED);
+        assert!(size >= Some(allowed.min(RESERVED)), "{status}");
+    }
+}
