@@ -42,6 +42,8 @@ const UPGRADED_BYTES_PER_FRAME: usize = 16;
 /// A guest's requests: 2,000 in a second. The benchmark's busiest connection makes a few hundred.
 const REQUEST_EVERY: Duration = Duration::from_micros(500);
 const REQUESTS_BURST: u32 = 4_000;
+/// So many bytes of an answer in one write earn a request. Whoever fetches sound is bounded by its share of the thread.
+const ANSWER_BYTES_PER_REQUEST: usize = 16 << 10;
 /// A stranger has nothing to ask but whether the node is ready.
 const STRANGER_REQUEST_EVERY: Duration = Duration::from_millis(50);
 const STRANGER_REQUESTS_BURST: u32 = 32;
@@ -236,7 +238,9 @@ impl Visit {
         if earned > 0 {
             let state = &mut *self.state();
             if state.who == Who::Guest {
-                state.frames.earn(earned, Instant::now());
+                let now = Instant::now();
+                state.frames.earn(earned, now);
+                state.requests.earn((bytes / ANSWER_BYTES_PER_REQUEST) as u32, now);
             }
         }
     }
