@@ -27,7 +27,6 @@ use crate::watch::WatchHub;
 pub use audio::{Range, parse_range, parse_track};
 
 /// What the pages show.
-#[derive(Clone)]
 pub struct Pages {
     /// The group.
     pub group: Group,
@@ -64,7 +63,7 @@ pub fn router(pages: Pages) -> Router {
         .route("/audio/{track}/waveform", get(audio::waveform))
         .route("/audio/{track}/{quality}/manifest", get(audio::manifest))
         .route("/audio/{track}/{quality}/{index}/{hash}", get(audio::segment))
-        .with_state(pages)
+        .with_state(Arc::new(pages))
 }
 
 /// What no service and no page has.
@@ -75,7 +74,7 @@ pub async fn unknown_path(headers: HeaderMap) -> Response {
     answer(StatusCode::NOT_FOUND, "there is nothing under this path\n".to_owned())
 }
 
-async fn metrics(State(pages): State<Pages>) -> Response {
+async fn metrics(State(pages): State<Arc<Pages>>) -> Response {
     let status = pages.group.status();
     let mut page = Page::default();
     let mut gauge = |name: &str, help: &str, value: f64| page.gauge(name, help, value);

@@ -24,6 +24,8 @@ const HOUR_BYTES: usize = 8;
 pub struct Receipts {
     /// The first one makes them, and each is accepted.
     keys: Arc<dyn Fn() -> Vec<[u8; 32]> + Send + Sync>,
+    /// The first one never changes.
+    own_key: [u8; 32],
 }
 
 impl Receipts {
@@ -34,17 +36,20 @@ impl Receipts {
     ) -> Self {
         let key = |secret: &[u8]| blake3::derive_key(CONTEXT, secret);
         let Some(tokens) = tokens else {
-            return Self { keys: Arc::new(move || folders().iter().map(|id| key(id)).collect()) };
+            return Self::with_keys(move || folders().iter().map(|id| key(id)).collect());
         };
         let keys: Vec<_> = tokens.all().iter().map(|token| key(token.as_bytes())).collect();
-        Self { keys: Arc::new(move || keys.clone()) }
+        Self::with_keys(move || keys.clone())
+    }
+
+    fn with_keys(keys: impl Fn() -> Vec<[u8; 32]> + Send + Sync + 'static) -> Self {
+        Self { own_key: keys().first().copied().unwrap_or_default(), keys: Arc::new(keys) }
     }
 
     /// For a listener that has a whole segment.
     pub fn issue(&self, now: SharedTime) -> Vec<u8> {
         let hour = hour(now).to_le_bytes();
-        let key = (self.keys)().first().copied().unwrap_or_default();
-        [hour.as_slice(), blake3::keyed_hash(&key, &hour).as_bytes()].concat()
+        [hour.as_slice(), blake3::keyed_hash(&self.own_key, &hour).as_bytes()].concat()
     }
 
     /// Whether a node of this cluster issued it within the last day.

@@ -2,6 +2,7 @@
 //! whatever caches HTTP may stand in front. `private`, since a token may be asked for: a cache that is meant to share says so itself.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
@@ -23,7 +24,7 @@ const UNNAMED: &str = "application/octet-stream";
 
 /// A song's original bytes, whole or from a range. They never change under their name.
 pub(super) async fn original(
-    State(pages): State<Pages>,
+    State(pages): State<Arc<Pages>>,
     Path(name): Path<String>,
     extensions: Extensions,
     headers: HeaderMap,
@@ -54,7 +55,7 @@ pub(super) async fn original(
 /// A song's manifest at a quality, in its wire form. A rendition that was lost and made again has another one, so it is
 /// asked for again after a while.
 pub(super) async fn manifest(
-    State(pages): State<Pages>,
+    State(pages): State<Arc<Pages>>,
     Path((name, quality)): Path<(String, String)>,
     headers: HeaderMap,
 ) -> Response {
@@ -80,7 +81,7 @@ pub(super) async fn manifest(
 
 /// A segment's bytes, whole or from a range.
 pub(super) async fn segment(
-    State(pages): State<Pages>,
+    State(pages): State<Arc<Pages>>,
     Path((name, quality, index, hash)): Path<(String, String, usize, String)>,
     extensions: Extensions,
     headers: HeaderMap,
@@ -112,18 +113,18 @@ pub(super) async fn segment(
 }
 
 /// A song's cover: a JPEG, PNG, WebP or GIF, by its first bytes. Nothing else is called a picture.
-pub(super) async fn cover(pages: State<Pages>, name: Path<String>) -> Response {
+pub(super) async fn cover(pages: State<Arc<Pages>>, name: Path<String>) -> Response {
     derived(pages, name, "cover", |head| picture_type(head).unwrap_or(UNNAMED)).await
 }
 
 /// A song's waveform: a byte for each point, at most 1,000 of equal length. Peaks, from 0, silence, to 255, full scale.
-pub(super) async fn waveform(pages: State<Pages>, name: Path<String>) -> Response {
+pub(super) async fn waveform(pages: State<Arc<Pages>>, name: Path<String>) -> Response {
     derived(pages, name, "waveform", |_| UNNAMED).await
 }
 
 /// `kind`: the media type, by the first bytes.
 async fn derived(
-    State(pages): State<Pages>,
+    State(pages): State<Arc<Pages>>,
     Path(name): Path<String>,
     what: &str,
     kind: impl FnOnce(&[u8]) -> &'static str,

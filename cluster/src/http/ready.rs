@@ -1,5 +1,7 @@
 //! `/readyz`: whether this node can take edits, and whether what it sends is current.
 
+use std::sync::Arc;
+
 use axum::Extension;
 use axum::extract::{RawQuery, State};
 use axum::response::Response;
@@ -22,7 +24,7 @@ struct Check {
 
 /// 200 if the node is ready. Whoever has shown no token is told whether, and why not, and nothing else of the cluster.
 pub(super) async fn ready(
-    State(pages): State<Pages>,
+    State(pages): State<Arc<Pages>>,
     who: Option<Extension<Who>>,
     RawQuery(query): RawQuery,
 ) -> Response {

@@ -1,5 +1,6 @@
 //! Segments for clients, over gRPC.
 
+use std::future::ready;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -14,7 +15,7 @@ use jam_proto::wire::v1::{
 use tonic::{Request, Response, Status};
 
 use super::Segments;
-use crate::answers::{attach_pieces, framed};
+use crate::answers::{attach_pieces, framed_all};
 use crate::blobs::SongError;
 use crate::lines::Lines;
 use crate::packs::Rendition;
@@ -24,6 +25,8 @@ use crate::server::RemoteAddress;
 const CHUNK_BYTES: usize = 16 << 10;
 /// What is around them.
 const AROUND_BYTES: usize = 96;
+/// Messages that are given to the connection together. Each piece costs a turn of its task, and a system call.
+const CHUNKS_PER_PIECE: usize = 3;
 
 /// Makes what goes with the last bytes of a segment, to show that sound was fetched.
 pub type Receipt = Arc<dyn Fn() -> Vec<u8> + Send + Sync>;
@@ -86,17 +89,21 @@ impl segments_server::Segments for Service {
             return Err(SongError::Invalid(message).into());
         }
         let receipt = Bytes::from((self.receipt)());
-        let chunks = stream::unfold((bytes.slice(offset..), source), move |(mut left, source)| {
-            let receipt = receipt.clone();
-            async move {
-                if left.is_empty() {
-                    return None;
-                }
-                let data = left.split_to(left.len().min(CHUNK_BYTES));
-                let receipt = if left.is_empty() { receipt } else { Bytes::new() };
-                Some((Ok(framed(&SegmentChunk { data, receipt })), (left, source)))
-            }
+        let pieces = stream::unfold((bytes.slice(offset..), source), move |(mut left, source)| {
+            ready(next_piece(&mut left, &receipt).map(|piece| (Ok(piece), (left, source))))
         });
-        Ok(attach_pieces(stream::empty(), line.sound(CHUNK_BYTES + AROUND_BYTES, chunks)))
+        let piece_bytes = CHUNKS_PER_PIECE * (CHUNK_BYTES + AROUND_BYTES);
+        Ok(attach_pieces(stream::empty(), line.sound(piece_bytes, pieces)))
     }
+}
+
+/// The next messages of what is left of a segment. The last one has the receipt.
+fn next_piece(left: &mut Bytes, receipt: &Bytes) -> Option<Bytes> {
+    let mut chunks = Vec::with_capacity(CHUNKS_PER_PIECE);
+    while !left.is_empty() && chunks.len() < CHUNKS_PER_PIECE {
+        let data = left.split_to(left.len().min(CHUNK_BYTES));
+        let receipt = if left.is_empty() { receipt.clone() } else { Bytes::new() };
+        chunks.push(SegmentChunk { data, receipt });
+    }
+    (!chunks.is_empty()).then(|| framed_all(chunks.iter()))
 }
