@@ -207,14 +207,17 @@ impl Forwarder {
         let unavailable_until = deadline.min(Instant::now() + UNAVAILABLE_TIMEOUT);
         let mut statuses = self.group.status_changes();
         loop {
-            let status = statuses.borrow_and_update().clone();
-            let tried = match self.leader(&status) {
+            let (known, leader) = {
+                let status = statuses.borrow_and_update();
+                (status.leader, self.leader(&status))
+            };
+            let tried = match leader {
                 Err(refusal) => Err(refusal),
                 Ok(here @ Leader::Here) => attempt(here).await,
                 Ok(there) => tokio::select! {
                     biased;
                     tried = attempt(there) => tried,
-                    () = leader_changed(&mut statuses, status.leader) => Err(ApiError::Unknown),
+                    () = leader_changed(&mut statuses, known) => Err(ApiError::Unknown),
                 },
             };
             let refusal = match tried {
