@@ -32,6 +32,9 @@ impl Downmix {
 
     /// Appends the interleaved frames of `from` to `to`, as interleaved stereo.
     pub(crate) fn mix(&self, from: &[f32], to: &mut Vec<f32>) {
+        if self.gains == [[1.0, 0.0], [0.0, 1.0]] {
+            return to.extend_from_slice(from);
+        }
         for frame in from.chunks_exact(self.gains.len().max(1)) {
             let mut out = [0.0; 2];
             for (sample, [left, right]) in frame.iter().zip(&self.gains) {
