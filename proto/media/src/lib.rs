@@ -33,6 +33,7 @@ mod foreign;
 mod frame_headers;
 mod id3;
 mod inspect;
+mod k_weighted;
 mod length;
 mod loudness;
 mod matroska;

@@ -1,7 +1,6 @@
 //! How loud a song is, by EBU R128, measured on the stereo that is played.
 
-use ebur128::{EbuR128, Mode};
-
+use crate::k_weighted::KWeighted;
 use crate::true_peak::TruePeak;
 
 /// How loud a song is.
@@ -16,69 +15,34 @@ pub struct Loudness {
 /// Listens to a song from its first frame to its last. Keeps 8 bytes for each tenth of a second.
 pub(crate) struct Meter {
     /// None: at no such rate.
-    ebur: Option<EbuR128>,
-    early: Early,
-}
-
-/// Listens to the same, for its highest peaks: that takes about as long.
-pub(crate) struct Peaks {
+    weighted: Option<KWeighted>,
     true_peak: TruePeak,
-    early: Early,
-}
-
-/// Samples that are still to come and are not the song's.
-struct Early(u64);
-
-/// Left and right.
-const CHANNELS: u32 = 2;
-
-impl Early {
-    /// What of these samples is the song's.
-    fn without<'a>(&mut self, samples: &'a [f32]) -> &'a [f32] {
-        let skipped = usize::try_from(self.0).map_or(samples.len(), |n| n.min(samples.len()));
-        self.0 -= skipped as u64;
-        &samples[skipped..]
-    }
+    /// Samples that are still to come and are not the song's.
+    early: u64,
 }
 
 impl Meter {
     /// For sound of this rate whose first `skip` frames are not the song's.
     pub(crate) fn new(sample_rate: u32, skip: u64) -> Self {
-        let ebur = EbuR128::new(CHANNELS, sample_rate, Mode::I).ok();
-        Self { ebur, early: Early(skip * u64::from(CHANNELS)) }
+        let (weighted, true_peak) = (KWeighted::new(sample_rate), TruePeak::new(sample_rate));
+        Self { weighted, true_peak, early: skip.saturating_mul(2) }
     }
 
     /// Hears stereo samples.
     pub(crate) fn hear(&mut self, samples: &[f32]) {
-        let samples = self.early.without(samples);
-        if let Some(ebur) = &mut self.ebur
-            && ebur.add_frames_f32(samples).is_err()
-        {
-            self.ebur = None;
+        let skipped = usize::try_from(self.early).map_or(samples.len(), |n| n.min(samples.len()));
+        self.early -= skipped as u64;
+        self.true_peak.hear(&samples[skipped..]);
+        if let Some(weighted) = &mut self.weighted {
+            weighted.hear(&samples[skipped..]);
         }
     }
-}
 
-impl Peaks {
-    /// As [`Meter::new`].
-    pub(crate) fn new(sample_rate: u32, skip: u64) -> Self {
-        Self { true_peak: TruePeak::new(sample_rate), early: Early(skip * u64::from(CHANNELS)) }
-    }
-
-    /// Hears stereo samples.
-    pub(crate) fn hear(&mut self, samples: &[f32]) {
-        self.true_peak.hear(self.early.without(samples));
-    }
-}
-
-impl Loudness {
-    /// Of what both have heard; none if it is silent, or shorter than the 0.4 s that a loudness takes.
-    pub(crate) fn of(meter: Meter, peaks: Peaks) -> Option<Self> {
-        let integrated = meter.ebur?.loudness_global().ok()?;
-        let peak = f64::from(peaks.true_peak.peak());
-        Some(Self {
-            integrated: hundredths(integrated)?,
-            true_peak: hundredths(20.0 * peak.log10())?,
+    /// Of what it has heard; none if that is silent, or shorter than the 0.4 s that a loudness takes.
+    pub(crate) fn loudness(self) -> Option<Loudness> {
+        Some(Loudness {
+            integrated: hundredths(self.weighted?.loudness()?)?,
+            true_peak: hundredths(20.0 * f64::from(self.true_peak.peak()).log10())?,
         })
     }
 }
@@ -98,12 +62,11 @@ mod tests {
     }
 
     fn heard(skip: u64, parts: &[&[f32]]) -> Option<Loudness> {
-        let (mut meter, mut peaks) = (Meter::new(48_000, skip), Peaks::new(48_000, skip));
+        let mut meter = Meter::new(48_000, skip);
         for samples in parts.iter().flat_map(|part| part.chunks(1000)) {
             meter.hear(samples);
-            peaks.hear(samples);
         }
-        Loudness::of(meter, peaks)
+        meter.loudness()
     }
 
     #[test]

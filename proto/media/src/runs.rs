@@ -1,8 +1,8 @@
 //! Decodes a whole song in runs of packets, several at one time, while its sound is measured in order beside it.
 //!
 //! Each run has a decoder of its own, which first hears the packets before it that it needs ([`Preroll`]). How long a run is depends on
-//! the song alone, so what is found is the same on any number of cores. The one who reads the packets, the decoders and those who
-//! measure are threads, and none is ahead of the next by more than some runs: each has a megabyte of sound.
+//! the song alone, so what is found is the same on any number of cores. The one who reads the packets, the decoders and the one who
+//! measures are threads, and none is ahead of the next by more than some runs: each has a megabyte of sound.
 
 use std::collections::VecDeque;
 use std::io;
@@ -16,7 +16,7 @@ use symphonia::core::codecs::audio::AudioCodecParameters;
 
 use crate::Refusal;
 use crate::demux::PositionedPacket;
-use crate::loudness::{Loudness, Meter, Peaks};
+use crate::loudness::{Loudness, Meter};
 use crate::packet_decoder::{Outcome, PacketDecoder, Spec};
 use crate::preroll::Preroll;
 use crate::waveform::Waveform;
@@ -61,6 +61,8 @@ pub(crate) struct Runs<'a> {
     packets: u64,
     jobs: SyncSender<Job>,
     ordered: SyncSender<Receiver<Decoded>>,
+    /// Buffers whose sound was measured. A new one costs a page fault for every 512 frames.
+    spare: Receiver<Vec<f32>>,
     /// Nobody measures any more: a thread panicked, and so will whoever waits for it.
     is_over: bool,
 }
@@ -73,6 +75,8 @@ struct Run {
     /// Packets of the song before these.
     passed: u64,
     spec: Option<Spec>,
+    /// Empty, with room for its sound.
+    buffer: Vec<f32>,
 }
 
 struct Job {
@@ -112,10 +116,9 @@ pub(crate) fn hear<T>(
         let no_thread = |error: io::Error| {
             Refusal::Unreadable(format!("there is no thread left to decode it: {error}"))
         };
-        let (to_peaks, sound) = sync_channel(1);
-        let peaks = spawn(scope, "jam-peaks", move || find_peaks(sound, rate, delay));
-        let peaks = peaks.map_err(no_thread)?;
-        let measured = spawn(scope, "jam-measure", move || measure(waiting, to_peaks, rate, delay));
+        let (give_back, spare) = sync_channel(decoders + 1);
+        let measured =
+            spawn(scope, "jam-measure", move || measure(waiting, give_back, rate, delay));
         let measured = measured.map_err(no_thread)?;
         for _ in 0..decoders {
             spawn(scope, "jam-decode", move || decode(params, taken)).map_err(no_thread)?;
@@ -131,15 +134,13 @@ pub(crate) fn hear<T>(
             packets: 0,
             jobs,
             ordered,
+            spare,
             is_over: false,
         };
         let done = read(&mut runs);
         runs.hand_over();
         drop(runs);
-        let (meter, mut heard) = measured.join().unwrap_or_else(|panic| resume_unwind(panic));
-        let peaks = peaks.join().unwrap_or_else(|panic| resume_unwind(panic));
-        heard.loudness = Loudness::of(meter, peaks);
-        Ok((done, heard))
+        Ok((done, measured.join().unwrap_or_else(|panic| resume_unwind(panic))))
     })
 }
 
@@ -179,9 +180,11 @@ impl Runs<'_> {
         next.before = self.recent.iter().cloned().collect();
         let run = std::mem::replace(&mut self.run, next);
         let is_large = self.bytes > 2 * RUN_BYTES;
+        let mut buffer = self.spare.try_recv().unwrap_or_default();
+        buffer.reserve_exact(2 * self.frames as usize);
         (self.frames, self.bytes) = (0, 0);
         let (give, decoded) = sync_channel(1);
-        let run = Run { spec: self.first.whole_spec(), ..run };
+        let run = Run { spec: self.first.whole_spec(), buffer, ..run };
         if self.is_over || self.ordered.send(decoded).is_err() {
             self.is_over = true;
         } else if is_large {
@@ -210,7 +213,7 @@ fn decode(params: &AudioCodecParameters, jobs: &Mutex<Receiver<Job>>) {
 }
 
 impl Run {
-    fn decode(self, params: &AudioCodecParameters) -> Decoded {
+    fn decode(mut self, params: &AudioCodecParameters) -> Decoded {
         let mut packet_decoder =
             PacketDecoder::new(params).expect("one was made before").like(self.spec);
         let mut passed_over = Vec::new();
@@ -222,7 +225,7 @@ impl Run {
         let mut end = None;
         for (placed, number) in self.packets.iter().zip(self.passed + 1..) {
             if end != Some(placed.start) {
-                out.sound.push((placed.start, Vec::new()));
+                out.sound.push((placed.start, std::mem::take(&mut self.buffer)));
             }
             let (_, samples) = out.sound.last_mut().expect("there is one for it");
             match packet_decoder.decode(placed, samples) {
@@ -241,10 +244,10 @@ impl Run {
 
 fn measure(
     runs: Receiver<Receiver<Decoded>>,
-    peaks: SyncSender<Arc<Decoded>>,
+    spare: SyncSender<Vec<f32>>,
     rate: u32,
     delay: u64,
-) -> (Meter, Heard) {
+) -> Heard {
     let mut meter = Meter::new(rate, delay);
     let mut heard = Heard {
         spec: None,
@@ -255,9 +258,7 @@ fn measure(
         change: None,
     };
     for run in runs {
-        let run = Arc::new(run.recv().expect("a decoder gives back what it took"));
-        // It takes all that it is sent, unless it panicked.
-        let _ = peaks.send(run.clone());
+        let run = run.recv().expect("a decoder gives back what it took");
         for (start, samples) in &run.sound {
             meter.hear(samples);
             heard.waveform.hear(*start, samples);
@@ -265,17 +266,14 @@ fn measure(
         heard.spec = heard.spec.or(run.spec);
         heard.failed += run.failed;
         heard.changed += run.changed;
-        heard.change = heard.change.or_else(|| run.change.clone());
+        heard.change = heard.change.or(run.change);
+        if let Some((_, mut buffer)) = run.sound.into_iter().next() {
+            buffer.clear();
+            // If there are enough, it is freed.
+            let _ = spare.try_send(buffer);
+        }
     }
-    (meter, heard)
-}
-
-fn find_peaks(runs: Receiver<Arc<Decoded>>, rate: u32, delay: u64) -> Peaks {
-    let mut peaks = Peaks::new(rate, delay);
-    for run in runs {
-        run.sound.iter().for_each(|(_, samples)| peaks.hear(samples));
-    }
-    peaks
+    Heard { loudness: meter.loudness(), ..heard }
 }
 
 #[cfg(test)]

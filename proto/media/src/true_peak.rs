@@ -111,7 +111,7 @@ impl TruePeak {
 }
 
 /// The highest of the samples, above or below zero. What is no number is passed over.
-fn highest(samples: &[f32]) -> f32 {
+pub(crate) fn highest(samples: &[f32]) -> f32 {
     let mut lanes = [0f32; LANES];
     let (chunks, rest) = samples.as_chunks::<LANES>();
     for chunk in chunks {

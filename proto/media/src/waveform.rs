@@ -1,5 +1,7 @@
 //! What a song looks like: how loud it is from moment to moment, for a strip of a few hundred pixels.
 
+use crate::true_peak::highest;
+
 /// Points of a waveform at most.
 const POINTS_MAX: usize = 1000;
 /// Full scale.
@@ -31,9 +33,7 @@ impl Waveform {
             let point = self.point_of(at);
             let left = usize::try_from(self.bucket - at % self.bucket).unwrap_or(usize::MAX);
             let (now, later) = frames.split_at(left.min(frames.len()));
-            // A sample that is no number is passed over.
-            let peak = now.as_flattened().iter().fold(0f32, |peak, sample| peak.max(sample.abs()));
-            self.peaks[point] = self.peaks[point].max(peak);
+            self.peaks[point] = self.peaks[point].max(highest(now.as_flattened()));
             at += now.len() as u64;
             frames = later;
         }
