@@ -3,6 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -25,6 +26,11 @@ const HEADER_BYTES: usize = 9;
 const POST: &[u8] = b"POST /x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000\r\n\r\nhalf";
 /// Between two tries to connect to a node that takes no more.
 const REST: Duration = Duration::from_millis(100);
+/// The ports that connections come from, in turn: below those that Linux gives out by itself.
+const FIRST_PORT: u16 = 2048;
+const PORTS: u32 = 30_000;
+
+static CONNECTED: AtomicU32 = AtomicU32::new(0);
 
 /// How a connection is held.
 #[derive(Clone, Copy, Debug)]
@@ -74,7 +80,9 @@ async fn connect(server: &str) -> io::Result<TcpStream> {
     socket.set_reuseaddr(true)?;
     // A port that was used can be taken again at once: thousands a second come to their end here.
     socket.set_zero_linger()?;
-    socket.bind((FROM, 0).into())?;
+    // The kernel's own search for a free port holds up all packets of this machine, which no attacker elsewhere could do.
+    let port = FIRST_PORT + (CONNECTED.fetch_add(1, Ordering::Relaxed) % PORTS) as u16;
+    socket.bind((FROM, port).into())?;
     socket.connect(server.parse().map_err(io::Error::other)?).await
 }
 
