@@ -3,20 +3,22 @@
 //! Everything is done the way people do it, through `jamd` and `jam`. What is still running when a
 //! cluster is dropped is killed.
 
+mod join_process;
+
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use jam_world::World;
-use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use crate::tls::Tls;
+pub use join_process::{JoinProcess, at_terminal};
 
 /// How long anything may take before it counts as never going to happen. Far longer than it ever takes:
 /// machines that run tests are busy.
@@ -234,18 +236,12 @@ impl LocalCluster {
     pub fn listen(&self, user: &str, room: &str, drift_ppm: i32) -> anyhow::Result<JoinProcess> {
         let wav = self.dir.join(format!("{user}.wav"));
         let output = format!("virtual:drift={drift_ppm},wav={}", wav.display());
-        self.join(user, room, &output, true, &[])
-    }
-
-    /// The same, on a card that is not off, by way of `detours` to the nodes.
-    pub fn listen_by(&self, detours: &str, user: &str, room: &str) -> anyhow::Result<JoinProcess> {
-        let output = format!("virtual:wav={}", self.dir.join(format!("{user}.wav")).display());
-        self.join(user, room, &output, true, &["--connect-to", detours])
+        self.join(user, room, &output, true)
     }
 
     /// Somebody who joins `room` and leaves neither a recording nor a trace.
     pub fn listen_unrecorded(&self, user: &str, room: &str) -> anyhow::Result<JoinProcess> {
-        self.join(user, room, "virtual", false, &[])
+        self.join(user, room, "virtual", false)
     }
 
     fn join(
@@ -254,25 +250,17 @@ impl LocalCluster {
         room: &str,
         output: &str,
         traced: bool,
-        flags: &[&str],
     ) -> anyhow::Result<JoinProcess> {
-        let wav = self.dir.join(format!("{user}.wav"));
-        let trace = self.dir.join(format!("{user}.wav.trace"));
         let mut command = self.command(user);
-        command.args(flags).args(["join", room, "--headless", "--output", output]);
+        command.args(["join", room, "--headless", "--output", output]).stdin(Stdio::null());
         if traced {
-            command.arg("--trace").arg(&trace);
+            command.arg("--trace").arg(JoinProcess::trace_path(&self.dir, user));
         }
-        let child = command
-            .stdin(Stdio::null())
-            .stdout(File::create(self.dir.join(format!("{user}.log")))?)
-            .stderr(File::create(self.dir.join(format!("{user}.err")))?)
-            .spawn()
-            .context("can't start jam")?;
-        Ok(JoinProcess { user: user.to_owned(), wav, trace, child })
+        JoinProcess::start(command, &self.dir, user)
     }
 
-    fn command(&self, user: &str) -> Command {
+    /// `jam`, as this user of this cluster.
+    pub fn command(&self, user: &str) -> Command {
         let mut command = program(self.bin.join("jam"));
         command.args(["--servers", &self.servers(), "--user", user, "--deadline", "30"]);
         command.args(self.tls.iter().flat_map(|tls| ["--ca".to_owned(), tls.ca()]));
@@ -290,68 +278,6 @@ impl Drop for LocalCluster {
             let _ = child.kill();
             let _ = child.wait();
         }
-    }
-}
-
-/// A running `jam join`.
-pub struct JoinProcess {
-    /// Who listens.
-    pub user: String,
-    /// The recording; its index lies beside it.
-    pub wav: PathBuf,
-    /// What the player says about itself.
-    pub trace: PathBuf,
-    child: Child,
-}
-
-impl JoinProcess {
-    /// Its process.
-    pub fn pid(&self) -> u32 {
-        self.child.id()
-    }
-
-    /// The last whole line of the trace, if there is one.
-    pub fn last_line(&self) -> Option<Value> {
-        let text = fs::read_to_string(&self.trace).ok()?;
-        let whole = &text[..text.rfind('\n')?];
-        serde_json::from_str(whole.lines().last()?).ok()
-    }
-
-    /// Waits until the trace's last line is as wanted.
-    pub fn wait_for(
-        &mut self,
-        what: &str,
-        wanted: impl Fn(&Value) -> bool,
-    ) -> anyhow::Result<Value> {
-        wait_until(&format!("{} {what}", self.user), || {
-            if let Some(status) = self.child.try_wait()? {
-                let said = fs::read_to_string(self.wav.with_extension("err")).unwrap_or_default();
-                bail!("{} stopped listening with {status}: {said}", self.user);
-            }
-            Ok(self.last_line().filter(|line| wanted(line)))
-        })
-    }
-
-    /// Waits until the listener has played for `secs` from now on.
-    pub fn play_on(&mut self, secs: f64) -> anyhow::Result<()> {
-        let until = monotonic_ns() + (secs * 1e9) as i64;
-        let played =
-            |line: &Value| line["state"] == "playing" && line["mono_ns"].as_i64() >= Some(until);
-        self.wait_for("playing on", played).map(drop)
-    }
-
-    /// Has it leave in order, and waits until it has.
-    pub fn leave(mut self) -> anyhow::Result<ExitStatus> {
-        // A shell has its background jobs, and all that they start, ignore an interrupt.
-        kill_process(Pid::from_child(&self.child), Signal::TERM)?;
-        wait_until(&format!("{} to leave", self.user), || Ok(self.child.try_wait()?))
-    }
-}
-
-impl Drop for JoinProcess {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::sync::Mutex;
 
 use jam_chaos::alignment::{Heard, Recording, Reference, listen, read_song};
-use jam_chaos::cluster::{JoinProcess, LocalCluster, monotonic_ns};
+use jam_chaos::cluster::{JoinProcess, LocalCluster, at_terminal, monotonic_ns};
 use jam_chaos::coded_noise::position_coded;
 use jam_chaos::promises::report::{self, report};
 use jam_chaos::promises::sound::broken;
@@ -141,6 +141,28 @@ fn phase_ns(line: &Value, shared: &str) -> i64 {
 fn entries(queue: &Value) -> Vec<u64> {
     let entries = queue.as_array().expect("a queue").iter();
     entries.map(|entry| entry["entry"].as_u64().expect("an entry")).collect()
+}
+
+#[test]
+fn keys_act_on_each_others_results_and_outlive_the_leader() {
+    let _alone = ONE_AT_A_TIME.lock();
+    let mut jam = Jam::new();
+    jam.add("one.wav", 8_000, 100.0);
+    jam.add("two.wav", 8_000, 100.0);
+    let mut join = jam.cluster.command("ann");
+    join.args(["join", &jam.room, "--output", "virtual", "--trace"]);
+    join.arg(JoinProcess::trace_path(jam.dir.path(), "ann"));
+    let mut ann = JoinProcess::start(at_terminal(&join), jam.dir.path(), "ann").expect("joined");
+    ann.wait_for("the room", |line| line["state"] == "paused").expect("joined");
+    // Play, pause and two steps ahead, all pressed before the room has changed.
+    ann.press("  \u{1b}[C\u{1b}[C").expect("pressed");
+    let is_ahead = |line: &Value| line["frame"].as_u64() >= Some(20 * 8_000);
+    ann.wait_for("a pause at 0:20", |line| line["state"] == "paused" && is_ahead(line))
+        .expect("all keys counted");
+    jam.kill_leader();
+    ann.press("n").expect("pressed");
+    ann.wait_for("the next song", |line| line["entry"] == jam.entries[1]).expect("skipped");
+    assert!(ann.leave().expect("left").success());
 }
 
 #[test]

@@ -1,30 +1,25 @@
-//! From a key to the sound of it: heard in what two listeners' sound cards were given.
+//! From a key to the sound of it: pressed at the terminal of a `jam join`, and heard in what two listeners' sound cards were given.
+
+mod card;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, anyhow};
-use jam_client::connection::{ClusterConnection as Found, Dialer};
-use jam_client::session::Session;
-use jam_link::{Address, Bearer, Detours};
-use jam_proto::ids::RoomCode;
-use jam_proto::time::Flicks;
-use jam_proto::wire::v1 as wire;
-use jam_world::World;
+use anyhow::Context;
 use tokio::runtime::Runtime;
-use wire::command::Kind;
 
 use super::row;
-use crate::alignment::{Heard, Recording, Reference, Song, listen, read_song};
-use crate::cluster::{JoinProcess, LocalCluster, TIMEOUT, monotonic_ns};
+use crate::alignment::{Heard, Reference, Song, listen, read_song};
+use crate::cluster::{JoinProcess, LocalCluster, at_terminal, monotonic_ns};
 use crate::coded_noise::{position_coded, wav};
 use crate::live::links::{Link, LinkCondition};
 use crate::output::Output;
 use crate::seed::Stream;
+use card::Card;
 
 /// Songs, and how long they are: longer than any of them plays.
 const SONGS: u64 = 3;
-const SONG_SECS: f64 = 20.0;
+const SONG_SECS: f64 = 30.0;
 const SONG_RATE: u32 = 48_000;
 /// Keys are pressed about a second apart, at any moment of a sound card's portions.
 const APART_MS: std::ops::RangeInclusive<i64> = 900..=1100;
@@ -32,6 +27,8 @@ const APART_MS: std::ops::RangeInclusive<i64> = 900..=1100;
 const SETTLED_SECS: f64 = 8.0;
 /// The shortest silence that is a pause.
 const PAUSE_NS: i64 = 200_000_000;
+/// As a terminal sends it.
+const ARROW_RIGHT: &str = "\u{1b}[C";
 
 /// How often, and how far away.
 #[derive(clap::Args)]
@@ -42,6 +39,9 @@ pub struct Keys {
     /// The round trip between the nodes and everybody else, ms.
     #[arg(long, default_value_t = 0)]
     rtt_ms: u64,
+    /// Play through ALSA, on the recording sound card that this plugin library makes
+    #[arg(long, value_name = "FILE")]
+    card: Option<PathBuf>,
     /// A folder that is to keep the recordings, the traces and the logs
     #[arg(long, value_name = "FOLDER")]
     keep: Option<PathBuf>,
@@ -88,23 +88,39 @@ impl Keys {
         let runtime = Runtime::new()?;
         let (_links, detours) = runtime.block_on(far_away(&cluster, self.rtt_ms))?;
         cluster.jam(&["play", &room])?;
-        let mut ann = cluster.listen_by(&detours, "ann", &room)?;
-        let bob = cluster.listen_by(&detours, "bob", &room)?;
+        let card = self.card.clone().map_or(Card::Virtual, Card::Alsa);
+        let join = |user: &str| {
+            let mut join = cluster.command(user);
+            join.args(["--connect-to", &detours, "join", &room, "--trace"]);
+            join.arg(JoinProcess::trace_path(dir.path(), user));
+            card.plug_into(&mut join, &dir.path().join(format!("{user}.wav")))?;
+            JoinProcess::start(at_terminal(&join), dir.path(), user)
+        };
+        let (mut ann, bob) = (join("ann")?, join("bob")?);
         ann.play_on(SETTLED_SECS)?;
-        let mut host = Host::join(&runtime, &cluster, dir.path(), &detours, &room)?;
-        let mut pressed = Vec::new();
-        for _ in 0..self.presses {
-            for key in [Key::Seek, Key::Pause, Key::Play, Key::Skip] {
-                pressed.push(host.press(key)?);
+        let mut draws = Stream::new(1, "keys");
+        let mut press = |key| {
+            std::thread::sleep(Duration::from_millis(draws.within(APART_MS) as u64));
+            let at_ns = monotonic_ns();
+            match key {
+                Key::Seek => ann.press(ARROW_RIGHT)?,
+                Key::Pause | Key::Play => ann.press(" ")?,
+                Key::Skip => ann.press("n")?,
+                Key::TypedSkip => drop(cluster.jam(&["--connect-to", &detours, "skip", &room])?),
             }
-        }
-        for _ in 0..self.presses {
-            pressed.push(host.type_skip()?);
-        }
-        ann.play_on(1.0)?;
+            anyhow::Ok(Press { key, at_ns })
+        };
+        let keys = [Key::Seek, Key::Pause, Key::Play, Key::Skip].repeat(self.presses as usize);
+        let keys = keys.into_iter().chain([Key::TypedSkip].repeat(self.presses as usize));
+        let pressed = keys.map(&mut press).collect::<anyhow::Result<Vec<_>>>()?;
+        ann.play_on(1.5)?;
         let songs: Vec<Song> =
             songs.iter().map(|path| read_song(path)).collect::<Result<_, _>>()?;
-        judge(&pressed, &hear_out(ann, &songs)?, &hear_out(bob, &songs)?, output);
+        let wavs = [ann.wav.clone(), bob.wav.clone()];
+        ann.leave()?;
+        bob.leave()?;
+        let [ann, bob] = wavs.map(|wav| hear(&card, &wav, &songs));
+        judge(&pressed, &ann?, &bob?, output);
         Ok(())
     }
 }
@@ -136,75 +152,8 @@ async fn far_away(cluster: &LocalCluster, rtt_ms: u64) -> anyhow::Result<(Vec<Li
     Ok((links, detours.join(",")))
 }
 
-/// Who presses the keys, over a connection that is open.
-struct Host<'a> {
-    runtime: &'a Runtime,
-    cluster: &'a LocalCluster,
-    found: Found,
-    session: Session,
-    room: RoomCode,
-    /// The current entry.
-    entry: u64,
-    pressed: u64,
-    draws: Stream,
-}
-
-impl<'a> Host<'a> {
-    fn join(
-        runtime: &'a Runtime,
-        cluster: &'a LocalCluster,
-        dir: &Path,
-        detours: &str,
-        room: &str,
-    ) -> anyhow::Result<Self> {
-        let detours: Detours = detours.parse().map_err(|error: String| anyhow!(error))?;
-        let world = detours.apply_to(World::real());
-        let servers = cluster.servers();
-        let servers = servers.split(',').map(Address::parse).collect::<Result<Vec<_>, _>>();
-        let dialer = Dialer::new(world.clone(), Bearer::default());
-        let servers = servers.map_err(|error| anyhow!(error))?;
-        let found = runtime.block_on(Found::find(dialer, servers, TIMEOUT))?;
-        let session = Session::claim(&world, &dir.join("keys"), found.id(), "host", "keys")?;
-        let (room, draws) = (RoomCode::parse(room)?, Stream::new(1, "keys"));
-        Ok(Self { runtime, cluster, found, session, room, entry: 1, pressed: 0, draws })
-    }
-
-    fn press(&mut self, key: Key) -> anyhow::Result<Press> {
-        let entry = self.entry;
-        let position = Flicks::from_millis(self.draws.within(2_000..=12_000)).0;
-        let kind = match key {
-            Key::Seek => Kind::Seek(wire::Seek { entry, position }),
-            Key::Pause => Kind::Pause(wire::Pause { entry }),
-            Key::Play => Kind::Play(wire::Play { entry }),
-            Key::Skip | Key::TypedSkip => Kind::Skip(wire::Skip { entry }),
-        };
-        self.rest();
-        self.pressed += 1;
-        let (step, command) = (format!("key {}", self.pressed), wire::Command { kind: Some(kind) });
-        let at_ns = monotonic_ns();
-        self.found.extend(TIMEOUT);
-        let submitted = self.session.submit(&mut self.found, &step, &self.room, command);
-        self.runtime.block_on(submitted)?;
-        self.entry += u64::from(key == Key::Skip);
-        Ok(Press { key, at_ns })
-    }
-
-    fn type_skip(&mut self) -> anyhow::Result<Press> {
-        self.rest();
-        let at_ns = monotonic_ns();
-        self.cluster.jam(&["skip", self.room.as_str()])?;
-        Ok(Press { key: Key::TypedSkip, at_ns })
-    }
-
-    fn rest(&mut self) {
-        std::thread::sleep(Duration::from_millis(self.draws.within(APART_MS) as u64));
-    }
-}
-
-fn hear_out(listener: JoinProcess, songs: &[Song]) -> anyhow::Result<Heard> {
-    let wav = listener.wav.clone();
-    listener.leave()?;
-    let recording = Recording::open(&wav)?;
+fn hear(card: &Card, wav: &Path, songs: &[Song]) -> anyhow::Result<Heard> {
+    let recording = card.recording(wav)?;
     Ok(listen(&Reference::new(songs.to_vec(), recording.sample_rate), recording))
 }
 

@@ -1,0 +1,112 @@
+//! A real listener: a `jam join` in a process of its own.
+
+use std::fs::{self, File};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, ExitStatus, Stdio};
+
+use anyhow::{Context, bail};
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+
+use super::{monotonic_ns, program, wait_until};
+
+/// A running `jam join`.
+pub struct JoinProcess {
+    /// Who listens.
+    pub user: String,
+    /// The recording; its index lies beside it.
+    pub wav: PathBuf,
+    /// What the player says about itself.
+    pub trace: PathBuf,
+    child: Child,
+}
+
+impl JoinProcess {
+    /// Runs `command`. All files of `user` lie in `dir`.
+    pub fn start(mut command: Command, dir: &Path, user: &str) -> anyhow::Result<Self> {
+        let child = command
+            .stdout(File::create(dir.join(format!("{user}.log")))?)
+            .stderr(File::create(dir.join(format!("{user}.err")))?)
+            .spawn()
+            .with_context(|| format!("can't start {}", command.get_program().display()))?;
+        let (wav, trace) = (dir.join(format!("{user}.wav")), Self::trace_path(dir, user));
+        Ok(Self { user: user.to_owned(), wav, trace, child })
+    }
+
+    /// Where the trace of `user` is looked for.
+    pub fn trace_path(dir: &Path, user: &str) -> PathBuf {
+        dir.join(format!("{user}.wav.trace"))
+    }
+
+    /// Types something, if it runs at a terminal.
+    pub fn press(&mut self, keys: &str) -> anyhow::Result<()> {
+        let keyboard = self.child.stdin.as_mut().context("this listener has no keyboard")?;
+        Ok(keyboard.write_all(keys.as_bytes())?)
+    }
+
+    /// Its process.
+    pub fn pid(&self) -> u32 {
+        self.child.id()
+    }
+
+    /// The last whole line of the trace, if there is one.
+    pub fn last_line(&self) -> Option<Value> {
+        let text = fs::read_to_string(&self.trace).ok()?;
+        let whole = &text[..text.rfind('\n')?];
+        serde_json::from_str(whole.lines().last()?).ok()
+    }
+
+    /// Waits until the trace's last line is as wanted.
+    pub fn wait_for(
+        &mut self,
+        what: &str,
+        wanted: impl Fn(&Value) -> bool,
+    ) -> anyhow::Result<Value> {
+        wait_until(&format!("{} {what}", self.user), || {
+            if let Some(status) = self.child.try_wait()? {
+                let said = fs::read_to_string(self.wav.with_extension("err")).unwrap_or_default();
+                bail!("{} stopped listening with {status}: {said}", self.user);
+            }
+            Ok(self.last_line().filter(|line| wanted(line)))
+        })
+    }
+
+    /// Waits until the listener has played for `secs` from now on.
+    pub fn play_on(&mut self, secs: f64) -> anyhow::Result<()> {
+        let until = monotonic_ns() + (secs * 1e9) as i64;
+        let played =
+            |line: &Value| line["state"] == "playing" && line["mono_ns"].as_i64() >= Some(until);
+        self.wait_for("playing on", played).map(drop)
+    }
+
+    /// Has it leave in order, and waits until it has.
+    pub fn leave(mut self) -> anyhow::Result<ExitStatus> {
+        match self.child.stdin {
+            Some(_) => self.press("q")?,
+            // A shell has its background jobs, and all that they start, ignore an interrupt.
+            None => kill_process(Pid::from_child(&self.child), Signal::TERM)?,
+        }
+        wait_until(&format!("{} to leave", self.user), || Ok(self.child.try_wait()?))
+    }
+}
+
+impl Drop for JoinProcess {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+/// The same command at a terminal, which util-linux's `script` makes. Its standard input is the keyboard.
+pub fn at_terminal(command: &Command) -> Command {
+    let words = std::iter::once(command.get_program()).chain(command.get_args());
+    let quoted: Vec<String> =
+        words.map(|word| format!("'{}'", word.to_string_lossy().replace('\'', r"'\''"))).collect();
+    let line = format!("stty cols 80 rows 24; exec {}", quoted.join(" "));
+    let mut terminal = program("script");
+    terminal.args(["--quiet", "--return", "--command", &line, "/dev/null"]).stdin(Stdio::piped());
+    terminal.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    terminal.env("SHELL", "/bin/sh").env("TERM", "xterm");
+    terminal
+}
