@@ -35,7 +35,7 @@ const UNIT: usize = 256;
 /// A connection that leaves a piece for so long is closed.
 const STUCK_TIMEOUT: Duration = Duration::from_secs(30);
 /// As long as others wait for what it holds.
-const STUCK_MAX_IN_NEED: Duration = Duration::from_secs(2);
+const STUCK_IN_NEED_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The connections of a node.
 #[derive(Debug)]
@@ -200,7 +200,7 @@ impl Line {
     /// Whether anything was stuck.
     fn end_stuck(&self, now: Instant) -> bool {
         let in_need = self.all.is_used_up() || self.shared.is_used_up();
-        let patience = if in_need { STUCK_MAX_IN_NEED } else { STUCK_TIMEOUT };
+        let patience = if in_need { STUCK_IN_NEED_TIMEOUT } else { STUCK_TIMEOUT };
         let is_stuck = |one: &&Given| (in_need || !one.may_rest) && now >= one.since + patience;
         let given = lock(&self.given);
         let answers: Vec<_> = given.iter().filter(is_stuck).map(|one| &one.answer).collect();
@@ -320,7 +320,7 @@ mod tests {
         let honest = lines.open(peer(65));
         tokio::task::yield_now().await;
         assert!(honest.piece(1).now_or_never().is_none());
-        assert_eq!(lines.end_stuck(Instant::now() + STUCK_MAX_IN_NEED), 64);
+        assert_eq!(lines.end_stuck(Instant::now() + STUCK_IN_NEED_TIMEOUT), 64);
         drop(untaken.pop());
         // Tokio has a task that did so much wait for its next turn.
         tokio::task::yield_now().await;
@@ -343,7 +343,7 @@ mod tests {
         let honest = lines.open(peer(2));
         assert!(unconstrained(honest.piece(LINE_PIECES_BYTES)).now_or_never().is_some());
         let stuck = untaken.len() as u64;
-        assert_eq!(lines.end_stuck(Instant::now() + STUCK_MAX_IN_NEED), stuck, "they need it");
+        assert_eq!(lines.end_stuck(Instant::now() + STUCK_IN_NEED_TIMEOUT), stuck, "they need it");
     }
 
     #[tokio::test]
@@ -362,7 +362,7 @@ mod tests {
         for line in &many[1..] {
             untaken.push(Ok(give(line, LINE_PIECES_BYTES).await));
         }
-        assert_eq!(lines.end_stuck(Instant::now() + STUCK_MAX_IN_NEED), 64, "others need it");
+        assert_eq!(lines.end_stuck(Instant::now() + STUCK_IN_NEED_TIMEOUT), 64, "others need it");
     }
 
     #[tokio::test]

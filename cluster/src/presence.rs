@@ -14,7 +14,7 @@ use jam_proto::wire::v1::{Listener, ListenerReport};
 use tokio::time::Instant;
 
 /// A listener that said nothing for this long is gone.
-const SILENT_MAX: Duration = Duration::from_secs(5);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Listeners that a node keeps track of in one room. More may listen; they are not shown.
 const ROOM_LISTENERS_MAX: usize = 10_000;
 /// How long a look at all the listeners of a room serves its commands, of which thousands may
@@ -131,7 +131,7 @@ impl Presence {
             .rooms
             .values()
             .flat_map(|heard| &heard.listeners)
-            .filter(|(_, present)| now.saturating_duration_since(present.seen) >= SILENT_MAX)
+            .filter(|(_, present)| now.saturating_duration_since(present.seen) >= SILENCE_TIMEOUT)
             .map(|(stream, _)| *stream)
             .collect();
         for stream in silent {
@@ -296,8 +296,8 @@ mod tests {
     fn the_silent_are_dropped() {
         let (presence, room, start) = (Presence::default(), code(1), Instant::now());
         presence.report(StreamId(1), &room, &report("ann"), hears(5), start);
-        presence.report(StreamId(2), &room, &report("bob"), hears(5), start + SILENT_MAX / 2);
-        presence.drop_silent(start + SILENT_MAX);
+        presence.report(StreamId(2), &room, &report("bob"), hears(5), start + SILENCE_TIMEOUT / 2);
+        presence.drop_silent(start + SILENCE_TIMEOUT);
         assert_eq!(presence.listeners(&room)[0].user, "bob");
         assert_eq!(presence.total(), 1);
     }

@@ -28,7 +28,7 @@ const ROOM_BATCHES_MAX: usize = 512;
 const BATCHES_MAX: usize = 32_768;
 
 /// A watcher that takes no message for this long is dropped.
-const SLOW_MAX: Duration = Duration::from_secs(10);
+const SLOW_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The events of one log entry in one room.
 #[derive(Debug, PartialEq)]
@@ -128,7 +128,7 @@ impl WatchHub {
         self.lock().watchers.retain(|pace| {
             let Some(pace) = pace.upgrade() else { return false };
             let mut pace = lock(&pace);
-            let slow = matches!(*pace, Pace::Takes(since) if now >= since + SLOW_MAX);
+            let slow = matches!(*pace, Pace::Takes(since) if now >= since + SLOW_TIMEOUT);
             if slow {
                 *pace = Pace::Dropped;
                 dropped += 1;

@@ -20,7 +20,7 @@ use crate::news::Outdated;
 use crate::nodes::NodeDirectory;
 
 /// Once a node has answered that is not up to date, the others get so long to be better.
-const BETTER_WITHIN: Duration = Duration::from_secs(1);
+const BETTER_NODE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A node may wait this long for a room that was made a moment ago elsewhere.
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 
@@ -52,7 +52,7 @@ pub(super) struct Search {
 impl Search {
     /// The first node that is up to date. If none is: one that answers at all.
     pub async fn any(self) -> Result<Watch, Ended> {
-        let (found, rest) = self.among(self.nodes.in_turn(), BETTER_WITHIN).await;
+        let (found, rest) = self.among(self.nodes.in_turn(), BETTER_NODE_TIMEOUT).await;
         match (found, rest) {
             (Some(watch), _) => Ok(watch),
             (None, Rest { outdated: Some(watch), .. }) => Ok(watch),

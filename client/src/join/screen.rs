@@ -25,9 +25,9 @@ use paint::{Paint, Painter};
 /// Lines and drawings that wait to be written.
 const WAITING_MAX: usize = 256;
 /// How long the end waits for a terminal that does not take more.
-const CLOSE_TIME_MAX: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A stop reaches all threads of the process within this time.
-const STOPS_WITHIN: Duration = Duration::from_millis(100);
+const STOP_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Where the listener looks.
 pub(crate) struct Screen {
@@ -86,7 +86,7 @@ impl Screen {
         self.close();
         // Where no shell could let it go on, the system does not stop it.
         let _ = kill_current_process_group(Signal::TSTP);
-        tokio::time::sleep(STOPS_WITHIN).await;
+        tokio::time::sleep(STOP_TIMEOUT).await;
         if !self.come_alive() {
             self.place = Place::Lines(lines(self.output));
         }
@@ -176,7 +176,7 @@ impl Drop for Terminal {
     fn drop(&mut self) {
         drop(self.paints.take());
         let began = Instant::now();
-        while !self.thread.is_finished() && began.elapsed() < CLOSE_TIME_MAX {
+        while !self.thread.is_finished() && began.elapsed() < CLOSE_TIMEOUT {
             std::thread::sleep(Duration::from_millis(5));
         }
         let _ = terminal::disable_raw_mode();

@@ -40,7 +40,7 @@ use crate::watch::{Subscription, WatchHub};
 /// Streams that one node serves; each costs a task and a few messages.
 const WATCHERS_MAX: usize = 10_000;
 /// How long a node that is behind is given to hear of a room that the leader has.
-const BEHIND_MAX: Duration = Duration::from_secs(3);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 /// To look at so many entries of a queue, and to put them into another order, is as much work as an ordinary command.
 const ENTRIES_A_COMMAND: usize = 16;
 
@@ -229,7 +229,7 @@ impl RoomsService {
             return Ok(subscription);
         }
         self.current_status(room).await?;
-        let deadline = Instant::now() + BEHIND_MAX;
+        let deadline = Instant::now() + CATCH_UP_TIMEOUT;
         let mut applied = self.hub.applied_changes();
         loop {
             if let Some(subscription) = self.subscribe_here(room) {

@@ -26,7 +26,7 @@ use crate::watch::{Batch, Next, Subscription};
 /// Batches taken from the hub in one look.
 const BATCHES_PER_LOOK: usize = 64;
 /// How long a watcher that knows more than this node waits for it to catch up.
-const BEHIND_MAX: Duration = Duration::from_secs(3);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 const PROGRESS_EVERY: Duration = Duration::from_secs(1);
 
 /// A watcher's place.
@@ -114,7 +114,7 @@ impl Source {
                 Next::Missed => return self.snapshot().await,
                 Next::Ahead => {
                     let since = *ahead_since.get_or_insert_with(Instant::now);
-                    match timeout_at(since + BEHIND_MAX, self.watcher.changed()).await {
+                    match timeout_at(since + CATCH_UP_TIMEOUT, self.watcher.changed()).await {
                         Ok(changed) => changed?,
                         Err(_) => return Err(ApiError::Behind(self.watcher.cursor)),
                     }

@@ -19,7 +19,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tonic::Status;
 
-use super::fetch::STALLED_AFTER;
+use super::fetch::STALL_TIMEOUT;
 use super::lock::{BlobLock, LockKind, Writer};
 use super::peers::signed;
 use super::serve::ChunkStream;
@@ -176,7 +176,7 @@ impl Blobs {
         let request = FetchRequest { id: id.to_wire(), offset: held, length: 0 };
         let mut chunks = self.read_from(from, request).await?;
         while held < bytes {
-            let next = timeout(STALLED_AFTER, chunks.message()).await;
+            let next = timeout(STALL_TIMEOUT, chunks.message()).await;
             let Ok(Ok(Some(FetchChunk { data }))) = next else { break };
             held += data.len() as u64;
             if held > bytes || !writer.write(data).await {

@@ -15,7 +15,7 @@ use super::{Blobs, Neighbour, SongError};
 use crate::request;
 
 /// A node that copies says so at least once a second; one that says nothing for this long is not waited for.
-const STALLED_AFTER: Duration = Duration::from_secs(5);
+const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Blobs {
     /// Returns once a majority of the voters, this node counted if it votes, holds the song durably, with the nodes that do.
@@ -62,7 +62,7 @@ impl Blobs {
             let from = self.cluster.own_id();
             let message = HoldRequest { id: id.to_wire().into(), bytes, from };
             let request = signed(&*self.cluster, node.id, message)?;
-            timeout(STALLED_AFTER, self.peers.to(node)?.hold(request)).await.map_err(stalled)?
+            timeout(STALL_TIMEOUT, self.peers.to(node)?.hold(request)).await.map_err(stalled)?
         };
         let mut progress = match ask().await {
             // A channel gives the error of an attempt to connect to the next call if its own caller has gone.
@@ -71,7 +71,7 @@ impl Blobs {
         }
         .into_inner();
         while let Some(told) =
-            timeout(STALLED_AFTER, progress.message()).await.map_err(stalled)??
+            timeout(STALL_TIMEOUT, progress.message()).await.map_err(stalled)??
         {
             if told.durable {
                 return Ok(());

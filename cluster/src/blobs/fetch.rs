@@ -27,7 +27,7 @@ const AT_ONCE: usize = 3;
 const RETRY_FIRST: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// Another node that sends nothing for this long is given up.
-pub(super) const STALLED_AFTER: Duration = Duration::from_secs(5);
+pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// For telling another node that it gave wrong bytes.
 const DOUBT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -178,7 +178,7 @@ impl Blobs {
         let mut chunks = self.read_from(node, request).await?;
         let (mut hasher, mut came) = (blake3::Hasher::new(), 0);
         loop {
-            let next = timeout(STALLED_AFTER, chunks.message()).await;
+            let next = timeout(STALL_TIMEOUT, chunks.message()).await;
             let next = next.map_err(|_| SongError::Incomplete { held: came, bytes })?;
             let Some(chunk) = next.map_err(SongError::Relayed)? else { break };
             came += chunk.data.len() as u64;
@@ -236,7 +236,7 @@ impl Blobs {
                 chunks.map_ok(|chunk| chunk.data).map_err(SongError::Relayed).boxed(),
             )
         };
-        let pulled = self.take(id, bytes, open, STALLED_AFTER, progress).await;
+        let pulled = self.take(id, bytes, open, STALL_TIMEOUT, progress).await;
         if matches!(pulled, Err(SongError::HashMismatch)) {
             self.tell_doubt(from, id).await;
         }
@@ -303,7 +303,7 @@ impl Blobs {
     ) -> Result<Streaming<FetchChunk>, SongError> {
         let request = signed(&*self.cluster, node.id, request).map_err(SongError::Relayed)?;
         let mut client = self.peers.to(node).map_err(SongError::Relayed)?;
-        match timeout(STALLED_AFTER, client.read(request)).await {
+        match timeout(STALL_TIMEOUT, client.read(request)).await {
             Ok(reply) => Ok(reply.map_err(SongError::Relayed)?.into_inner()),
             Err(_) => Err(SongError::Relayed(tonic::Status::deadline_exceeded(
                 "the node does not answer",

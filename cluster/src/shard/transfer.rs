@@ -15,7 +15,7 @@ use super::{Group, ProposeError};
 use crate::raft::types::Types;
 
 /// The target answers a heartbeat within this time, or it is not asked.
-const ANSWER_WITHIN: Duration = Duration::from_millis(500);
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 /// On shutdown another node gets this long to take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -83,7 +83,7 @@ impl Group {
                 }
             }
         };
-        timeout(ANSWER_WITHIN, heard).await.unwrap_or(false)
+        timeout(ANSWER_TIMEOUT, heard).await.unwrap_or(false)
     }
 
     /// Hands leadership over, if this node has it and there is somebody.

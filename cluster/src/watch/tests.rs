@@ -107,7 +107,7 @@ fn a_watcher_that_takes_nothing_is_dropped() {
     assert!(slow.asked() && quick.asked() && idle.asked());
     slow.given();
     quick.given();
-    let later = Instant::now() + SLOW_MAX;
+    let later = Instant::now() + SLOW_TIMEOUT;
     assert_eq!(hub.drop_slow(Instant::now()), 0);
     assert!(quick.asked(), "it has taken its message");
     assert_eq!(hub.drop_slow(later), 1);
