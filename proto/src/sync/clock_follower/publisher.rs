@@ -1,6 +1,6 @@
 //! From what is known of the reference to the time that a player plays by: when it is published first, and when it may step.
 
-use crate::sync::slew::{Holdover, Steered};
+use crate::sync::slew::{Holdover, STEP_NS, Steered};
 use crate::sync::{Estimate, SharedMap};
 
 /// Nothing is published before the clock is known this well, or a new leader's quick bursts are over.
@@ -35,9 +35,11 @@ impl Publisher {
         }
         let first_ns = *self.first_ns.get_or_insert(raw_now_ns);
         let is_settling = raw_now_ns - first_ns < SETTLING_NS;
-        let was_coarse = is_settling
-            && self.off_ns(raw_now_ns, &estimate.map) > SETTLING_STEP_NS.max(estimate.bound_ns());
-        let may_step = epoch != self.epoch || !sounding || was_coarse;
+        let off_ns = self.off_ns(raw_now_ns, &estimate.map);
+        let was_coarse = is_settling && off_ns > SETTLING_STEP_NS.max(estimate.bound_ns());
+        // An estimate from a few probes that were held up may be as far off itself.
+        let is_wrong = off_ns > STEP_NS.max(estimate.sigma_ns.saturating_mul(3));
+        let may_step = epoch != self.epoch || !sounding || was_coarse || is_wrong;
         self.epoch = epoch;
         Some(self.holdover.steer(raw_now_ns, &estimate.map, may_step))
     }
@@ -50,7 +52,7 @@ impl Publisher {
     /// How far what is published is from an estimate, ns.
     fn off_ns(&self, raw_now_ns: i64, estimate: &SharedMap) -> i64 {
         self.holdover.published().map_or(0, |published| {
-            estimate.at(raw_now_ns).since(published.at(raw_now_ns)).as_nanos().abs()
+            estimate.at(raw_now_ns).since(published.at(raw_now_ns)).as_nanos().saturating_abs()
         })
     }
 }

@@ -152,6 +152,20 @@ fn a_coarse_first_estimate_is_put_right_at_once() {
 }
 
 #[test]
+fn only_a_good_measurement_proves_that_the_time_is_far_off() {
+    let mut listener = Listener::new();
+    listener.hears(source(1, 1, 1), &truth(0));
+    listener.listens_for_long();
+    // The first probes to the next leader were held up on their way there.
+    let leads = TimeReply { leads: true, ..reply(source(2, 2, 1)) };
+    (0..2).for_each(|_| listener.takes(leads.clone(), 1, 240 * MILLI, &truth(115 * MILLI)));
+    assert!(listener.off_by(&truth(0)).abs() < 50_000);
+    assert!(listener.published().bound_ns > 115 * MILLI, "and it says how little it knows");
+    listener.hears(source(2, 2, 1), &truth(115 * MILLI));
+    assert!(listener.off_by(&truth(115 * MILLI)).abs() < 50_000);
+}
+
+#[test]
 fn a_new_epoch_steps_even_while_something_sounds() {
     let mut listener = Listener::new();
     listener.hears(source(1, 1, 1), &truth(0));

@@ -5,7 +5,6 @@
 //! the newest estimate, at a rate that nobody hears and that a player's own controller follows. While no estimate comes, it
 //! runs on at the last known drift: holding over.
 
-use super::STEP_NS;
 use crate::sync::SharedMap;
 
 /// How fast an error is let in at most: 200 µs in a second is a third of a cent of pitch, and far below the 500 ppm
@@ -31,8 +30,8 @@ pub struct Steered {
 }
 
 impl Holdover {
-    /// Moves toward `estimate`. `may_step`: nothing sounds, or the clock's epoch was bumped, so that the move may be
-    /// made at once.
+    /// Moves toward `estimate`. `may_step`: nothing sounds, or what was published is known to be wrong, so that the move
+    /// may be made at once.
     pub fn steer(&mut self, raw_now_ns: i64, estimate: &SharedMap, may_step: bool) -> Steered {
         let estimate = estimate.anchored(raw_now_ns);
         let steered = match &self.published {
@@ -52,9 +51,6 @@ impl Holdover {
 fn bend(published: &SharedMap, raw_now_ns: i64, estimate: &SharedMap) -> Steered {
     let here = published.anchored(raw_now_ns);
     let left_ns = estimate.shared.since(here.shared).as_nanos();
-    if left_ns.saturating_abs() > STEP_NS {
-        return Steered { map: *estimate, left_ns: 0 };
-    }
     let rate = (left_ns as f64 * 1e-9 / FADE_SECS).clamp(-SLEW_MAX, SLEW_MAX);
     Steered { map: SharedMap { drift: estimate.drift + rate, ..here }, left_ns }
 }
@@ -97,13 +93,11 @@ mod tests {
     }
 
     #[test]
-    fn a_bumped_epoch_and_a_machine_that_slept_step() {
-        for (offset_ns, may_step) in [(50_000_000, true), (3_600_000_000_000, false)] {
-            let mut holdover = Holdover::default();
-            holdover.steer(0, &map(0, 0.0), false);
-            let steered = holdover.steer(TICK_NS, &map(offset_ns, 0.0), may_step);
-            assert_eq!(steered.map, map(offset_ns, 0.0).anchored(TICK_NS));
-        }
+    fn where_it_may_it_steps() {
+        let mut holdover = Holdover::default();
+        holdover.steer(0, &map(0, 0.0), false);
+        let steered = holdover.steer(TICK_NS, &map(50_000_000, 0.0), true);
+        assert_eq!(steered.map, map(50_000_000, 0.0).anchored(TICK_NS));
     }
 
     proptest! {
