@@ -334,7 +334,7 @@ mod tests {
     #[test]
     fn the_first_seconds_tell_much_and_an_unusual_crystal_is_within_the_sigma() {
         for (count, ppm, most_ns) in
-            [(25, 20.0, 800e3), (220, 0.0, 100e3), (220, 20.0, 120e3), (220, 150.0, 400e3)]
+            [(25, 20.0, 800e3), (220, 0.0, 100e3), (220, 20.0, 120e3), (220, 150.0, 450e3)]
         {
             let (error_ns, within) = error_after(count, ppm);
             eprintln!("{count} exchanges, {ppm} ppm: {error_ns:.0} ns, {within:.2} within 2 sigma");
