@@ -6,35 +6,27 @@ use std::sync::{Arc, OnceLock};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
-use axum::middleware;
 use axum::response::Response;
 use http::StatusCode;
 use tonic::Status;
 use tonic::service::Routes;
 use tower::ServiceExt;
 
-use crate::api::admission::{self, Admission};
+use crate::api::access_log::RAFT_PATHS;
+use crate::api::admission::Admission;
 use crate::api_error::ApiError;
 use crate::browsers::has_grpc_content;
 use crate::formation::Local;
 
 /// All that a node serves, behind who may come in. `main` is set once the node belongs to a cluster.
 pub fn routes(local: &Local, main: Arc<OnceLock<Router>>, admission: Admission) -> Router {
-    Routes::new(local.peer_service())
-        .into_axum_router()
-        .fallback(move |request: Request| {
-            let main = Arc::clone(&main);
-            async move {
-                match main.get() {
-                    Some(router) => match router.clone().oneshot(request).await {
-                        Ok(response) => response,
-                        Err(never) => match never {},
-                    },
-                    None => not_yet(&request),
-                }
-            }
-        })
-        .layer(middleware::from_fn_with_state(Arc::new(admission), admission::check))
+    let raft = Routes::new(local.peer_service()).into_axum_router();
+    let waiting = Router::new().fallback(async |request: Request| not_yet(&request));
+    admission.guard(move |request| {
+        let is_raft = request.uri().path().starts_with(RAFT_PATHS);
+        let router = if is_raft { &raft } else { main.get().unwrap_or(&waiting) };
+        router.clone().oneshot(request)
+    })
 }
 
 fn not_yet(request: &Request) -> Response {

@@ -1,7 +1,6 @@
 //! What the log says of requests, and the id under which each is served.
 
 use axum::extract::Request;
-use axum::middleware::Next;
 use axum::response::Response;
 use jam_proto::error_code;
 use tokio::time::Instant;
@@ -11,7 +10,7 @@ use crate::request::{self, RequestIds};
 use crate::server::Who;
 
 /// Raft's calls: many, and each is one of openraft's own steps.
-const RAFT_PATHS: &str = "/jam.peer.v1.Peer/";
+pub const RAFT_PATHS: &str = "/jam.peer.v1.Peer/";
 const SERVICES: [&str; 9] = [
     "jam.v1.Rooms",
     "jam.v1.Commands",
@@ -26,15 +25,20 @@ const SERVICES: [&str; 9] = [
 const PAGES: [&str; 4] = ["livez", "readyz", "metrics", "audio"];
 
 /// Serves a request that may come in, under an id.
-pub(super) async fn serve(ids: &RequestIds, who: Who, request: Request, next: Next) -> Response {
+pub(super) async fn serve<F: Future<Output = Response>>(
+    ids: &RequestIds,
+    who: Who,
+    request: Request,
+    next: impl FnOnce(Request) -> F,
+) -> Response {
     let path = request.uri().path();
     if path.starts_with(RAFT_PATHS) {
-        return next.run(request).await;
+        return next(request).await;
     }
     let (began, path) = (Instant::now(), shown(path).to_owned());
     let passed_on = (who == Who::Node).then(|| request::of(request.headers())).flatten();
     let id = passed_on.unwrap_or_else(|| ids.next());
-    let response = request::scope(Some(id), next.run(request)).await;
+    let response = request::scope(Some(id), next(request)).await;
     let (id, took_ms) = (display(id), began.elapsed().as_millis() as u64);
     let (status, headers) = (response.status().as_u16(), response.headers());
     let text = |key: &str| headers.get(key).and_then(|value| value.to_str().ok());

@@ -1,14 +1,17 @@
 //! Who may come in. One layer in front of all that a node serves, and one pure function that judges.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
+use axum::Router;
 use axum::body::Body;
-use axum::extract::{Request, State};
-use axum::middleware::Next;
+use axum::extract::Request;
 use axum::response::Response;
+use futures_util::FutureExt;
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use tokio::time::{Instant, sleep};
 use tonic::Status;
+use tower::service_fn;
 
 use super::access_log::{self, shown};
 use super::auth::Token;
@@ -216,6 +219,21 @@ impl Admission {
         }
     }
 
+    /// Has `serve` answer the requests that may come in.
+    pub fn guard<F>(self, serve: impl Fn(Request) -> F + Send + Sync + 'static) -> Router
+    where
+        F: Future<Output = Result<Response, Infallible>> + Send + 'static,
+    {
+        let door = Arc::new((self, serve));
+        Router::new().fallback_service(service_fn(move |request| {
+            let door = door.clone();
+            async move {
+                let next = |request| door.1(request).map(|Ok(response)| response);
+                Ok(check(&door.0, request, next).await)
+            }
+        }))
+    }
+
     fn judge(&self, request: &Request, caller: Option<&Caller>) -> Result<Who, ApiError> {
         let from = caller.map(|caller| RemoteAddress(caller.from));
         let is_forwarded = request.headers().contains_key(FORWARDED_KEY);
@@ -261,10 +279,10 @@ impl Admission {
 
 /// Turns away what a web page may have sent, and who has not the token for what it asks. Each request waits here for its turn
 /// among those of its connection.
-pub async fn check(
-    State(admission): State<Arc<Admission>>,
+async fn check<F: Future<Output = Response>>(
+    admission: &Admission,
     mut request: Request,
-    next: Next,
+    next: impl FnOnce(Request) -> F,
 ) -> Response {
     let caller = request.extensions_mut().remove::<Caller>();
     let from = caller.as_ref().map(|caller| RemoteAddress(caller.from));

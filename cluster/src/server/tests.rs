@@ -3,7 +3,6 @@
 use std::io;
 
 use axum::body::{Body, to_bytes};
-use axum::middleware;
 use axum::routing::{get, post};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join_all};
@@ -21,7 +20,7 @@ mod stuck;
 mod upgraded;
 
 use super::*;
-use crate::api::admission::{self, Admission, Serves};
+use crate::api::admission::{Admission, Serves};
 use crate::config::Access;
 
 const TOKEN: &str = "what clients show";
@@ -86,11 +85,8 @@ impl Open {
             .route("/bytes", post(took))
             .route("/never", get(std::future::pending::<&str>))
             .route("/echo", get(upgraded::answer))
-            .route("/pour", get(upgraded::answer))
-            .layer(middleware::from_fn_with_state(
-                Arc::new(Admission::new(&access, Serves::ALL)),
-                admission::check,
-            ));
+            .route("/pour", get(upgraded::answer));
+        let router = guarded(router, &access);
         let (dial, incoming) = mpsc::unbounded_channel();
         let (stop, stopped) = watch::channel(false);
         tokio::spawn(serve(
@@ -184,6 +180,11 @@ async fn ask(
 
 async fn is_served(client: &Channel) -> bool {
     ask(client, Request::get("http://localhost/readyz"), Body::empty()).await.1 == "ready"
+}
+
+/// The pages, behind who may come in.
+fn guarded(pages: Router, access: &Access) -> Router {
+    Admission::new(access, Serves::ALL).guard(move |request| pages.clone().oneshot(request))
 }
 
 #[tokio::test(start_paused = true)]

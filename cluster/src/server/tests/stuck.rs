@@ -33,10 +33,8 @@ pub async fn open_door(rules: Rules) -> (SocketAddr, Arc<Lines>, watch::Sender<b
     let at = free.and_then(|free| free.local_addr()).expect("a port");
     let listener = world.net.listen(at).await.expect("listens");
     let answering = lines.clone();
-    let open = Arc::new(Admission::new(&Access::default(), Serves::ALL));
-    let router = Router::new()
-        .fallback(move |request| answer(answering.clone(), request))
-        .layer(middleware::from_fn_with_state(open, admission::check));
+    let router = Router::new().fallback(move |request| answer(answering.clone(), request));
+    let router = guarded(router, &Access::default());
     let (stop, stopped) = watch::channel(false);
     tokio::spawn(serve(listener, router, lines.clone(), rules, world.clock.clone(), stopped));
     (at, lines, stop)
