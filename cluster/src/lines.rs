@@ -190,6 +190,12 @@ impl Line {
         })
     }
 
+    /// Sound that is in memory already, as one chunk, once there is room for it.
+    pub async fn whole_sound(self: &Arc<Self>, bytes: Bytes) -> Bytes {
+        let room = self.piece(bytes.len()).await;
+        self.note(bytes, room, true)
+    }
+
     fn note(self: &Arc<Self>, bytes: Bytes, share: Share, may_rest: bool) -> Bytes {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let answer = ends::of_this_task();

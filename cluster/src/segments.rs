@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::quality::Quality;
+use jam_proto::wire::v1::Track;
 use jam_world::World;
 use lru::LruCache;
 use tokio::sync::Semaphore;
@@ -83,16 +84,25 @@ impl Segments {
         if let Some(pack) = self.opened(of, &blob) {
             return Ok(pack);
         }
-        let pack = match of.quality {
-            Quality::Original => match self.find(of).await? {
-                Some(pack) => pack,
-                None => self.make(of, &track).await?,
-            },
-            Quality::Opus(_) => self.rendition(blob).await?,
-        };
-        let pack = Arc::new(pack);
+        // Seldom needed and large: each request for a segment would carry it along.
+        let pack = Arc::new(Box::pin(self.open(of, blob, &track)).await?);
         self.lock_opened().put(of, (blob, pack.clone()));
         Ok(pack)
+    }
+
+    async fn open(
+        &self,
+        of: Rendition,
+        blob: ContentHash,
+        track: &Track,
+    ) -> Result<Pack, SongError> {
+        match of.quality {
+            Quality::Original => match self.find(of).await? {
+                Some(pack) => Ok(pack),
+                None => self.make(of, track).await,
+            },
+            Quality::Opus(_) => self.rendition(blob).await,
+        }
     }
 
     /// What a song is cut into at every quality that this node has: the original first.
@@ -144,7 +154,7 @@ impl Segments {
                 return Ok(bytes);
             }
             if pack.is_uncached() {
-                self.cut_from(of, index).await?;
+                Box::pin(self.cut_from(of, index)).await?;
                 if let Some(bytes) = self.cache.find(of, index, &info.hash) {
                     return Ok(bytes);
                 }

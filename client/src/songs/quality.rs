@@ -70,8 +70,8 @@ pub struct BitrateSelector {
 /// Weights of the newest measurement.
 const FAST_WEIGHT: f64 = 0.5;
 const SLOW_WEIGHT: f64 = 0.15;
-/// A quick measurement of fewer bytes is mostly one of the round trip.
-pub const MEASURED_BYTES_MIN: u64 = 16 << 10;
+/// A quick measurement of fewer bytes is mostly one of the round trip. One full message of a node has a few more.
+pub const MEASURED_BYTES_MIN: u64 = 16_000;
 /// Of what the line carries, the share that a quality may take: to stay with it, and to go up to it.
 const STAY_SHARE: f64 = 0.9;
 const UP_SHARE: f64 = 0.6;

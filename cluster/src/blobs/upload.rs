@@ -299,6 +299,9 @@ impl Blobs {
 
     /// The track, also if this node is a moment behind.
     pub(crate) async fn committed(&self, id: &TrackId) -> Result<Track, SongError> {
+        if let Some(track) = self.cluster.track(id) {
+            return Ok(track);
+        }
         let applied = async {
             loop {
                 let applied = self.applied.notified();

@@ -1,13 +1,11 @@
 //! Audio over plain HTTP: originals and segments, under names that say what they hold. So they never change, and
 //! whatever caches HTTP may stand in front. `private`, since a token may be asked for: a cache that is meant to share says so itself.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::Response;
-use futures_util::stream;
 use http::{Extensions, HeaderMap, StatusCode, header};
 use jam_media::{picture_type, song_type};
 use jam_proto::ids::TrackId;
@@ -94,19 +92,14 @@ pub(super) async fn segment(
         let source = line.source(pages.segments.length(of, index).await?).await;
         Ok((pages.segments.segment(of, index, &wanted).await?, source))
     };
-    let (bytes, source) = match found.await {
+    let (bytes, _source) = match found.await {
         Ok(found) => found,
         Err(error) => return refused(error),
     };
     match Part::of(&headers, bytes.len() as u64) {
         Ok(part) => {
             let bytes = bytes.slice(part.first as usize..part.end as usize);
-            let length = bytes.len();
-            let whole = stream::once(async move {
-                drop(source);
-                Ok::<_, Infallible>(bytes)
-            });
-            part.respond(Body::from_stream(line.sound(length, whole)), UNNAMED, &hash)
+            part.respond(Body::from(line.whole_sound(bytes).await), UNNAMED, &hash)
         }
         Err(refusal) => *refusal,
     }

@@ -21,8 +21,9 @@ use crate::lines::Lines;
 use crate::packs::Rendition;
 use crate::server::RemoteAddress;
 
-/// Bytes of one message: a listener measures its line by what has come, and sees only whole ones.
-const CHUNK_BYTES: usize = 16 << 10;
+/// Bytes of one message: a listener measures its line by what has come, and sees only whole ones. With the 8 bytes in front of them they
+/// fill one frame of HTTP/2.
+const CHUNK_BYTES: usize = (16 << 10) - 8;
 /// What is around them.
 const AROUND_BYTES: usize = 96;
 /// Messages that are given to the connection together. Each piece costs a turn of its task, and a system call.
