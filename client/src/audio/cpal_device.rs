@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
+use std::time::Duration;
 
 use cpal::traits::{DeviceTrait, HostTrait, StreamTrait};
 use cpal::{
@@ -48,6 +49,8 @@ const BUFFER_FRAMES: u32 = 1024;
 const BUFFER_RATE: u32 = 48_000;
 const RATES: [u32; 2] = [48_000, 44_100];
 const UPDATE_EVERY_NS: i64 = 200_000_000;
+/// When a device has not woken its thread for so long, cpal asks what is wrong with it. Some do not report every underrun by themselves.
+const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Why a stream is gone.
 const UNPLUGGED: u8 = 1;
@@ -261,7 +264,7 @@ fn start<T: SizedSample + FromSample<f32>>(
             // If sound stops coming through, the player opens the device anew.
             _ => {}
         },
-        None,
+        Some(POLL_TIMEOUT),
     )
 }
 
