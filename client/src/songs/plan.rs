@@ -1,7 +1,7 @@
 //! What to fetch, in which order: what sounds first, first.
 //!
-//! The segment that is due, then what follows within half a minute, then the rest of the song and the head of the next one;
-//! then more, as far as the cache reaches, and last what has sounded already.
+//! The segment that is due, then what follows within half a minute, then the first segment of the next song, which a
+//! skip needs at once; then the rest of both; then more, as far as the cache reaches, and last what has sounded already.
 //!
 //! Pure: a plan is made anew whenever something has come, or what is wanted has changed.
 
@@ -76,10 +76,8 @@ pub fn plan(
     };
     let left_s = (first.frames - first.frame.min(first.frames)) / u64::from(first.rate.max(1));
     plan.range(first, first.frame, near(first, NEAR_S));
-    if let Some(next) = wishes.get(1)
-        && left_s < NEAR_S
-    {
-        plan.range(next, next.frame, near(next, NEAR_S - left_s));
+    if let Some(next) = wishes.get(1) {
+        plan.range(next, next.frame, near(next, NEAR_S.saturating_sub(left_s).max(1)));
     }
     plan.range(first, first.frame, first.frames);
     if let Some(next) = wishes.get(1) {
@@ -241,8 +239,10 @@ mod tests {
         let segments = |number, indexes: std::ops::Range<usize>| {
             indexes.map(move |index| FetchJob::Segment(track(number), Quality::Original, index))
         };
-        let due: Vec<FetchJob> = segments(1, 1..12)
-            .chain(segments(2, 0..8))
+        let due: Vec<FetchJob> = segments(1, 1..8)
+            .chain(segments(2, 0..1))
+            .chain(segments(1, 8..12))
+            .chain(segments(2, 1..8))
             .chain(segments(3, 0..2))
             .chain(segments(1, 0..1))
             .collect();
