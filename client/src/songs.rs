@@ -13,6 +13,7 @@ pub(crate) mod order;
 pub mod plan;
 pub mod playlist;
 pub mod quality;
+mod receipt;
 mod rendition_reader;
 mod retry_queue;
 mod scrub;

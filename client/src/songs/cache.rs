@@ -101,7 +101,7 @@ impl SongCache {
     pub async fn run(self: Arc<Self>, wanted: watch::Receiver<Vec<WantedTrack>>) {
         tokio::select! {
             () = self.keep_fetched(wanted) => {}
-            () = self.keep_checked() => {}
+            _ = async { tokio::join!(self.keep_checked(), self.earn_receipt()) } => {}
         }
     }
 

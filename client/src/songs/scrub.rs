@@ -47,7 +47,7 @@ impl SongCache {
     }
 
     /// The one behind the last one; the first one behind the very last.
-    fn next_ready(&self, last: Option<Place>) -> Option<(Place, Arc<LocalRendition>)> {
+    pub(super) fn next_ready(&self, last: Option<Place>) -> Option<(Place, Arc<LocalRendition>)> {
         let mut first = None;
         let mut next: Option<(Place, Arc<LocalRendition>)> = None;
         for (track, known) in self.known.load().iter() {

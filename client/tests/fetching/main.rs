@@ -198,6 +198,20 @@ async fn what_goes_bad_in_the_cache_is_fetched_again_and_never_heard() {
 }
 
 #[tokio::test]
+async fn a_listener_with_a_full_cache_fetches_one_segment_for_its_receipt() {
+    let song = Song::new();
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let (node, address) = Node::start(&song, Mood::Well).await;
+    let start = || Listening::start(folder.path(), vec![address.clone()], vec![song.wish(0)]);
+    start().until_here(&song.track(), 0, FRAMES).await;
+    let (asked, again) = (node.asked(), start());
+    while again.cache.receipt() != RECEIPT {
+        tokio::task::yield_now().await;
+    }
+    assert_eq!(node.asked(), asked + 1);
+}
+
+#[tokio::test]
 async fn a_hole_is_silence_and_said_so() {
     let song = Song::new();
     let folder = tempfile::tempdir().expect("a temporary folder");
