@@ -23,7 +23,7 @@ const SONG_SECS: f64 = 30.0;
 const SONG_RATE: u32 = 48_000;
 /// Keys are pressed about a second apart, at any moment of a sound card's portions.
 const APART_MS: std::ops::RangeInclusive<i64> = 900..=1100;
-/// After which listeners have all songs, and the leader knows what they need.
+/// After which the leader knows what the listeners need.
 const SETTLED_SECS: f64 = 8.0;
 /// The shortest silence that is a pause.
 const PAUSE_NS: i64 = 200_000_000;
@@ -87,6 +87,8 @@ impl Keys {
         }
         let runtime = Runtime::new()?;
         let (_links, detours) = runtime.block_on(far_away(&cluster, self.rtt_ms))?;
+        fill_cache(&cluster, &room, "ann")?;
+        fill_cache(&cluster, &room, "bob")?;
         cluster.jam(&["play", &room])?;
         let card = self.card.clone().map_or(Card::Virtual, Card::Alsa);
         let join = |user: &str| {
@@ -132,6 +134,14 @@ fn make_songs(dir: &Path) -> anyhow::Result<Vec<PathBuf>> {
         Ok(path)
     };
     (1..=SONGS).map(make).collect()
+}
+
+/// Has a user fetch the songs from nearby. From far away a new WAV for each skip would take longer than the keys are apart.
+fn fill_cache(cluster: &LocalCluster, room: &str, user: &str) -> anyhow::Result<()> {
+    let join = ["join", room, "--headless", "--output=virtual", "--for=3"];
+    let ended = cluster.command(user).args(join).output()?;
+    anyhow::ensure!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
+    Ok(())
 }
 
 /// Links to all nodes that take half of `rtt_ms` each way, and the detours over them.

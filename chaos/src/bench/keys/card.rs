@@ -40,16 +40,42 @@ impl Card {
             return Ok(Recording::open(wav)?);
         }
         let index = fs::read_to_string(wav.with_extension("idx")).context("it played nothing")?;
-        let starts = index.lines().filter_map(|line| line.strip_prefix("start "));
-        let [start_ns, rate, "0"] = starts.flat_map(str::split_whitespace).collect::<Vec<_>>()[..]
-        else {
-            bail!("the card ran dry; measure again while nothing else runs");
-        };
-        let (start_ns, rate): (u64, f64) = (start_ns.parse()?, rate.parse()?);
         let bytes = fs::read(wav.with_extension("s16"))?;
-        let samples = bytes.as_chunks().0.iter().map(|pair| f32::from(i16::from_le_bytes(*pair)));
-        let frames = samples.len().max(1) as u64;
-        let index = vec![(0, start_ns), (frames, start_ns + (frames as f64 * 1e9 / rate) as u64)];
-        Ok(Recording::from_parts(rate.round() as u32, samples.collect(), index))
+        let frames = bytes.as_chunks().0;
+        let starts = index.lines().filter_map(|line| line.strip_prefix("start ")).map(Start::parse);
+        let starts = starts.collect::<anyhow::Result<Vec<_>>>()?;
+        let first = starts.first().context("it played nothing")?;
+        let ends = starts.iter().skip(1).map(|next| next.frame).chain([frames.len()]);
+        let mut samples = Vec::with_capacity(frames.len());
+        for (start, end) in starts.iter().zip(ends) {
+            // While it had run dry it was silent.
+            samples.resize(((start.at_ns - first.at_ns) as f64 * first.rate / 1e9) as usize, 0.0);
+            let played = frames.get(start.frame..end).context("its index is of other sound")?;
+            samples.extend(played.iter().map(|frame| f32::from(i16::from_le_bytes(*frame))));
+        }
+        if starts.len() > 1 {
+            eprintln!("the card of {} ran dry {} times", wav.display(), starts.len() - 1);
+        }
+        let last = samples.len().max(1) as u64;
+        let last_ns = first.at_ns + (last as f64 * 1e9 / first.rate) as u64;
+        let index = vec![(0, first.at_ns), (last, last_ns)];
+        Ok(Recording::from_parts(first.rate.round() as u32, samples, index))
+    }
+}
+
+/// The plugin started to play.
+struct Start {
+    at_ns: u64,
+    rate: f64,
+    /// Of its file.
+    frame: usize,
+}
+
+impl Start {
+    fn parse(words: &str) -> anyhow::Result<Self> {
+        let [at_ns, rate, frame] = words.split_whitespace().collect::<Vec<_>>()[..] else {
+            bail!("the card's index has the line 'start {words}'");
+        };
+        Ok(Self { at_ns: at_ns.parse()?, rate: rate.parse()?, frame: frame.parse()? })
     }
 }
