@@ -10,6 +10,7 @@ mod leader;
 mod listeners;
 mod prepare;
 mod segment;
+mod stream;
 
 use std::path::Path;
 
@@ -33,6 +34,11 @@ pub enum Bench {
         after_help = "Example:\n  jam-chaos bench prepare --servers 127.0.0.1:7701 --room 2345-6789-ABCD --prefix a-load-generator- --sessions 0-99,1000"
     )]
     Prepare(prepare::Prepare),
+    /// Measure writes of many prepared sessions in one stream, and print the figures as JSON
+    #[command(
+        after_help = "Example:\n  jam-chaos bench stream --server 127.0.0.1:7701 --room 2345-6789-ABCD --prefix a-load-generator- --writers 64"
+    )]
+    Stream(stream::Stream),
     /// Print which of the given nodes leads, counted from 0
     #[command(after_help = "Example:\n  jam-chaos bench leader 127.0.0.1:7701 127.0.0.1:7702")]
     Leader(leader::Leader),
@@ -58,6 +64,7 @@ impl Bench {
             Self::Curve(curve) => curves::run(curve, output),
             Self::Segment(segment) => segment.run(),
             Self::Prepare(prepare) => block_on(prepare.run()),
+            Self::Stream(stream) => block_on(stream.run()),
             Self::Leader(leader) => {
                 println!("{}", block_on(leader.find())?);
                 Ok(())

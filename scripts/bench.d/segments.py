@@ -1,4 +1,4 @@
-"""segments.py --peers DIR --bin DIR --song FILE [--runs N] [--secs S] [--clients N,…]: one segment of a song, again and again, from a
+"""segments.py --peers DIR --bin DIR --targets FILE,… --song FILE [--runs N] [--secs S] [--clients N,…]: one segment of a song, again and again, from a
 cluster by gRPC and by HTTP; the same bytes from nginx as a range of a file, and from a bare tonic server as one message.
 
 One JSON line as the harness's own scripts print; DIR is the harness's folder. Needs nginx, and release builds of jamd, jam and
@@ -9,6 +9,7 @@ import argparse, json, os, shutil, subprocess, sys
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
 parser.add_argument("--peers", required=True)
 parser.add_argument("--bin", required=True)
+parser.add_argument("--targets", required=True, help="what the harness is told of each build of Jam")
 parser.add_argument("--song", required=True)
 parser.add_argument("--runs", type=int, default=5)
 parser.add_argument("--secs", type=float, default=4)
@@ -18,7 +19,6 @@ options = parser.parse_args()
 sys.path.insert(0, options.peers)
 from common import Target, emit, free_ports, loader, ratios, run_loader, summarise, wait_port, workdir
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 NGINX = """daemon off; user root; worker_processes auto; pid {dir}/pid; error_log {dir}/errors;
 events {{ worker_connections 1024; }}
 http {{ access_log off; sendfile on; tcp_nopush on; keepalive_requests 1000000000; default_type application/octet-stream;
@@ -31,8 +31,9 @@ METRICS = ["MB_s", "request_ms.p50", "request_ms.p99", "whole_ms.p50", "whole_ms
 song = os.path.abspath(options.song)
 segment = json.loads(subprocess.run([f"{options.bin}/jam-chaos", "bench", "segment", song], stdout=subprocess.PIPE, check=True).stdout)
 size, folder, servers = segment["bytes"], workdir(options.dir), []
-jam = Target(f"{HERE}/jam.json", {"bin": options.bin})
-jam.d["setup"].append(["{bin}/jam", "--servers", "{servers}", "--state-dir", "{dir}/host", "add", "{room}", song])
+jams = [Target(spec, {"bin": options.bin}) for spec in options.targets.split(",")]
+for jam in jams:
+    jam.d["setup"].append(["{bin}/jam", "--servers", "{servers}", "--state-dir", "{dir}/host", "add", "{room}", song])
 
 
 def requests(name, value):
@@ -42,7 +43,8 @@ def requests(name, value):
 
 
 try:
-    jam.start(options.dir)
+    for jam in jams:
+        jam.start(options.dir)
     nginx_port, tonic_port = free_ports(2)
     with open(f"{folder}/conf", "w") as conf:
         conf.write(NGINX.format(dir=folder, port=nginx_port))
@@ -58,12 +60,13 @@ try:
     path = f"/audio/{segment['track']}/original/{segment['index']}/{segment['hash']}"
     cases = {
         "nginx": (["http-range", "--addr", f"127.0.0.1:{nginx_port}", "--path", "/segment", *ranged], lambda: [nginx.pid]),
-        "jam HTTP": (["http-range", "--addr", jam.addrs[0], "--path", path, *ranged], jam.pids),
         "tonic": (["grpc-stream", "--addrs", f"127.0.0.1:{tonic_port}", "--path", "/peer.Chunks/Stream", "--field", "1=u:1",
                    "--field", f"2=u:{size}"], lambda: [tonic.pid]),
-        "jam": (["grpc-stream", "--addrs", ",".join(jam.addrs), "--path", "/jam.v1.Segments/Segment", "--field", f"1=x:{segment['track']}",
-                 "--field", f"3=u:{segment['index']}", "--field", f"4=x:{segment['hash']}"], jam.pids),
     }
+    fields = ["--field", f"1=x:{segment['track']}", "--field", f"3=u:{segment['index']}", "--field", f"4=x:{segment['hash']}"]
+    for jam in jams:
+        cases[f"{jam.name} HTTP"] = (["http-range", "--addr", jam.addrs[0], "--path", path, *ranged], jam.pids)
+        cases[jam.name] = (["grpc-stream", "--addrs", ",".join(jam.addrs), "--path", "/jam.v1.Segments/Segment", *fields], jam.pids)
     runs = {}
     for _ in range(options.runs):
         for name, (arguments, pids) in cases.items():
@@ -76,7 +79,8 @@ finally:
     for server in servers:
         server.terminate()
         server.wait(10)
-    jam.close()
+    for jam in jams:
+        jam.close()
     shutil.rmtree(folder, ignore_errors=True)
 results = {name: {case: {k: v for k, v in summarise(rows, METRICS).items() if v is not None} for case, rows in cases.items()} for name, cases in runs.items()}
 emit("segments", secs=options.secs, bytes=size, results=results, ratios=ratios(results))
