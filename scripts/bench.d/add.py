@@ -1,10 +1,10 @@
 """add.py --bin DIR [--runs N] [--dir DIR] [--songs KIND:SECS,…]: how soon a new song is acknowledged by a cluster of three nodes on this machine,
-beside the time that copying the same bytes durably to three folders takes.
+beside the time that copying the same bytes durably to three folders takes; and how soon two listeners hear it who wait in an empty room.
 
 Prints a Markdown table. The songs are made by ffmpeg, pink noise in one ear and a tone in the other, and kept in --dir for the next time.
 --bin has jamd and jam.
 """
-import argparse, json, os, re, shutil, statistics, subprocess, tempfile, threading, time, urllib.request
+import argparse, json, os, re, shutil, statistics, struct, subprocess, tempfile, threading, time, urllib.request
 
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
 parser.add_argument("--bin", required=True)
@@ -65,6 +65,19 @@ class Cluster:
             raise SystemExit(f"add: jam {words[0]} failed: {done.stderr or done.stdout}")
         return done.stdout
 
+    def heard_after(self, song):
+        """Seconds from the start of `jam add` until both listeners of an empty room hear the song."""
+        room = json.loads(self.run("create", "empty"))["room"]
+        self.run("play", room)
+        wavs = [f"{self.folder}/{room}-{user}.wav" for user in ("ann", "bob")]
+        join = lambda wav: [*self.jam, "--cache-dir", f"{wav}.cache", "join", room, "--headless", "--for", "4", "--output", f"wav:{wav}"]
+        listeners = [subprocess.Popen(join(wav), stdout=subprocess.DEVNULL) for wav in wavs]
+        time.sleep(2)
+        began_ns = time.monotonic_ns()
+        self.run("add", room, song)
+        [listener.wait() for listener in listeners]
+        return (max(map(first_sound_ns, wavs)) - began_ns) / 1e9
+
     def judged_ms(self):
         """What the nodes' logs say of each song: how long it was checked, decoded, measured and cut once its last byte was there."""
         found = []
@@ -84,6 +97,25 @@ class Cluster:
             node.wait()
 
 
+def first_sound_ns(wav):
+    """When a virtual sound card, stereo at 48 kHz, played its first frame that is not silent."""
+    with open(wav, "rb") as sound, open(f"{wav}.idx", "rb") as index:
+        samples, marks = sound.read().partition(b"data")[2][4:], list(struct.iter_unpack("<QQ", index.read()))
+    heard = samples.lstrip(b"\0")
+    if not heard:
+        raise SystemExit("add: a listener heard nothing within two seconds")
+    first = (len(samples) - len(heard)) // 4
+    frame, at_ns = min(marks, key=lambda mark: abs(mark[0] - first))
+    return at_ns + (first - frame) * 1e9 / 48000
+
+
+def retag(plain, song, title):
+    """Other bytes each time, or the cluster has them."""
+    subprocess.run(["ffmpeg", "-nostdin", "-v", "error", "-y", "-i", plain, "-c", "copy", "-metadata", f"title={title}", song], check=True)
+    os.sync()
+    return song
+
+
 def copy_durably(path, folder):
     """What three nodes at least have to do: all bytes to three disks, at one time."""
     def one(number):
@@ -101,10 +133,12 @@ def copy_durably(path, folder):
 
 
 def words(values):
+    if not values:
+        return ""
     return f"{statistics.median(values):.2f}" + (f" [{min(values):.2f}–{max(values):.2f}]" if len(values) > 1 else "")
 
 
-print("| song | MB | `jam add`, s | of which judged behind the last byte, s | copied durably to three folders, s | most memory of a node, MB |\n| --- | --- | --- | --- | --- | --- |")
+print("| song | MB | `jam add`, s | of which judged behind the last byte, s | copied durably to three folders, s | most memory of a node, MB | heard by all, s |\n| --- | --- | --- | --- | --- | --- | --- |")
 with tempfile.TemporaryDirectory(dir=options.dir) as folder:
     for kind, secs in (song.split(":") for song in options.songs.split(",")):
         plain, song = song_of(kind, secs), f"{folder}/song.{kind}"
@@ -113,16 +147,15 @@ with tempfile.TemporaryDirectory(dir=options.dir) as folder:
         try:
             added, copied = [], []
             for run in range(options.runs if int(secs) < 3600 else 1):
-                # Other bytes each time, or the cluster has them.
-                subprocess.run(["ffmpeg", "-nostdin", "-v", "error", "-y", "-i", plain, "-c", "copy", "-metadata", f"title=run {run}", song], check=True)
-                os.sync()
+                retag(plain, song, f"run {run}")
                 began = time.monotonic()
                 cluster.run("add", cluster.room, song)
                 added.append(time.monotonic() - began)
                 copied.append(copy_durably(song, folder))
             judged, memory, size = [ms / 1000 for ms in cluster.judged_ms()], cluster.memory_mb(), os.path.getsize(song) / 1e6
+            heard = [cluster.heard_after(retag(plain, song, f"heard {run}")) for run in range(options.runs) if kind == "mp3"]
         finally:
             cluster.close()
         length = f"{int(secs) // 60} min" if int(secs) >= 60 else f"{secs} s"
-        print(f"| {kind.upper()}, {length} | {size:.0f} | {words(added)} | {words(judged)} | {words(copied)} | {memory:.0f} |", flush=True)
+        print(f"| {kind.upper()}, {length} | {size:.0f} | {words(added)} | {words(judged)} | {words(copied)} | {memory:.0f} | {words(heard)} |", flush=True)
         shutil.rmtree(f"{folder}/cluster")
