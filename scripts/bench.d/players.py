@@ -39,12 +39,12 @@ def cores(pids, secs=2):
 
 
 class Way:
-    """A poor path to each of `ports`."""
+    """A poor path, as lag.py names them, to each of `ports`."""
 
-    def __init__(self, ports):
+    def __init__(self, path, ports):
         self.ports = {port: free_port() for port in ports}
         ways = [f"{there}={port}" for port, there in self.ports.items()]
-        self.process = quiet([sys.executable, f"{HERE}/lag.py", *ways])
+        self.process = quiet([sys.executable, f"{HERE}/lag.py", path, *ways])
 
     def wait(self):
         for port in self.ports.values():
@@ -95,7 +95,8 @@ class Jam:
                     self.nodes[n - 1] = quiet([*command, "--peers", peers], log)
 
     def serve(self, poor_path):
-        """The song plays in a room of its own. What the nodes do once with a song they have done."""
+        """The song plays in a room of its own. What the nodes do once with a song they have done. Returns the command of a player that
+        is near, and of one behind the poor path."""
         for home in self.homes:
             shutil.rmtree(home, ignore_errors=True)
             os.mkdir(home)
@@ -108,22 +109,23 @@ class Jam:
                 raise SystemExit(f"sync: the nodes are still busy with the song after {IDLE_SECS_MAX} s")
         detours = ""
         if poor_path:
-            self.way = Way(self.ports)
+            self.way = Way(poor_path, self.ports)
             self.way.wait()
             detours = ",".join(f"127.0.0.1:{port}=127.0.0.1:{there}" for port, there in self.way.ports.items())
         self.command("play", room)
         # rig.py puts the player's number for {k}.
         home = self.folder + "/player{k}"
         command = f"{self.bin}/jam --servers {self.servers} --state-dir {home}/state --cache-dir {home}/cache join {room} --headless"
-        return command + (f" --connect-to {detours}" if detours else "") + f" --trace {home}/player{{k}}.trace"
+        command += f" --trace {home}/player{{k}}.trace"
+        return command, command + (f" --connect-to {detours}" if detours else "")
 
     def left_over(self):
         return glob.glob(f"{self.folder}/player*/*.trace") + glob.glob(f"{self.folder}/*.log")
 
     def counted(self):
-        """The underruns and jumps that each player knows of."""
+        """The underruns and jumps that each player knows of, and the bound on its error that it stated last."""
         last = [open(f"{home}/{os.path.basename(home)}.trace").read().splitlines()[-1] for home in self.homes]
-        return [{what: json.loads(line)[what] for what in ("underruns", "jumps")} for line in last]
+        return [{what: json.loads(line)[what] for what in ("underruns", "jumps", "bound_ns")} for line in last]
 
     def kill_one(self):
         leader = self.command("cluster", "status")["leader"]
@@ -171,10 +173,10 @@ class Snapcast:
         self.source = quiet(["sh", "-c", 'exec cat "$0" 1<>"$1"', self.raw, fifo])
         port = self.port
         if poor_path:
-            self.way = Way([port])
+            self.way = Way(poor_path, [port])
             self.way.wait()
             port = self.way.ports[port]
-        return f"snapclient -h 127.0.0.1 -p {port} -i {{k}} --hostID bench{{k}} --player alsa --logsink stdout"
+        return [f"snapclient -h 127.0.0.1 -p {to} -i {{k}} --hostID bench{{k}} --player alsa --logsink stdout" for to in (self.port, port)]
 
     def left_over(self):
         return [f"{self.folder}/server.log"]

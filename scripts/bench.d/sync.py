@@ -34,7 +34,12 @@ class Row:
     # What happens to the servers: after how many seconds, and what.
     steps: tuple = ()
     is_long: bool = False
-    poor_path: bool = False
+    # As lag.py names it.
+    poor_path: str = ""
+    # The 99th percentile is also told from these seconds on.
+    early_secs: tuple = ()
+    # Players that do not take the poor path.
+    near: int = 0
     loops: int = 0
 
 
@@ -45,7 +50,9 @@ ROWS = {
     "failover": Row("kill -9 of the leader", mark="kill -9", steps=((EVENT_SECS, "kill_one"), (EVENT_SECS, "mend"))),
     "restart": Row("kill -9 of all servers", mark="kill -9", steps=((EVENT_SECS, "kill_all"), (EVENT_SECS + RESTART_SECS, "mend"))),
     "ppm": Row("clocks +80, −80, 0 ppm", settle_secs=20, ppm="80,-80,0", is_long=True),
-    "jitter": Row("20 ± 10 ms, 1 % stalls", settle_secs=40, poor_path=True),
+    "jitter": Row("20 ± 10 ms, 1 % stalls", settle_secs=40, poor_path="jitter", early_secs=(5, 10)),
+    "wifi": Row("bursts of 2 to 80 ms", poor_path="wifi"),
+    "unequal": Row("one is 5 ms up, 40 ms down", poor_path="unequal", near=2),
     "load": Row("beside 3 busy loops", loops=3),
 }
 
@@ -54,14 +61,14 @@ def measure(row, system, secs, options, work):
     """Plays one row to one system, in `work`; what rig.py told, and what happened to the servers when."""
     rig, loops = None, []
     try:
-        command = system.serve(row.poor_path)
+        near, far = system.serve(row.poor_path)
         for _ in range(row.loops):
             loops.append(quiet(["sh", "-c", "while :; do :; done"]))
         flags = ["--secs", str(secs), "--ppm", row.ppm, "--delay", row.delays, "--skip", "0", "--out", work]
         for event in row.signals:
             flags += ["--event", event]
         with open(f"{work}/rig.txt", "w") as told:
-            rig = quiet([sys.executable, f"{options.rig}/rig.py", *flags, *[command] * 3], told)
+            rig = quiet([sys.executable, f"{options.rig}/rig.py", *flags, *[near] * row.near, *[far] * (3 - row.near)], told)
         happened = perform(row, system, rig, work)
     except BaseException:
         # It stops its players on Ctrl-C alone.
@@ -118,6 +125,9 @@ def judge(row, system, work, told, happened, options):
         "counted": system.counted(),
         "told": told,
     }
+    for secs in row.early_secs:
+        early = [us for at, us in spreads if us is not None and at - half_ns >= heard_ns + secs * 1e9]
+        result.setdefault("early_p99_us", {})[secs] = heard.figures(early)["p99_us"]
     if row.signals:
         result["players"][2].pop("longest_gap_ms")
         result["back_within_100_us_secs"] = heard.back_within_100_us(told, "CONT")
@@ -164,6 +174,8 @@ def medians(results, *path):
 
 def remarks(results):
     """What else is to be said of a row's runs of one system: the worst of them."""
+    if not results:
+        return
     silent = sum("spread" not in result for result in results)
     if silent:
         yield f"nothing heard together in {silent} of {len(results)} runs"
@@ -175,6 +187,11 @@ def remarks(results):
     if any("back_within_100_us_secs" in result for result in results):
         back = [result["back_within_100_us_secs"] for result in results]
         yield "not back within 0.1 ms" if None in back else f"back within 0.1 ms in {max(back):.2f} s"
+    for secs in results[0].get("early_p99_us", ()) if results else ():
+        yield f"p99 after {secs} s: {medians(results, 'early_p99_us', secs)[0]}"
+    bounds = [player["bound_ns"] for result in results for player in result["counted"]]
+    if bounds:
+        yield f"stated bound {number(max(bounds) / 1e3)} µs"
     moved = [change["max_us"] for result in results for change in result.get("phase", {}).values()]
     if moved:
         yield f"phase change ≤ {number(max(moved))} µs"
@@ -222,6 +239,7 @@ def arguments():
     parser.add_argument("--secs", type=int, default=300, help="how long the steady rows last, of which ppm is one (300)")
     parser.add_argument("--brief-secs", type=int, default=90, help="how long the others last, from 40 on (90)")
     parser.add_argument("--runs", type=int, default=1)
+    parser.add_argument("--snapcast-runs", type=int, help="how many of the runs Snapcast takes part in (all)")
     parser.add_argument("--out", default="target/bench/sync")
     options = parser.parse_args()
     options.rows = options.rows.split(",")
@@ -259,7 +277,7 @@ def main():
             systems[name] = system(options, f"{folder}/{name}", raw)
         for run in range(options.runs):
             for name in options.rows:
-                for system in systems:
+                for system in systems if options.snapcast_runs is None or run < options.snapcast_runs else ["jam"]:
                     work = f"{cards}/{name}-{system}-{run + 1}"
                     os.mkdir(work)
                     told, happened = measure(ROWS[name], systems[system], secs[name], options, work)
