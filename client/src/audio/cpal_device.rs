@@ -49,7 +49,7 @@ const BUFFER_FRAMES: u32 = 1024;
 const BUFFER_RATE: u32 = 48_000;
 const RATES: [u32; 2] = [48_000, 44_100];
 const UPDATE_EVERY_NS: i64 = 200_000_000;
-/// When a device has not woken its thread for so long, cpal asks what is wrong with it. Some do not report every underrun by themselves.
+/// When an ALSA device has not woken its thread for so long, cpal checks its state. Some devices do not report every underrun.
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Why a stream is gone.
@@ -75,7 +75,11 @@ fn outputs_of(host: &cpal::Host) -> Result<Vec<OutputInfo>, AudioError> {
 }
 
 fn is_silent(id: &cpal::DeviceId) -> bool {
-    id.host().name().eq_ignore_ascii_case("alsa") && alsa::is_silent(id.id())
+    is_alsa(id.host()) && alsa::is_silent(id.id())
+}
+
+fn is_alsa(host: cpal::HostId) -> bool {
+    host.name().eq_ignore_ascii_case("alsa")
 }
 
 impl CpalDevice {
@@ -144,7 +148,7 @@ pub(crate) fn open_host(name: Option<&str>) -> Result<cpal::Host, AudioError> {
     let hosts = cpal::available_hosts();
     let Some(name) = name else {
         // cpal's own default is another host where more of them are built in.
-        let alsa = hosts.iter().find(|host| host.name().eq_ignore_ascii_case("alsa"));
+        let alsa = hosts.iter().find(|host| is_alsa(**host));
         return alsa.map_or_else(
             || Ok(cpal::default_host()),
             |host| cpal::host_from_id(*host).map_err(AudioError::Devices),
@@ -240,6 +244,8 @@ fn start<T: SizedSample + FromSample<f32>>(
     let (xruns, lost) = (feed.xruns(), Arc::clone(lost));
     let mut stereo = [0.0; BLOCK_FRAMES * CHANNELS];
     let mut raised = false;
+    // Other hosts take the timeout as their limit for opening the device, which may need seconds.
+    let timeout = device.id().is_ok_and(|id| is_alsa(id.host())).then_some(POLL_TIMEOUT);
     device.build_output_stream::<T, _, _>(
         config,
         move |out, info| {
@@ -264,7 +270,7 @@ fn start<T: SizedSample + FromSample<f32>>(
             // If sound stops coming through, the player opens the device anew.
             _ => {}
         },
-        Some(POLL_TIMEOUT),
+        timeout,
     )
 }
 
