@@ -1,6 +1,6 @@
 //! The node's doors: one file for each gRPC service, and what they share.
 
-pub mod access_log;
+pub(crate) mod access_log;
 pub(crate) mod admission;
 pub(crate) mod auth;
 pub(crate) mod clocks;
