@@ -14,6 +14,8 @@ parser.add_argument("--secs", type=float, default=10)
 parser.add_argument("--clients", default="1,16,64")
 parser.add_argument("--dir", help="parent of the scratch folder")
 options = parser.parse_args()
+if 2 * options.runs * sum(map(int, options.clients.split(","))) > 3000:
+    parser.error("jam.json opens 3,000 sessions for this, and each run takes two for each client; ask for fewer")
 sys.path.insert(0, options.peers)
 from common import Target, run_loader
 
@@ -51,8 +53,8 @@ class Adding:
         return self.added
 
 
-def write(jam, clients):
-    return run_loader(["grpc-unary", *jam.unary(), "--clients", clients, "--warmup", 1, "--secs", options.secs, "--salt", write.calls], jam.pids(), options.secs)
+def write(jam, clients, first_session):
+    return run_loader(["grpc-unary", *jam.unary(), "--clients", clients, "--warmup", 1, "--secs", options.secs, "--salt", first_session], jam.pids(), options.secs)
 
 
 def metric(jam, node, name):
@@ -87,13 +89,14 @@ try:
     # The nodes have another working directory.
     jam.start(options.dir and os.path.abspath(options.dir))
     # Each loader's clients have numbers of their own, for which jam.json opens sessions.
-    write.calls = 0
+    first_session = 0
     for _ in range(options.runs):
         for clients in options.clients.split(","):
             for what in ("at rest", "taking songs in"):
                 adding = Adding(jam) if what != "at rest" else None
                 try:
-                    run = write(jam, clients)
+                    run = write(jam, clients, first_session)
+                    first_session += int(clients)
                 finally:
                     added += adding.stop() if adding else 0
                 figures.setdefault(clients, {}).setdefault(what, []).append(run)
