@@ -3,7 +3,7 @@ import glob, json, os, shutil, signal, socket, subprocess, sys, time, wave
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TICKS_PER_SEC = os.sysconf("SC_CLK_TCK")
-IDLE_CORES = 0.05
+IDLE_CORES = 0.25
 IDLE_SECS_MAX = 300
 
 
