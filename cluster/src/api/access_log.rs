@@ -44,7 +44,7 @@ pub(super) async fn serve<F: Future<Output = Response>>(
     let text = |key: &str| headers.get(key).and_then(|value| value.to_str().ok());
     match text(error_code::METADATA_KEY) {
         // Said by the node where a client asked; the others only pass it on.
-        Some(code) if who == Who::Guest => {
+        Some(code) if who == Who::Client => {
             tracing::info!(request = id, path, code, took_ms, "a request was refused");
         }
         code => tracing::debug!(request = id, path, status, code, took_ms, "answered"),

@@ -129,7 +129,7 @@ pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival<'_>) -> Result<Who
         let elsewhere = if serves.clients { OTHER_DOOR } else { CLIENTS_DOOR };
         return Err(ApiError::Forbidden(elsewhere.to_owned()));
     }
-    let client = if arrival.has_token { Who::Guest } else { Who::Stranger };
+    let client = if arrival.has_token { Who::Client } else { Who::Stranger };
     if matches!(arrival.path, "/livez" | "/readyz") {
         return Ok(client);
     }
@@ -146,7 +146,7 @@ pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival<'_>) -> Result<Who
     match is_operators {
         true if !serves.operators => Err(ApiError::Forbidden(OPERATORS_DOOR.to_owned())),
         false if !serves.clients && !is_status => Err(ApiError::Forbidden(CLIENTS_DOOR.to_owned())),
-        _ => Ok(Who::Guest),
+        _ => Ok(Who::Client),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Who has a place at a door, and who makes room. Pure: it is told what time it is.
 //!
-//! There are places for strangers, who have not shown yet that they may come in, for guests, who have, and for nodes. None of
+//! There are places for strangers, who have not shown yet that they may come in, for clients, who have, and for nodes. None of
 //! them can take the places of the others.
 
 use std::collections::BTreeMap;
@@ -16,8 +16,8 @@ use crate::prefix::Prefix;
 
 /// Of strangers. Each of them goes within seconds, one way or the other.
 pub const STRANGERS_MAX: usize = 1024;
-/// Of guests. A listener has three connections: for events, time and songs.
-const GUESTS_MAX: usize = 6912;
+/// Of clients. A listener has three connections: for events, time and songs.
+const CLIENTS_MAX: usize = 6912;
 /// Of nodes. Each has about six to each other one.
 const NODES_MAX: usize = 256;
 /// Strangers of one address, unless a flag says otherwise. A client is one for a round trip or two, so this is for a few
@@ -32,7 +32,7 @@ pub enum Who {
     /// Nothing yet.
     Stranger,
     /// What clients must show.
-    Guest,
+    Client,
     /// What nodes must show.
     Node,
 }
@@ -51,7 +51,7 @@ pub struct Slots<V> {
     strangers: BTreeMap<u64, Stranger<V>>,
     /// How many strangers each has.
     prefixes: BTreeMap<Prefix, usize>,
-    guests: usize,
+    clients: usize,
     nodes: usize,
 }
 
@@ -86,7 +86,7 @@ impl<V> Slots<V> {
             next: 0,
             strangers: BTreeMap::new(),
             prefixes: BTreeMap::new(),
-            guests: 0,
+            clients: 0,
             nodes: 0,
         }
     }
@@ -139,16 +139,16 @@ impl<V> Slots<V> {
         Ok(())
     }
 
-    /// It has shown who it is. A guest may turn out to be a node; nobody becomes less than it was.
+    /// It has shown who it is. A client may turn out to be a node; nobody becomes less than it was.
     ///
     /// # Errors
     /// There is no place for one more of them.
     pub fn admit(&mut self, slot: &mut Slot, who: Who) -> Result<(), Full> {
         match (slot.who, who) {
-            (Who::Node, _) | (_, Who::Stranger) | (Who::Guest, Who::Guest) => return Ok(()),
-            (_, Who::Guest) if self.guests >= GUESTS_MAX => return Err(Full),
+            (Who::Node, _) | (_, Who::Stranger) | (Who::Client, Who::Client) => return Ok(()),
+            (_, Who::Client) if self.clients >= CLIENTS_MAX => return Err(Full),
             (_, Who::Node) if self.nodes >= NODES_MAX => return Err(Full),
-            (_, Who::Guest) => self.guests += 1,
+            (_, Who::Client) => self.clients += 1,
             (_, Who::Node) => self.nodes += 1,
         }
         self.give_up(slot);
@@ -169,7 +169,7 @@ impl<V> Slots<V> {
                     self.leave_prefix(stranger.prefix);
                 }
             }
-            Who::Guest => self.guests -= 1,
+            Who::Client => self.clients -= 1,
             Who::Node => self.nodes -= 1,
         }
     }
@@ -229,8 +229,8 @@ mod tests {
                 .collect();
             assert_eq!(slots.arrive(address(same), (), now), Err(Full), "{same}");
             assert!(slots.arrive(address(other), (), now).is_ok(), "{other}");
-            slots.admit(&mut held[0], Who::Guest).expect("a place");
-            assert!(slots.arrive(address(same), (), now).is_ok(), "a guest is no stranger");
+            slots.admit(&mut held[0], Who::Client).expect("a place");
+            assert!(slots.arrive(address(same), (), now).is_ok(), "a client is no stranger");
             slots.leave(&held[1]);
             assert!(slots.arrive(address(same), (), now).is_ok(), "one has left");
         }
@@ -265,11 +265,11 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_came_first_makes_room_and_guests_stay() {
+    async fn who_came_first_makes_room_and_clients_stay() {
         let mut slots = Slots::new(None, Proxies::default());
         let now = Instant::now();
-        let (mut guest, _) = slots.arrive(ip(0), 0, now).expect("a place");
-        slots.admit(&mut guest, Who::Guest).expect("a place");
+        let (mut client, _) = slots.arrive(ip(0), 0, now).expect("a place");
+        slots.admit(&mut client, Who::Client).expect("a place");
         let came: Vec<Slot> = (1..=STRANGERS_MAX)
             .map(|number| slots.arrive(ip(number), number, now).expect("a place").0)
             .collect();
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn guests_and_nodes_have_places_of_their_own() {
+    async fn clients_and_nodes_have_places_of_their_own() {
         let mut slots = Slots::new(None, Proxies::default());
         let now = Instant::now();
         let mut enter = |who| {
@@ -296,13 +296,14 @@ mod tests {
             }
             admitted.map(|()| slot)
         };
-        let guests: Vec<Slot> = (0..GUESTS_MAX).map(|_| enter(Who::Guest).expect("in")).collect();
-        assert_eq!(enter(Who::Guest), Err(Full));
+        let clients: Vec<Slot> =
+            (0..CLIENTS_MAX).map(|_| enter(Who::Client).expect("in")).collect();
+        assert_eq!(enter(Who::Client), Err(Full));
         let mut nodes: Vec<Slot> = (0..NODES_MAX).map(|_| enter(Who::Node).expect("in")).collect();
         assert_eq!(enter(Who::Node), Err(Full));
-        slots.admit(&mut nodes[0], Who::Guest).expect("it stays a node");
-        slots.leave(&guests[0]);
+        slots.admit(&mut nodes[0], Who::Client).expect("it stays a node");
+        slots.leave(&clients[0]);
         slots.leave(&nodes[0]);
-        assert_eq!((slots.guests, slots.nodes), (GUESTS_MAX - 1, NODES_MAX - 1));
+        assert_eq!((slots.clients, slots.nodes), (CLIENTS_MAX - 1, NODES_MAX - 1));
     }
 }

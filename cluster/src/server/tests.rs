@@ -112,8 +112,8 @@ impl Open {
         stream
     }
 
-    /// One over HTTP/2 that has asked for what only a guest gets.
-    async fn raw_guest(&self, path: &str) -> Stream {
+    /// One over HTTP/2 that has asked for what only a client gets.
+    async fn raw_client(&self, path: &str) -> Stream {
         // HPACK (RFC 7541): GET, http, and literals that are not indexed.
         let mut head = vec![0x82, 0x86];
         for (name, value) in
@@ -212,8 +212,8 @@ async fn who_shows_nothing_is_sent_away() {
 #[tokio::test(start_paused = true)]
 async fn strangers_shut_nobody_out() {
     let door = Open::new();
-    let guest = door.client();
-    assert!(is_served(&guest).await);
+    let client = door.client();
+    assert!(is_served(&client).await);
     let mut strangers = Vec::new();
     for _ in 0..STRANGERS_MAX {
         strangers.push(door.raw(PREFACE).await);
@@ -222,15 +222,15 @@ async fn strangers_shut_nobody_out() {
     for _ in 0..10 {
         strangers.push(door.raw(PREFACE).await);
         assert!(is_served(&door.client()).await, "a newcomer");
-        assert!(is_served(&guest).await, "who was in before");
+        assert!(is_served(&client).await, "who was in before");
     }
     assert!(began.elapsed() < Duration::from_secs(5), "before they go by themselves");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_guest_that_asks_nothing_is_told_to_go() {
+async fn a_client_that_asks_nothing_is_told_to_go() {
     let door = Open::new();
-    let mut waits = door.raw_guest("/never").await;
+    let mut waits = door.raw_client("/never").await;
     let waits = tokio::spawn(async move { stay(&mut waits).await });
     let client = door.client();
     assert!(is_served(&client).await);
@@ -239,7 +239,7 @@ async fn a_guest_that_asks_nothing_is_told_to_go() {
     assert!(is_served(&client).await);
     assert!(!waits.is_finished(), "what waits for an answer stays");
     let began = Instant::now();
-    let said = stay(&mut door.raw_guest("/readyz").await).await;
+    let said = stay(&mut door.raw_client("/readyz").await).await;
     assert!(said.contains(&GOAWAY), "it is told: {said:?}");
     assert_eq!(began.elapsed().as_secs(), 600);
 }
@@ -250,7 +250,7 @@ async fn a_flood_of_cheap_frames_ends_its_connection() {
     for (kind, stream, payload) in
         [(PING, 0, &[0; 8][..]), (SETTINGS, 0, &[]), (8, 0, &[0, 0, 0, 1]), (2, 3, &[0; 5])]
     {
-        let (mut read, mut write) = tokio::io::split(door.raw_guest("/never").await);
+        let (mut read, mut write) = tokio::io::split(door.raw_client("/never").await);
         let reading = tokio::spawn(async move {
             let mut said = Vec::new();
             let _ = read.read_to_end(&mut said).await;

@@ -19,7 +19,7 @@ use super::slots::{Full, Slot, Who};
 
 /// A stranger must have shown by then that it may come in.
 const STRANGER_TIMEOUT: Duration = Duration::from_secs(10);
-/// A guest that asks nothing for so long may connect again when it does.
+/// A client that asks nothing for so long may connect again when it does.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 /// A stranger sends some headers, and what it had on the way of a body when it was refused: HTTP/2's window, which is 1 MiB.
 const STRANGER_BYTES_MAX: usize = 2 << 20;
@@ -39,7 +39,7 @@ const ANSWER_BYTES_PER_FRAME: usize = 512;
 /// mean is not known here. WebSocket's frames have six bytes or more (RFC 6455, 5.2).
 const UPGRADED_BYTES_PER_FRAME: usize = 16;
 
-/// A guest's requests: 2,000 in a second. The benchmark's busiest connection makes a few hundred.
+/// A client's requests: 2,000 in a second. The benchmark's busiest connection makes a few hundred.
 const REQUEST_EVERY: Duration = Duration::from_micros(500);
 const REQUESTS_BURST: u32 = 4_000;
 /// So many bytes of an answer in one write earn a request. Whoever fetches sound is bounded by its share of the thread.
@@ -180,7 +180,7 @@ impl Visit {
         let wait = match state.who {
             Who::Node => Duration::ZERO,
             Who::Stranger => state.requests.reserve(price, now),
-            Who::Guest => {
+            Who::Client => {
                 state.frames.earn(FRAMES_PER_REQUEST, now);
                 state.requests.reserve(price, now)
             }
@@ -223,7 +223,7 @@ impl Visit {
         }
     }
 
-    /// HTTP has ended on the connection, and what follows is another protocol's. It must be heard of now and then, as a guest must ask
+    /// HTTP has ended on the connection, and what follows is another protocol's. It must be heard of now and then, as a client must ask
     /// something.
     pub(super) fn upgrade(&self) {
         let state = &mut *self.state();
@@ -237,7 +237,7 @@ impl Visit {
         let earned = (bytes / ANSWER_BYTES_PER_FRAME) as u32;
         if earned > 0 {
             let state = &mut *self.state();
-            if state.who == Who::Guest {
+            if state.who == Who::Client {
                 let now = Instant::now();
                 state.frames.earn(earned, now);
                 state.requests.earn((bytes / ANSWER_BYTES_PER_REQUEST) as u32, now);
@@ -327,9 +327,9 @@ impl State {
         }
         let (at, end) = match self.who {
             Who::Stranger => (self.came + STRANGER_TIMEOUT, End::Late),
-            Who::Guest if self.open == 0 => (self.quiet_since + IDLE_TIMEOUT, End::Idle),
+            Who::Client if self.open == 0 => (self.quiet_since + IDLE_TIMEOUT, End::Idle),
             // Nobody wakes whoever looks when a request ends, since that is often.
-            Who::Guest | Who::Node => (now + IDLE_TIMEOUT, End::Idle),
+            Who::Client | Who::Node => (now + IDLE_TIMEOUT, End::Idle),
         };
         if at > now { Ok(at) } else { Err(end) }
     }

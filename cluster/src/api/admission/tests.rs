@@ -33,7 +33,7 @@ fn said(rule: PeerRule, path: &str, far: bool, token: bool, peer_token: PeerToke
     }
     let who = match (path.starts_with(PEER_PATHS), token) {
         (true, _) => Who::Node,
-        (false, true) => Who::Guest,
+        (false, true) => Who::Client,
         (false, false) => Who::Stranger,
     };
     judged.map_or_else(

@@ -29,7 +29,7 @@ pub async fn answer(mut request: Request) -> Response {
     response.body(Body::empty()).expect("a response")
 }
 
-/// A connection of a guest, upgraded.
+/// A connection of a client, upgraded.
 async fn upgraded(door: &Open, path: &str) -> Stream {
     let ask = format!(
         "GET {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: {AUTHORIZATION}\r\n\
