@@ -18,8 +18,12 @@ pub trait Clock: Debug + Send + Sync {
     fn processor_ns(&self) -> i64 {
         self.raw_ns()
     }
-    /// The time of day. Anybody may set it to anything: only ages of files depend on it.
+    /// The time of day. Anybody may set it to anything: only the ages of files, tokens and certificates depend on it.
     fn wall(&self) -> SystemTime;
+    /// The time of day in seconds since 1970.
+    fn unix_secs(&self) -> i64 {
+        self.wall().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs() as i64)
+    }
     /// What names this boot of this machine: raw clocks of two boots have nothing in common. Empty if the
     /// machine doesn't say; then no clock is continued over a restart.
     fn boot_id(&self) -> String;

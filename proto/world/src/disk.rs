@@ -166,6 +166,19 @@ pub fn write_and_sync(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> io::Result<
     file.sync_all()
 }
 
+/// Replaces a file that only its owner may read, in one piece and durably.
+///
+/// # Errors
+/// Those of the disk.
+pub fn replace_secret(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let temporary = path.with_extension("tmp");
+    let file = disk.open(&temporary, Open::Secret)?;
+    file.write_at(bytes, 0)?;
+    file.sync_all()?;
+    disk.rename(&temporary, path)?;
+    path.parent().map_or(Ok(()), |folder| disk.sync_folder(folder))
+}
+
 /// A file as a stream of bytes that can be sought in.
 #[derive(Debug)]
 pub struct Cursor {
