@@ -17,6 +17,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .bytes(".jam.v1.SegmentChunk")
         .bytes(".jam.v1.Rendition.manifest")
         .bytes(".jam.peer.v1")
+        .boxed(".jam.log.v1.LogEntry.op.people")
         .compile_fds(descriptors)?;
     Ok(())
 }

@@ -161,7 +161,7 @@ fn entry_json(entry: &Entry) -> Value {
         "artist": entry.artist,
         "frames": entry.frames,
         "sample_rate": entry.sample_rate,
-        "added_by": entry.added_by.as_ref(),
+        "added_by": entry.added_by.name(),
         "album": entry.album,
         "gain_millibels": entry.gain.0,
     })

@@ -13,7 +13,8 @@ const REACTION: Flicks = Flicks::from_millis(300);
 
 /// The song that `user` means who skips at `now`; `None`: nothing is current.
 pub fn meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<Entry> {
-    let skipped = room.last_action().filter(|last| last.what == Action::Skipped && last.by != user);
+    let skipped =
+        room.last_action().filter(|last| last.what == Action::Skipped && last.by.name() != user);
     let just_now = skipped.filter(|last| last.at <= now && now.since(last.at) < REACTION);
     room.at(just_now.map_or(now, |last| last.at - Flicks(1))).entry
 }

@@ -80,6 +80,7 @@ impl About {
             Op::SetDerived(_) => alone("set derived"),
             Op::RaiseLevel(_) => alone("raise level"),
             Op::TimeMark(_) => alone("time mark"),
+            Op::People(_) => alone("change people"),
             Op::MarkLost(_) => alone("mark lost"),
         }
     }

@@ -1,6 +1,7 @@
 //! The node's doors: one file for each gRPC service, and what they share.
 
 pub(crate) mod access_log;
+pub(crate) mod accounts;
 pub(crate) mod admission;
 pub(crate) mod auth;
 pub(crate) mod clocks;
@@ -13,6 +14,7 @@ mod level;
 mod lost;
 mod origin;
 mod patience;
+mod possession;
 pub(crate) mod reading;
 mod replace;
 pub(crate) mod rooms;

@@ -4,6 +4,7 @@ use jam_proto::convert::Malformed;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::{InvalidName, RoomCode};
 use jam_proto::level::FeatureLevel;
+use jam_proto::people::Denial;
 use jam_proto::shard::Outcome;
 use tonic::{Code, Status};
 
@@ -56,8 +57,19 @@ pub enum ApiError {
         /// How long to wait.
         wait_ms: u64,
     },
+    /// A person, a device or an address asks too often.
+    #[error("there were too many {what}; nothing was changed; try again in {} s", wait_ms.div_ceil(1000))]
+    RateLimited {
+        /// Of what, in the plural.
+        what: &'static str,
+        /// How long to wait.
+        wait_ms: u64,
+    },
+    /// The caller may not do it, or it does not fit the people that there are.
+    #[error(transparent)]
+    Denied(#[from] Denial),
     /// No token.
-    #[error("this cluster has a token; pass it with --token-file or JAM_TOKEN")]
+    #[error("this cluster has a token; pass it with --token-file or JAM_TOKEN, or run `jam login`")]
     Unauthenticated,
     /// A wrong token.
     #[error("the token is wrong; ask whoever runs this cluster for the right one")]
@@ -133,6 +145,14 @@ impl ApiError {
         self.code().kind()
     }
 
+    /// After how many milliseconds to try again, if that is known.
+    pub fn wait_ms(&self) -> Option<u64> {
+        match self {
+            Self::TooFast { wait_ms } | Self::RateLimited { wait_ms, .. } => Some(*wait_ms),
+            _ => None,
+        }
+    }
+
     /// The stable code for programs.
     pub fn code(&self) -> ErrorCode {
         match self {
@@ -145,7 +165,8 @@ impl ApiError {
             Self::TooFewCopies(_) => ErrorCode::TooFewCopies,
             Self::Limit(_) => ErrorCode::Limit,
             Self::SessionsFull(_) => ErrorCode::SessionsFull,
-            Self::TooFast { .. } => ErrorCode::TooFast,
+            Self::TooFast { .. } | Self::RateLimited { .. } => ErrorCode::TooFast,
+            Self::Denied(denial) => denial.code(),
             Self::Unauthenticated | Self::WrongToken => ErrorCode::Unauthenticated,
             Self::PeerToken(_) => ErrorCode::PeerToken,
             Self::Forbidden(_) => ErrorCode::Forbidden,
@@ -173,7 +194,7 @@ impl From<ApiError> for Status {
             _ => code.grpc(),
         };
         let mut status = code.status_as(grpc, refusal.to_string());
-        if let ApiError::TooFast { wait_ms } = refusal {
+        if let Some(wait_ms) = refusal.wait_ms() {
             status.metadata_mut().insert(WAIT_KEY, wait_ms.into());
         }
         status

@@ -35,7 +35,7 @@ pub struct Args {
     /// The folder for everything that this node keeps
     #[arg(long, value_name = "DIR")]
     pub data: PathBuf,
-    /// The address to listen at; one that other machines can reach needs --token-file, and TLS or --insecure-listen
+    /// The address to listen at; one that other machines can reach needs logins or --token-file, and TLS or --insecure-listen
     #[arg(long, value_name = "HOST:PORT")]
     pub listen: String,
     /// The address that this node gives to clients and, without --peer-listen, to other nodes [default: its address in --peers; with --peer-listen: that of --listen]
@@ -126,6 +126,10 @@ Example, three nodes on one machine (start each in a terminal of its own, with i
   jamd --id 1 --data ./n1 --listen 127.0.0.1:7701 --peers 1=127.0.0.1:7701,2=127.0.0.1:7702,3=127.0.0.1:7703
 
 The cluster forms by itself once all nodes run. A node that has data continues with it.
+
+Commands for a data folder, each with its own --help:
+  jamd claim --data DIR      make a new claim, by which the first operator registers
+  jamd compact --data DIR    rewrite the store of a stopped node, without what was deleted
 
 Exit codes: 0 stopped as asked; 1 failed; 2 wrong usage.";
 

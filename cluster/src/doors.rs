@@ -4,11 +4,10 @@
 //! heartbeat and no log entry.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
-use axum::Router;
 use jam_world::{Apart, Listener, World};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -21,7 +20,7 @@ use crate::config::Config;
 use crate::formation::Local;
 use crate::lines::Lines;
 use crate::on_runtime::run;
-use crate::routing;
+use crate::routing::{self, Served};
 use crate::server::{self, Proxies, Rules};
 
 /// Open doors. They close when this is dropped.
@@ -32,7 +31,7 @@ pub struct Doors {
 }
 
 impl Doors {
-    /// Opens them. `main` is what they serve besides how a cluster forms, once it is there.
+    /// Opens them. `served` is what they serve besides how a cluster forms, once it is there.
     ///
     /// # Errors
     /// An address can't be listened on.
@@ -40,14 +39,14 @@ impl Doors {
         world: &World,
         config: &Config,
         local: &Local,
-        main: &Arc<OnceLock<Router>>,
+        served: &Served,
         lines: &Arc<Lines>,
         tls: &Certificates,
         stops: &watch::Receiver<bool>,
     ) -> anyhow::Result<Self> {
         let access = &config.access;
         let serve = |listener, serves, rules| {
-            let routes = routing::routes(local, main.clone(), Admission::new(access, serves));
+            let routes = routing::routes(local, served, Admission::new(access, serves));
             server::serve(
                 listener,
                 routes,

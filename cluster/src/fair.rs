@@ -33,6 +33,8 @@ impl Sender {
         let (session, origin) = match op {
             Op::Command(command) => (&command.session, None),
             Op::OpenSession(open) => (&open.session, Origin::from_wire(&open.origin).ok()),
+            // All changes of people have one turn together.
+            Op::People(_) => return Self::Unknown(SessionId([0; 16])),
             _ => return Self::Nodes,
         };
         // What has no session is refused when it is judged.

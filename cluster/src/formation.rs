@@ -122,6 +122,12 @@ impl Local {
         Ok(Self { world: world.clone(), config, folder, links, running, unique })
     }
 
+    /// Whether this node founds the cluster, if there is none yet.
+    pub fn may_found(&self) -> bool {
+        let is_first = self.config.peers.keys().next() == Some(&self.config.place);
+        is_first && self.folder.identity().stage != Stage::Member
+    }
+
     /// The service for the peers. It must be served before `start` is awaited: peers ask.
     pub fn peer_service(&self) -> PeerServer<PeerService> {
         let founder = self.config.peers.keys().next().copied().unwrap_or(self.config.place);

@@ -19,6 +19,7 @@ use crate::browsers::has_grpc_content;
 use crate::certificates::Certificates;
 use crate::lines::Lines;
 use crate::metrics::{Metrics, Page};
+use crate::people::Directory;
 use crate::presence::Presence;
 use crate::segments::Segments;
 use crate::shard::Group;
@@ -36,6 +37,8 @@ pub struct Pages {
     pub metrics: Arc<Metrics>,
     /// Who listens.
     pub presence: Arc<Presence>,
+    /// Counts who was refused.
+    pub(crate) people: Arc<Directory>,
     /// Who watches rooms.
     pub hub: Arc<WatchHub>,
     /// The songs on this node.
@@ -115,6 +118,7 @@ async fn metrics(State(pages): State<Arc<Pages>>) -> Response {
     gauge("jam_listeners", "Listeners that report to this node.", pages.presence.total() as f64);
     pages.blobs.tell(&mut page);
     pages.segments.tell(&mut page);
+    pages.people.tell(&mut page);
     pages.metrics.write(&mut page);
     pages.certificates.tell(&mut page);
     if let Some(lost) = &pages.lost_lines {

@@ -13,9 +13,11 @@ use jam_world::{Disk, World, exists, make_lasting_folder};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-const FILE: &str = "identity.json";
+/// The file that says whose data folder it is.
+pub const FILE: &str = "identity.json";
 const LOCK: &str = "lock";
-const RAFT: &str = "raft";
+/// The folder of the Raft store, within the data folder.
+pub const RAFT: &str = "raft";
 /// Of the whole data folder: whoever changes the format of any file in it raises this number.
 const FORMAT: u32 = 1;
 
@@ -161,6 +163,11 @@ pub enum FolderError {
         /// What the operating system said.
         source: io::Error,
     },
+}
+
+/// The `--id` of the node whose data folder this is. Changes nothing, and blocks.
+pub fn place_of(disk: &dyn Disk, folder: &Path) -> io::Result<u64> {
+    Ok(serde_json::from_slice::<Identity>(&disk.read(&folder.join(FILE))?)?.place)
 }
 
 /// An open data folder, this process's alone.

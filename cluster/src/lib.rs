@@ -65,6 +65,7 @@ pub mod node;
 pub mod observer;
 mod on_runtime;
 pub mod packs;
+pub mod people;
 mod prefix;
 mod presence;
 pub mod raft;

@@ -1,15 +1,20 @@
 //! `jamd`: reads its flags, runs one node, and says in one sentence why it could not.
 
 mod allocator;
+mod tools;
 
+use std::io::Write;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use jam_cli::Program;
 use jam_cluster::config::{Args, ConfigError, LogFormat};
 use jam_cluster::observer::NodeObserver;
+use jam_cluster::people::claim;
 use jam_cluster::record::Recorder;
-use jam_cluster::{node, server};
+use jam_cluster::{identity, node, server};
 use jam_world::{LogLines, World};
+use rustix::fs::Mode;
 use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
 use tracing_subscriber::EnvFilter;
@@ -30,6 +35,11 @@ fn main() -> ExitCode {
     jam_proto::planted::Bug::plant_as_told();
     allocator::give_back_early();
     server::reserve_descriptors();
+    // The store holds hashes of passwords.
+    rustix::process::umask(Mode::RWXG | Mode::RWXO);
+    if tools::is_asked_for() {
+        return tools::run(&JAMD);
+    }
     let args = match JAMD.read::<Args>() {
         Ok(args) => args,
         Err(code) => return code,
@@ -41,7 +51,7 @@ fn main() -> ExitCode {
         return fail(WRONG_USAGE, &error);
     }
     let world = args.connect_to.clone().apply_to(World::real());
-    let observer = match &args.record {
+    let mut observer = match &args.record {
         None => NodeObserver::default(),
         Some(path) => match Recorder::open(&world, path) {
             Ok(recorder) => recorder.observer(),
@@ -50,6 +60,11 @@ fn main() -> ExitCode {
             }
         },
     };
+    // Not into the log, which holds no secrets. If nobody reads this, the data folder has the claim.
+    observer.claim =
+        Arc::new(|secret| drop(writeln!(std::io::stdout(), "{}", claim::advice(secret))));
+    // An earlier release made it readable for all. A new folder is not there yet.
+    let _ = rustix::fs::chmod(args.data.join(identity::RAFT), Mode::RWXU);
     let config = match args.check() {
         Ok(config) => config,
         Err(error @ ConfigError::Usage(_)) => return fail(WRONG_USAGE, &error.to_string()),

@@ -6,11 +6,10 @@
 mod services;
 
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
-use axum::Router;
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
 use jam_proto::ids::RoomCode;
 use jam_proto::time::{Flicks, SharedTime};
@@ -39,10 +38,12 @@ use crate::metrics::Metrics;
 use crate::observer::NodeObserver;
 use crate::on_runtime;
 use crate::packs::PackStore;
+use crate::people::{self, Directory};
 use crate::presence::Presence;
 use crate::raft::addresses::Addresses;
 use crate::raft::handle::Levels;
 use crate::rendering::Rendering;
+use crate::routing::Served;
 use crate::segments::Segments;
 use crate::shard::{Group, Stamper};
 use crate::slow::drop_slow;
@@ -98,14 +99,15 @@ async fn run_until(
     let clock_saver =
         ClockSaver::open(&world, &config.data).context("can't read the saved clock")?;
     let (stopping, stops) = watch::channel(false);
-    let main = Arc::new(OnceLock::new());
+    let served = Served::default();
     let lines = Arc::<Lines>::default();
     let mut doors =
-        Doors::open(&world, &config, &local, &main, &lines, &certificates, &stops).await?;
+        Doors::open(&world, &config, &local, &served, &lines, &certificates, &stops).await?;
     log_start(&config);
 
     let mut parts = Parts::new(&config, credential, world, observer, clock_saver, lines, stops);
     (parts.lost_lines, parts.certificates) = (lost_lines, certificates);
+    parts.is_founder = local.may_found();
     let runtime = doors.runtime();
     let group = tokio::select! {
         started = parts.start(&runtime, local) => started?,
@@ -114,12 +116,14 @@ async fn run_until(
     };
     let (node, cluster) = (group.status().id, group.cluster_id());
     tracing::info!(node, %cluster, "this node belongs to a cluster");
+    // An empty folder may also take the place of a lost one.
+    parts.is_founder &= node == config.place;
     let mut tasks = JoinSet::new();
     let mirror = tokio::select! {
         claimed = parts.mirror(&group) => claimed?,
         () = &mut stop => return Ok(()),
     };
-    parts.open(&group, (&mut tasks, &runtime), &main, mirror)?;
+    parts.open(&group, (&mut tasks, &runtime), &served, mirror)?;
 
     let ended = tokio::select! {
         () = &mut stop => Ok(()),
@@ -203,6 +207,9 @@ struct Parts {
     forget_after: Duration,
     songs_store: Option<StoreUrl>,
     certificates: Arc<Certificates>,
+    people: people::Settings,
+    /// This process founds the cluster.
+    is_founder: bool,
     /// Of the log.
     lost_lines: Option<LostLines>,
 }
@@ -247,6 +254,8 @@ impl Parts {
             forget_after: config.forget_after,
             songs_store: config.songs_store.clone(),
             certificates: Arc::default(),
+            people: config.access.people.clone(),
+            is_founder: false,
             lost_lines: None,
         }
     }
@@ -277,7 +286,7 @@ impl Parts {
         &self,
         group: &Group,
         (tasks, runtime): (&mut JoinSet<()>, &Handle),
-        main: &OnceLock<Router>,
+        served: &Served,
         mirror: Option<Mirror>,
     ) -> anyhow::Result<()> {
         let cluster_id = group.cluster_id().0.to_vec();
@@ -322,10 +331,30 @@ impl Parts {
         let (world, ladder) = (self.world.clone(), self.ladder.clone());
         let rendering = Rendering { group: group.clone(), blobs: blobs.clone(), world, ladder };
         tasks.spawn(rendering.run());
+        let people = self.open_people(group, &forwarder, tasks);
         // Set once: `run` calls this once.
-        let _ = main.set(self.routes(&Joined { group, forwarder, blobs, segments, cluster_id }));
+        let _ = served.people.set(people.clone());
+        let joined = Joined { group, forwarder, blobs, segments, people, cluster_id };
+        let _ = served.main.set(self.routes(&joined));
         (self.observer.started)(group, &self.clock);
         Ok(())
+    }
+
+    fn open_people(
+        &self,
+        group: &Group,
+        forwarder: &Forwarder,
+        tasks: &mut JoinSet<()>,
+    ) -> Arc<Directory> {
+        let (settings, forwarder, clock) =
+            (self.people.clone(), forwarder.clone(), self.clock.clone());
+        let people =
+            Directory::new(&self.world, &self.data, settings, group.clone(), forwarder, clock);
+        let people = Arc::new(people);
+        let founder = self.is_founder.then(|| self.observer.claim.clone());
+        tasks.spawn(people::keep_files(people.clone(), founder));
+        tasks.spawn(people::erase_forgotten(group.clone()));
+        people
     }
 }
 

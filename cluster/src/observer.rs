@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use jam_proto::people::secrets::InviteSecret;
 use jam_proto::shard::Shard;
 
 use crate::raft::observer::{AppliedEntry, ApplyObserver};
@@ -11,6 +12,9 @@ use crate::time::clock::NodeClock;
 /// Called once, when the node serves everybody.
 pub type OnStart = Arc<dyn Fn(&Group, &Arc<NodeClock>) + Send + Sync>;
 
+/// Called once in the life of a cluster, on its founder.
+pub type OnClaim = Arc<dyn Fn(InviteSecret) + Send + Sync>;
+
 /// What a node tells whoever looks on.
 #[derive(Clone)]
 pub struct NodeObserver {
@@ -18,12 +22,14 @@ pub struct NodeObserver {
     pub log: Arc<dyn ApplyObserver>,
     /// Looks at the node once it runs.
     pub started: OnStart,
+    /// Hears the claim by which the first operator registers.
+    pub claim: OnClaim,
 }
 
 impl Default for NodeObserver {
     /// Nobody looks on.
     fn default() -> Self {
-        Self { log: Arc::new(Nobody), started: Arc::new(|_, _| ()) }
+        Self { log: Arc::new(Nobody), started: Arc::new(|_, _| ()), claim: Arc::new(|_| ()) }
     }
 }
 

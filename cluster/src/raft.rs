@@ -5,6 +5,7 @@ pub mod addresses;
 pub(crate) mod admission;
 pub mod bounds;
 pub(crate) mod checkpoint;
+pub mod compact;
 pub(crate) mod config;
 pub(crate) mod contact;
 pub(crate) mod fault;

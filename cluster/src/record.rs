@@ -136,7 +136,7 @@ impl Recorder {
         let started = move |group: &Group, clock: &Arc<NodeClock>| {
             tokio::spawn(looking.clone().look(group.clone(), clock.clone()));
         };
-        NodeObserver { log: Arc::new(self), started: Arc::new(started) }
+        NodeObserver { log: Arc::new(self), started: Arc::new(started), ..NodeObserver::default() }
     }
 
     fn note_state(&self, index: u64, state: &Shard) {

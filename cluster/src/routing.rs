@@ -17,12 +17,23 @@ use crate::api::admission::Admission;
 use crate::api_error::ApiError;
 use crate::browsers::has_grpc_content;
 use crate::formation::Local;
+use crate::people::Directory;
 
-/// All that a node serves, behind who may come in. `main` is set once the node belongs to a cluster.
-pub fn routes(local: &Local, main: Arc<OnceLock<Router>>, admission: Admission) -> Router {
+/// What is there once the node belongs to a cluster.
+#[derive(Default)]
+pub struct Served {
+    /// Is set first, so that no request reaches a service without being judged.
+    pub people: Arc<OnceLock<Arc<Directory>>>,
+    /// All services but Raft's.
+    pub main: Arc<OnceLock<Router>>,
+}
+
+/// All that a node serves, behind who may come in.
+pub fn routes(local: &Local, served: &Served, admission: Admission) -> Router {
     let raft = Routes::new(local.peer_service()).into_axum_router();
     let waiting = Router::new().fallback(async |request: Request| not_yet(&request));
-    admission.guard(move |request| {
+    let main = served.main.clone();
+    admission.knowing(served.people.clone()).guard(move |request| {
         let is_raft = request.uri().path().starts_with(RAFT_PATHS);
         let router = if is_raft { &raft } else { main.get().unwrap_or(&waiting) };
         router.clone().oneshot(request)

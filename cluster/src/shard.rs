@@ -224,6 +224,13 @@ impl Group {
         Ok(goal.map_or(0, |goal| goal.index))
     }
 
+    /// Builds a snapshot, and has all log entries in it removed. A follower that lacks one of them gets the snapshot.
+    pub async fn snapshot_and_purge(&self) -> Result<(), ProposeError> {
+        let index = self.snapshot().await?;
+        let purged = self.inner.handle.raft.trigger().purge_log(index).await;
+        purged.map_err(|fatal| self.inner.leading.stopped(&fatal))
+    }
+
     /// Returns when Raft has stopped by itself, with the reason as a sentence: its disk failed, the log was written by a
     /// newer build, this node must not go on, or a bug.
     pub async fn failed(&self) -> String {

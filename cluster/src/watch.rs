@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
-use jam_proto::event::Event;
+use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::{Revision, RoomCode};
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1;
@@ -182,10 +182,7 @@ impl WatchHub {
         inner.order.clear();
         inner.feeds.retain(|code, feed| {
             let revision = state.room(code).map_or(0, |room| room.revision().0);
-            feed.history.clear();
-            feed.base = revision;
-            feed.head = revision;
-            feed.changed.send_replace(revision);
+            feed.start_over(revision);
             feed.changed.receiver_count() > 0
         });
         drop(inner);
@@ -197,6 +194,11 @@ impl Inner {
     fn publish(&mut self, index: u64, room: &RoomCode, events: &[Event]) {
         let (Some(first), Some(last)) = (events.first(), events.last()) else { return };
         let (after, last) = (first.revision.0 - 1, last.revision.0);
+        if events.iter().any(|event| matches!(event.kind, EventKind::AuthorChanged { .. })) {
+            // The events so far have the old name.
+            self.feeds.get_mut(room).into_iter().for_each(|feed| feed.start_over(last));
+            return;
+        }
         let events = v1::Events { events: events.iter().map(Event::to_wire).collect(), index };
         let message = framed(&v1::WatchMessage { kind: Some(Kind::Events(events)) });
         let batch = Arc::new(Batch { after, last, message });
@@ -231,6 +233,13 @@ impl Inner {
 }
 
 impl RoomFeed {
+    /// Drops the history: whoever has less than `revision` gets a snapshot.
+    fn start_over(&mut self, revision: u64) {
+        self.history.clear();
+        (self.base, self.head) = (revision, revision);
+        self.changed.send_replace(revision);
+    }
+
     fn at(revision: u64) -> Self {
         Self {
             base: revision,

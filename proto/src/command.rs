@@ -165,6 +165,9 @@ pub enum Rejection {
         "a song of less than a second can't be repeated; leave it out of the queue, or have `jam repeat off`"
     )]
     TooShort,
+    /// The sender's role in the room does not allow it.
+    #[error("your invite does not allow this; ask a DJ, or somebody with an account")]
+    NotAllowed,
     /// The queue's limit.
     #[error("the queue is full: {limit} entries at most; remove some first")]
     QueueFull {
@@ -228,6 +231,7 @@ impl Rejection {
             Self::PastEnd { .. } => ErrorCode::PastEnd,
             Self::NoHistory => ErrorCode::NoHistory,
             Self::TrackGone(_) => ErrorCode::TrackGone,
+            Self::NotAllowed => ErrorCode::NotAllowed,
             Self::TooShort => ErrorCode::TooShort,
             Self::QueueFull { .. } => ErrorCode::QueueFull,
             Self::RoomsFull { .. } => ErrorCode::RoomsFull,

@@ -6,7 +6,8 @@
 mod command;
 mod event;
 
-use crate::ids::InvalidName;
+use crate::author::Author;
+use crate::ids::{InvalidName, PersonId, check_user_name};
 use crate::limits;
 use crate::time::{Flicks, SharedTime};
 use crate::wire;
@@ -75,6 +76,15 @@ pub(crate) fn position(flicks: i64) -> Result<Flicks, Malformed> {
     Ok(Flicks(flicks))
 }
 
+/// Whose a session is: a person's, by id, or an unverified person's, by name.
+pub fn session_user(person: &[u8], name: &str) -> Result<Author, Malformed> {
+    if let Some(person) = PersonId::optional(person)? {
+        return Ok(Author::new(Some(person), ""));
+    }
+    check_user_name(name)?;
+    Ok(name.into())
+}
+
 /// Checks what makes a song playable: an exact length that is more than nothing, within the limit.
 pub fn check_length(frames: u64, sample_rate: u32) -> Result<(), Malformed> {
     let limit = u64::from(sample_rate).saturating_mul(limits::SONG_SECS_MAX);
@@ -115,7 +125,7 @@ pub fn cut_tag(mut text: String) -> String {
     text
 }
 
-fn check_count(what: &'static str, got: usize, max: usize) -> Result<(), Malformed> {
+pub(crate) fn check_count(what: &'static str, got: usize, max: usize) -> Result<(), Malformed> {
     if got <= max {
         return Ok(());
     }

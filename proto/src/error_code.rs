@@ -83,12 +83,14 @@ error_codes! {
     Unavailable = "unavailable", Retryable, Unavailable;
     /// The node is behind what the caller knows.
     Behind = "behind", Retryable, Unavailable;
-    /// The session sends commands too fast. The metadata `jam-wait-ms` says how long to wait.
+    /// A session, person, device or address asks too often. The metadata `jam-wait-ms` says how long to wait.
     TooFast = "too_fast", Retryable, ResourceExhausted;
     /// The watcher did not read what it was sent.
     SlowWatcher = "slow_watcher", Retryable, ResourceExhausted;
     /// A call between nodes had no peer token that this node knows.
     PeerToken = "peer_token", Retryable, Unauthenticated;
+    /// The access token does not count any more. `Auth.Refresh` gives a new one.
+    TokenExpired = "token_expired", Retryable, Unauthenticated;
 
     /// It was not committed in time, and may still be. To repeat it with the same number is safe.
     Unknown = "unknown", Unknown, DeadlineExceeded;
@@ -105,7 +107,7 @@ error_codes! {
     TooSoon = "too_soon", Refused, ResourceExhausted;
     /// No token, or a wrong one.
     Unauthenticated = "unauthenticated", Refused, Unauthenticated;
-    /// Only the leader itself may do it.
+    /// The caller may not do it, or not at this port. The message says who may.
     Forbidden = "forbidden", Refused, PermissionDenied;
     /// There is no such node.
     NodeUnknown = "node_unknown", Refused, NotFound;
@@ -119,6 +121,17 @@ error_codes! {
     LevelNeeded = "level_needed", Refused, FailedPrecondition;
     /// The caller belongs to another cluster.
     OtherCluster = "other_cluster", Refused, FailedPrecondition;
+
+    /// The device's login has ended.
+    LoggedOut = "logged_out", Refused, Unauthenticated;
+    /// No account has this name and this password.
+    WrongPassword = "wrong_password", Refused, Unauthenticated;
+    /// An account has this name, or one that looks like it.
+    NameTaken = "name_taken", Refused, AlreadyExists;
+    /// The invite is unknown, used up, withdrawn, expired or made for something else.
+    InviteVoid = "invite_void", Refused, PermissionDenied;
+    /// There is no such person.
+    PersonUnknown = "person_unknown", Refused, NotFound;
 
     /// The leader counts fewer copies of a song than are needed.
     TooFewCopies = "too_few_copies", Refused, Unavailable;
@@ -157,6 +170,8 @@ error_codes! {
     NoHistory = "no_history", Refused;
     /// The song is too short for a queue that repeats.
     TooShort = "too_short", Refused;
+    /// The sender's role in the room does not allow the command.
+    NotAllowed = "not_allowed", Refused, PermissionDenied;
     /// The limit of entries in a queue.
     QueueFull = "queue_full", Refused;
     /// The limit of rooms.

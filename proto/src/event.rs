@@ -3,6 +3,7 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
+use crate::author::Author;
 use crate::ids::{EntryId, Revision, RoomCode, TrackId};
 use crate::loudness::Gain;
 use crate::time::{Flicks, SharedTime};
@@ -89,7 +90,7 @@ pub struct Entry {
     /// What is played.
     pub song: Arc<Song>,
     /// Who queued it.
-    pub added_by: Arc<str>,
+    pub added_by: Author,
     /// What it is played at: neighbours of one album share one ([`crate::room`]).
     pub gain: Gain,
 }
@@ -124,7 +125,7 @@ pub struct Event {
     /// From when on it can be heard. Never falls.
     pub effective_at: SharedTime,
     /// Who did it; empty: the cluster itself.
-    pub by: String,
+    pub by: Author,
     /// What happened.
     pub kind: EventKind,
 }
@@ -210,5 +211,12 @@ pub enum EventKind {
     RepeatChanged {
         /// What it plays again from now on.
         repeat: Repeat,
+    },
+    /// A person was renamed or forgotten.
+    AuthorChanged {
+        /// Wherever the room names this one,
+        was: Author,
+        /// it names this one from now on.
+        now: Author,
     },
 }

@@ -29,6 +29,26 @@ pub struct SessionId(pub [u8; 16]);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin(pub [u8; 8]);
 
+/// An account or a guest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct PersonId(pub [u8; 16]);
+
+/// One login of a person. It is a hash of the part that all refresh tokens of the login share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct DeviceId(pub [u8; 16]);
+
+/// An invite. It is a hash of the invite's secret.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct InviteId(pub [u8; 16]);
+
+/// A hash of a refresh token.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TokenHash(pub [u8; 16]);
+
+/// The public half of the Ed25519 key that a node signs tokens with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PublicKey(pub [u8; 32]);
+
 /// How many events a room has had. Every reply carries it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Revision(pub u64);
@@ -133,6 +153,11 @@ macro_rules! byte_id {
                 })
             }
 
+            /// Parses an id that may be left out.
+            pub fn optional(bytes: &[u8]) -> Result<Option<Self>, InvalidName> {
+                (!bytes.is_empty()).then(|| Self::from_wire(bytes)).transpose()
+            }
+
             /// The bytes for the wire.
             pub fn to_wire(self) -> Vec<u8> {
                 self.0.to_vec()
@@ -144,6 +169,11 @@ byte_id!(TrackId, 32, "a track id");
 byte_id!(ContentHash, 32, "a hash");
 byte_id!(SessionId, 16, "a session id");
 byte_id!(Origin, 8, "an origin");
+byte_id!(PersonId, 16, "a person's id");
+byte_id!(DeviceId, 16, "a device's id");
+byte_id!(InviteId, 16, "an invite's id");
+byte_id!(TokenHash, 16, "a token's hash");
+byte_id!(PublicKey, 32, "a public key");
 
 impl fmt::Display for RoomCode {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

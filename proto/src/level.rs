@@ -37,8 +37,10 @@ impl FeatureLevel {
     pub const NAMED: Self = Self(4);
     /// The order of a queue: it may repeat, be shuffled, and be left for an entry further on.
     pub const ORDERED: Self = Self(5);
+    /// Accounts, guests, devices and invites.
+    pub const PEOPLE: Self = Self(6);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(5);
+    pub const CURRENT: Self = Self(6);
 }
 
 impl fmt::Display for FeatureLevel {
@@ -62,6 +64,9 @@ pub fn needed(op: &Op) -> FeatureLevel {
     match op {
         Op::RaiseLevel(raise) => FeatureLevel(raise.level),
         Op::TimeMark(_) | Op::MarkLost(_) => FeatureLevel::GUARDED,
+        Op::People(_) => FeatureLevel::PEOPLE,
+        Op::Command(command) if !command.device.is_empty() => FeatureLevel::PEOPLE,
+        Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
         Op::Command(command) => needed_by(command),
         Op::RegisterTrack(register) if has_album_artist(register) => FeatureLevel::NAMED,
         Op::OpenSession(open) if !open.origin.is_empty() => FeatureLevel::GUARDED,
@@ -124,11 +129,11 @@ mod tests {
 
     #[test]
     fn an_entry_above_the_build_is_refused() {
-        let newer = raise(7);
+        let newer = raise(77);
         let refusal = check_entry(&newer, FeatureLevel::CURRENT).expect_err("it is newer");
-        assert_eq!(refusal.needed, FeatureLevel(7));
-        assert!(check_entry(&newer, FeatureLevel(7)).is_ok());
-        let snapshot = log::ShardSnapshot { level: 7, ..Default::default() };
+        assert_eq!(refusal.needed, FeatureLevel(77));
+        assert!(check_entry(&newer, FeatureLevel(77)).is_ok());
+        let snapshot = log::ShardSnapshot { level: 77, ..Default::default() };
         assert!(check_snapshot(&snapshot, FeatureLevel::CURRENT).is_err());
     }
 
@@ -143,8 +148,12 @@ mod tests {
 
     #[test]
     fn an_operation_above_the_level_in_force_or_the_stated_one_does_nothing() {
-        let open =
-            log::OpenSession { session: vec![1; 16], user: "ann".into(), origin: vec![1; 8] };
+        let open = log::OpenSession {
+            session: vec![1; 16],
+            user: "ann".into(),
+            origin: vec![1; 8],
+            person: Vec::new(),
+        };
         let open = |level| entry(level, Op::OpenSession(open.clone()));
         let mut shard = Shard::default();
         assert_eq!(shard.apply(1, &open(1)).outcome, Outcome::Nothing);

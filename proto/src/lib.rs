@@ -43,7 +43,7 @@
 //! let enqueue = Command::Enqueue { track, next: false, title: String::new() };
 //! let commands = [enqueue, Command::Play { entry: Some(EntryId(1)) }];
 //! for (command, revision) in commands.iter().zip(2..) {
-//!     let (ann, song) = (Arc::from("ann"), Some(Arc::new(song.clone())));
+//!     let (ann, song) = ("ann".into(), Some(Arc::new(song.clone())));
 //!     let judged = room.judge(FeatureLevel::CURRENT, command, &ann, song, at(1))?;
 //!     room.fold(&event(revision, 1, judged.expect("the command changes something")))?;
 //! }
@@ -60,11 +60,13 @@
 //! - [`wire`]: the messages, as generated from `wire/*.proto`; [`convert`] parses them once, at the edge.
 //! - [`room`]: a room, as above; [`command`] and [`event`] are what goes in and comes out.
 //! - [`shard`]: the rooms, sessions and tracks of one Raft group, as a function of its log.
+//! - [`people`]: accounts, guests, devices and invites, and who may do what.
 //! - [`error_code`]: why something was not done, as nodes, clients and judges call it.
 //! - [`level`]: feature levels, which keep builds of different age from diverging.
 //! - [`sync`]: shared time.
 #![deny(clippy::disallowed_types, clippy::disallowed_methods)]
 
+pub mod author;
 #[cfg(feature = "rpc")]
 mod codec;
 pub mod command;
@@ -75,6 +77,7 @@ pub mod ids;
 pub mod level;
 pub mod limits;
 pub mod loudness;
+pub mod people;
 #[cfg(feature = "planted")]
 pub mod planted;
 pub mod quality;

@@ -54,3 +54,25 @@ pub const PIECE_KEPT_SECS: i64 = 10;
 pub const PIECES_MAX: usize = 256;
 /// The highest `--id` of a jamd. Node ids above it are given out, each once, to replacements.
 pub const PLACE_MAX: u64 = 99;
+/// Accounts in a cluster.
+pub const ACCOUNTS_MAX: usize = 20_000;
+/// Guests in a cluster.
+pub const GUESTS_MAX: usize = 20_000;
+/// Devices of one person. A further login ends the one that was not seen for longest.
+pub const DEVICES_MAX: usize = 16;
+/// Seconds of shared time after which a device that got no token is logged out.
+pub const DEVICE_IDLE_SECS_MAX: i64 = 90 * 24 * 3600;
+/// Rooms that one guest is invited to.
+pub const GUEST_ROOMS_MAX: usize = 32;
+/// Bytes of the folded form of a name, of one of its skeletons, and of a password's hash.
+pub const DERIVED_TEXT_BYTES_MAX: usize = 256;
+/// Invites in a cluster. Half of them are kept for operators.
+pub const INVITES_MAX: usize = 10_000;
+/// Invites of one person who is no operator.
+pub const OWN_INVITES_MAX: usize = 100;
+/// How often one invite may be used.
+pub const INVITE_USES_MAX: u32 = 1_000;
+/// Seconds of shared time that an invite may last.
+pub const INVITE_SECS_MAX: u32 = 90 * 24 * 3600;
+/// Pairs of a track and a person who uploaded it.
+pub const UPLOADS_MAX: usize = TRACKS_MAX;

@@ -11,6 +11,7 @@
 //!
 //! What a room repeats comes about in the same way, without an event (`rounds`).
 
+mod authors;
 mod following;
 mod judge;
 mod level;
@@ -27,6 +28,7 @@ mod wire;
 
 use std::collections::VecDeque;
 
+use crate::author::Author;
 use crate::event::{Entry, Event, EventKind, Repeat};
 use crate::ids::{EntryId, Revision, RoomCode, TrackId};
 use crate::time::{Flicks, SharedTime};
@@ -40,7 +42,7 @@ pub use timeline::{Span, Spans};
 pub struct Room {
     code: RoomCode,
     name: String,
-    created_by: String,
+    created_by: Author,
     revision: Revision,
     last_effective: SharedTime,
     next_entry: u64,
@@ -75,7 +77,7 @@ pub(crate) struct Turnover {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LastAction {
     /// Who; empty: the cluster itself.
-    pub by: String,
+    pub by: Author,
     /// What they did.
     pub what: Action,
     /// From when on it could be heard.
@@ -228,6 +230,10 @@ impl Room {
             EventKind::Created { .. } | EventKind::EpochBumped { .. } => None,
             EventKind::Renamed { name } => {
                 self.name.clone_from(name);
+                None
+            }
+            EventKind::AuthorChanged { was, now } => {
+                self.change_author(was, now);
                 None
             }
             EventKind::Enqueued { entry, before } => {

@@ -8,6 +8,7 @@ mod derived;
 mod lost;
 mod nodes;
 mod opening;
+mod people;
 mod sessions;
 mod stamps;
 mod tracks;
@@ -20,12 +21,14 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
+use crate::author::Author;
 use crate::command::{Command, Rejection, Reply, RoomCommand};
 use crate::convert::{Malformed, within_range};
 use crate::event::{Event, EventKind, Song};
-use crate::ids::{ContentHash, Origin, Revision, RoomCode, SessionId, TrackId};
+use crate::ids::{ContentHash, DeviceId, Origin, Revision, RoomCode, SessionId, TrackId};
 use crate::level::{self, FeatureLevel};
 use crate::limits;
+use crate::people::{Denial, People};
 use crate::room::{Room, Turnover};
 use crate::sync::Succession;
 use crate::time::{Flicks, SharedTime};
@@ -50,6 +53,7 @@ pub struct Shard {
     succession: Succession,
     rooms: OrdMap<RoomCode, Arc<Room>>,
     sessions: Sessions,
+    people: People,
     tracks: OrdMap<TrackId, Arc<Track>>,
     /// What entries of each committed track share.
     songs: OrdMap<TrackId, Arc<Song>>,
@@ -70,7 +74,7 @@ pub struct Shard {
 pub struct Applied {
     /// For the one who proposed it.
     pub outcome: Outcome,
-    /// What watchers of each room hear. Only an epoch bump and a lost track touch more than one room.
+    /// What watchers of each room hear. Only an epoch bump, a lost track and a changed name touch more than one room.
     pub events: Vec<(RoomCode, Vec<Event>)>,
     /// Bytes that nobody needs any more: a track's own, and what was made of it.
     pub gone: Vec<ContentHash>,
@@ -105,6 +109,8 @@ pub enum Outcome {
     Node(u64),
     /// The feature level in force.
     Level(FeatureLevel),
+    /// A change of people was made, or why not.
+    People(Result<(), Denial>),
     /// The entry held nothing to do.
     Nothing,
 }
@@ -133,6 +139,7 @@ impl Shard {
             Some(Op::PauseUnheard(pause)) => self.pause_unheard(pause, times),
             Some(Op::ReplaceNode(replace)) => self.replace_node(replace).map(Applied::only),
             Some(Op::MarkLost(mark)) => self.mark_lost(mark, times),
+            Some(Op::People(change)) => self.change_people(change, times),
             Some(Op::TimeMark(log::TimeMark {})) => Ok(Applied::only(Outcome::Nothing)),
             None => Err(Malformed::Missing("the operation")),
         };
@@ -146,22 +153,20 @@ impl Shard {
 
     fn command(&mut self, command: &log::RoomCommand, times: Times) -> Result<Applied, Malformed> {
         let request = RoomCommand::from_wire(command)?;
+        let device = DeviceId::optional(&command.device)?;
         self.sessions.expire(times.aged, Some(request.session));
-        let user = match self.sessions.admit(&request) {
+        let user = match self.admit(&request, device) {
             Admission::New(user) => user,
             Admission::Repeated(reply) => return Ok(Applied::only(Outcome::Command(reply))),
             Admission::Refused(rejection) => {
-                let room = self.room(&request.room);
-                let reply = Reply {
-                    revision: room.map_or(Revision(0), |room| room.revision()),
-                    effective_at: room.map_or(times.audible, |room| times.effective_in(room)),
-                    entry: None,
-                    rejection: Some(rejection),
-                };
+                let reply = self.rejected(&request.room, rejection, times);
                 return Ok(Applied::only(Outcome::Command(reply)));
             }
         };
         let (reply, event) = match &request.command {
+            _ if !self.may_send(&user, &request) => {
+                (self.rejected(&request.room, Rejection::NotAllowed, times), None)
+            }
             Command::Create { name } => self.create(&request.room, name, &user, times),
             command => self.edit(&request.room, command, &user, times),
         };
@@ -170,11 +175,21 @@ impl Shard {
         Ok(Applied { events, ..Applied::only(Outcome::Command(reply)) })
     }
 
+    fn rejected(&self, code: &RoomCode, rejection: Rejection, times: Times) -> Reply {
+        let room = self.room(code);
+        Reply {
+            revision: room.map_or(Revision(0), |room| room.revision()),
+            effective_at: room.map_or(times.audible, |room| times.effective_in(room)),
+            entry: None,
+            rejection: Some(rejection),
+        }
+    }
+
     fn create(
         &mut self,
         code: &RoomCode,
         name: &str,
-        user: &str,
+        user: &Author,
         times: Times,
     ) -> (Reply, Option<Event>) {
         let mut reply = Reply {
@@ -201,7 +216,7 @@ impl Shard {
             revision: reply.revision,
             stamp: times.stamp,
             effective_at: times.audible,
-            by: user.to_owned(),
+            by: user.clone(),
             kind: EventKind::Created { code: code.clone(), name: name.to_owned() },
         };
         let room = Room::begin(&created).expect("a Created event begins a room");
@@ -214,7 +229,7 @@ impl Shard {
         &mut self,
         code: &RoomCode,
         command: &Command,
-        user: &Arc<str>,
+        user: &Author,
         times: Times,
     ) -> (Reply, Option<Event>) {
         let song = match command {
@@ -224,14 +239,7 @@ impl Shard {
         let own_bytes = song.as_ref().map_or(0, |song| song.own_bytes());
         let (level, is_full) = (self.level, self.is_full(weight::ENTRY_BYTES + own_bytes));
         let Some(room) = self.rooms.get_mut(code) else {
-            let rejection = Some(Rejection::RoomUnknown(code.clone()));
-            let reply = Reply {
-                revision: Revision(0),
-                effective_at: times.audible,
-                entry: None,
-                rejection,
-            };
-            return (reply, None);
+            return (self.rejected(code, Rejection::RoomUnknown(code.clone()), times), None);
         };
         let effective_at = match command {
             // A name makes no sound: nobody needs time to get ready for it.
@@ -296,7 +304,8 @@ impl Shard {
                 let kind = EventKind::EpochBumped { epoch: epoch.epoch, floor };
                 let before = weight::of(room);
                 let room = Arc::make_mut(room);
-                let event = room.append(kind, "", times.stamp, effective_at, &mut turnover);
+                let event =
+                    room.append(kind, &Author::default(), times.stamp, effective_at, &mut turnover);
                 self.held = self.held - before + weight::of(room);
                 applied.events.push((code, vec![event]));
             }
@@ -322,7 +331,7 @@ impl Shard {
         let mut turnover = Turnover::default();
         let before = weight::of(room);
         let room = Arc::make_mut(room);
-        let event = room.append(kind, "", times.stamp, effective_at, &mut turnover);
+        let event = room.append(kind, &Author::default(), times.stamp, effective_at, &mut turnover);
         self.held = self.held - before + weight::of(room);
         self.uses.turn_over(turnover, times.aged);
         let reply = Reply { revision: event.revision, effective_at, entry: None, rejection: None };

@@ -213,6 +213,7 @@ mod largest {
             id: u64::MAX,
             track: id(),
             added_by: text(limits::USER_NAME_BYTES_MAX),
+            added_by_id: vec![255; 16],
             gain: i32::MIN,
             title: text(tag_bytes),
             artist: text(tag_bytes),
@@ -238,6 +239,7 @@ mod largest {
     fn room() -> wire::RoomSnapshot {
         let action = wire::LastAction {
             by: text(limits::USER_NAME_BYTES_MAX),
+            by_id: vec![255; 16],
             what: text(32),
             at: i64::MIN,
         };
@@ -245,6 +247,7 @@ mod largest {
             code: text(14),
             name: text(limits::ROOM_NAME_BYTES_MAX),
             created_by: text(limits::USER_NAME_BYTES_MAX),
+            created_by_id: vec![255; 16],
             revision: u64::MAX,
             last_effective: i64::MIN,
             next_entry: u64::MAX,
@@ -300,6 +303,29 @@ mod largest {
             reply: reply.encode_to_vec(),
             used: i64::MIN,
             origin: Origin([255; 8]).to_wire(),
+            person: vec![255; 16],
+        }
+    }
+
+    /// With so many devices and rooms, and without uploads.
+    fn person(devices: usize, rooms: usize) -> log::Person {
+        let (id, name) = (|| vec![255; 16], || text(limits::USER_NAME_BYTES_MAX));
+        let derived = || text(limits::DERIVED_TEXT_BYTES_MAX);
+        let role = Some(wire::RoomRole { room: text(14), role: text(8) });
+        let device = log::Device { id: id(), name: name(), seen: i64::MIN, refresh: vec![id(); 8] };
+        log::Person {
+            id: id(),
+            name: Some(log::Name {
+                shown: name(),
+                folded: derived(),
+                skeletons: vec![derived(); 2],
+            }),
+            kind: text(8),
+            password: derived(),
+            generation: u64::MAX,
+            devices: vec![device; devices],
+            rooms: vec![log::Membership { role, invite: id() }; rooms],
+            uploads: Vec::new(),
         }
     }
 
@@ -324,6 +350,10 @@ mod largest {
             ("lost tracks", count(limits::TRACKS_MAX) * (2 + count(id().len()))),
             ("sessions", count(limits::SESSIONS_MAX) * in_list(&session())),
             ("places", (limits::PLACE_MAX + 1) * in_list(&replaced)),
+            ("accounts", count(limits::ACCOUNTS_MAX) * in_list(&person(limits::DEVICES_MAX, 0))),
+            ("guests", count(limits::GUESTS_MAX) * in_list(&person(1, limits::GUEST_ROOMS_MAX))),
+            ("uploads", count(limits::UPLOADS_MAX) * (2 + count(id().len()))),
+            ("invites", count(limits::INVITES_MAX) * 128),
             ("the rest", 1024),
         ];
         parts.iter().for_each(|(what, bytes)| println!("{what}: {} MB", bytes / 1_000_000));

@@ -275,7 +275,7 @@ impl Eyes {
             };
             tokio::spawn(look.run());
         };
-        NodeObserver { log: Arc::new(self), started: Arc::new(started) }
+        NodeObserver { log: Arc::new(self), started: Arc::new(started), ..NodeObserver::default() }
     }
 
     fn note_digest(&self, index: u64, state: &Shard) {

@@ -83,7 +83,7 @@ pub fn room(now: SharedTime) -> Arc<Room> {
         revision: Revision(revision),
         stamp: begin,
         effective_at: begin,
-        by: String::new(),
+        by: "".into(),
         kind,
     };
     let entry = Entry {

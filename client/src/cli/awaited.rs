@@ -53,6 +53,7 @@ impl Awaited {
             | EventKind::Shuffled { .. } => Self::Queue,
             EventKind::Created { .. }
             | EventKind::Renamed { .. }
+            | EventKind::AuthorChanged { .. }
             | EventKind::RepeatChanged { .. } => Self::Room,
         };
         self == kind

@@ -202,6 +202,9 @@ pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
         EventKind::Skipped { entry } => format!("{who} skipped {}", song(entry)),
         EventKind::WentBack { entry } => format!("{who} went back to {}", song(entry)),
         EventKind::Renamed { name } => format!("{who} named the room {}", text::clean(name)),
+        EventKind::AuthorChanged { now, .. } => {
+            format!("somebody is called {} now", text::clean(now))
+        }
         EventKind::Jumped { entry } => format!("{who} went on with {}", song(entry)),
         EventKind::Shuffled { .. } => format!("{who} shuffled the queue"),
         EventKind::RepeatChanged { repeat } => format!("{who} {}", text::repeating(*repeat)),
@@ -227,12 +230,13 @@ pub(crate) fn event_json(event: &Event) -> Value {
         EventKind::EpochBumped { .. } => ("epoch_bumped", None),
         EventKind::Renamed { .. } => ("renamed", None),
         EventKind::Jumped { entry } => ("jumped", Some(*entry)),
+        EventKind::AuthorChanged { .. } => ("author_changed", None),
         EventKind::Shuffled { .. } => ("shuffled", None),
         EventKind::RepeatChanged { .. } => ("repeat", None),
     };
     let mut value = json!({
         "event": what,
-        "by": event.by,
+        "by": event.by.name(),
         "entry": entry.map(|entry| entry.0),
         "revision": event.revision.0,
         "effective_at_ns": event.effective_at.as_nanos(),

@@ -11,7 +11,9 @@ use crate::server::Who;
 
 /// Raft's calls: many, and each is one of openraft's own steps.
 pub const RAFT_PATHS: &str = "/jam.peer.v1.Peer/";
-const SERVICES: [&str; 9] = [
+const SERVICES: [&str; 11] = [
+    "jam.v1.Accounts",
+    "jam.v1.Auth",
     "jam.v1.Rooms",
     "jam.v1.Commands",
     "jam.v1.Time",
@@ -75,7 +77,8 @@ mod tests {
     use super::*;
     use jam_proto::wire::peer::v1::{blobs_server, clocks_server, forward_server};
     use jam_proto::wire::v1::{
-        cluster_server, commands_server, rooms_server, segments_server, songs_server, time_server,
+        accounts_server, auth_server, cluster_server, commands_server, rooms_server,
+        segments_server, songs_server, time_server,
     };
 
     #[test]
@@ -97,6 +100,8 @@ mod tests {
     #[test]
     fn every_service_is_known() {
         for name in [
+            accounts_server::SERVICE_NAME,
+            auth_server::SERVICE_NAME,
             blobs_server::SERVICE_NAME,
             clocks_server::SERVICE_NAME,
             cluster_server::SERVICE_NAME,

@@ -1,7 +1,11 @@
-//! Who may come in. One layer in front of all that a node serves, and one pure function that judges.
+//! Who may come in. One layer in front of all that a node serves, and pure functions that judge.
+
+mod client;
+mod rules;
+mod token;
 
 use std::convert::Infallible;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use axum::Router;
 use axum::body::Body;
@@ -9,168 +13,34 @@ use axum::extract::Request;
 use axum::response::Response;
 use futures_util::FutureExt;
 use http::{HeaderMap, HeaderValue, StatusCode, header};
+use jam_proto::people::Denial;
 use tokio::time::{Instant, sleep};
-use tonic::Status;
+use tonic::{Code, Status};
 use tower::service_fn;
 
+use self::client::Pass;
+pub use self::rules::Serves;
+use self::rules::{Arrival, PeerRule, PeerToken, is_public, judge, need, price};
+use self::token::Token;
 use super::access_log::{self, shown};
-use super::auth::Token;
 use super::patience;
 use crate::api_error::ApiError;
 use crate::browsers::{self, HostNames, has_grpc_content};
 use crate::config::Access;
 use crate::credential::{CERTIFIED_PLACE_KEY, LogLimit, PEER_TOKEN_KEY, PeerTokens};
 use crate::links::FORWARDED_KEY;
+use crate::people::Directory;
 use crate::request::RequestIds;
 use crate::server::{Answer, Caller, Full, RemoteAddress, Who};
-
-/// The services that only other nodes call: `Peer`, `Forward`, `Clocks` and `Blobs`.
-const PEER_PATHS: &str = "/jam.peer.";
-/// The service for operators, most of whose calls ask all nodes.
-const CLUSTER_PATHS: &str = "/jam.v1.Cluster/";
-/// What one of those counts for, of the requests that a connection may make.
-const CLUSTER_PRICE: u32 = 20;
-/// The one that clients call as well, to find the leader.
-const STATUS_PATH: &str = "/jam.v1.Cluster/Status";
-const METRICS_PATH: &str = "/metrics";
-
-const MISSING: &str = "a node takes calls from other nodes only with a peer token: start the node that calls with the \
-                       --peer-token-file of this cluster";
-const UNKNOWN: &str = "this node does not know the peer token that it was given: give both nodes the same \
-                       --peer-token-file, and while tokens change give every node both of them";
-const NO_CLIENT_TOKEN: &str = "this node has no --peer-token-file and asks nodes for the client token: start the node that \
-                               calls with the same --token-file, or give all nodes a --peer-token-file";
-const OTHER_DOOR: &str = "nodes have a door of their own here (--peer-listen): the address of this node in --peers must be \
-                          that of its --peer-advertise";
-const OPERATORS_DOOR: &str = "metrics and administration have a port of their own here (--admin-listen): ask at that address, which `jam \
-                              cluster` takes as --servers";
-const CLIENTS_DOOR: &str =
-    "this port is for metrics and administration (--admin-listen): ask at the address of --listen";
-const NO_CERTIFICATE: &str = "a node takes calls from other nodes only by their certificates: start the node that calls with --peer-cert";
-const NOT_LOOPBACK: &str =
-    "this node has no --peer-token-file, so it takes calls from nodes on its own machine only";
-
-/// Who comes in at a door.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Serves {
-    /// Whoever listens.
-    pub clients: bool,
-    /// Other nodes.
-    pub nodes: bool,
-    /// Whoever runs the cluster, and what reads its metrics.
-    pub operators: bool,
-}
-
-impl Serves {
-    /// The node has one door.
-    #[cfg(test)]
-    pub const ALL: Self = Self { clients: true, nodes: true, operators: true };
-    /// The door of nodes.
-    pub const NODES: Self = Self { clients: false, nodes: true, operators: false };
-    /// The door of operators.
-    pub const OPERATORS: Self = Self { clients: false, nodes: false, operators: true };
-}
-
-/// What a call must present to pass for another node's.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PeerRule {
-    /// A certificate of this cluster.
-    Certificate,
-    /// A known peer token.
-    Token,
-    /// A known peer token, or none: while the nodes of a cluster get theirs.
-    TokenOrNone,
-    /// It comes from this machine: the node listens on loopback and has no peer tokens.
-    Loopback,
-}
-
-/// The peer token that came with a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PeerToken {
-    /// None came.
-    Missing,
-    /// One that this node does not know.
-    Unknown,
-    /// One that this node knows.
-    Known,
-}
-
-/// What a request says of where it comes from, and what it presents.
-#[derive(Clone, Copy, Debug)]
-pub struct Arrival<'a> {
-    /// Of its URI.
-    pub path: &'a str,
-    /// It says that another node passed it on.
-    pub is_forwarded: bool,
-    /// It comes from this machine.
-    pub from_loopback: bool,
-    /// It has the client token, or this node wants none.
-    pub has_token: bool,
-    /// It has the token that opens the metrics.
-    pub has_metrics_token: bool,
-    /// What it has of the peer tokens.
-    pub peer_token: PeerToken,
-    /// Its connection has shown the certificate of a node of this cluster.
-    pub has_certificate: bool,
-}
-
-/// Whether a request may come in. A call between nodes is judged by its certificate or its peer token, and all else by the client token: neither stands
-/// in for the other. The mark of a request that was passed on counts as much as the peer services, since a node does for
-/// it what it does for nodes only; were it ignored instead, two nodes without a common token could pass a request to and fro.
-///
-/// # Errors
-/// Why it may not.
-pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival<'_>) -> Result<Who, ApiError> {
-    let is_nodes = arrival.is_forwarded || arrival.path.starts_with(PEER_PATHS);
-    if serves == Serves::NODES {
-        return judge_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
-    }
-    if is_nodes && !serves.nodes {
-        let elsewhere = if serves.clients { OTHER_DOOR } else { CLIENTS_DOOR };
-        return Err(ApiError::Forbidden(elsewhere.to_owned()));
-    }
-    let client = if arrival.has_token { Who::Client } else { Who::Stranger };
-    if matches!(arrival.path, "/livez" | "/readyz") {
-        return Ok(client);
-    }
-    if is_nodes {
-        return judge_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
-    }
-    let is_metrics = arrival.path == METRICS_PATH;
-    let has_key = arrival.has_token || is_metrics && arrival.has_metrics_token;
-    if !has_key {
-        return Err(ApiError::Unauthenticated);
-    }
-    let is_status = arrival.path == STATUS_PATH;
-    let is_operators = is_metrics || arrival.path.starts_with(CLUSTER_PATHS) && !is_status;
-    match is_operators {
-        true if !serves.operators => Err(ApiError::Forbidden(OPERATORS_DOOR.to_owned())),
-        false if !serves.clients && !is_status => Err(ApiError::Forbidden(CLIENTS_DOOR.to_owned())),
-        _ => Ok(Who::Client),
-    }
-}
-
-fn judge_node(rule: PeerRule, arrival: Arrival<'_>) -> Result<(), &'static str> {
-    if arrival.has_certificate {
-        return Ok(());
-    }
-    match (rule, arrival.peer_token) {
-        (PeerRule::Certificate, _) => Err(NO_CERTIFICATE),
-        (PeerRule::Token | PeerRule::TokenOrNone, PeerToken::Known) => Ok(()),
-        (PeerRule::Token | PeerRule::TokenOrNone, PeerToken::Unknown) => Err(UNKNOWN),
-        // By the client token, where there is one, as in the release before.
-        (PeerRule::TokenOrNone, PeerToken::Missing) if arrival.has_token => Ok(()),
-        (PeerRule::Token | PeerRule::TokenOrNone, PeerToken::Missing) => Err(MISSING),
-        (PeerRule::Loopback, _) if !arrival.from_loopback => Err(NOT_LOOPBACK),
-        (PeerRule::Loopback, _) if arrival.has_token => Ok(()),
-        (PeerRule::Loopback, _) => Err(NO_CLIENT_TOKEN),
-    }
-}
 
 /// The layer: what a node asks of requests.
 pub struct Admission {
     serves: Serves,
     token: Token,
+    /// Without a token of the cluster, only those who have logged in may come in.
+    requires_login: bool,
+    /// There once the node belongs to a cluster.
+    people: Arc<OnceLock<Arc<Directory>>>,
     metrics_token: Option<Token>,
     rule: PeerRule,
     /// Hashes of the peer tokens, so that comparing takes the same time for all wrong ones.
@@ -211,12 +81,19 @@ impl Admission {
             serves,
             token: Token::new(access.token.as_deref()),
             metrics_token: access.metrics_token.as_deref().map(|token| Token::new(Some(token))),
+            requires_login: access.requires_login,
+            people: Arc::default(),
             rule,
             peer_tokens: peer_tokens.iter().map(|token| blake3::hash(token.as_bytes())).collect(),
             host_names: access.host_names.clone(),
             log_limit: LogLimit::default(),
             requests: RequestIds::default(),
         }
+    }
+
+    /// The same, which also lets people in by their logins.
+    pub fn knowing(self, people: Arc<OnceLock<Arc<Directory>>>) -> Self {
+        Self { people, ..self }
     }
 
     /// Has `serve` answer the requests that may come in.
@@ -234,18 +111,29 @@ impl Admission {
         }))
     }
 
-    fn judge(&self, request: &Request, caller: Option<&Caller>) -> Result<Who, ApiError> {
-        let from = caller.map(|caller| RemoteAddress(caller.from));
+    fn judge(&self, request: &Request, caller: Option<&Caller>) -> Result<(Who, Pass), ApiError> {
+        let from_loopback = caller.is_some_and(|caller| RemoteAddress(caller.from).is_loopback());
         let is_forwarded = request.headers().contains_key(FORWARDED_KEY);
         let path = request.uri().path();
+        let is_shut = self.requires_login && !self.token.is_set();
+        let has_token = !is_shut && self.token.admits(request.headers());
+        let is_local = from_loopback || self.serves == Serves::OPERATORS;
+        let pass = match has_token && self.token.is_set() {
+            true => Pass::Shared,
+            false => match Pass::of(self.people.get(), request, is_local) {
+                Err(_) if is_public(path) => Pass::Shared,
+                pass => pass?,
+            },
+        };
         let judged = judge(
             self.serves,
             self.rule,
             Arrival {
                 path,
                 is_forwarded,
-                from_loopback: from.is_some_and(|from| from.is_loopback()),
-                has_token: self.token.admits(request.headers()),
+                from_loopback,
+                has_token,
+                has_login: pass != Pass::Shared,
                 has_metrics_token: self
                     .metrics_token
                     .as_ref()
@@ -261,11 +149,26 @@ impl Admission {
             tracing::warn!(path, reason, "refused a call as from another node");
         }
         match judged {
+            Err(ApiError::Unauthenticated) if is_shut => Err(Denial::NeedsLogin.into()),
             Err(ApiError::Unauthenticated) if Token::is_given(request.headers()) => {
                 Err(ApiError::WrongToken)
             }
-            judged => judged,
+            judged => Ok((judged?, pass)),
         }
+    }
+
+    fn refuse(&self, refusal: ApiError, is_grpc: bool) -> Response {
+        if let Some(people) = self.people.get() {
+            people.count(&refusal);
+        }
+        let status = match refusal.code().grpc() {
+            _ if is_grpc => return Status::from(refusal).into_http(),
+            Code::Unauthenticated => StatusCode::UNAUTHORIZED,
+            Code::PermissionDenied => StatusCode::FORBIDDEN,
+            Code::NotFound => StatusCode::NOT_FOUND,
+            _ => StatusCode::SERVICE_UNAVAILABLE,
+        };
+        plain(status, &refusal.to_string())
     }
 
     fn peer_token(&self, headers: &HeaderMap) -> PeerToken {
@@ -294,21 +197,11 @@ async fn check<F: Future<Output = Response>>(
     if let Some(node) = caller.as_ref().and_then(|caller| caller.node.as_ref()) {
         request.headers_mut().insert(CERTIFIED_PLACE_KEY, node.place.into());
     }
-    let refused = |refusal: ApiError, status| match is_grpc {
-        true => Status::from(refusal).into_http(),
-        false => plain(status, &refusal.to_string()),
-    };
-    let (who, refusal) = match browsers::check(&request, &admission.host_names) {
-        Err((status, sentence)) => (Who::Stranger, Some(plain(status, &sentence))),
+    let (who, pass) = match browsers::check(&request, &admission.host_names) {
+        Err((status, sentence)) => (Who::Stranger, Err(plain(status, &sentence))),
         Ok(()) => match admission.judge(&request, caller.as_ref()) {
-            Ok(who) => (who, None),
-            Err(refusal) => {
-                let status = match refusal {
-                    ApiError::Forbidden(_) => StatusCode::FORBIDDEN,
-                    _ => StatusCode::UNAUTHORIZED,
-                };
-                (Who::Stranger, Some(refused(refusal, status)))
-            }
+            Ok((who, pass)) => (who, Ok(pass)),
+            Err(refusal) => (Who::Stranger, Err(admission.refuse(refusal, is_grpc))),
         },
     };
     let open = match caller.map(|caller| caller.visit.enter(who, price(request.uri().path()))) {
@@ -321,13 +214,12 @@ async fn check<F: Future<Output = Response>>(
         }
         Some(Err(Full)) => {
             let full = "this node has all the connections that it takes; try another one";
-            let full = ApiError::Unavailable(full.to_owned());
-            return refused(full, StatusCode::SERVICE_UNAVAILABLE);
+            return admission.refuse(ApiError::Unavailable(full.to_owned()), is_grpc);
         }
     };
-    let response = match refusal {
-        Some(refusal) => refusal,
-        None => {
+    let response = match pass {
+        Err(refusal) => refusal,
+        Ok(pass) => {
             let extensions = request.extensions_mut();
             extensions.insert(who);
             if let Some(from) = from {
@@ -336,6 +228,13 @@ async fn check<F: Future<Output = Response>>(
             if let Some(tasks) = tasks {
                 extensions.insert(tasks);
             }
+            let next = |request: Request| async move {
+                let path = request.uri().path();
+                let (need, is_judged) = (need(path), who == Who::Client && !is_public(path));
+                let people = admission.people.get().filter(|_| is_judged);
+                let served = pass.serve(people, need, request, next).await;
+                served.unwrap_or_else(|refusal| admission.refuse(refusal, is_grpc))
+            };
             let patience = patience::of(request.headers());
             patience::keep(patience, access_log::serve(&admission.requests, who, request, next))
                 .await
@@ -345,10 +244,6 @@ async fn check<F: Future<Output = Response>>(
         Some(open) => response.map(|body| Answer::holding(body, open)),
         None => response,
     }
-}
-
-fn price(path: &str) -> u32 {
-    if path.starts_with(CLUSTER_PATHS) { CLUSTER_PRICE } else { 1 }
 }
 
 fn plain(status: StatusCode, sentence: &str) -> Response {

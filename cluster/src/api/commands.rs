@@ -14,6 +14,7 @@ use super::rooms::RoomsService;
 use crate::answers::{Message, attach, framed_all};
 use crate::api_error::ApiError;
 use crate::lines::{Line, Share};
+use crate::people::Requester;
 use crate::request;
 
 /// Commands of one stream that are under way at a time.
@@ -35,14 +36,15 @@ impl Commands for CommandsService {
         request: Request<Streaming<SubmitRequest>>,
     ) -> Result<Response<Self::SubmitStream>, Status> {
         let (rooms, line, id) = (self.0.clone(), self.0.line_of(&request), request::current());
+        let who = Requester::of(request.extensions());
         let mut stopping = rooms.stopping.clone();
         let stops = async move { drop(stopping.wait_for(|stopping| *stopping).await) };
         let requests = within_budget(request.into_inner(), line.clone()).take_until(stops);
         let answers = requests.map(move |request| {
-            let rooms = rooms.clone();
+            let (rooms, who) = (rooms.clone(), who.clone());
             request::scope(id, async move {
                 let (request, _share) = request?;
-                Ok(answer(rooms.apply(request).await))
+                Ok(answer(rooms.apply(&who, request).await))
             })
         });
         let ready = answers.buffered(IN_FLIGHT_MAX).ready_chunks(IN_FLIGHT_MAX);
@@ -71,7 +73,7 @@ fn answer(applied: Result<SubmitReply, ApiError>) -> SubmitAnswer {
         Err(error) => Kind::Error(SubmitError {
             code: error.code().to_string(),
             message: error.to_string(),
-            wait_ms: if let ApiError::TooFast { wait_ms } = error { wait_ms } else { 0 },
+            wait_ms: error.wait_ms().unwrap_or(0),
         }),
     };
     SubmitAnswer { kind: Some(kind) }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use bytes::{BufMut, Bytes, BytesMut};
 use jam_proto::ids::RoomCode;
 use jam_proto::room::{Parts, Room};
-use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::{ListRoomsReply, RoomSummary};
 use jam_world::World;
@@ -100,8 +99,13 @@ impl AnswerEncoder {
     }
 }
 
-/// All rooms, as an encoded `ListRoomsReply`. `stale_ms`: for how long no leader was heard, if none is.
-pub fn list(state: &Shard, now: SharedTime, presence: &Presence, stale_ms: Option<u64>) -> Vec<u8> {
+/// A list of rooms. `stale_ms`: for how long no leader was heard, if none is.
+pub fn list<'a>(
+    rooms: impl Iterator<Item = (&'a RoomCode, &'a Room)>,
+    now: SharedTime,
+    presence: &Presence,
+    stale_ms: Option<u64>,
+) -> ListRoomsReply {
     let summary = |(code, room): (&RoomCode, &Room)| RoomSummary {
         code: code.as_str().to_owned(),
         name: room.name().to_owned(),
@@ -109,8 +113,8 @@ pub fn list(state: &Shard, now: SharedTime, presence: &Presence, stale_ms: Optio
         entries: count(room.queue_len_at(now)),
         listeners: count(presence.count(code)),
     };
-    let rooms = state.rooms().take(ROOMS_LISTED_MAX).map(summary).collect();
-    ListRoomsReply { rooms, stale_ms }.encode_to_vec()
+    let rooms = rooms.take(ROOMS_LISTED_MAX).map(summary).collect();
+    ListRoomsReply { rooms, stale_ms }
 }
 
 fn count(count: usize) -> u32 {

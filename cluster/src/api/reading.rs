@@ -23,7 +23,7 @@ use tonic::{Code, Response, Status};
 
 use super::large::{self, ROOM_FIELD};
 use super::rooms::RoomsService;
-use crate::answers::Message;
+use crate::answers::{Message, framed};
 use crate::api_error::ApiError;
 use crate::forward::{Leader, LeaderEndpoint, RequestKind};
 use crate::lines::Line;
@@ -184,7 +184,8 @@ impl RoomsService {
             asks.barrier().await?;
             let now = asks.time_here()?.shared;
             let (state, presence) = (asks.group.read(Shard::clone), asks.presence.clone());
-            asks.encode(move || large::list(&state, now, &presence, None)).await
+            asks.encode(move || large::list(state.rooms(), now, &presence, None).encode_to_vec())
+                .await
         };
         self.questions.lists.ask(None, Handle::current(), ask).boxed()
     }
@@ -196,10 +197,26 @@ impl RoomsService {
         let ask = move || async move {
             let (now, stale_ms) = (asks.clock.now(), asks.group.contact().stale_ms());
             let (state, presence) = (asks.group.read(Shard::clone), asks.presence.clone());
-            asks.encode(move || large::list(&state, now, &presence, stale_ms)).await
+            asks.encode(move || {
+                large::list(state.rooms(), now, &presence, stale_ms).encode_to_vec()
+            })
+            .await
         };
         let list = self.questions.stale_lists.ask((), Handle::current(), ask).await?;
         Ok(Message::encoded(list, source))
+    }
+
+    /// The few rooms of a guest.
+    pub(super) async fn list_only(&self, codes: &[RoomCode]) -> Result<Message, ApiError> {
+        self.forwarder.catch_up(READ_TIMEOUT).await?;
+        Ok(self.stale_list_only(codes))
+    }
+
+    /// The same, as this node has them.
+    pub(super) fn stale_list_only(&self, codes: &[RoomCode]) -> Message {
+        let (state, stale_ms) = (self.group.read(Shard::clone), self.group.contact().stale_ms());
+        let rooms = codes.iter().filter_map(|code| Some((code, state.room(code)?.as_ref())));
+        Message::ready(framed(&large::list(rooms, self.clock.now(), &self.presence, stale_ms)))
     }
 
     async fn encode(

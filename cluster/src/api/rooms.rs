@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use futures_util::stream::{self, Empty};
 use jam_proto::command::{Command, RoomCommand};
-use jam_proto::ids::{RoomCode, check_user_name};
+use jam_proto::convert::session_user;
+use jam_proto::ids::RoomCode;
 use jam_proto::level::{self, FeatureLevel};
+use jam_proto::people::Actor;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::OpenSession;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -30,6 +32,7 @@ use crate::api_error::ApiError;
 use crate::forward::Forwarder;
 use crate::lines::{Line, Lines};
 use crate::links::is_forwarded;
+use crate::people::Requester;
 use crate::presence::Presence;
 use crate::rates::Rates;
 use crate::server::RemoteAddress;
@@ -82,10 +85,16 @@ impl Rooms for RoomsService {
     ) -> Result<Response<OpenSessionReply>, Status> {
         let level = self.group.read(Shard::level);
         let origin = origin::of_request(&request, &self.cluster_id, level);
+        let who = Requester::of(request.extensions());
+        who.take_turn()?;
         let request = request.into_inner();
         let session = session_id(&request.session)?.to_wire();
-        check_user_name(&request.user).map_err(ApiError::from)?;
-        let op = Op::OpenSession(OpenSession { session, user: request.user, origin });
+        let (user, person) = match who.person() {
+            Some(person) => (String::new(), person.to_wire()),
+            None => (request.user, Vec::new()),
+        };
+        session_user(&person, &user).map_err(ApiError::from)?;
+        let op = Op::OpenSession(OpenSession { session, user, origin, person });
         match self.forwarder.propose(op, deadline(request.deadline_ms)).await? {
             Outcome::SessionOpened { existed } => Ok(Response::new(OpenSessionReply { existed })),
             Outcome::SessionsFull(limit) => Err(ApiError::SessionsFull(limit).into()),
@@ -97,7 +106,8 @@ impl Rooms for RoomsService {
         &self,
         request: Request<SubmitRequest>,
     ) -> Result<Response<SubmitReply>, Status> {
-        Ok(Response::new(self.apply(request.into_inner()).await?))
+        let who = Requester::of(request.extensions());
+        Ok(Response::new(self.apply(&who, request.into_inner()).await?))
     }
 
     async fn list_rooms(
@@ -105,9 +115,10 @@ impl Rooms for RoomsService {
         request: Request<ListRoomsRequest>,
     ) -> Result<Response<ListRoomsReply>, Status> {
         let line = self.line_of(&request);
-        let message = match is_forwarded(&request) {
-            true => in_time(self.list_for_node(&line)).await?.map_err(Status::from)?,
-            false => self.list(&line).await?,
+        let message = match Requester::of(request.extensions()).only_rooms()? {
+            Some(rooms) => self.list_only(&rooms).await?,
+            None if is_forwarded(&request) => in_time(self.list_for_node(&line)).await??,
+            None => self.list(&line).await?,
         };
         Ok(attach(ListRoomsReply::default(), line, stream::iter([Ok(message)])))
     }
@@ -117,7 +128,7 @@ impl Rooms for RoomsService {
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusReply>, Status> {
         let (line, forwarded) = (self.line_of(&request), is_forwarded(&request));
-        let room = RoomCode::parse(&request.into_inner().room).map_err(ApiError::from)?;
+        let room = enter(&Requester::of(request.extensions()), &request.get_ref().room).await?;
         let known = match forwarded {
             true => StatusAnswer::But(self.status_here(&room).await.map_err(Status::from)?),
             false => self.current_status(&room).await?,
@@ -131,7 +142,10 @@ impl Rooms for RoomsService {
         request: Request<ListRoomsRequest>,
     ) -> Result<Response<ListRoomsReply>, Status> {
         let line = self.line_of(&request);
-        let message = in_time(self.stale_list(&line)).await??;
+        let message = match Requester::of(request.extensions()).only_rooms()? {
+            Some(rooms) => self.stale_list_only(&rooms),
+            None => in_time(self.stale_list(&line)).await??,
+        };
         Ok(attach(ListRoomsReply::default(), line, stream::iter([Ok(message)])))
     }
 
@@ -140,7 +154,7 @@ impl Rooms for RoomsService {
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusReply>, Status> {
         let line = self.line_of(&request);
-        let room = RoomCode::parse(&request.into_inner().room).map_err(ApiError::from)?;
+        let room = enter(&Requester::of(request.extensions()), &request.get_ref().room).await?;
         let known = self.stale_status_here(&room)?;
         let message = in_time(self.tell(&line, &room, known)).await??;
         Ok(attach(StatusReply::default(), line, stream::iter([Ok(message)])))
@@ -151,8 +165,9 @@ impl Rooms for RoomsService {
         request: Request<WatchRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
         let line = self.line_of(&request);
+        let who = Requester::of(request.extensions());
         let request = request.into_inner();
-        let room = RoomCode::parse(&request.room).map_err(ApiError::from)?;
+        let room = enter(&who, &request.room).await?;
         if self.hub.watchers() >= WATCHERS_MAX {
             let message =
                 format!("this node serves {WATCHERS_MAX} watchers, its limit; try another node");
@@ -160,6 +175,7 @@ impl Rooms for RoomsService {
         }
         let ours = request.cluster_id.is_empty() || request.cluster_id == self.cluster_id;
         let watcher = Watcher {
+            who,
             group: self.group.clone(),
             encoder: self.encoder.clone(),
             line: line.clone(),
@@ -182,25 +198,34 @@ impl Rooms for RoomsService {
 
 impl RoomsService {
     /// Checks a command, and has the log judge it.
-    pub(super) async fn apply(&self, request: SubmitRequest) -> Result<SubmitReply, ApiError> {
+    pub(super) async fn apply(
+        &self,
+        who: &Requester,
+        mut request: SubmitRequest,
+    ) -> Result<SubmitReply, ApiError> {
         let timeout = deadline(request.deadline_ms);
-        match self.forwarder.propose(self.operation(request)?, timeout).await? {
+        request.session = session_id(&request.session)?.to_wire();
+        let command = RoomCommand::from_request(&request)?;
+        who.expect_send(&command).await?;
+        match self.forwarder.propose(self.operation(who.actor(), command)?, timeout).await? {
             Outcome::Command(reply) => Ok(reply.to_wire()),
             other => Err(ApiError::strange(&other)),
         }
     }
 
     /// What the log is to hold of a command, if it may be proposed now.
-    fn operation(&self, mut request: SubmitRequest) -> Result<Op, ApiError> {
-        request.session = session_id(&request.session)?.to_wire();
-        let mut command = RoomCommand::from_request(&request)?;
+    fn operation(&self, actor: Actor, mut command: RoomCommand) -> Result<Op, ApiError> {
         let in_force = self.group.read(Shard::level);
         if let Command::Enqueue { title, .. } = &mut command.command
             && in_force < FeatureLevel::NAMED
         {
             title.clear();
         }
-        let op = Op::Command(command.to_wire());
+        let mut logged = command.to_wire();
+        if let Actor::Device(device) = actor {
+            logged.device = device.to_wire();
+        }
+        let op = Op::Command(logged);
         let needed = level::needed(&op);
         if needed > in_force {
             return Err(ApiError::LevelNeeded { command: About::op(&op).what, needed, in_force });
@@ -245,4 +270,11 @@ impl RoomsService {
         self.group
             .read(|shard| shard.room(code).map(|room| self.hub.subscribe(code, room.revision())))
     }
+}
+
+/// The room that somebody names, if they may enter it.
+async fn enter(who: &Requester, room: &str) -> Result<RoomCode, ApiError> {
+    let room = RoomCode::parse(room)?;
+    who.expect_enter(&room).await?;
+    Ok(room)
 }

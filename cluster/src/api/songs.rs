@@ -1,9 +1,11 @@
 //! Songs for clients: what the cluster has, uploads, and bytes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use futures_util::StreamExt;
+use bytes::Bytes;
 use futures_util::stream::{self, Empty};
+use futures_util::{Stream, StreamExt, TryStreamExt};
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::{CHUNK_BYTES_MAX, REQUEST_BYTES_MAX};
 use jam_proto::wire::v1::songs_server::{Songs, SongsServer};
@@ -11,27 +13,33 @@ use jam_proto::wire::v1::{
     DoubtReply, DoubtRequest, FetchChunk, FetchRequest, HaveReply, HaveRequest, UploadChunk,
     UploadReply,
 };
+use tokio::time::timeout;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::origin;
+use super::possession::{Proofs, Upload};
 use crate::answers::{attach_pieces, framed};
 use crate::blobs::{Added, Blobs, Received, SongError};
 use crate::lines::Lines;
+use crate::people::Requester;
 use crate::server::RemoteAddress;
 
 /// The service, with its limits. Answers go over `lines`.
 pub fn service(blobs: Arc<Blobs>, lines: Arc<Lines>) -> SongsServer<impl Songs> {
-    SongsServer::new(Service { blobs, lines })
+    SongsServer::new(Service { blobs, lines, proofs: Proofs::default() })
         .max_decoding_message_size(CHUNK_BYTES_MAX + REQUEST_BYTES_MAX)
 }
 
 struct Service {
     blobs: Arc<Blobs>,
     lines: Arc<Lines>,
+    proofs: Proofs,
 }
 
 /// What is around the bytes of a chunk.
 const AROUND_BYTES: usize = 32;
+/// For each chunk of a song that the cluster has already.
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tonic::async_trait]
 impl Songs for Service {
@@ -40,6 +48,13 @@ impl Songs for Service {
 
     async fn have(&self, request: Request<HaveRequest>) -> Result<Response<HaveReply>, Status> {
         let id = TrackId::from_wire(&request.get_ref().id).map_err(SongError::from)?;
+        let who = Requester::of(request.extensions());
+        if let Some(upload) = owes_proof(&who, id) {
+            who.expect_upload().await?;
+            let held = self.blobs.have(&id).err().unwrap_or(u64::MAX);
+            let offset = self.proofs.sent(upload).min(held);
+            return Ok(Response::new(HaveReply { track: None, offset }));
+        }
         let reply = match self.blobs.have(&id) {
             Ok(track) => HaveReply { track: Some(track), offset: 0 },
             Err(offset) => HaveReply { track: None, offset },
@@ -51,7 +66,8 @@ impl Songs for Service {
         &self,
         request: Request<Streaming<UploadChunk>>,
     ) -> Result<Response<UploadReply>, Status> {
-        let origin = origin::line(&request);
+        let (origin, who) = (origin::line(&request), Requester::of(request.extensions()));
+        who.expect_upload().await?;
         let mut chunks = request.into_inner();
         let first = chunks.message().await?;
         let (start, data) =
@@ -69,7 +85,14 @@ impl Songs for Service {
         };
         let rest = chunks.map(|chunk| chunk.map(|chunk| chunk.data));
         let data = stream::iter([Ok(data)]).chain(rest);
-        let Added { track, missing_frames } = self.blobs.upload(start, data).await?;
+        let Added { track, missing_frames } = match owes_proof(&who, start.id) {
+            Some(upload) => {
+                let added = self.upload_with_proof(upload, start, data).await?;
+                who.uploaded(upload.1).await?;
+                added
+            }
+            None => self.blobs.upload(start, data).await?,
+        };
         Ok(Response::new(UploadReply { track: Some(track), missing_frames }))
     }
 
@@ -78,6 +101,8 @@ impl Songs for Service {
         request: Request<FetchRequest>,
     ) -> Result<Response<Self::FetchStream>, Status> {
         let line = self.lines.of(RemoteAddress::of(request.extensions()));
+        let track = TrackId::from_wire(&request.get_ref().id).map_err(SongError::from)?;
+        Requester::of(request.extensions()).expect_hear(track).await?;
         let chunks = self.blobs.read(request.get_ref()).await?;
         let chunks = chunks.map(|chunk| chunk.map(|chunk| framed(&chunk)));
         Ok(attach_pieces(stream::empty(), line.sound(CHUNK_BYTES_MAX + AROUND_BYTES, chunks)))
@@ -88,4 +113,37 @@ impl Songs for Service {
         self.blobs.doubt(&hash);
         Ok(Response::new(DoubtReply {}))
     }
+}
+
+impl Service {
+    /// Takes a song from somebody who must send all of it, also if the cluster has it.
+    async fn upload_with_proof(
+        &self,
+        upload: Upload,
+        start: Received,
+        mut data: impl Stream<Item = Result<Bytes, Status>> + Send + Unpin,
+    ) -> Result<Added, SongError> {
+        let (mut offset, bytes, mut proof) =
+            (start.offset, start.bytes, self.proofs.resume(upload));
+        if offset > proof.sent() {
+            return Err(SongError::WrongOffset { held: proof.sent(), offset });
+        }
+        let counted = (&mut data).inspect_ok(|chunk| proof.add(&mut offset, chunk));
+        let added = self.blobs.upload(start, counted).await;
+        while added.is_ok() && proof.sent() < bytes {
+            match timeout(CHUNK_TIMEOUT, data.next()).await {
+                Ok(Some(Ok(chunk))) => proof.add(&mut offset, &chunk),
+                _ => return Err(SongError::Incomplete { held: proof.sent(), bytes }),
+            }
+        }
+        if proof.sent() >= bytes && !proof.check() {
+            return Err(added.err().unwrap_or(SongError::HashMismatch));
+        }
+        added
+    }
+}
+
+/// The upload by which somebody has to show that they have a song, since they may not hear it yet.
+fn owes_proof(who: &Requester, track: TrackId) -> Option<Upload> {
+    who.person().filter(|_| !who.may_hear(track)).map(|person| (person, track))
 }

@@ -17,6 +17,7 @@ use tonic::{Request, Response, Status, Streaming};
 use super::origin;
 use crate::api_error::ApiError;
 use crate::metrics::Metrics;
+use crate::people::Requester;
 use crate::presence::{Measured, Presence, StreamId};
 use crate::receipts::Receipts;
 use crate::shard::Group;
@@ -59,6 +60,7 @@ impl Time for TimeService {
         let origin = origin::of_stream(&request, &self.cluster_id);
         let exchange = Exchange {
             service: self.clone(),
+            who: Requester::of(request.extensions()),
             probes: request.into_inner(),
             listener: Listening {
                 id: StreamId(self.next_stream.fetch_add(1, Relaxed)),
@@ -85,6 +87,7 @@ impl Time for TimeService {
 /// One client's stream.
 struct Exchange {
     service: TimeService,
+    who: Requester,
     probes: Streaming<TimeProbe>,
     listener: Listening,
     last_sent_ns: Option<i64>,
@@ -106,12 +109,13 @@ impl Exchange {
         let received_ns = self.service.clock.raw_ns();
         let Some(probe) = probe else { return Ok(None) };
         self.limit_rate()?;
+        self.who.expect_logged_in()?;
         if probe.immediate
             && let Some(sent_ns) = self.last_sent_ns
         {
             self.round_trip((received_ns - sent_ns).clamp(0, RTT_NS_MAX));
         }
-        if let Some(report) = &probe.report {
+        if let Some(report) = probe.report {
             self.report(report)?;
         }
         Ok(Some(self.stamped(probe.seq, received_ns)))
@@ -157,17 +161,21 @@ impl Exchange {
         };
     }
 
-    fn report(&mut self, report: &ListenerReport) -> Result<(), ApiError> {
+    fn report(&mut self, mut report: ListenerReport) -> Result<(), ApiError> {
         let room = RoomCode::parse(&report.room)?;
+        if let Some(author) = self.who.author()? {
+            report.user = author.to_string();
+        }
         check_user_name(&report.user)?;
         check_text("a device's name", USER_NAME_BYTES_MAX, &report.device)?;
         check_text("a listener's state", USER_NAME_BYTES_MAX, &report.state)?;
         let service = &self.service;
         self.measured.has_sound |= service.receipts.is_good(&report.receipt, service.clock.now());
         // A node that is behind may not know the room yet; the next report comes in a second.
-        if self.service.group.read(|shard| shard.room(&room).is_some()) {
+        if self.service.group.read(|shard| shard.room(&room).is_some()) && self.who.may_enter(&room)
+        {
             let Listening { id, presence } = &self.listener;
-            presence.report(*id, &room, report, self.measured, Instant::now());
+            presence.report(*id, &room, &report, self.measured, Instant::now());
         }
         Ok(())
     }

@@ -19,6 +19,7 @@ use super::large::{AnswerEncoder, SNAPSHOT_FIELD};
 use crate::answers::{Message, framed};
 use crate::api_error::ApiError;
 use crate::lines::Line;
+use crate::people::Requester;
 use crate::shard::Group;
 use crate::time::clock::NodeClock;
 use crate::watch::{Batch, Next, Subscription};
@@ -31,6 +32,8 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(1);
 
 /// A watcher's place.
 pub struct Watcher {
+    /// Who watches.
+    pub who: Requester,
     /// Where snapshots come from.
     pub group: Group,
     /// Who prepares them.
@@ -88,6 +91,7 @@ impl Source {
         let asked = self.watcher.subscription.asked();
         let message = if asked { self.find().await } else { Err(ApiError::SlowWatcher) };
         self.watcher.subscription.given();
+        self.watcher.who.expect_logged_in()?;
         message
     }
 

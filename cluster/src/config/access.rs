@@ -8,12 +8,22 @@ use http::uri::{Scheme, Uri};
 use super::{ConfigError, TlsFiles};
 use crate::browsers::HostNames;
 use crate::credential::PeerTokens;
+use crate::people::Settings;
 use crate::server::{Proxies, STRANGERS_MAX};
 
 /// Who may come in, as flags.
 #[derive(Clone, Debug, clap::Args)]
 pub struct AccessFlags {
-    /// A file with the token that clients must present
+    /// Let nobody in without a login or the token of --token-file, also on this machine [default: wherever other machines can reach the node]
+    #[arg(long)]
+    pub require_login: bool,
+    /// Let anybody make an account [default: by invitation only]
+    #[arg(long)]
+    pub open_registration: bool,
+    /// The URL of a CDN in front of this node: whoever may hear a song gets a signed address of it there
+    #[arg(long, value_name = "URL", value_parser = public_url)]
+    pub cdn_url: Option<Uri>,
+    /// A file with a token that lets clients in without a login, under any name
     #[arg(long, value_name = "FILE")]
     pub token_file: Option<PathBuf>,
     /// A file with a token that opens /metrics and nothing else, for what collects the metrics
@@ -53,7 +63,11 @@ pub(super) struct Door {
 /// Who may come in.
 #[derive(Clone, Debug, Default)]
 pub struct Access {
-    /// What clients must present.
+    /// Nobody comes in who presents nothing.
+    pub requires_login: bool,
+    /// What else the flags say about people.
+    pub people: Settings,
+    /// What lets clients in without a login.
     pub token: Option<String>,
     /// What opens the metrics, besides that.
     pub metrics_token: Option<String>,
@@ -79,8 +93,9 @@ impl AccessFlags {
         doors: impl IntoIterator<Item = Door>,
     ) -> Result<Access, ConfigError> {
         let usage = |message: String| Err(ConfigError::Usage(message));
+        let mut requires_login = false;
         for door in doors {
-            self.check_door(door)?;
+            requires_login |= self.check_door(door)?;
         }
         if self.peer_token_optional && self.peer_token_file.is_none() {
             return usage("--peer-token-optional is of use only with --peer-token-file".to_owned());
@@ -96,10 +111,18 @@ impl AccessFlags {
                     .to_owned(),
             );
         }
-        let metrics_token = self.metrics_token(token.as_deref(), peer_tokens.as_ref())?;
-        let public = self.public_url.iter().filter_map(|url| url.authority());
+        let metrics_token =
+            self.metrics_token(requires_login, token.as_deref(), peer_tokens.as_ref())?;
+        let public = self.public_url.iter().chain(&self.cdn_url).filter_map(|url| url.authority());
         let public = public.map(|authority| authority.as_str());
+        let base = |url: &Uri| url.to_string().trim_end_matches('/').to_owned();
         Ok(Access {
+            requires_login,
+            people: Settings {
+                open_registration: self.open_registration,
+                public_url: self.public_url.first().map(base),
+                cdn_url: self.cdn_url.as_ref().map(base),
+            },
             token,
             metrics_token,
             peer_tokens,
@@ -113,14 +136,15 @@ impl AccessFlags {
 
     fn metrics_token(
         &self,
+        requires_login: bool,
         client_token: Option<&str>,
         peer_tokens: Option<&PeerTokens>,
     ) -> Result<Option<String>, ConfigError> {
         let usage = |message: &str| Err(ConfigError::Usage(message.to_owned()));
         let Some(path) = &self.metrics_token_file else { return Ok(None) };
-        if client_token.is_none() {
+        if client_token.is_none() && !requires_login {
             return usage(
-                "--metrics-token-file is of use only with --token-file: without that, every program on this machine may read the \
+                "--metrics-token-file is of use only with --token-file or --require-login: without them, every program on this machine may read the \
                  metrics",
             );
         }
@@ -135,28 +159,24 @@ impl AccessFlags {
         Ok(Some(token))
     }
 
-    /// What a proxy on this machine passes on may look as if it came from here, so that counts for nothing behind one.
-    fn check_door(&self, door: Door) -> Result<(), ConfigError> {
-        let usage = |message: String| Err(ConfigError::Usage(message));
+    /// Whether a door needs logins. What a proxy on this machine passes on may look as if it came from here, so that counts for nothing
+    /// behind one.
+    fn check_door(&self, door: Door) -> Result<bool, ConfigError> {
         let Door { flag, at, .. } = door;
         let is_proxied = door.takes_proxies && self.trusted_proxies != Proxies::default();
-        let (way, instead) = match (at.ip().is_loopback(), is_proxied) {
-            (false, _) => ("", "listen on 127.0.0.1"),
-            (true, true) => (" through --trusted-proxies", "leave those out"),
-            (true, false) => return Ok(()),
+        let (whom, instead) = match (at.ip().is_loopback(), is_proxied) {
+            (false, _) => ("other machines", "listen on 127.0.0.1"),
+            (true, true) => ("other machines through --trusted-proxies", "leave those out"),
+            _ if self.require_login => ("programs without a login", "leave out --require-login"),
+            _ => return Ok(false),
         };
-        if self.token_file.is_none() {
-            return usage(format!(
-                "{flag} {at} is reachable from other machines{way}; give a --token-file, or {instead}"
-            ));
-        }
         if self.peer_token_file.is_none() && door.wants_peer_tokens {
-            return usage(format!(
-                "{flag} {at} is reachable from other machines{way}, and without a --peer-token-file each of them would pass \
+            return Err(ConfigError::Usage(format!(
+                "{flag} {at} is reachable from {whom}, and without a --peer-token-file each of them would pass \
                  for a node: make one with `openssl rand -hex 32`, give it to all nodes, or {instead}"
-            ));
+            )));
         }
-        Ok(())
+        Ok(true)
     }
 }
 
@@ -232,11 +252,10 @@ mod tests {
     }
 
     #[test]
-    fn an_open_door_wants_both_tokens() {
+    fn an_open_door_wants_logins_and_a_peer_token() {
         let far = "10.0.0.1:7701";
         for (flags, said) in [
-            ("", "give a --token-file"),
-            ("--peer-token-file @peers", "give a --token-file"),
+            ("", "without a --peer-token-file"),
             ("--token-file @token", "without a --peer-token-file"),
             ("--token-file @token --peer-token-file @same", "give the nodes another one"),
         ] {
@@ -248,7 +267,9 @@ mod tests {
         assert_eq!(access.peer_tokens.expect("tokens").first(), PEER_TOKEN);
         assert!(!access.peer_token_optional);
         let access = checked("127.0.0.1:7701", "").expect("loopback needs none");
-        assert!(access.token.is_none() && access.peer_tokens.is_none());
+        assert!(access.token.is_none() && access.peer_tokens.is_none() && !access.requires_login);
+        assert!(checked(far, "--peer-token-file @peers").expect("accounts").requires_login);
+        assert!(checked("127.0.0.1:7701", "--require-login").is_err());
     }
 
     #[test]
@@ -258,7 +279,7 @@ mod tests {
             checked.map(|_| ()).map_err(|refusal| refusal.to_string())
         };
         for (flags, said) in [
-            ("", "through --trusted-proxies; give a --token-file"),
+            ("", "through --trusted-proxies, and without"),
             ("--token-file @token", "without a --peer-token-file"),
         ] {
             let refusal = near(flags).expect_err(flags);

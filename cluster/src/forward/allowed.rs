@@ -1,10 +1,11 @@
 //! What another node may pass on, and that it is whole. All other operations come from the leader's own process only.
 
 use jam_proto::command::RoomCommand;
-use jam_proto::convert::{Malformed, check_track};
-use jam_proto::ids::{SessionId, check_user_name};
+use jam_proto::convert::{Malformed, check_track, session_user};
+use jam_proto::ids::{DeviceId, SessionId};
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::limits::{PLACE_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
+use jam_proto::people::Request;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{OpenSession, RegisterTrack};
 use jam_proto::wire::v1::Track;
@@ -32,7 +33,11 @@ pub fn check(op: &Op, in_force: FeatureLevel) -> Result<(), ApiError> {
 /// The name of an operation that only the leader itself proposes.
 fn leaders_own(op: &Op) -> Option<&'static str> {
     match op {
-        Op::OpenSession(_) | Op::Command(_) | Op::RegisterTrack(_) | Op::ReplaceNode(_) => None,
+        Op::OpenSession(_)
+        | Op::Command(_)
+        | Op::RegisterTrack(_)
+        | Op::ReplaceNode(_)
+        | Op::People(_) => None,
         Op::ForgetTrack(_) => Some("ForgetTrack"),
         Op::ClockEpoch(_) => Some("ClockEpoch"),
         Op::PauseUnheard(_) => Some("PauseUnheard"),
@@ -45,11 +50,15 @@ fn leaders_own(op: &Op) -> Option<&'static str> {
 
 fn parse(op: &Op) -> Result<(), Malformed> {
     match op {
-        Op::OpenSession(OpenSession { session, user, .. }) => {
+        Op::OpenSession(OpenSession { session, user, person, .. }) => {
             SessionId::from_wire(session)?;
-            Ok(check_user_name(user)?)
+            session_user(person, user).map(drop)
         }
-        Op::Command(command) => RoomCommand::from_wire(command).map(drop),
+        Op::Command(command) => {
+            DeviceId::optional(&command.device)?;
+            RoomCommand::from_wire(command).map(drop)
+        }
+        Op::People(change) => Request::from_wire(change).map(drop),
         Op::RegisterTrack(RegisterTrack { track, .. }) => {
             parse_track(track.as_ref().ok_or(Malformed::Missing("the track"))?)
         }
@@ -86,13 +95,24 @@ mod tests {
 
     fn open(session: usize, user: &str, origin: &[u8]) -> Op {
         let session = vec![1; session];
-        Op::OpenSession(OpenSession { session, user: user.to_owned(), origin: origin.to_vec() })
+        Op::OpenSession(OpenSession {
+            session,
+            user: user.to_owned(),
+            origin: origin.to_vec(),
+            person: Vec::new(),
+        })
     }
 
     fn command(number: u64, entry: u64) -> Op {
         let command = Some(Command { kind: Some(Kind::Skip(Skip { entry })) });
         let room = "ABCD-EFGH-JKMN".to_owned();
-        Op::Command(log::RoomCommand { session: vec![1; 16], number, room, command })
+        Op::Command(log::RoomCommand {
+            session: vec![1; 16],
+            number,
+            room,
+            command,
+            device: Vec::new(),
+        })
     }
 
     fn register(change: impl FnOnce(&mut Track)) -> Op {

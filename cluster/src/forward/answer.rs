@@ -29,6 +29,8 @@ pub fn to_wire(proposed: Result<Outcome, ApiError>) -> Answer {
         Ok(Outcome::Epoch) => Wire::Epoch(true),
         Ok(Outcome::Node(node)) => Wire::Node(node),
         Ok(Outcome::Level(level)) => Wire::Level(level.0),
+        Ok(Outcome::People(Ok(()))) => Wire::People(true),
+        Ok(Outcome::People(Err(denial))) => return to_wire(Err(denial.into())),
         Ok(Outcome::Nothing) => Wire::Nothing(true),
         Err(refusal) => {
             let status = Status::from(refusal);
@@ -64,6 +66,7 @@ pub fn from_wire(answer: Answer) -> Result<Outcome, ApiError> {
         Wire::Epoch(_) => Outcome::Epoch,
         Wire::Node(node) => Outcome::Node(node),
         Wire::Level(level) => Outcome::Level(FeatureLevel(level)),
+        Wire::People(_) => Outcome::People(Ok(())),
         Wire::Nothing(_) => Outcome::Nothing,
         Wire::Refused(Refused { grpc_code, code, message }) => {
             return Err(judge_code(Code::from_i32(grpc_code), code.as_str().into(), &message));

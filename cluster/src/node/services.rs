@@ -7,6 +7,8 @@ use axum::middleware::map_response;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::clocks_server::ClocksServer;
 use jam_proto::wire::peer::v1::forward_server::ForwardServer;
+use jam_proto::wire::v1::accounts_server::AccountsServer;
+use jam_proto::wire::v1::auth_server::AuthServer;
 use jam_proto::wire::v1::cluster_server::ClusterServer;
 use jam_proto::wire::v1::commands_server::CommandsServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
@@ -15,6 +17,8 @@ use tonic::service::Routes;
 
 use super::Parts;
 use crate::answers;
+use crate::api::accounts::AccountsService;
+use crate::api::auth::{self, AuthService};
 use crate::api::clocks::ClocksService;
 use crate::api::cluster::ClusterService;
 use crate::api::commands::CommandsService;
@@ -26,6 +30,7 @@ use crate::api::time::TimeService;
 use crate::blobs::{self, Blobs};
 use crate::forward::Forwarder;
 use crate::http::{Pages, router, unknown_path};
+use crate::people::Directory;
 use crate::receipts::Receipts;
 use crate::segments::{self, Segments};
 use crate::shard::Group;
@@ -36,13 +41,14 @@ pub(super) struct Joined<'a> {
     pub(super) forwarder: Forwarder,
     pub(super) blobs: Arc<Blobs>,
     pub(super) segments: Arc<Segments>,
+    pub(super) people: Arc<Directory>,
     pub(super) cluster_id: Vec<u8>,
 }
 
 impl Parts {
     /// Everything that is served to clients, and to nodes besides Raft.
     pub(super) fn routes(&self, joined: &Joined) -> Router {
-        let Joined { group, forwarder, blobs, segments, cluster_id } = joined;
+        let Joined { group, forwarder, blobs, segments, people, cluster_id } = joined;
         let members = (*group).clone();
         let receipts = Receipts::new(self.peer_tokens.as_ref(), move || members.folders());
         let receipt = {
@@ -60,11 +66,18 @@ impl Parts {
             moves: self.moves.clone(),
             cluster_id: cluster_id.clone(),
         };
+        let accounts =
+            AccountsService { directory: people.clone(), encoder: rooms.encoder.clone() };
+        let auth = AuthServer::new(AuthService(people.clone()));
         let limit = REQUEST_BYTES_MAX;
         let time = TimeServer::new(self.time(joined, receipts)).max_decoding_message_size(limit);
         Routes::new(RoomsServer::new(rooms).max_decoding_message_size(limit))
             .add_service(CommandsServer::new(commands).max_decoding_message_size(limit))
             .add_service(time)
+            .add_service(auth.max_decoding_message_size(auth::REQUEST_BYTES_MAX))
+            .add_service(
+                AccountsServer::new(accounts).max_decoding_message_size(auth::REQUEST_BYTES_MAX),
+            )
             .add_service(ClusterServer::new(cluster).max_decoding_message_size(limit))
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))
             .add_service(ForwardServer::new(forward))
@@ -113,6 +126,7 @@ impl Parts {
             metrics: self.metrics.clone(),
             presence: self.presence.clone(),
             hub: self.hub.clone(),
+            people: joined.people.clone(),
             blobs: joined.blobs.clone(),
             segments: joined.segments.clone(),
             lines: self.lines.clone(),

@@ -212,6 +212,16 @@ impl Journal {
         closed
     }
 
+    /// Overwrites all but the current generation with zeros. The vote file must say that sled has the others.
+    pub fn erase_earlier_generations(&self) -> io::Result<()> {
+        for (number, file) in self.files.iter().enumerate() {
+            let from = if number == slot(self.generation) { self.at as u64 } else { 0 };
+            file.write_at(&vec![0; file.len()?.saturating_sub(from) as usize], from)?;
+            file.sync_data()?;
+        }
+        Ok(())
+    }
+
     /// Adds a step to the next record.
     pub fn push(&mut self, step: &Step<'_>) -> io::Result<()> {
         let record = std::mem::take(&mut self.record);

@@ -19,7 +19,9 @@ use super::types::{LogId, after};
 use super::vote_file::{Promise, VoteFile, VoteFileError};
 
 /// sled's page cache. Its default is a gigabyte; what is hot is in our own tail.
-const CACHE_BYTES: u64 = 2 << 20;
+pub(super) const CACHE_BYTES: u64 = 2 << 20;
+/// sled's folder, within the store's.
+pub(super) const SLED: &str = "sled";
 
 /// A store that was found in order.
 pub struct Opened {
@@ -46,7 +48,7 @@ impl Opened {
         let disk = world.disk.as_ref();
         let errors = Errors { folder, place };
         disk.make_folder(folder).map_err(|error| errors.io(error))?;
-        let db = disk.database(&folder.join("sled"), CACHE_BYTES);
+        let db = disk.database(&folder.join(SLED), CACHE_BYTES);
         let db = db.map_err(|error| errors.unusable(error))?;
         let mut vote_file = open_vote_file(disk, db.as_ref(), &errors, journal_bytes)?;
         let promised = vote_file.promise().clone();

@@ -175,6 +175,11 @@ fn read(db: &dyn Database, pointer: Pointer) -> io::Result<(SnapshotMeta, Bytes)
     Ok((stored.meta, stored.body))
 }
 
+/// The generation of the current snapshot's chunks.
+pub(super) fn generation_in(db: &dyn Database) -> io::Result<Option<u64>> {
+    Ok(pointer(db)?.map(|pointer| pointer.generation))
+}
+
 fn pointer(db: &dyn Database) -> io::Result<Option<Pointer>> {
     meta(db, layout::SNAPSHOT)
 }

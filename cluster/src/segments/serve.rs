@@ -19,6 +19,7 @@ use crate::answers::{attach_pieces, framed_all};
 use crate::blobs::SongError;
 use crate::lines::Lines;
 use crate::packs::Rendition;
+use crate::people::Requester;
 use crate::server::RemoteAddress;
 
 /// Bytes of one message: a listener measures its line by what has come, and sees only whole ones. With the 8 bytes in front of them they
@@ -57,8 +58,9 @@ impl segments_server::Segments for Service {
         &self,
         request: Request<ManifestsRequest>,
     ) -> Result<Response<ManifestsReply>, Status> {
-        let request = request.get_ref();
+        let (who, request) = (Requester::of(request.extensions()), request.get_ref());
         let track = TrackId::from_wire(&request.track).map_err(SongError::from)?;
+        who.expect_hear(track).await?;
         let mut renditions = Vec::new();
         for (quality, pack) in self.segments.packs(track).await? {
             let kbps = quality.to_wire();
@@ -77,8 +79,9 @@ impl segments_server::Segments for Service {
         request: Request<SegmentRequest>,
     ) -> Result<Response<Self::SegmentStream>, Status> {
         let line = self.lines.of(RemoteAddress::of(request.extensions()));
-        let request = request.get_ref();
+        let (who, request) = (Requester::of(request.extensions()), request.get_ref());
         let track = TrackId::from_wire(&request.track).map_err(SongError::from)?;
+        who.expect_hear(track).await?;
         let of = Rendition { track, quality: Quality::from_wire(request.kbps) };
         // It is in memory until the last of it is taken.
         let source = line.source(self.segments.length(of, request.index as usize).await?).await;

@@ -12,7 +12,7 @@ fn event(revision: u64) -> Event {
         revision: Revision(revision),
         stamp: SharedTime(0),
         effective_at: SharedTime(0),
-        by: String::new(),
+        by: "".into(),
         kind: EventKind::Played,
     }
 }

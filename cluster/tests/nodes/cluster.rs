@@ -131,6 +131,7 @@ impl Cluster {
             .args(&self.own_flags[node - 1])
             .args((!names_peers).then(|| format!("--peers={}", peers.join(","))))
             .stdin(Stdio::null())
+            .stdout(Stdio::null())
             .stderr(log)
             .spawn()
             .expect("jamd starts");

@@ -16,6 +16,7 @@ mod logging;
 mod media_types;
 mod moving;
 mod operators;
+mod people;
 mod proxy;
 mod rooms;
 mod streams;

@@ -26,7 +26,7 @@ impl Bearer {
         Ok(Self(Some(header)))
     }
 
-    /// Puts it into a call.
+    /// Puts it into a call, in place of one that is there.
     pub fn sign(&self, metadata: &mut MetadataMap) {
         if let Some(header) = &self.0 {
             metadata.insert("authorization", header.clone());

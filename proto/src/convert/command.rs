@@ -84,13 +84,14 @@ impl RoomCommand {
         Self::parse(&command.session, command.number, &command.room, command.command.as_ref())
     }
 
-    /// For the log.
+    /// For the log, as from somebody without a login.
     pub fn to_wire(&self) -> log::RoomCommand {
         log::RoomCommand {
             session: self.session.to_wire(),
             number: self.number,
             room: self.room.as_str().to_owned(),
             command: Some(self.command.to_wire()),
+            device: Vec::new(),
         }
     }
 
@@ -101,7 +102,7 @@ impl RoomCommand {
 
     /// For a node.
     pub fn to_request(&self, deadline_ms: u32) -> wire::SubmitRequest {
-        let log::RoomCommand { session, number, room, command } = self.to_wire();
+        let log::RoomCommand { session, number, room, command, .. } = self.to_wire();
         wire::SubmitRequest { session, number, room, command, deadline_ms }
     }
 
@@ -168,6 +169,7 @@ impl Rejection {
             ErrorCode::TrackGone => {
                 TrackId::from_wire(&rejection.track).map_or_else(|_| other(), Self::TrackGone)
             }
+            ErrorCode::NotAllowed => Self::NotAllowed,
             ErrorCode::TooShort => Self::TooShort,
             ErrorCode::QueueFull => Self::QueueFull { limit },
             ErrorCode::RoomsFull => Self::RoomsFull { limit },
@@ -200,7 +202,11 @@ impl Rejection {
             Self::StateFull { limit } => wire.limit = limit,
             Self::Stale { number, last } => (wire.number, wire.last) = (number, last),
             Self::NumberReused(number) => wire.number = number,
-            Self::NoHistory | Self::TooShort | Self::SessionExpired | Self::Other { .. } => {}
+            Self::NoHistory
+            | Self::NotAllowed
+            | Self::TooShort
+            | Self::SessionExpired
+            | Self::Other { .. } => {}
         }
         wire
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::command::{named, optional, or_zero};
 use super::{Malformed, check_length, instant, position};
+use crate::author::Author;
 use crate::event::{Entry, Event, EventKind, Repeat, Song};
 use crate::ids::{Revision, RoomCode, TrackId};
 use crate::loudness::Gain;
@@ -35,8 +36,8 @@ impl Entry {
 
     /// The same, with a song that other entries have too.
     pub(crate) fn from_wire_with(entry: &wire::Entry, song: Arc<Song>) -> Result<Self, Malformed> {
-        let (added_by, gain) = (entry.added_by.as_str().into(), Gain(entry.gain));
-        Ok(Self { id: named(entry.id)?, song, added_by, gain })
+        let added_by = Author::from_wire(&entry.added_by_id, &entry.added_by)?;
+        Ok(Self { id: named(entry.id)?, song, added_by, gain: Gain(entry.gain) })
     }
 
     /// For the wire.
@@ -59,7 +60,8 @@ impl Entry {
         wire::Entry {
             id: self.id.0,
             track: self.track.to_wire(),
-            added_by: self.added_by.as_ref().to_owned(),
+            added_by: self.added_by.name().to_owned(),
+            added_by_id: self.added_by.id_to_wire(),
             gain: self.gain.0,
             ..Default::default()
         }
@@ -95,7 +97,7 @@ impl Event {
             revision: Revision(event.revision),
             stamp: instant("stamp", event.stamp)?,
             effective_at: instant("effective_at", event.effective_at)?,
-            by: event.by.clone(),
+            by: Author::from_wire(&event.by_id, &event.by)?,
             kind: EventKind::from_wire(
                 event.kind.as_ref().ok_or(Malformed::Missing("what happened"))?,
             )?,
@@ -108,7 +110,8 @@ impl Event {
             revision: self.revision.0,
             stamp: self.stamp.0,
             effective_at: self.effective_at.0,
-            by: self.by.clone(),
+            by: self.by.name().to_owned(),
+            by_id: self.by.id_to_wire(),
             kind: Some(self.kind.to_wire()),
         }
     }
@@ -143,6 +146,10 @@ impl EventKind {
                 floor: instant("an epoch's floor", bumped.floor)?,
             },
             Kind::Renamed(renamed) => Self::Renamed { name: renamed.name.clone() },
+            Kind::AuthorChanged(changed) => Self::AuthorChanged {
+                was: Author::from_wire(&changed.was_id, &changed.was)?,
+                now: Author::from_wire(&changed.now_id, &changed.now)?,
+            },
             Kind::Jumped(jumped) => Self::Jumped { entry: named(jumped.entry)? },
             Kind::Shuffled(shuffled) => Self::Shuffled { seed: shuffled.seed },
             Kind::RepeatChanged(changed) => {
@@ -176,6 +183,12 @@ impl EventKind {
                 Kind::EpochBumped(wire::EpochBumped { epoch, floor: floor.0 })
             }
             Self::Renamed { ref name } => Kind::Renamed(wire::Renamed { name: name.clone() }),
+            Self::AuthorChanged { ref was, ref now } => Kind::AuthorChanged(wire::AuthorChanged {
+                was: was.to_string(),
+                was_id: was.id_to_wire(),
+                now: now.to_string(),
+                now_id: now.id_to_wire(),
+            }),
             Self::Jumped { entry } => Kind::Jumped(wire::Jumped { entry: entry.0 }),
             Self::Shuffled { seed } => Kind::Shuffled(wire::Shuffled { seed }),
             Self::RepeatChanged { repeat } => {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::queue_view::QueueView;
 use super::{Room, Turnover};
+use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::event::{Entry, Event, EventKind, Repeat, Song};
 use crate::ids::{EntryId, Revision, TrackId};
@@ -20,7 +21,7 @@ impl Room {
         &self,
         level: FeatureLevel,
         command: &Command,
-        by: &Arc<str>,
+        by: &Author,
         song: Option<Arc<Song>>,
         effective_at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
@@ -73,13 +74,13 @@ impl Room {
     pub(crate) fn append(
         &mut self,
         kind: EventKind,
-        by: &str,
+        by: &Author,
         stamp: SharedTime,
         effective_at: SharedTime,
         turnover: &mut Turnover,
     ) -> Event {
         let revision = Revision(self.revision.0 + 1);
-        let event = Event { revision, stamp, effective_at, by: by.to_owned(), kind };
+        let event = Event { revision, stamp, effective_at, by: by.clone(), kind };
         self.fold_and_tell(&event, turnover).expect("the event carries the next revision");
         event
     }
@@ -118,7 +119,7 @@ impl QueueView<'_> {
         &self,
         id: TrackId,
         next: bool,
-        by: &Arc<str>,
+        by: &Author,
         song: Option<Arc<Song>>,
     ) -> Result<EventKind, Rejection> {
         self.expect_place()?;
@@ -127,7 +128,7 @@ impl QueueView<'_> {
             may_repeat(&song)?;
         }
         let gain = song.own_gain.unwrap_or_default();
-        let entry = Entry { id: self.next_entry(), song, added_by: Arc::clone(by), gain };
+        let entry = Entry { id: self.next_entry(), song, added_by: by.clone(), gain };
         let first = if next { self.first() } else { None };
         Ok(EventKind::Enqueued { entry, before: first.map(|first| first.id) })
     }

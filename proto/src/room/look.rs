@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{LastAction, Room, Sounding, Spans};
+use crate::author::Author;
 use crate::event::{Entry, Repeat};
 use crate::ids::{EntryId, Revision, RoomCode};
 use crate::time::{Flicks, SharedTime};
@@ -118,7 +119,7 @@ impl Room {
     }
 
     /// Who made it.
-    pub fn created_by(&self) -> &str {
+    pub fn created_by(&self) -> &Author {
         &self.created_by
     }
 

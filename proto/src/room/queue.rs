@@ -14,6 +14,7 @@ use std::ops::Range;
 use imbl::{OrdMap, OrdSet};
 
 use self::tree::{Slot, Tree};
+use crate::author::Author;
 use crate::event::Entry;
 use crate::ids::EntryId;
 use crate::time::Flicks;
@@ -103,6 +104,14 @@ impl Queue {
 
     pub fn clear(&mut self) {
         *self = Self::default();
+    }
+
+    pub fn change_authors(&mut self, change: impl Fn(&mut Author)) {
+        let mut slots = self.tree.iter().map(|mut slot| {
+            change(&mut slot.entry.added_by);
+            slot
+        });
+        self.tree = Tree::from_slots(&mut slots, self.tree.len());
     }
 
     /// These may have a place on the timeline, of those that are here.

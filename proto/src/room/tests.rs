@@ -179,7 +179,7 @@ impl Tick {
             let at = self.instant(stamp + attempt.lead).max(room.last_effective());
             if let Some(kind) = self.judge(&room, &attempt.edit, stamp, at) {
                 let turnover = &mut Turnover::default();
-                events.push(room.append(kind, "ann", self.instant(stamp), at, turnover));
+                events.push(room.append(kind, &"ann".into(), self.instant(stamp), at, turnover));
             }
         }
         (room, events)
@@ -284,10 +284,10 @@ fn the_history_keeps_the_last_hundred() {
     for _ in 0..150 {
         let kind =
             FLICK.judge(&room, &Edit::Enqueue(1, false), 0, SharedTime(2)).expect("there is room");
-        room.append(kind, "ann", SharedTime(0), SharedTime(2), &mut Turnover::default());
+        room.append(kind, &"ann".into(), SharedTime(0), SharedTime(2), &mut Turnover::default());
     }
     for (kind, at) in [(EventKind::Played, 2), (EventKind::Cleared, 1000)] {
-        room.append(kind, "ann", SharedTime(0), SharedTime(at), &mut Turnover::default());
+        room.append(kind, &"ann".into(), SharedTime(0), SharedTime(at), &mut Turnover::default());
     }
     let history: Vec<_> = room.history().map(|entry| entry.id.0).collect();
     assert_eq!(history, Vec::from_iter(51..=150));

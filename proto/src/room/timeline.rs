@@ -58,6 +58,11 @@ impl Timeline {
         self.past.iter().chain([&self.last])
     }
 
+    /// The entry of each piece that has one.
+    pub fn entries_mut(&mut self) -> impl Iterator<Item = &mut Entry> {
+        self.past.iter_mut().chain([&mut self.last]).filter_map(|piece| piece.entry.as_mut())
+    }
+
     /// Goes on with another piece. One that begins where the last one did takes its place.
     pub fn push(&mut self, piece: Piece) {
         let before = std::mem::replace(&mut self.last, piece);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::timeline::{Piece, Timeline};
 use super::{Action, LastAction, Played, Room};
+use crate::author::Author;
 use crate::convert::{self, Malformed};
 use crate::event::{Entry, Repeat};
 use crate::ids::{EntryId, Revision, RoomCode};
@@ -44,7 +45,8 @@ impl Room {
         wire::RoomSnapshot {
             code: self.code.as_str().to_owned(),
             name: self.name.clone(),
-            created_by: self.created_by.clone(),
+            created_by: self.created_by.to_string(),
+            created_by_id: self.created_by.id_to_wire(),
             revision: self.revision.0,
             last_effective: self.last_effective.0,
             next_entry: self.next_entry,
@@ -98,7 +100,7 @@ impl Room {
         let mut room = Self {
             code: RoomCode::parse(&snapshot.code)?,
             name: snapshot.name.clone(),
-            created_by: snapshot.created_by.clone(),
+            created_by: Author::from_wire(&snapshot.created_by_id, &snapshot.created_by)?,
             revision: Revision(counted("the revision", snapshot.revision)?),
             last_effective: convert::instant("last_effective", snapshot.last_effective)?,
             next_entry: counted("the next entry's id", snapshot.next_entry)?,
@@ -225,14 +227,19 @@ impl LastAction {
     fn from_wire(action: &wire::LastAction) -> Result<Self, Malformed> {
         let what = Action::parse(&action.what).ok_or(Malformed::Missing("what was done last"))?;
         Ok(Self {
-            by: action.by.clone(),
+            by: Author::from_wire(&action.by_id, &action.by)?,
             what,
             at: convert::instant("an action's time", action.at)?,
         })
     }
 
     fn to_wire(&self) -> wire::LastAction {
-        wire::LastAction { by: self.by.clone(), what: self.what.as_str().to_owned(), at: self.at.0 }
+        wire::LastAction {
+            by: self.by.to_string(),
+            by_id: self.by.id_to_wire(),
+            what: self.what.as_str().to_owned(),
+            at: self.at.0,
+        }
     }
 }
 
@@ -280,7 +287,7 @@ mod tests {
             revision: Revision(1),
             stamp: SharedTime(1),
             effective_at: SharedTime(1),
-            by: "ann".to_owned(),
+            by: "ann".into(),
             kind: EventKind::Created { code, name: "Kitchen".to_owned() },
         };
         let room = Room::begin(&created).expect("it begins a room").to_wire();

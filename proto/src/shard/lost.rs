@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use super::{Applied, Outcome, Shard, Times, derived, weight};
+use crate::author::Author;
 use crate::convert::Malformed;
 use crate::event::EventKind;
 use crate::ids::{ContentHash, RoomCode, TrackId};
@@ -38,7 +39,7 @@ impl Shard {
             let room = Arc::make_mut(room);
             let remove = |entry| {
                 let kind = EventKind::Removed { entry };
-                room.append(kind, "", times.stamp, effective_at, &mut turnover)
+                room.append(kind, &Author::default(), times.stamp, effective_at, &mut turnover)
             };
             let events = entries.into_iter().map(remove).collect();
             self.held = self.held - before + weight::of(room);

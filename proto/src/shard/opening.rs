@@ -2,8 +2,8 @@
 
 use super::sessions::Opening;
 use super::{Applied, Outcome, Shard};
-use crate::convert::Malformed;
-use crate::ids::{Origin, SessionId, check_user_name};
+use crate::convert::{Malformed, session_user};
+use crate::ids::{Origin, SessionId};
 use crate::level::FeatureLevel;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
@@ -15,14 +15,14 @@ impl Shard {
         aged: SharedTime,
     ) -> Result<Applied, Malformed> {
         let id = SessionId::from_wire(&open.session)?;
-        check_user_name(&open.user)?;
-        let origin = origin_from_wire(&open.origin)?;
+        let user = session_user(&open.person, &open.user)?;
+        let origin = Origin::optional(&open.origin)?;
         self.sessions.expire(aged, Some(id));
         if self.level < FeatureLevel::GUARDED {
             self.sessions.open_first(id, &open.user, aged);
             return Ok(Applied::only(Outcome::SessionOpened { existed: None }));
         }
-        Ok(match self.sessions.open(id, &open.user, origin, aged) {
+        Ok(match self.sessions.open(id, user, origin, aged) {
             Opening::Existed => Applied::only(Outcome::SessionOpened { existed: Some(true) }),
             Opening::New { evicted } => Applied {
                 evicted,
@@ -33,11 +33,6 @@ impl Shard {
     }
 }
 
-/// Empty: not known.
-pub(super) fn origin_from_wire(bytes: &[u8]) -> Result<Option<Origin>, Malformed> {
-    if bytes.is_empty() { Ok(None) } else { Ok(Some(Origin::from_wire(bytes)?)) }
-}
-
 impl Outcome {
     /// Whether it also says what became of earlier attempts to propose the same operation, of which no answer came. An
     /// outcome that only says why this attempt changed nothing does not: an earlier one may have been applied.
@@ -46,6 +41,7 @@ impl Outcome {
             Self::Command(reply) => {
                 reply.rejection.as_ref().is_none_or(|rejection| !rejection.is_by_session())
             }
+            Self::People(changed) => changed.is_ok(),
             Self::SessionsFull(_) | Self::TracksFull(_) | Self::Nothing => false,
             Self::SessionOpened { .. }
             | Self::Track(_)

@@ -19,6 +19,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use self::origins::Origins;
+use crate::author::Author;
 use crate::command::{Command, Rejection, Reply, RoomCommand};
 use crate::ids::{Origin, RoomCode, SessionId};
 use crate::limits;
@@ -46,7 +47,8 @@ impl Default for Sessions {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Session {
-    pub user: Arc<str>,
+    /// Without a name if it has an id: that is looked up for each command.
+    pub user: Author,
     /// Where its client came from; `None`: not known.
     pub origin: Option<Origin>,
     /// Stamp of its last command, or of its opening.
@@ -66,7 +68,7 @@ pub(crate) struct Settled {
 /// What is to be done with a command.
 pub(crate) enum Admission {
     /// Judge it, on behalf of this user.
-    New(Arc<str>),
+    New(Author),
     /// It was judged: this is what became of it.
     Repeated(Reply),
     /// It may not be judged.
@@ -112,7 +114,7 @@ impl Sessions {
     pub fn open(
         &mut self,
         id: SessionId,
-        user: &str,
+        user: impl Into<Author>,
         origin: Option<Origin>,
         stamp: SharedTime,
     ) -> Opening {
@@ -219,6 +221,18 @@ impl Sessions {
     /// Where the client of an open session came from, if that is known.
     pub fn origin(&self, id: &SessionId) -> Option<Origin> {
         self.by_id.get(id)?.origin
+    }
+
+    /// Whose an open session is.
+    pub fn user(&self, id: &SessionId) -> Option<&Author> {
+        Some(&self.by_id.get(id)?.user)
+    }
+
+    /// Closes the sessions of a user. Looks at all of them.
+    pub fn close_all_of(&mut self, user: &Author) {
+        let own = self.by_id.iter().filter(|(_, session)| session.user == *user);
+        let own: Vec<SessionId> = own.map(|(id, _)| *id).collect();
+        own.into_iter().for_each(|id| self.remove(id));
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&SessionId, &Session)> {

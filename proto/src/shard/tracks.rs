@@ -46,6 +46,7 @@ impl Shard {
         }
         self.lost.remove(&id);
         self.songs.remove(&id);
+        self.people.forget_track(id);
         let track = self.tracks.remove(&id);
         let mut gone = track.map_or(Vec::new(), |track| self.derived.end(&id, &track));
         gone.push(id.into());

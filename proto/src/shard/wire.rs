@@ -5,14 +5,15 @@ use std::sync::Arc;
 
 use prost::Message;
 
-use super::opening::origin_from_wire;
 use super::sessions::{Session, Sessions, Settled};
 use super::{Shard, weight};
+use crate::author::Author;
 use crate::command::{Command, Reply};
 use crate::convert::{self, Malformed};
 use crate::event::{Entry, Song};
-use crate::ids::{Origin, RoomCode, SessionId, TrackId, check_user_name};
+use crate::ids::{Origin, RoomCode, SessionId, TrackId};
 use crate::level::FeatureLevel;
+use crate::people::People;
 use crate::room::Room;
 use crate::sync::Succession;
 use crate::time::Flicks;
@@ -47,6 +48,7 @@ impl Shard {
                 .map(|(id, since)| log::UnusedTrack { track: id.to_wire(), since: since.0 })
                 .collect(),
             lost: self.lost().map(|id| id.to_wire()).collect(),
+            people: (self.level >= FeatureLevel::PEOPLE).then(|| self.people.to_wire()),
         }
     }
 
@@ -62,6 +64,11 @@ impl Shard {
             next_node: snapshot.next_node,
             ..Self::default()
         };
+        if let Some(people) =
+            snapshot.people.as_ref().filter(|_| shard.level >= FeatureLevel::PEOPLE)
+        {
+            shard.people = People::from_wire(people)?;
+        }
         for track in &snapshot.tracks {
             let id = convert::check_track(track)?;
             shard.tracks.insert(id, Arc::new(track.clone()));
@@ -88,21 +95,26 @@ impl Shard {
         Ok(shard)
     }
 
-    /// From [`FeatureLevel::BOUNDED`] on, an entry whose song is that of its track is written without it.
+    /// From [`FeatureLevel::BOUNDED`] on, an entry whose song is that of its track is written without it. An entry of somebody
+    /// who has logged in is written without the name.
     fn write_entry(&self, entry: &Entry) -> wire::Entry {
         let is_of_track = || self.songs.get(&entry.track).is_some_and(|song| *song == entry.song);
-        if self.level >= FeatureLevel::BOUNDED && is_of_track() {
+        let mut wire = if self.level >= FeatureLevel::BOUNDED && is_of_track() {
             entry.to_wire_without_song()
         } else {
             entry.to_wire()
+        };
+        if entry.added_by.id().is_some() {
+            wire.added_by.clear();
         }
+        wire
     }
 
     /// Entries of one track share its song, and entries of one person the name.
     fn read_entry(
         &self,
         wire: &wire::Entry,
-        names: &mut BTreeSet<Arc<str>>,
+        names: &mut BTreeSet<Author>,
     ) -> Result<Entry, Malformed> {
         let known = self.songs.get(&TrackId::from_wire(&wire.track)?);
         let mut entry = if self.level >= FeatureLevel::BOUNDED && wire.frames == 0 {
@@ -114,9 +126,13 @@ impl Shard {
         if let Some(song) = known.filter(|song| **song == entry.song) {
             entry.song = Arc::clone(song);
         }
-        match names.get(&entry.added_by) {
-            Some(name) => entry.added_by = Arc::clone(name),
-            None => drop(names.insert(Arc::clone(&entry.added_by))),
+        if let Some(id) = entry.added_by.id() {
+            let person = self.people.get(id).ok_or(Malformed::Missing("who added an entry"))?;
+            entry.added_by = person.author.clone();
+        } else if let Some(name) = names.get(&entry.added_by) {
+            entry.added_by = name.clone();
+        } else {
+            names.insert(entry.added_by.clone());
         }
         Ok(entry)
     }
@@ -157,16 +173,15 @@ impl Session {
             }
             None => Default::default(),
         };
-        let (session, user) = (id.to_wire(), self.user.as_ref().to_owned());
+        let (session, user, person) = (id.to_wire(), self.user.to_string(), self.user.id_to_wire());
         let origin = self.origin.map_or(Vec::new(), Origin::to_wire);
-        log::Session { session, user, number, payload, reply, used: self.used.0, origin }
+        log::Session { session, user, number, payload, reply, used: self.used.0, origin, person }
     }
 
     fn from_wire(wire: &log::Session) -> Result<Self, Malformed> {
-        check_user_name(&wire.user)?;
         Ok(Self {
-            user: wire.user.as_str().into(),
-            origin: origin_from_wire(&wire.origin)?,
+            user: convert::session_user(&wire.person, &wire.user)?,
+            origin: Origin::optional(&wire.origin)?,
             used: convert::instant("a session's last use", wire.used)?,
             last: if wire.number == 0 { None } else { Some(Arc::new(Settled::from_wire(wire)?)) },
         })

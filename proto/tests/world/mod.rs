@@ -170,7 +170,12 @@ impl World {
 
     fn open(&mut self, user: &str, origin: Vec<u8>) -> Vec<String> {
         let session = session(user).to_wire();
-        self.propose(Op::OpenSession(log::OpenSession { session, user: user.into(), origin }))
+        self.propose(Op::OpenSession(log::OpenSession {
+            session,
+            user: user.into(),
+            origin,
+            person: Vec::new(),
+        }))
     }
 
     fn epoch(&mut self, epoch: &str, floor: &str, term: u64) -> Vec<String> {
@@ -205,6 +210,7 @@ impl World {
         let mut printed = match &outcome {
             Outcome::SessionOpened { existed: None | Some(false) }
             | Outcome::Forgotten
+            | Outcome::People(_)
             | Outcome::Lost => Vec::new(),
             outcome => vec![show::outcome(outcome)],
         };

@@ -50,6 +50,7 @@ pub fn event(event: &Event) -> String {
         EventKind::Renamed { name } => format!("renamed the room {name}"),
         EventKind::Jumped { entry } => format!("went on with entry {entry}"),
         EventKind::Shuffled { seed } => format!("shuffled the queue by {seed}"),
+        EventKind::AuthorChanged { was, now } => format!("called {was} {now}"),
         EventKind::RepeatChanged { repeat: Repeat::Off } => "had nothing repeated".into(),
         EventKind::RepeatChanged { repeat: Repeat::All } => "had all songs repeated".into(),
         EventKind::RepeatChanged { repeat: Repeat::One } => "had the current song repeated".into(),

@@ -151,6 +151,7 @@ fn tried(operations: &[Operation<'_>], found: &mut Findings) -> BTreeMap<Command
                 number: *number,
                 room: room.clone(),
                 command: Command::decode(command.0.as_slice()).ok(),
+                device: Vec::new(),
             },
             invoked: Some(operation.invoked),
             reply: None,

@@ -150,7 +150,7 @@ impl Asked {
             Ok(Some(kind)) => {
                 let revision = Revision(room.map_or(0, |room| room.revision().0) + 1);
                 let entry = added(&kind);
-                let (stamp, by) = (self.stamp, self.user.clone());
+                let (stamp, by) = (self.stamp, self.user.as_str().into());
                 let event = Event { revision, stamp, effective_at, by, kind };
                 (followed(room, &event)?, revision, entry, None)
             }

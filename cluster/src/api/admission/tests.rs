@@ -1,5 +1,6 @@
 //! Who may come in, as a table.
 
+use super::rules::*;
 use super::*;
 
 const RAFT: &str = "/jam.peer.v1.Peer/Append";
@@ -22,6 +23,7 @@ fn said(rule: PeerRule, path: &str, far: bool, token: bool, peer_token: PeerToke
         has_metrics_token: false,
         peer_token,
         has_certificate: false,
+        has_login: false,
     };
     let judged = judge(Serves::ALL, rule, arrival);
     if !path.starts_with(PEER_PATHS) {
@@ -69,6 +71,7 @@ fn a_door_is_for_those_whom_it_serves() {
                 has_metrics_token: false,
                 peer_token,
                 has_certificate: false,
+                has_login: false,
             };
             let at = |serves| judge(serves, PeerRule::Token, arrival);
             let nodes = at(Serves::NODES).map_err(|refusal| refusal.code().to_string());
@@ -132,6 +135,7 @@ fn a_certificate_makes_a_node_and_nothing_else_does_where_one_is_wanted() {
             has_metrics_token: false,
             peer_token: PeerToken::Known,
             has_certificate: false,
+            has_login: false,
         };
         assert!(judge(Serves::NODES, Certificate, arrival).is_err(), "{path}");
         let arrival = Arrival {
@@ -140,6 +144,7 @@ fn a_certificate_makes_a_node_and_nothing_else_does_where_one_is_wanted() {
             has_metrics_token: false,
             peer_token: PeerToken::Missing,
             has_certificate: true,
+            has_login: false,
             ..arrival
         };
         for rule in [Certificate, Loopback, Token, TokenOrNone] {
@@ -164,6 +169,7 @@ fn operators_have_a_door_of_their_own_where_they_want_one() {
             has_metrics_token,
             peer_token: PeerToken::Missing,
             has_certificate: false,
+            has_login: false,
         };
         let judged = judge(serves, PeerRule::Token, arrival);
         judged.map_or_else(|refusal| refusal.code().to_string(), |_| "ok".to_owned())

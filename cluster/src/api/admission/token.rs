@@ -1,4 +1,4 @@
-//! One token for all clients, until accounts arrive.
+//! A token that many share: that of the cluster, or that of the metrics.
 
 use std::sync::Arc;
 
@@ -15,6 +15,11 @@ impl Token {
         Self(token.map(|token| Arc::new(blake3::hash(token.as_bytes()))))
     }
 
+    /// Whether there is one.
+    pub(super) fn is_set(&self) -> bool {
+        self.0.is_some()
+    }
+
     /// Whether these headers hold any token, right or wrong.
     pub(super) fn is_given(headers: &HeaderMap) -> bool {
         headers.contains_key(header::AUTHORIZATION)
@@ -23,11 +28,14 @@ impl Token {
     /// Whether these headers hold it, or none is wanted.
     pub(super) fn admits(&self, headers: &HeaderMap) -> bool {
         let Some(wanted) = &self.0 else { return true };
-        let given = headers.get(header::AUTHORIZATION).map(|value| value.as_bytes());
-        let given = given.and_then(|value| value.strip_prefix(b"Bearer "));
         // Comparing two blake3 hashes takes constant time.
-        given.is_some_and(|given| blake3::hash(given) == **wanted)
+        bearer(headers).is_some_and(|given| blake3::hash(given) == **wanted)
     }
+}
+
+/// The token that a request presents, of whatever kind.
+pub(super) fn bearer(headers: &HeaderMap) -> Option<&[u8]> {
+    headers.get(header::AUTHORIZATION)?.as_bytes().strip_prefix(b"Bearer ")
 }
 
 #[cfg(test)]

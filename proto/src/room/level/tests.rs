@@ -127,7 +127,7 @@ fn gains_are_plain(attempts: Vec<Attempt>) -> Result<(), TestCaseError> {
         room.play_on(at, &mut Turnover::default());
         let mut plain = Plain::of(&room);
         plain.change(&kind);
-        room.append(kind, "ann", FLICK.instant(stamp), at, &mut Turnover::default());
+        room.append(kind, &"ann".into(), FLICK.instant(stamp), at, &mut Turnover::default());
         prop_assert_eq!(room.upcoming.iter().collect::<Vec<_>>(), plain.upcoming);
         let again = Room::from_wire(&room.to_wire()).expect("its own snapshot");
         prop_assert_eq!(&again, &room);
@@ -163,7 +163,7 @@ impl Long {
             revision: Revision(1),
             stamp: SharedTime(0),
             effective_at: SharedTime(0),
-            by: "ann".to_owned(),
+            by: "ann".into(),
             kind: EventKind::Created { code: RoomCode::from_random(1), name: "Long".to_owned() },
         };
         let mut long = Self { room: Room::begin(&created).expect("it begins a room"), queued: 0 };
@@ -177,7 +177,7 @@ impl Long {
     fn steps(&mut self, kind: EventKind, secs: i64) -> usize {
         let at = SharedTime(Flicks::from_secs(secs).0);
         let at = at.max(self.room.last_effective());
-        steps_of(|| self.room.append(kind, "ann", at, at, &mut Turnover::default())).0
+        steps_of(|| self.room.append(kind, &"ann".into(), at, at, &mut Turnover::default())).0
     }
 
     fn enqueue(&mut self, album: &str, before: Option<u64>) -> usize {

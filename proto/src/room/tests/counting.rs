@@ -82,7 +82,8 @@ impl Counting {
         match *kind {
             EventKind::Created { .. }
             | EventKind::EpochBumped { .. }
-            | EventKind::Renamed { .. } => {}
+            | EventKind::Renamed { .. }
+            | EventKind::AuthorChanged { .. } => {}
             EventKind::Enqueued { ref entry, before } => {
                 assert_eq!(entry.id.0, self.ids + 1, "ids are given one by one");
                 self.ids += 1;

@@ -1,0 +1,75 @@
+//! All that the state holds about one person, but for hashes.
+
+use jam_proto::author::Author;
+use jam_proto::ids::check_user_name;
+use jam_proto::people::secrets::digest;
+use jam_proto::people::{Actor, Denial};
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::{Device, MeReply, MeRequest, Mentions, Person};
+
+use crate::api_error::ApiError;
+use crate::people::Directory;
+
+const DAY_SECS: i64 = 24 * 3600;
+/// Titles and tracks in one answer, each: it is made in one piece.
+const LISTED_MAX: usize = 50_000;
+
+/// The answer for whoever asks. With rooms, it looks at every entry.
+pub(super) fn of(
+    directory: &Directory,
+    state: &Shard,
+    actor: Actor,
+    request: &MeRequest,
+) -> Result<MeReply, ApiError> {
+    let mut reply = MeReply::default();
+    let author = if let Actor::Device(own) = actor {
+        let person = state.people().of_device(own).ok_or(Denial::LoggedOut)?;
+        reply.person = Some(person.summary());
+        reply.roles = person.rooms.iter().map(|(room, has)| has.role.to_wire(room)).collect();
+        reply.devices.extend(person.devices.iter().map(|(id, device)| Device {
+            id: id.to_wire(),
+            name: device.name.clone(),
+            seen_unix: directory.to_unix(state, device.seen) / DAY_SECS * DAY_SECS,
+            is_this: *id == own,
+        }));
+        if request.with_rooms {
+            reply.uploads = person.uploads.iter().take(LISTED_MAX).map(|id| id.to_wire()).collect();
+            reply.is_cut = person.uploads.len() > LISTED_MAX;
+        }
+        person.author.clone()
+    } else {
+        check_user_name(&request.user)?;
+        let named = [&directory.group.cluster_id().0, request.user.as_bytes()].concat();
+        let id = digest("jam 2026-12-25 unverified person", &named).to_vec();
+        reply.person = Some(Person { id, name: request.user.clone(), kind: "unverified".into() });
+        request.user.as_str().into()
+    };
+    if request.with_rooms {
+        add_rooms(&mut reply, state, &author);
+    }
+    Ok(reply)
+}
+
+fn add_rooms(reply: &mut MeReply, state: &Shard, author: &Author) {
+    let mut listed = 0;
+    let person = author.id().and_then(|id| state.people().get(id));
+    let rooms =
+        state.rooms().filter(|(code, _)| person.is_none_or(|person| person.may_enter(code)));
+    for (code, room) in rooms.filter(|(_, room)| room.mentions(author)) {
+        if listed >= LISTED_MAX {
+            reply.is_cut = true;
+            return;
+        }
+        let added: Vec<String> = room.added_by(author).map(|entry| entry.title.clone()).collect();
+        listed += 1 + added.len();
+        let last =
+            room.last_action().into_iter().chain(room.stopped()).find(|last| last.by == *author);
+        reply.rooms.push(Mentions {
+            room: code.to_string(),
+            name: room.name().to_owned(),
+            created: room.created_by() == author,
+            added,
+            last_action: last.map_or("", |last| last.what.as_str()).to_owned(),
+        });
+    }
+}

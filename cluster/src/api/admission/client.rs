@@ -1,0 +1,133 @@
+//! What a client presents, and what it may do with that.
+
+use std::sync::Arc;
+
+use axum::extract::Request;
+use axum::response::Response;
+use http::{HeaderValue, header};
+use jam_proto::error_code::METADATA_KEY;
+use jam_proto::ids::TrackId;
+use jam_proto::people::Denial;
+use jam_proto::people::rights::{Need, Principal};
+use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
+
+use super::token::bearer;
+use crate::api::access_log::shown;
+use crate::api_error::ApiError;
+use crate::http::parse_track;
+use crate::people::{Directory, Requester, tokens};
+
+/// The one call of operators that works without a quorum: it concerns this node alone.
+const SNAPSHOT_PATH: &str = "/jam.v1.Cluster/Snapshot";
+
+/// What a request comes in by.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pass {
+    /// A token that many share, or nothing.
+    Shared,
+    /// An access token, or the admin token.
+    Own(Principal),
+    /// A signed address of the track that it asks for.
+    Address { secs_left: i64 },
+}
+
+impl Pass {
+    /// `is_local`: the request comes from this machine, or through the port for operators.
+    pub(super) fn of(
+        people: Option<&Arc<Directory>>,
+        request: &Request,
+        is_local: bool,
+    ) -> Result<Self, ApiError> {
+        let people = people.ok_or(Denial::Behind);
+        let signed = request.uri().query().and_then(|query| query.strip_prefix("token="));
+        if let Some(token) = signed
+            && let Some(track) = track_of(request)
+        {
+            return Ok(Self::Address {
+                secs_left: people?.check_address(token.as_bytes(), track?)?,
+            });
+        }
+        match bearer(request.headers()) {
+            Some(token) if token.starts_with(tokens::PREFIX.as_bytes()) => {
+                people?.identify(token).map(Self::Own)
+            }
+            Some(token) if token.starts_with(ADMIN_TOKEN_PREFIX.as_bytes()) => {
+                if is_local && people?.is_admin_token(token) {
+                    return Ok(Self::Own(Principal::Admin));
+                }
+                let rule = "an admin token counts at its own node only, from that machine or at --admin-listen";
+                Err(ApiError::Forbidden(rule.to_owned()))
+            }
+            _ => Ok(Self::Shared),
+        }
+    }
+
+    /// Has `next` answer, if the client may ask this. Without `people` there is nothing to judge.
+    pub(super) async fn serve<F: Future<Output = Response>>(
+        self,
+        people: Option<&Arc<Directory>>,
+        need: Need,
+        mut request: Request,
+        next: impl FnOnce(Request) -> F,
+    ) -> Result<Response, ApiError> {
+        let (people, principal) = match (people, self) {
+            (Some(people), Self::Own(principal)) => (people, principal),
+            (Some(people), Self::Shared) if need == Need::Operate => {
+                (people, Principal::Unverified)
+            }
+            (_, Self::Address { secs_left }) => {
+                return Ok(cached_by_all(next(request).await, secs_left));
+            }
+            _ => return Ok(next(request).await),
+        };
+        people.allows(&principal, need)?;
+        let who = Requester::new(people.clone(), principal);
+        if need == Need::Operate {
+            return Box::pin(operate(people, principal, who, request, next)).await;
+        }
+        if let Some(track) = track_of(&request) {
+            who.expect_hear(track?).await?;
+        }
+        request.extensions_mut().insert(who);
+        Ok(next(request).await)
+    }
+}
+
+/// A call that changes the cluster: it is judged by the newest state, and written to the audit log.
+async fn operate<F: Future<Output = Response>>(
+    people: &Directory,
+    principal: Principal,
+    who: Requester,
+    request: Request,
+    next: impl FnOnce(Request) -> F,
+) -> Result<Response, ApiError> {
+    if principal != Principal::Admin && request.uri().path() != SNAPSHOT_PATH {
+        people.catch_up().await?;
+        people.allows(&principal, Need::Operate)?;
+    }
+    let record = people.record(who.actor(), shown(request.uri().path()));
+    people.audit.write(&record, "asked").await;
+    let response = next(request).await;
+    let headers = response.headers();
+    let error = headers.get(METADATA_KEY).or(headers.get("grpc-status"));
+    let outcome = error.and_then(|code| code.to_str().ok()).unwrap_or("ok").to_owned();
+    people.audit.write(&record, &outcome).await;
+    Ok(response)
+}
+
+/// The track that a request over plain HTTP asks for. A name in another spelling, which the router would decode, is none.
+fn track_of(request: &Request) -> Option<Result<TrackId, Denial>> {
+    let name = request.uri().path().strip_prefix("/audio/")?.split('/').next()?;
+    Some(parse_track(name).ok_or(Denial::TrackGone))
+}
+
+/// What never changes may be kept by a shared cache for as long as its address lasts.
+fn cached_by_all(mut response: Response, secs: i64) -> Response {
+    if let Some(rule) = response.headers_mut().get_mut(header::CACHE_CONTROL)
+        && rule.as_bytes().ends_with(b"immutable")
+        && let Ok(public) = HeaderValue::try_from(format!("public, max-age={secs}, immutable"))
+    {
+        *rule = public;
+    }
+    response
+}

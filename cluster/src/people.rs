@@ -1,0 +1,19 @@
+//! People, as a node sees them: it checks passwords and tokens, signs tokens, and proposes changes.
+//!
+//! [`jam_proto::people`] holds the state and judges rights. Here is what that can't do: keys, hashes, wall clocks, Unicode, files.
+
+mod audit;
+pub mod claim;
+mod directory;
+mod files;
+mod housekeeping;
+mod limits;
+pub mod names;
+mod passwords;
+mod requester;
+pub mod tokens;
+
+pub(crate) use directory::Directory;
+pub use directory::Settings;
+pub(crate) use housekeeping::{erase_forgotten, keep_files};
+pub(crate) use requester::Requester;

@@ -1,0 +1,87 @@
+//! The claim: a secret in a data folder, by which the first operator registers.
+//!
+//! Whoever may write to the folder puts a secret into `claim.new`. The node commits its hash, which voids every earlier claim, and
+//! renames the file to `claim`. If the cluster has an operator, it removes the file.
+
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::people::secrets::InviteSecret;
+use jam_proto::people::{Actor, Purpose};
+use jam_proto::wire::log::v1::NewInvite;
+use jam_proto::wire::log::v1::people_change::Kind;
+use jam_world::{Disk, replace_secret};
+
+use super::directory::Directory;
+use super::files::read;
+
+const PROPOSED: &str = "claim.new";
+const COMMITTED: &str = "claim";
+const LIFETIME: Duration = Duration::from_secs(24 * 3600);
+
+/// What became of a claim.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    /// The node has not committed it yet.
+    Proposed,
+    /// It counts.
+    Committed,
+    /// The cluster has an operator.
+    Refused,
+}
+
+/// Leaves a new claim in a data folder, for its node to commit. Blocks.
+pub fn propose(disk: &dyn Disk, data: &Path) -> io::Result<InviteSecret> {
+    let secret = InviteSecret(rand::random());
+    replace_secret(disk, &data.join(PROPOSED), format!("{}\n", secret.reveal()).as_bytes())?;
+    Ok(secret)
+}
+
+/// What became of a claim that was proposed. Blocks.
+pub fn state(disk: &dyn Disk, data: &Path, secret: InviteSecret) -> io::Result<State> {
+    for (file, state) in [(PROPOSED, State::Proposed), (COMMITTED, State::Committed)] {
+        if read(disk, &data.join(file))? == Some(secret.reveal()) {
+            return Ok(state);
+        }
+    }
+    Ok(State::Refused)
+}
+
+/// Says how to use a claim.
+pub fn advice(secret: InviteSecret) -> String {
+    format!(
+        "To become the operator of this cluster, run within 24 hours:\n  jam register NAME --invite {}",
+        secret.reveal()
+    )
+}
+
+/// Commits the claim that waits in the node's folder. Returns it if it counts now.
+pub(super) async fn commit(directory: &Directory) -> anyhow::Result<Option<InviteSecret>> {
+    let text = directory.in_folder(|disk, data| read(disk, &data.join(PROPOSED))).await?;
+    let Some(secret) = text.as_deref().and_then(InviteSecret::parse) else { return Ok(None) };
+    let claim = NewInvite {
+        id: secret.id().to_wire(),
+        purpose: Some(Purpose::Claim.to_wire()),
+        lifetime_secs: LIFETIME.as_secs() as u32,
+        uses: 1,
+    };
+    let counts = match directory.change(Actor::Admin, Kind::Invite(claim)).await {
+        Err(refusal) if refusal.code() == ErrorCode::Forbidden => false,
+        changed => changed.map(|()| true)?,
+    };
+    let settle = move |disk: &dyn Disk, data: &Path| {
+        match state(disk, data, secret)? {
+            State::Proposed if counts => {
+                disk.rename(&data.join(PROPOSED), &data.join(COMMITTED))?
+            }
+            State::Proposed => disk.remove(&data.join(PROPOSED))?,
+            // A newer one has taken its place.
+            State::Committed | State::Refused => {}
+        }
+        disk.sync_folder(data)
+    };
+    directory.in_folder(settle).await?;
+    Ok(counts.then_some(secret))
+}

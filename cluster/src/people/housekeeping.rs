@@ -1,0 +1,54 @@
+//! What a node does about people without being asked.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::claim;
+use super::directory::Directory;
+use crate::observer::OnClaim;
+use crate::shard::Group;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A snapshot of a large state is much work, and anybody with an account can have somebody forgotten.
+const ERASE_EVERY: Duration = Duration::from_secs(600);
+
+/// Makes the admin token and commits claims, for as long as the node runs. A node that has founded its cluster makes the first claim,
+/// and tells `founder` of it.
+pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>) {
+    if founder.is_some()
+        && let Err(error) = directory.in_folder(claim::propose).await
+    {
+        tracing::warn!(%error, "could not write the first claim; `jamd claim` makes one");
+    }
+    loop {
+        if let Err(error) = directory.load_admin_token().await {
+            tracing::debug!(%error, "there is no admin token yet");
+        }
+        sleep(POLL_INTERVAL).await;
+        directory.limits.sweep();
+        match claim::commit(&directory).await {
+            Ok(Some(secret)) => founder.take().into_iter().for_each(|tell| tell(secret)),
+            Ok(None) => {}
+            Err(error) => tracing::debug!(%error, "a claim is not committed yet"),
+        }
+    }
+}
+
+/// After somebody was forgotten, replaces the snapshot and the log entries that have the name.
+pub async fn erase_forgotten(group: Group) {
+    // A node that starts does not know whether it had come to that.
+    let mut erased = 0;
+    loop {
+        sleep(POLL_INTERVAL).await;
+        let forgotten = group.read(|shard| shard.people().forgotten());
+        if forgotten > erased {
+            match group.snapshot_and_purge().await {
+                Ok(()) => erased = forgotten,
+                Err(error) => tracing::warn!(%error, "the log still has a name that was forgotten"),
+            }
+            sleep(ERASE_EVERY).await;
+        }
+    }
+}

@@ -1,0 +1,197 @@
+//! How often a person, a device and an address may ask. Each node counts by itself.
+
+use std::hash::Hash;
+use std::net::IpAddr;
+use std::num::{NonZeroU32, NonZeroUsize};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use governor::clock::Clock;
+use governor::middleware::NoOpMiddleware;
+use governor::state::keyed::HashMapStateStore;
+use governor::{Quota, RateLimiter};
+use jam_proto::ids::{DeviceId, PersonId};
+use lru::LruCache;
+use prometheus::{IntCounter, IntCounterVec};
+use tokio::time::Instant;
+
+use crate::api_error::ApiError;
+use crate::metrics::{Page, counters};
+
+/// So many wrong passwords cost no time. Each further one doubles the wait, from a second on.
+const FREE_FAILURES: u32 = 3;
+const WAIT_MAX: Duration = Duration::from_secs(300);
+const FAILURES_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
+
+/// An IPv4 address or an IPv6 /64; `None`: the request came over no connection.
+type Address = Option<IpAddr>;
+/// By the hash of a name and an address: how often the password was wrong, and when the next try may come.
+type Failures = LruCache<(blake3::Hash, Address), (u32, Instant)>;
+
+/// All limits.
+pub struct Limits {
+    /// Calls without a login. The guests of a party share one address.
+    pub address: Limit<Address>,
+    /// Refreshes.
+    pub device: Limit<DeviceId>,
+    /// Calls about accounts and invites. All unverified people count as one.
+    pub account: Limit<Option<PersonId>>,
+    /// Commands to rooms, in all sessions of a person.
+    pub commands: Limit<PersonId>,
+    /// What looks through all rooms, whoever asks.
+    pub walks: Limit<()>,
+    /// The same, by one person.
+    pub own_walks: Limit<Option<PersonId>>,
+    /// Passwords that are tried for one name, from all addresses.
+    guesses: Limit<blake3::Hash>,
+    failures: Mutex<Failures>,
+    limited: IntCounterVec,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        let limited = counters(
+            "jam_rate_limited_total",
+            "Requests that were told to come again later, by the limit that they met.",
+            "what",
+        );
+        let count = |label: &str| limited.with_label_values(&[label]);
+        Self {
+            address: Limit::new("logins from this address", count("address"), 100, 1000),
+            device: Limit::new("new tokens for this device", count("device"), 20, 1000),
+            account: Limit::new("calls about accounts", count("account"), 60, 500),
+            commands: Limit::new("commands of one person", count("commands"), 2000, 1),
+            walks: Limit::new("renames, exports and deletions", count("walks"), 10, 5000),
+            own_walks: Limit::new("renames and exports by you", count("walks"), 6, 60_000),
+            guesses: Limit::new("logins under this name", count("name"), 30, 2000),
+            failures: Mutex::new(LruCache::new(FAILURES_KEPT)),
+            limited,
+        }
+    }
+}
+
+impl Limits {
+    /// A password is about to be checked. It counts as wrong until [`Self::password_was_right`], so tries at the same time gain nothing.
+    pub fn try_password(&self, folded: &str, from: Address) -> Result<(), ApiError> {
+        let (name, now) = (blake3::hash(folded.as_bytes()), Instant::now());
+        let mut failures = self.failures();
+        let (count, next) = failures.get_or_insert_mut((name, from), || (0, now));
+        if now < *next {
+            self.counter("wrong_password").inc();
+            return Err(limited("wrong passwords", *next - now));
+        }
+        self.guesses.take(name)?;
+        if let Some(doublings) = count.checked_sub(FREE_FAILURES) {
+            *next = now + Duration::from_secs(1 << doublings.min(16)).min(WAIT_MAX);
+        }
+        *count = count.saturating_add(1);
+        Ok(())
+    }
+
+    pub fn password_was_right(&self, folded: &str, from: Address) {
+        self.failures().pop(&(blake3::hash(folded.as_bytes()), from));
+    }
+
+    /// Forgets those who have not asked for a while.
+    pub fn sweep(&self) {
+        self.address.limiter.retain_recent();
+        self.device.limiter.retain_recent();
+        self.account.limiter.retain_recent();
+        self.commands.limiter.retain_recent();
+        self.own_walks.limiter.retain_recent();
+        self.guesses.limiter.retain_recent();
+    }
+
+    /// Of the requests that met a limit.
+    pub fn counter(&self, what: &str) -> IntCounter {
+        self.limited.with_label_values(&[what])
+    }
+
+    pub fn tell(&self, page: &mut Page) {
+        page.add(&self.limited);
+    }
+
+    fn failures(&self) -> MutexGuard<'_, Failures> {
+        self.failures.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// One limit, for each key by itself.
+pub struct Limit<K: Hash + Eq + Clone> {
+    what: &'static str,
+    refused: IntCounter,
+    limiter: RateLimiter<K, HashMapStateStore<K>, Since, NoOpMiddleware<Duration>>,
+}
+
+impl<K: Hash + Eq + Clone> Limit<K> {
+    /// `burst` at once, and then one in `every_ms`.
+    fn new(what: &'static str, refused: IntCounter, burst: u32, every_ms: u64) -> Self {
+        let quota = Quota::with_period(Duration::from_millis(every_ms)).zip(NonZeroU32::new(burst));
+        let (quota, burst) = quota.expect("neither is 0");
+        let limiter =
+            RateLimiter::hashmap_with_clock(quota.allow_burst(burst), Since(Instant::now()));
+        Self { what, refused, limiter }
+    }
+
+    /// Counts a request, or says when it may come again.
+    pub fn take(&self, key: K) -> Result<(), ApiError> {
+        self.limiter.check_key(&key).map_err(|later| {
+            self.refused.inc();
+            limited(self.what, later.wait_time_from(self.limiter.clock().now()))
+        })
+    }
+}
+
+fn limited(what: &'static str, wait: Duration) -> ApiError {
+    ApiError::RateLimited { what, wait_ms: wait.as_micros().div_ceil(1000).max(1) as u64 }
+}
+
+/// Tokio's clock, which a simulation drives.
+struct Since(Instant);
+
+impl Clock for Since {
+    type Instant = Duration;
+
+    fn now(&self) -> Duration {
+        self.0.elapsed()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    fn from(last: u8) -> Address {
+        Some([192, 0, 2, last].into())
+    }
+
+    fn wait_ms(taken: Result<(), ApiError>) -> u64 {
+        taken.err().map_or(0, |refusal| refusal.wait_ms().expect("it says when"))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn who_asks_too_often_is_told_when_to_come_again() {
+        let limits = Limits::default();
+        assert!((0..100).all(|_| limits.address.take(from(1)).is_ok()));
+        assert_eq!([1, 2].map(|last| wait_ms(limits.address.take(from(last)))), [1000, 0]);
+        advance(Duration::from_secs(1)).await;
+        assert_eq!(limits.address.take(from(1)), Ok(()));
+        assert_eq!(limits.address.refused.get(), 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn wrong_passwords_slow_down_their_own_address() {
+        let (limits, mut waits) = (Limits::default(), Vec::new());
+        for _ in 0..9 {
+            let wait = wait_ms(limits.try_password("ann", from(1)));
+            advance(Duration::from_millis(wait)).await;
+            waits.push(wait);
+        }
+        assert_eq!(waits, [0, 0, 0, 0, 1000, 0, 2000, 0, 4000]);
+        assert_eq!([1, 2].map(|last| wait_ms(limits.try_password("ann", from(last)))), [0, 0]);
+        limits.password_was_right("ann", from(1));
+        assert_eq!(limits.try_password("ann", from(1)), Ok(()));
+    }
+}

@@ -1,0 +1,126 @@
+//! Passwords: Argon2id with 19 MiB and two passes, one at a time, where it holds up nothing else.
+
+use std::sync::Arc;
+
+use argon2::{Argon2, PasswordHasher, PasswordVerifier};
+use jam_world::World;
+use prometheus::IntCounter;
+use tokio::sync::Semaphore;
+use unicode_normalization::UnicodeNormalization;
+
+use crate::api_error::ApiError;
+
+const CHARS_MIN: usize = 8;
+const BYTES_MAX: usize = 1024;
+/// So many wait for their turn, for some 30 ms each. Others are told to come again.
+const WAITING_MAX: usize = 24;
+/// So many of those places are kept from whoever only tries a password.
+const RESERVED: usize = 8;
+const BUSY: ApiError = ApiError::RateLimited { what: "logins at this node", wait_ms: 500 };
+
+/// Hashes and checks passwords.
+pub struct Passwords {
+    world: World,
+    waiting: Semaphore,
+    working: Arc<Semaphore>,
+    /// Counts those who found the line full.
+    refused: IntCounter,
+}
+
+impl Passwords {
+    pub fn new(world: &World, refused: IntCounter) -> Self {
+        Self {
+            world: world.clone(),
+            waiting: Semaphore::new(WAITING_MAX),
+            working: Arc::new(Semaphore::new(1)),
+            refused,
+        }
+    }
+
+    /// Whether somebody may try a password now.
+    pub fn expect_room(&self) -> Result<(), ApiError> {
+        if self.waiting.available_permits() > RESERVED {
+            return Ok(());
+        }
+        self.refused.inc();
+        Err(BUSY)
+    }
+
+    /// The PHC string of a new password.
+    pub async fn hash(&self, password: &str) -> Result<String, ApiError> {
+        if password.chars().count() < CHARS_MIN || password.len() > BYTES_MAX {
+            return Err(ApiError::Invalid(format!(
+                "a password has at least {CHARS_MIN} characters, and at most {BYTES_MAX} bytes"
+            )));
+        }
+        let salt: [u8; 16] = rand::random();
+        self.in_turn(password, move |password| hash(password, &salt)).await?
+    }
+
+    /// Whether a password is that of a PHC string. An empty one has no password, and takes the same time.
+    pub async fn verify(&self, password: &str, hashed: String) -> Result<bool, ApiError> {
+        let verify = move |password: &[u8]| {
+            if hashed.is_empty() {
+                drop(std::hint::black_box(hash(password, &[0; 16])));
+                return false;
+            }
+            Argon2::default().verify_password(password, hashed.as_str()).is_ok()
+        };
+        self.in_turn(password, verify).await
+    }
+
+    async fn in_turn<T: Send + 'static>(
+        &self,
+        password: &str,
+        work: impl FnOnce(&[u8]) -> T + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let _waiting =
+            self.waiting.try_acquire().inspect_err(|_| self.refused.inc()).map_err(|_| BUSY)?;
+        let turn = self.working.clone().acquire_owned().await.map_err(|_| BUSY)?;
+        // Keyboards differ in how they compose the same letter.
+        let password: String = password.nfkc().collect();
+        let done = self.world.heavy(move || {
+            // The work goes on when its caller hangs up, so the turn goes with the work.
+            let _turn = turn;
+            work(password.as_bytes())
+        });
+        done.await.map_err(|error| ApiError::Unavailable(error.to_string()))
+    }
+}
+
+fn hash(password: &[u8], salt: &[u8]) -> Result<String, ApiError> {
+    let hashed = Argon2::default().hash_password_with_salt(password, salt);
+    let failed = |error| ApiError::Unavailable(format!("can't hash a password: {error}"));
+    Ok(hashed.map_err(failed)?.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::future::join_all;
+
+    use super::*;
+    use crate::people::limits::Limits;
+
+    #[tokio::test]
+    async fn only_the_password_fits_its_hash() {
+        let passwords = Passwords::new(&World::real(), Limits::default().counter("hashing"));
+        let hashed = passwords.hash("crème brûlée").await.expect("a hash");
+        assert!(hashed.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{hashed}");
+        let decomposed: String = "crème brûlée".nfd().collect();
+        assert_eq!(passwords.verify(&decomposed, hashed.clone()).await, Ok(true));
+        assert_eq!(passwords.verify("creme brulee", hashed).await, Ok(false));
+        assert_eq!(passwords.verify("", String::new()).await, Ok(false));
+        assert!(passwords.hash("short").await.is_err());
+    }
+
+    #[tokio::test]
+    async fn who_finds_the_line_full_is_told_to_come_again() {
+        let passwords = Passwords::new(&World::real(), Limits::default().counter("hashing"));
+        let turn = passwords.working.acquire().await;
+        let mut all = Box::pin(join_all((0..WAITING_MAX).map(|_| passwords.hash("password"))));
+        assert!(futures_util::FutureExt::now_or_never(&mut all).is_none());
+        let refused = passwords.hash("password").await;
+        assert!(matches!(refused, Err(ApiError::RateLimited { .. })), "{refused:?}");
+        drop((all, turn));
+    }
+}

@@ -1,0 +1,76 @@
+//! Rewrites the store of a stopped node, so that its files hold only what is live.
+//!
+//! sled and the journal overwrite old bytes only when they need the room. A crash at any step leaves a store that opens.
+
+use std::io;
+use std::path::Path;
+
+use jam_world::{Database, World};
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+
+use super::journal::FILE_BYTES;
+use super::layout;
+use super::pending::encode;
+use super::read::walk;
+use super::recover::{CACHE_BYTES, Opened, SLED};
+use super::snapshots::{generation_in, load_from};
+use super::store_error::StoreError;
+use super::types::LogId;
+
+const KEYS_PER_WRITE: usize = 64;
+
+/// Compacts the store in `folder`, which is on this machine's own disk. Returns the last log index that is gone. Blocks.
+pub fn compact(world: &World, folder: &Path, place: u64) -> Result<Option<u64>, StoreError> {
+    let opened = Opened::open(world, folder, place, FILE_BYTES)?;
+    rewrite(world, folder, opened)
+        .map_err(|source| StoreError::Io { folder: folder.to_owned(), source })
+}
+
+fn rewrite(world: &World, folder: &Path, opened: Opened) -> io::Result<Option<u64>> {
+    let Opened { db, journal, memory, .. } = opened;
+    journal.erase_earlier_generations()?;
+    let (sled, other) = (folder.join(SLED), folder.join("sled.compacting"));
+    if other.exists() {
+        std::fs::remove_dir_all(&other)?;
+    }
+    let purged = memory.purged.max(covered(db.as_ref())?);
+    let copied = world
+        .disk
+        .database(&other, CACHE_BYTES)
+        .and_then(|copy| copy_live(db.as_ref(), copy.as_ref(), purged));
+    drop(db);
+    if copied.is_ok() {
+        renameat_with(CWD, &other, CWD, &sled, RenameFlags::EXCHANGE)?;
+        world.disk.sync_folder(folder)?;
+    }
+    // The old store, or a copy that failed.
+    copied.and(std::fs::remove_dir_all(&other))?;
+    Ok(purged.map(|id| id.index))
+}
+
+/// The last entry of the log that the snapshot has.
+fn covered(db: &dyn Database) -> io::Result<Option<LogId>> {
+    let Some(last) = load_from(db)?.and_then(|(meta, _)| meta.last_log_id) else { return Ok(None) };
+    let there = walk(db, last.index, last.index).next().transpose()?;
+    Ok(there.map(|(entry, _)| entry.log_id).filter(|id| *id == last))
+}
+
+fn copy_live(from: &dyn Database, to: &dyn Database, purged: Option<LogId>) -> io::Result<()> {
+    let (snapshot, mut batch) = (generation_in(from)?, Vec::new());
+    for pair in from.range(layout::all_keys()) {
+        let (key, value) = pair?;
+        let is_purged = purged.is_some_and(|id| layout::entry_keys(0..=id.index).contains(&key));
+        let is_replaced = layout::chunk_generation(&key).is_ok_and(|of| Some(of) != snapshot);
+        if !is_purged && !is_replaced {
+            batch.push((key, Some(value)));
+        }
+        if batch.len() == KEYS_PER_WRITE {
+            to.apply(std::mem::take(&mut batch))?;
+        }
+    }
+    if let Some(purged) = purged {
+        batch.push((layout::PURGED.to_vec(), Some(encode(&purged)?)));
+    }
+    to.apply(batch)?;
+    to.sync()
+}

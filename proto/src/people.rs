@@ -1,0 +1,224 @@
+//! People: accounts and guests, their devices, and the invites that let them in.
+//!
+//! This is part of the replicated state, so it compares bytes and stamps and nothing else. The node that takes a request hashes
+//! passwords and secrets, and folds names. Every [`Change`] may come twice, and has the same effect then.
+
+mod accounts;
+mod change;
+mod denial;
+mod devices;
+mod invites;
+mod person;
+pub mod rights;
+pub mod secrets;
+mod wire;
+
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+
+use crate::author::Author;
+use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode, TrackId};
+use crate::limits;
+use crate::time::SharedTime;
+pub use change::{Actor, Change, NewDevice, Purpose, Request};
+pub use denial::Denial;
+pub use invites::Invite;
+pub use person::{Device, Kind, Membership, Name, Person, Role};
+
+/// All people of a cluster. A clone shares all that it holds.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct People {
+    people: OrdMap<PersonId, Arc<Person>>,
+    invites: OrdMap<InviteId, Invite>,
+    keys: OrdMap<u64, PublicKey>,
+    forgotten: u64,
+    // The rest are indexes of `people`.
+    /// The folded form and the skeletons of the name of each account.
+    names: OrdMap<String, PersonId>,
+    devices: OrdMap<DeviceId, PersonId>,
+    by_last_seen: OrdSet<(SharedTime, DeviceId)>,
+    uploads: OrdSet<(TrackId, PersonId)>,
+    guests: usize,
+    operators: usize,
+}
+
+/// Rooms are to name somebody differently.
+pub(crate) struct NameChange {
+    pub was: Author,
+    pub now: Author,
+    /// The only rooms that may name them; `None`: any.
+    pub rooms: Option<Vec<RoomCode>>,
+}
+
+/// One request while it is applied.
+struct Applying<'a> {
+    state: &'a mut People,
+    actor: Actor,
+    now: SharedTime,
+    names: Vec<NameChange>,
+}
+
+impl People {
+    /// A person.
+    pub fn get(&self, id: PersonId) -> Option<&Person> {
+        self.people.get(&id).map(Arc::as_ref)
+    }
+
+    /// Everybody, by id.
+    pub fn iter(&self) -> impl Iterator<Item = &Person> {
+        self.people.values().map(Arc::as_ref)
+    }
+
+    /// The account whose name has this folded form.
+    pub fn named(&self, folded: &str) -> Option<&Person> {
+        self.get(*self.names.get(folded)?).filter(|person| person.name.folded == folded)
+    }
+
+    /// Whose a device is, while it is logged in.
+    pub fn of_device(&self, device: DeviceId) -> Option<&Person> {
+        self.get(*self.devices.get(&device)?)
+    }
+
+    /// Whether somebody has claimed the cluster.
+    pub fn has_operator(&self) -> bool {
+        self.operators > 0
+    }
+
+    /// Whether somebody has the rights of an operator over people.
+    pub fn is_operator(&self, actor: Actor) -> bool {
+        actor == Actor::Admin
+            || self.person_of(actor).is_some_and(|person| person.kind == Kind::Operator)
+    }
+
+    /// How many people were forgotten. When it rises, the log has a name that it should not keep.
+    pub fn forgotten(&self) -> u64 {
+        self.forgotten
+    }
+
+    pub(crate) fn key(&self, node: u64) -> Option<PublicKey> {
+        self.keys.get(&node).copied()
+    }
+
+    /// Applies a request at `now`, the instant by which things expire. Names may change also where it is denied.
+    pub(crate) fn apply(
+        &mut self,
+        request: Request,
+        now: SharedTime,
+    ) -> (Result<(), Denial>, Vec<NameChange>) {
+        let mut applying = Applying { state: self, actor: request.actor, now, names: Vec::new() };
+        applying.end_idle_devices();
+        (applying.change(request.change), applying.names)
+    }
+
+    /// The cluster does not have a track any more.
+    pub(crate) fn forget_track(&mut self, track: TrackId) {
+        let all = (track, PersonId([0; 16]))..=(track, PersonId([u8::MAX; 16]));
+        for upload in self.uploads.range(all).copied().collect::<Vec<_>>() {
+            self.uploads.remove(&upload);
+            self.edit(upload.1, |person| person.uploads.remove(&track));
+        }
+    }
+
+    fn person_of(&self, actor: Actor) -> Option<&Person> {
+        match actor {
+            Actor::Device(device) => self.of_device(device),
+            Actor::Anonymous | Actor::Admin => None,
+        }
+    }
+
+    /// Changes a person, and keeps all indexes true but that of uploads.
+    fn edit<T>(&mut self, id: PersonId, edit: impl FnOnce(&mut Person) -> T) {
+        if let Some(mut person) = self.take(id) {
+            edit(&mut person);
+            self.insert(person);
+        }
+    }
+
+    fn insert(&mut self, person: Person) {
+        self.names.extend(person.reserved_names().map(|form| (form.clone(), person.id)));
+        for (id, device) in &person.devices {
+            self.devices.insert(*id, person.id);
+            self.by_last_seen.insert((device.seen, *id));
+        }
+        self.guests += usize::from(person.kind == Kind::Guest);
+        self.operators += usize::from(person.kind == Kind::Operator);
+        self.people.insert(person.id, Arc::new(person));
+    }
+
+    fn take(&mut self, id: PersonId) -> Option<Person> {
+        let person = Arc::unwrap_or_clone(self.people.remove(&id)?);
+        for form in person.reserved_names() {
+            self.names.remove(form);
+        }
+        for (id, device) in &person.devices {
+            self.devices.remove(id);
+            self.by_last_seen.remove(&(device.seen, *id));
+        }
+        self.guests -= usize::from(person.kind == Kind::Guest);
+        self.operators -= usize::from(person.kind == Kind::Operator);
+        Some(person)
+    }
+}
+
+impl Applying<'_> {
+    fn change(&mut self, change: Change) -> Result<(), Denial> {
+        if let Actor::Device(device) = self.actor {
+            self.state.of_device(device).ok_or(Denial::LoggedOut)?;
+        }
+        if let Some(repeated) = self.repeated(&change) {
+            return repeated;
+        }
+        match change {
+            Change::Register { person, name, password, invite, device } => {
+                self.register(person, name, password, invite, device)
+            }
+            Change::Enter { person, name, invite, device } => {
+                self.enter(person, name, invite, device)
+            }
+            Change::LogIn { person, password, device } => self.log_in(person, &password, device),
+            Change::Recover { invite, password, device } => self.recover(invite, password, device),
+            Change::Refresh { device, old, next } => self.refresh(device, old, next),
+            Change::Accept(invite) => self.accept(invite),
+            Change::EndDevice(device) => self.log_out(Some(device)),
+            Change::EndAllDevices => self.log_out(None),
+            Change::SetPassword(password) => self.set_password(password),
+            Change::Rename(name) => self.rename(name),
+            Change::Forget(person) => self.forget(person),
+            Change::ForgetUnverified(name) => self.forget_unverified(name),
+            Change::Invite { id, purpose, lifetime, uses } => {
+                self.invite(id, purpose, lifetime, uses)
+            }
+            Change::Withdraw(invite) => self.withdraw(invite),
+            Change::SetKey(node, key) => self.set_key(node, key),
+            Change::Uploaded(track) => self.uploaded(track),
+        }
+    }
+
+    /// The person who asks.
+    fn caller(&self) -> Result<&Person, Denial> {
+        self.state.person_of(self.actor).ok_or(Denial::NeedsLogin)
+    }
+
+    fn expect_operator(&self) -> Result<(), Denial> {
+        self.state.is_operator(self.actor).then_some(()).ok_or(Denial::NeedsOperator)
+    }
+
+    fn set_key(&mut self, node: u64, key: PublicKey) -> Result<(), Denial> {
+        if self.actor != Actor::Admin {
+            return Err(Denial::NeedsNode);
+        }
+        self.state.keys.insert(node, key);
+        Ok(())
+    }
+
+    fn uploaded(&mut self, track: TrackId) -> Result<(), Denial> {
+        let id = self.caller()?.id;
+        if self.state.uploads.len() >= limits::UPLOADS_MAX {
+            return Err(Denial::Full("uploads in a cluster", limits::UPLOADS_MAX));
+        }
+        self.state.uploads.insert((track, id));
+        self.state.edit(id, |person| person.uploads.insert(track));
+        Ok(())
+    }
+}

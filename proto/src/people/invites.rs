@@ -1,0 +1,191 @@
+//! Invites: to a room, to register, to set a new password, and the claim of the first operator.
+
+use super::change::{Actor, Purpose};
+use super::denial::Denial;
+use super::person::{Kind, Membership};
+use super::{Applying, People};
+use crate::ids::{InviteId, PersonId};
+use crate::limits;
+use crate::time::{Flicks, SharedTime};
+
+/// An invite that has ended is remembered for so long, so that a repeated request does not make it again.
+const ENDED_KEPT_SECS: i64 = 3600;
+
+/// What the state knows of an invite. Its secret is not here.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Invite {
+    /// What it is for.
+    pub purpose: Purpose,
+    /// 0: it is used up or withdrawn.
+    pub uses_left: u32,
+    /// From then on it is void.
+    pub expires: SharedTime,
+    /// Who made it; `None`: somebody without a login.
+    pub by: Option<PersonId>,
+}
+
+impl Invite {
+    /// Whether it can be used at `now`.
+    pub fn is_open(&self, now: SharedTime) -> bool {
+        self.uses_left > 0 && now < self.expires
+    }
+
+    fn end(&mut self, now: SharedTime) {
+        (self.uses_left, self.expires) = (0, self.expires.min(now));
+    }
+}
+
+impl People {
+    /// An invite, also one that has ended of late.
+    pub fn invite(&self, id: InviteId) -> Option<&Invite> {
+        self.invites.get(&id)
+    }
+
+    /// The invites that somebody may see and withdraw, also those that have ended of late.
+    pub fn invites_of(&self, actor: Actor) -> impl Iterator<Item = (&InviteId, &Invite)> {
+        let person = self.person_of(actor).map(|person| person.id);
+        let (sees_all, is_in) =
+            (self.is_operator(actor), person.is_some() || actor == Actor::Anonymous);
+        self.invites.iter().filter(move |(_, invite)| {
+            let is_ordinary = matches!(invite.purpose, Purpose::Room(..) | Purpose::Account);
+            sees_all || is_in && is_ordinary && invite.by == person
+        })
+    }
+}
+
+impl Applying<'_> {
+    pub(super) fn invite(
+        &mut self,
+        id: InviteId,
+        purpose: Purpose,
+        lifetime: Flicks,
+        uses: u32,
+    ) -> Result<(), Denial> {
+        let by = self.caller().ok().map(|caller| caller.id);
+        self.expect_may_invite(&purpose)?;
+        if let Some(known) = self.state.invites.get(&id) {
+            let is_repeat = known.by == by && known.purpose == purpose;
+            return if is_repeat { Ok(()) } else { Err(Denial::InviteVoid) };
+        }
+        self.make_room()?;
+        match purpose {
+            Purpose::Claim => self.void_invites(|invite| invite.purpose == Purpose::Claim),
+            Purpose::Reset(person) => {
+                // Whoever had taken the account over keeps no way in.
+                self.void_invites_of(person);
+                self.end_all_devices(person);
+                self.state.edit(person, |person| person.password.clear());
+            }
+            Purpose::Room(..) | Purpose::Account | Purpose::Operator => {}
+        }
+        let invite = Invite { purpose, uses_left: uses, expires: self.now + lifetime, by };
+        self.state.invites.insert(id, invite);
+        Ok(())
+    }
+
+    fn expect_may_invite(&self, purpose: &Purpose) -> Result<(), Denial> {
+        match purpose {
+            _ if self.caller().is_ok_and(|caller| caller.kind == Kind::Guest) => {
+                Err(Denial::NeedsAccount)
+            }
+            Purpose::Room(..) | Purpose::Account => Ok(()),
+            Purpose::Operator => self.expect_operator(),
+            // It would let a stolen token set a password without the old one.
+            Purpose::Reset(person) if self.caller().is_ok_and(|caller| caller.id == *person) => {
+                Err(Denial::OwnAccount)
+            }
+            Purpose::Reset(person) => {
+                self.expect_operator()?;
+                let account = self.state.get(*person).filter(|person| person.kind != Kind::Guest);
+                account.map(drop).ok_or(Denial::PersonUnknown)
+            }
+            Purpose::Claim if self.actor != Actor::Admin => Err(Denial::NeedsNode),
+            Purpose::Claim if self.state.has_operator() => Err(Denial::Claimed),
+            Purpose::Claim => Ok(()),
+        }
+    }
+
+    /// Drops the invites that ended long ago, and checks the limits.
+    fn make_room(&mut self) -> Result<(), Denial> {
+        let kept_from = self.now - Flicks::from_secs(ENDED_KEPT_SECS);
+        for id in self.invites_where(|invite| invite.expires < kept_from) {
+            self.state.invites.remove(&id);
+        }
+        let is_operator = self.state.is_operator(self.actor);
+        let limit = if is_operator { limits::INVITES_MAX } else { limits::INVITES_MAX / 2 };
+        if self.state.invites.len() >= limit {
+            return Err(Denial::Full("invites", limit));
+        }
+        // Those that ended of late count too, or one person could fill the table with them.
+        if !is_operator && self.state.invites_of(self.actor).count() >= limits::OWN_INVITES_MAX {
+            return Err(Denial::TooManyInvites);
+        }
+        Ok(())
+    }
+
+    pub(super) fn withdraw(&mut self, id: InviteId) -> Result<(), Denial> {
+        let is_own = self.state.invites_of(self.actor).any(|(own, _)| *own == id);
+        let invite = self.state.invites.get_mut(&id).filter(|_| is_own);
+        invite.ok_or(Denial::InviteVoid)?.end(self.now);
+        Ok(())
+    }
+
+    pub(super) fn accept(&mut self, invite: InviteId) -> Result<(), Denial> {
+        let caller = self.caller()?;
+        // An account may enter every room, and a guest may follow their own link again.
+        if caller.kind != Kind::Guest || caller.rooms.values().any(|room| room.invite == invite) {
+            return Ok(());
+        }
+        let Purpose::Room(room, role) = self.purpose_of(invite)? else {
+            return Err(Denial::InviteVoid);
+        };
+        match caller.rooms.get(&room) {
+            Some(has) if has.role >= role => return Ok(()),
+            None if caller.rooms.len() >= limits::GUEST_ROOMS_MAX => {
+                return Err(Denial::Full("rooms of one guest", limits::GUEST_ROOMS_MAX));
+            }
+            _ => {}
+        }
+        self.state.edit(caller.id, |guest| guest.rooms.insert(room, Membership { role, invite }));
+        self.use_invite(invite);
+        Ok(())
+    }
+
+    /// What an invite is for, if it is open.
+    pub(super) fn purpose_of(&self, id: InviteId) -> Result<Purpose, Denial> {
+        let invite = self.state.invites.get(&id).filter(|invite| invite.is_open(self.now));
+        Ok(invite.ok_or(Denial::InviteVoid)?.purpose.clone())
+    }
+
+    pub(super) fn use_invite(&mut self, id: InviteId) {
+        match self.state.invites.get_mut(&id) {
+            Some(invite) if invite.uses_left > 1 => invite.uses_left -= 1,
+            Some(invite) => invite.end(self.now),
+            None => {}
+        }
+    }
+
+    /// Ends the invites that a person made, and those that lead into the person's account.
+    pub(super) fn void_invites_of(&mut self, person: PersonId) {
+        self.void_invites(|invite| {
+            invite.by == Some(person) || invite.purpose == Purpose::Reset(person)
+        });
+    }
+
+    /// Somebody else may have acted as this person. Ends the invites by which they could come back with an account.
+    pub(super) fn distrust(&mut self, person: PersonId) {
+        self.void_invites(|invite| {
+            invite.by == Some(person) && !matches!(invite.purpose, Purpose::Room(..))
+        });
+    }
+
+    fn void_invites(&mut self, is_void: impl Fn(&Invite) -> bool) {
+        for id in self.invites_where(is_void) {
+            self.state.invites[&id].end(self.now);
+        }
+    }
+
+    fn invites_where(&self, fits: impl Fn(&Invite) -> bool) -> Vec<InviteId> {
+        self.state.invites.iter().filter(|(_, invite)| fits(invite)).map(|(id, _)| *id).collect()
+    }
+}

@@ -1,0 +1,121 @@
+//! Who may do what. Nodes ask here for each request, and `apply` asks for each command.
+
+use super::People;
+use super::denial::Denial;
+use super::person::{Kind, Person, Role};
+use crate::command::Command;
+use crate::ids::{DeviceId, PersonId, RoomCode};
+use crate::room::Room;
+
+/// By so many seconds the wall clocks of two nodes may differ.
+pub const LEEWAY_SECS: i64 = 60;
+/// For so many seconds a node without a quorum lets an expired token listen and read.
+pub const GRACE_SECS: i64 = 24 * 3600;
+
+/// What an access token says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Claims {
+    /// Whose it is.
+    pub person: PersonId,
+    /// The login that it was given to.
+    pub device: DeviceId,
+    /// The person's generation when it was made.
+    pub generation: u64,
+    /// Seconds since 1970, by the wall clock of the node that made it.
+    pub expires_unix: i64,
+}
+
+/// Who makes a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Principal {
+    /// Has the cluster's token, or needs none. Goes by any name.
+    Unverified,
+    /// Has the node's admin token, at a port where that counts.
+    Admin,
+    /// Has an access token with a good signature.
+    Person(Claims),
+}
+
+/// What a request needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Need {
+    /// To listen or to look.
+    Read,
+    /// To change a room or one's own account.
+    Write,
+    /// To read the metrics.
+    Monitor,
+    /// To change the cluster.
+    Operate,
+}
+
+/// What a node knows of itself when it judges a request.
+#[derive(Clone, Copy, Debug)]
+pub struct Circumstances {
+    /// Its wall clock, in seconds since 1970.
+    pub now_unix: i64,
+    /// Whether it hears a leader. Without one, nobody can get a new token from it.
+    pub has_quorum: bool,
+}
+
+impl People {
+    /// Whose a token is, as long as its login lasts. Open streams are judged by this alone.
+    pub fn holder(&self, claims: &Claims) -> Result<&Person, Denial> {
+        let person = self.get(claims.person).filter(|person| {
+            person.generation == claims.generation && person.devices.contains_key(&claims.device)
+        });
+        person.ok_or(Denial::LoggedOut)
+    }
+
+    /// Judges a request.
+    pub fn allows(
+        &self,
+        principal: &Principal,
+        need: Need,
+        node: Circumstances,
+    ) -> Result<(), Denial> {
+        let is_allowed = match principal {
+            Principal::Admin => true,
+            // Until somebody claims a cluster, whoever may listen runs it.
+            Principal::Unverified => need != Need::Operate || !self.has_operator(),
+            Principal::Person(claims) => {
+                let person = self.holder(claims)?;
+                let has_grace = !node.has_quorum && matches!(need, Need::Read | Need::Monitor);
+                let late_max = if has_grace { GRACE_SECS } else { LEEWAY_SECS };
+                if node.now_unix.saturating_sub(claims.expires_unix) > late_max {
+                    return Err(Denial::TokenExpired);
+                }
+                matches!(need, Need::Read | Need::Write) || person.kind == Kind::Operator
+            }
+        };
+        if is_allowed { Ok(()) } else { Err(Denial::NeedsOperator) }
+    }
+}
+
+impl Person {
+    /// Whether the person may see and hear a room.
+    pub fn may_enter(&self, room: &RoomCode) -> bool {
+        self.kind != Kind::Guest || self.rooms.contains_key(room)
+    }
+
+    /// Whether the person may send songs to the cluster.
+    pub fn may_upload(&self) -> bool {
+        self.kind != Kind::Guest || self.rooms.values().any(|room| room.role >= Role::Guest)
+    }
+
+    /// Whether the person may send a command to a room; `None`: to one that is not there.
+    pub fn may_send(&self, command: &Command, room: Option<&Room>) -> bool {
+        if self.kind != Kind::Guest {
+            return true;
+        }
+        let Some(room) = room else { return false };
+        let is_own = |entry| room.entry(entry).is_some_and(|entry| entry.added_by == self.author);
+        let needed = match *command {
+            Command::Create { .. } | Command::Rename { .. } => return false,
+            Command::Enqueue { next: false, .. } => Role::Guest,
+            Command::Remove { entry } | Command::Skip { entry } if is_own(entry) => Role::Guest,
+            _ => Role::Dj,
+        };
+        self.rooms.get(room.code()).is_some_and(|membership| membership.role >= needed)
+    }
+}

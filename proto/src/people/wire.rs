@@ -1,0 +1,113 @@
+//! People in snapshots.
+
+use super::People;
+use super::change::Purpose;
+use super::invites::Invite;
+use super::person::{Device, Kind, Membership, Name, Person, Role};
+use crate::convert::{Malformed, instant};
+use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, TokenHash, TrackId};
+use crate::wire::log::v1 as log;
+use crate::wire::v1;
+
+impl People {
+    pub(crate) fn to_wire(&self) -> log::People {
+        let invites = self.invites.iter().map(|(id, invite)| log::Invite {
+            id: id.to_wire(),
+            purpose: Some(invite.purpose.to_wire()),
+            uses_left: invite.uses_left,
+            expires: invite.expires.0,
+            by: invite.by.map(PersonId::to_wire).unwrap_or_default(),
+        });
+        let keys = self.keys.iter().map(|(&node, key)| log::NodeKey { node, key: key.to_wire() });
+        log::People {
+            people: self.iter().map(Person::to_wire).collect(),
+            invites: invites.collect(),
+            keys: keys.collect(),
+            forgotten: self.forgotten,
+        }
+    }
+
+    pub(crate) fn from_wire(wire: &log::People) -> Result<Self, Malformed> {
+        let mut people = Self { forgotten: wire.forgotten, ..Self::default() };
+        for person in &wire.people {
+            let person = Person::from_wire(person)?;
+            if people.get(person.id).is_some()
+                || person.reserved_names().any(|form| people.names.contains_key(form))
+                || person.devices.keys().any(|device| people.devices.contains_key(device))
+            {
+                return Err(Malformed::Contradiction("a person, a name or a device stands twice"));
+            }
+            people.uploads.extend(person.uploads.iter().map(|track| (*track, person.id)));
+            people.insert(person);
+        }
+        for invite in &wire.invites {
+            let read = Invite {
+                purpose: Purpose::from_wire(invite.purpose.as_ref())?,
+                uses_left: invite.uses_left,
+                expires: instant("an invite's end", invite.expires)?,
+                by: PersonId::optional(&invite.by)?,
+            };
+            people.invites.insert(InviteId::from_wire(&invite.id)?, read);
+        }
+        for log::NodeKey { node, key } in &wire.keys {
+            people.keys.insert(*node, PublicKey::from_wire(key)?);
+        }
+        Ok(people)
+    }
+}
+
+impl Person {
+    /// What clients are told of a person.
+    pub fn summary(&self) -> v1::Person {
+        let (name, kind) = (self.name.shown.clone(), self.kind.as_str().to_owned());
+        v1::Person { id: self.id.to_wire(), name, kind }
+    }
+
+    fn to_wire(&self) -> log::Person {
+        let Name { shown, folded, skeletons } = self.name.clone();
+        let devices = self.devices.iter().map(|(id, device)| log::Device {
+            id: id.to_wire(),
+            name: device.name.clone(),
+            seen: device.seen.0,
+            refresh: device.refresh.iter().map(|hash| hash.to_wire()).collect(),
+        });
+        let rooms = self.rooms.iter().map(|(room, Membership { role, invite })| log::Membership {
+            role: Some(role.to_wire(room)),
+            invite: invite.to_wire(),
+        });
+        log::Person {
+            id: self.id.to_wire(),
+            name: Some(log::Name { shown, folded, skeletons }),
+            kind: self.kind.as_str().to_owned(),
+            password: self.password.clone(),
+            generation: self.generation,
+            devices: devices.collect(),
+            rooms: rooms.collect(),
+            uploads: self.uploads.iter().map(|track| track.to_wire()).collect(),
+        }
+    }
+
+    fn from_wire(wire: &log::Person) -> Result<Self, Malformed> {
+        let kind = Kind::parse(&wire.kind).ok_or(Malformed::Missing("the kind of a person"))?;
+        let (id, name) = (PersonId::from_wire(&wire.id)?, Name::from_wire(wire.name.as_ref())?);
+        let mut person = Self::new(id, name, kind, wire.password.clone());
+        person.generation = wire.generation;
+        for device in &wire.devices {
+            let refresh = device.refresh.iter().map(|hash| TokenHash::from_wire(hash));
+            let read = Device {
+                name: device.name.clone(),
+                seen: instant("when a device was seen", device.seen)?,
+                refresh: refresh.collect::<Result<_, _>>()?,
+            };
+            person.devices.insert(DeviceId::from_wire(&device.id)?, read);
+        }
+        for log::Membership { role, invite } in &wire.rooms {
+            let (room, role) = Role::from_wire(role.as_ref().ok_or(Malformed::Missing("a role"))?)?;
+            person.rooms.insert(room, Membership { role, invite: InviteId::from_wire(invite)? });
+        }
+        for track in &wire.uploads {
+            person.uploads.insert(TrackId::from_wire(track)?);
+        }
+        Ok(person)
+    }
+}
