@@ -5,11 +5,13 @@ mod complete;
 mod config_file;
 mod entries;
 mod finding;
+mod logins;
 mod position;
 mod tls;
 mod verbs;
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 pub use awaited::Awaited;
@@ -21,6 +23,9 @@ use jam_cli::{Program, is_json_asked_for, time_span};
 use jam_proto::ids::check_user_name;
 pub use position::SeekTo;
 pub use tls::{Server, Servers, TlsArgs};
+pub use verbs::people::{
+    DeviceArgs, DevicesVerb, InviteArgs, InvitesVerb, MeVerb, PeopleVerb, PersonVerb, RegisterArgs,
+};
 pub use verbs::{
     AddArgs, CalibrateArgs, CertsArgs, ClusterVerb, HistoryArgs, JoinArgs, LookArgs, MoveArgs,
     QueueArgs, RoomArg, RoomsArgs, Shell, StatusArgs, Verb, WaitArgs,
@@ -30,6 +35,7 @@ use jam_link::{Address, Bearer, Detours};
 
 use crate::audio::Trims;
 use crate::error::Failure;
+use crate::login::Login;
 use crate::output::Output;
 
 /// Listen to the same music at the same instant, on servers you own.
@@ -59,7 +65,7 @@ pub struct Options {
     /// By what they are known then
     #[command(flatten)]
     pub tls: TlsArgs,
-    /// Your name, as others see it [default: your login name]
+    /// Your name, as others see it while you are not logged in [default: your name on this machine]
     #[arg(long, global = true, value_name = "NAME")]
     pub user: Option<String>,
     /// The cluster's token, if it has one; other users of this machine can see it in the list of processes
@@ -68,6 +74,9 @@ pub struct Options {
     /// A file that holds the cluster's token, instead of --token
     #[arg(long, global = true, value_name = "FILE")]
     pub token_file: Option<PathBuf>,
+    /// The login for these servers, once it was looked for.
+    #[arg(skip)]
+    pub login: Option<Arc<Login>>,
     /// Addresses of nodes, and where to connect instead: for tunnels and forwarded ports
     #[arg(
         long,
@@ -98,7 +107,7 @@ pub struct Options {
     /// Append a log to this file, to find out what is wrong
     #[arg(long, global = true, value_name = "FILE")]
     pub log_file: Option<PathBuf>,
-    /// The folder for sessions and known rooms [default: $XDG_STATE_HOME/jam or ~/.local/state/jam]
+    /// The folder for logins, sessions and known rooms [default: $XDG_STATE_HOME/jam or ~/.local/state/jam]
     #[arg(long, global = true, value_name = "DIR")]
     pub state_dir: Option<PathBuf>,
     /// The folder for cached songs [default: $XDG_CACHE_HOME/jam or ~/.cache/jam]
@@ -134,12 +143,16 @@ const SYNONYMS: jam_cli::Synonyms = &[
     ("random", &["shuffle"]),
     ("resume", &["play"]),
     ("room", &["rooms", "use"]),
+    ("share", &["invite"]),
     ("show", &["status", "queue"]),
+    ("signin", &["login"]),
+    ("signup", &["register"]),
     ("start", &["play"]),
     ("stop", &["pause"]),
     ("switch", &["use"]),
     ("unpause", &["play"]),
     ("upload", &["add"]),
+    ("users", &["people"]),
 ];
 
 impl Cli {
@@ -180,6 +193,9 @@ pub enum Unread {
 impl Options {
     /// The name that edits are made under.
     pub fn user(&self) -> Result<String, Failure> {
+        if let Some(login) = &self.login {
+            return Ok(login.saved().name.clone());
+        }
         let login = || {
             ["USER", "LOGNAME"]
                 .iter()
@@ -207,10 +223,16 @@ impl Options {
         self.servers.iter().flat_map(|list| list.0.iter().cloned()).collect()
     }
 
-    /// The token, from where it was given. What was typed goes before a file.
     fn bearer(&self) -> Result<Bearer, Failure> {
+        Bearer::new(self.token_text()?.as_deref()).map_err(|error| {
+            Failure::Usage(format!("{error}; pass it with --token-file, --token or JAM_TOKEN"))
+        })
+    }
+
+    /// The token, from where it was given. What was typed goes before a file.
+    fn token_text(&self) -> Result<Option<String>, Failure> {
         let (Some(path), None) = (&self.token_file, &self.token) else {
-            return bearer(self.token.as_deref());
+            return Ok(self.token.clone());
         };
         let text = std::fs::read_to_string(path).map_err(|error| {
             Failure::local(format!("can't read the token file {}", path.display()), error)
@@ -218,7 +240,7 @@ impl Options {
         if text.trim().is_empty() {
             return Err(Failure::Usage(format!("the token file {} is empty", path.display())));
         }
-        bearer(Some(&text))
+        Ok(Some(text))
     }
 
     /// Where results go.
@@ -262,13 +284,6 @@ fn home_folder(variable: &str, below_home: &str, flag: &str) -> Result<PathBuf, 
         .ok_or_else(|| {
             Failure::Usage(format!("neither HOME nor {variable} is set; pass {flag} DIR"))
         })
-}
-
-/// What every request carries.
-fn bearer(token: Option<&str>) -> Result<Bearer, Failure> {
-    Bearer::new(token).map_err(|error| {
-        Failure::Usage(format!("{error}; pass it with --token-file, --token or JAM_TOKEN"))
-    })
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ mod edit;
 mod export;
 mod key;
 mod look;
+mod people;
 mod play;
 mod progress;
 mod queue;
@@ -35,8 +36,13 @@ use crate::text;
 use edit::Editor;
 
 /// Does what the command line says.
-pub async fn run(options: &Options, verb: Verb, output: Output) -> Result<(), Failure> {
+pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), Failure> {
+    let options = &match &mut verb {
+        Verb::Join(args) => people::follow_link(typed, &mut args.room).await?,
+        _ => typed.logged_in(),
+    };
     match verb {
+        Verb::Person(verb) => people::run(typed, verb).await,
         Verb::Create { name } => rooms::create(options, &name, output).await,
         Verb::Rooms(args) => rooms::list(options, &args, output).await,
         Verb::Add(args) => add::add(options, &args, output).await,
@@ -81,7 +87,7 @@ pub async fn run(options: &Options, verb: Verb, output: Output) -> Result<(), Fa
 pub fn queue_within(options: &Options, limit: Duration) -> Option<Vec<(EntryId, String)>> {
     let runtime = Builder::new_current_thread().enable_all().build().ok()?;
     let looking = async {
-        let view = View::of(&mut Target::find(options, None).await?).await?;
+        let view = View::of(&mut Target::find(&options.logged_in(), None).await?).await?;
         let queue = view.room.queue_at(view.settled());
         Ok(queue.iter().map(|entry| (entry.id, text::entry_song(entry))).collect())
     };
@@ -162,6 +168,7 @@ fn entry_json(entry: &Entry) -> Value {
         "frames": entry.frames,
         "sample_rate": entry.sample_rate,
         "added_by": entry.added_by.name(),
+        "added_by_id": entry.added_by.id().map(|id| hex::encode(id.0)),
         "album": entry.album,
         "gain_millibels": entry.gain.0,
     })

@@ -6,6 +6,8 @@
 
 mod find;
 mod node_client;
+mod signed;
+mod stranger;
 
 use std::time::Duration;
 
@@ -19,6 +21,8 @@ use self::find::{NotFound, best_answer, majority_answers};
 pub use self::find::{Settles, each_once};
 pub(crate) use self::node_client::OPTIONS;
 pub use self::node_client::{Dialer, NodeClient};
+pub use self::signed::{Credential, Signed};
+pub use self::stranger::ask_as_stranger;
 use crate::call_error::CallError;
 use crate::error::Failure;
 
@@ -184,6 +188,7 @@ impl ClusterConnection {
                     sleep(error.wait).await;
                     continue;
                 }
+                ErrorKind::Retryable if !error.wait.is_zero() && !open => return Err(error.into()),
                 ErrorKind::Unknown => {
                     if let Some(maybe) = maybe_applied.as_deref_mut() {
                         *maybe = true;

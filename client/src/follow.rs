@@ -18,6 +18,7 @@ use arc_swap::ArcSwapOption;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use jam_link::Backoff;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Event;
 use jam_proto::ids::RoomCode;
 use jam_proto::room::Room;
@@ -85,7 +86,7 @@ impl Follower {
         Self { config, start_over: false, was_following: false, stays: false }
     }
 
-    /// Follows for ever. Ends only if the nodes refuse before the room was ever known.
+    /// Follows for ever. Ends only if the nodes refuse before the room was ever known, or if the login has ended.
     pub async fn run(mut self) -> Failure {
         let mut backoff = Backoff::default();
         loop {
@@ -97,6 +98,9 @@ impl Follower {
             self.config.followed.store(None);
             match ended {
                 Ended::Refused(failure) if self.config.room.load().is_none() => return failure,
+                Ended::Refused(failure) if failure.code() == ErrorCode::LoggedOut => {
+                    return failure;
+                }
                 Ended::Refused(failure) => self.lost(failure.to_string()),
                 Ended::Lost(why) => self.lost(why),
             }

@@ -176,7 +176,7 @@ impl Listener {
         })
     }
 
-    /// Listens until the nodes refuse the room, which they do at the beginning or never. `hear` is told how it goes, a few
+    /// Listens until the nodes refuse the room, which they do at the beginning or when the login ends. `hear` is told how it goes, a few
     /// times a second and whenever there are news.
     pub async fn run(&mut self, mut hear: impl FnMut(ListenerSnapshot, Option<News>)) -> Failure {
         loop {

@@ -8,7 +8,7 @@ use jam_world::World;
 use tokio::time::timeout;
 
 use super::Options;
-use crate::connection::{ClusterConnection, Dialer, Settles};
+use crate::connection::{ClusterConnection, Credential, Dialer, Settles};
 use crate::error::Failure;
 use crate::met_by_tls::MetByTls;
 
@@ -21,7 +21,10 @@ impl Options {
         let world = self.connect_to.clone().apply_to(World::real());
         let state_dir = self.state_dir().ok();
         let world = self.tls.apply_to(world, &self.given_servers(), state_dir.as_deref())?;
-        Ok(Dialer::new(world, self.bearer()?))
+        Ok(match &self.login {
+            Some(login) => Dialer::new(world, Credential::Login(login.clone())),
+            None => Dialer::new(world, self.bearer()?),
+        })
     }
 
     /// Finds a node to talk to: the leader, if it can be reached. Whoever waits for that is told what is tried.

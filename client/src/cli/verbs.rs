@@ -5,6 +5,7 @@ mod cluster;
 mod listen;
 mod look;
 mod order;
+pub(super) mod people;
 
 use std::path::PathBuf;
 
@@ -152,7 +153,7 @@ pub enum Verb {
     Wait(WaitArgs),
     /// Listen to a room
     #[command(
-        after_help = "Examples:\n  jam join\n  jam join ABCD-EFGH-JKMN --output wav:heard.wav --headless --for 20s\n\nKeys for everybody in the room: Space pauses, n skips, b goes back, the arrows ← and → move by 10 s.\nKeys for you alone: + and - change the volume, m mutes, i shows details, ? shows all keys, q quits."
+        after_help = "Examples:\n  jam join\n  jam join 'https://jam.example.net/j/ABCD-EFGH-JKMN#…' --user Sam     as a guest\n  jam join ABCD-EFGH-JKMN --output wav:heard.wav --headless --for 20s\n\nKeys for everybody in the room: Space pauses, n skips, b goes back, the arrows ← and → move by 10 s.\nKeys for you alone: + and - change the volume, m mutes, i shows details, ? shows all keys, q quits."
     )]
     Join(JoinArgs),
     /// List the audio devices for `jam join --output`
@@ -167,6 +168,9 @@ pub enum Verb {
         after_help = "Examples:\n  jam calibrate\n  jam calibrate --output alsa:hw:1 --set 120\n\nThe device clicks at every whole second. With a microphone, jam measures by itself how late the clicks are.\nWithout one, run `jam calibrate --by-ear` on a second machine too, whose device is right, and move the clicks\ntogether with the arrow keys."
     )]
     Calibrate(CalibrateArgs),
+    /// Logins, accounts and invites
+    #[command(flatten)]
+    Person(people::PersonVerb),
     /// Commands for operators
     #[command(subcommand, after_help = "Example:\n  jam cluster status")]
     Cluster(ClusterVerb),
@@ -202,6 +206,7 @@ impl Verb {
             | Self::Outputs { .. }
             | Self::Completions { .. }
             | Self::Man { .. } => false,
+            Self::Person(verb) => verb.changes_something(),
             Self::Add(args) => !args.dry_run,
             Self::Cluster(verb) => !matches!(
                 verb,
@@ -221,6 +226,11 @@ pub struct RoomArg {
 }
 
 impl RoomArg {
+    /// As if this had been typed.
+    pub fn named(word: String) -> Self {
+        Self { room: Some(word) }
+    }
+
     /// As it was typed, if it was.
     pub fn word(&self) -> Option<&str> {
         self.room.as_deref()

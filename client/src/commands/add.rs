@@ -294,6 +294,9 @@ fn ends_all(code: &ErrorCode) -> bool {
             | ErrorCode::Timeout
             | ErrorCode::UploadBroken
             | ErrorCode::Unauthenticated
+            | ErrorCode::LoggedOut
+            | ErrorCode::NotAllowed
+            | ErrorCode::Forbidden
             | ErrorCode::RoomUnknown
             | ErrorCode::QueueFull
             | ErrorCode::SessionDamaged

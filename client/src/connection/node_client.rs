@@ -4,15 +4,18 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use jam_link::{Address, Bearer, KeepAlive, NoAnswer, Options, connect};
+use jam_link::{Address, KeepAlive, NoAnswer, Options, connect};
+use jam_proto::wire::v1::accounts_client::AccountsClient;
+use jam_proto::wire::v1::auth_client::AuthClient;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::segments_client::SegmentsClient;
 use jam_proto::wire::v1::songs_client::SongsClient;
 use jam_proto::wire::v1::time_client::TimeClient;
 use jam_world::World;
-use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
+
+use super::signed::{Credential, Signed};
 
 /// How a client connects to a node.
 pub(crate) const OPTIONS: Options = Options {
@@ -25,28 +28,36 @@ pub(crate) const OPTIONS: Options = Options {
 
 /// An open connection to a node, and the services behind it.
 #[derive(Clone)]
-pub struct NodeClient(InterceptedService<Channel, Bearer>);
+pub struct NodeClient(Signed);
 
 impl NodeClient {
     /// Commands, status, watching.
-    pub fn rooms(&self) -> RoomsClient<InterceptedService<Channel, Bearer>> {
+    pub fn rooms(&self) -> RoomsClient<Signed> {
         // A snapshot of a room holds its whole queue, 10,000 entries of up to 1 KiB.
         RoomsClient::new(self.0.clone()).max_decoding_message_size(64 << 20)
     }
     /// Uploads and fetches.
-    pub fn songs(&self) -> SongsClient<InterceptedService<Channel, Bearer>> {
+    pub fn songs(&self) -> SongsClient<Signed> {
         SongsClient::new(self.0.clone())
     }
     /// Songs in segments.
-    pub fn segments(&self) -> SegmentsClient<InterceptedService<Channel, Bearer>> {
+    pub fn segments(&self) -> SegmentsClient<Signed> {
         SegmentsClient::new(self.0.clone())
     }
     /// Clock probes.
-    pub fn time(&self) -> TimeClient<InterceptedService<Channel, Bearer>> {
+    pub fn time(&self) -> TimeClient<Signed> {
         TimeClient::new(self.0.clone())
     }
+    /// How a device gets its login. These calls carry no token.
+    pub fn auth(&self) -> AuthClient<Channel> {
+        AuthClient::new(self.0.channel.clone())
+    }
+    /// Accounts, devices and invites.
+    pub fn accounts(&self) -> AccountsClient<Signed> {
+        AccountsClient::new(self.0.clone()).max_decoding_message_size(64 << 20)
+    }
     /// For operators.
-    pub fn cluster(&self) -> ClusterClient<InterceptedService<Channel, Bearer>> {
+    pub fn cluster(&self) -> ClusterClient<Signed> {
         ClusterClient::new(self.0.clone())
     }
 }
@@ -55,13 +66,13 @@ impl NodeClient {
 #[derive(Clone, Debug)]
 pub struct Dialer {
     world: World,
-    bearer: Bearer,
+    credential: Credential,
 }
 
 impl Dialer {
     /// From a machine, with the token that every request carries.
-    pub fn new(world: World, bearer: Bearer) -> Self {
-        Self { world, bearer }
+    pub fn new(world: World, credential: impl Into<Credential>) -> Self {
+        Self { world, credential: credential.into() }
     }
 
     /// The machine.
@@ -77,6 +88,6 @@ impl Dialer {
 
     /// The services behind a channel.
     pub(crate) fn door(&self, channel: Channel) -> NodeClient {
-        NodeClient(InterceptedService::new(channel, self.bearer.clone()))
+        NodeClient(Signed { channel, credential: self.credential.clone() })
     }
 }

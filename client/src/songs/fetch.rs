@@ -10,19 +10,18 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use jam_link::{Address, Bearer, ChannelPool, Options, first_success};
+use jam_link::{Address, ChannelPool, Options, first_success};
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::TrackId;
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::segments_client::SegmentsClient;
 use tokio::time::{error::Elapsed, sleep, timeout};
-use tonic::service::interceptor::InterceptedService;
-use tonic::transport::Channel;
 
 use super::local::LocalRendition;
 use crate::call_error::CallError;
 use crate::connection::OPTIONS;
+use crate::connection::Signed;
 use crate::nodes::NodeDirectory;
 
 /// Without a byte for so long, another node is asked too: longer than a round trip around the world, and well within what
@@ -37,7 +36,7 @@ const ASKED_AT_ONCE: usize = 2;
 /// segments at once make good for it on a long one.
 const SEGMENTS: Options = Options { window_bytes: Some(64 << 10), ..OPTIONS };
 
-type Client = SegmentsClient<InterceptedService<Channel, Bearer>>;
+type Client = SegmentsClient<Signed>;
 
 /// Asks nodes.
 pub struct Fetcher {

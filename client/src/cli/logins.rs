@@ -1,0 +1,136 @@
+//! Which of this machine's logins a command uses.
+//!
+//! A login belongs to the addresses at which it was made. It is not chosen by a cluster's id: any server can name that.
+
+use std::cmp::Reverse;
+use std::path::PathBuf;
+
+use jam_link::Address;
+use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
+use jam_world::World;
+
+use super::{Options, Servers};
+use crate::error::Failure;
+use crate::invite_link::InviteLink;
+use crate::login::{Login, Reach, Saved};
+
+impl Options {
+    /// The same with the login for its servers, if there is one. Without servers, those of the last login count. A login goes before
+    /// `--user` and the cluster's token, and a node's admin token goes before a login.
+    #[must_use]
+    pub fn logged_in(&self) -> Self {
+        let mut options = Self { login: None, ..self.clone() };
+        let token = self.token_text().ok().flatten();
+        if token.is_some_and(|token| token.starts_with(ADMIN_TOKEN_PREFIX)) {
+            return options;
+        }
+        let logins = self.logins();
+        let found = match self.reach() {
+            Ok(reach) => choose(&logins, &reach),
+            Err(_) => logins.first().filter(|_| self.given_servers().is_empty()),
+        };
+        if let Some((path, saved)) = found {
+            options.reach_as(saved);
+            options.login = Some(Login::new(&World::real(), path.clone(), saved.clone()));
+        }
+        options
+    }
+
+    /// The same for a command that sends a password.
+    pub fn for_password(&self) -> Result<Self, Failure> {
+        let options = self.logged_in();
+        if options.login.as_ref().is_none_or(|login| login.saved().reach.as_guest) {
+            self.servers()?;
+        }
+        Ok(options)
+    }
+
+    /// The options for the cluster that a link leads to, without a login yet. Its secret goes to no other one.
+    #[must_use]
+    pub fn following(&self, link: &InviteLink) -> Self {
+        let mut options = self.clone();
+        if let Some(Servers(linked)) = link.server.as_ref().and_then(|server| server.parse().ok()) {
+            let given = self.servers().unwrap_or_default();
+            if !linked.iter().all(|server| given.contains(&server.address)) {
+                // The token is for the servers that it was given with.
+                (options.servers, options.token, options.token_file) =
+                    (vec![Servers(linked)], None, None);
+            }
+        }
+        options
+    }
+
+    /// The folder of this user's logins.
+    pub fn logins_dir(&self) -> Result<PathBuf, Failure> {
+        Ok(self.state_dir()?.join("logins"))
+    }
+
+    /// How the flags say that the cluster is reached.
+    pub fn reach(&self) -> Result<Reach, Failure> {
+        Ok(Reach {
+            servers: self.servers()?.iter().map(Address::to_string).collect(),
+            tls: self.tls.is_wanted(&self.given_servers())?,
+            ca: self.tls.ca.as_ref().and_then(|ca| std::path::absolute(ca).ok()),
+            fingerprint: self.tls.fingerprint.map(|fingerprint| fingerprint.to_string()),
+            ..Reach::default()
+        })
+    }
+
+    /// Where the flags name no servers, takes those of a login, and what they are known by.
+    fn reach_as(&mut self, Saved { reach, nodes, .. }: &Saved) {
+        if !self.given_servers().is_empty() {
+            return;
+        }
+        let scheme = if reach.tls { "https://" } else { "" };
+        let others = nodes.iter().filter(|node| !reach.servers.contains(node));
+        let all = reach.servers.iter().chain(others);
+        self.servers = all.filter_map(|node| format!("{scheme}{node}").parse().ok()).collect();
+        if self.tls.ca.is_none() && self.tls.fingerprint.is_none() {
+            self.tls.ca.clone_from(&reach.ca);
+            self.tls.fingerprint = reach.fingerprint.as_ref().and_then(|text| text.parse().ok());
+        }
+    }
+
+    /// The one that began last comes first. A file that can't be read is no login.
+    fn logins(&self) -> Vec<(PathBuf, Saved)> {
+        let (Ok(folder), disk) = (self.logins_dir(), World::real().disk) else { return Vec::new() };
+        let names = disk.list(&folder).unwrap_or_default().into_iter().map(|(name, _)| name);
+        let paths = names.filter(|name| name.ends_with(".json")).map(|name| folder.join(name));
+        let read =
+            |path: PathBuf| Saved::read(disk.as_ref(), &path).ok().map(|saved| (path, saved));
+        let mut logins: Vec<_> = paths.filter_map(read).collect();
+        logins.sort_by_key(|(_, saved)| Reverse(saved.reach.since_unix));
+        logins
+    }
+}
+
+/// Addresses that somebody typed go before those that nodes named. A token that came by TLS never travels without it.
+fn choose<'a>(logins: &'a [(PathBuf, Saved)], wanted: &Reach) -> Option<&'a (PathBuf, Saved)> {
+    let by = |addresses: fn(&Saved) -> &[String]| {
+        let mut safe = logins.iter().filter(|(_, saved)| wanted.tls || !saved.reach.tls);
+        safe.find(|(_, saved)| addresses(saved).iter().any(|known| wanted.servers.contains(known)))
+    };
+    by(|saved| &saved.reach.servers).or_else(|| by(|saved| &saved.nodes))
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::people::secrets::RefreshToken;
+    use jam_proto::wire::v1 as wire;
+
+    use super::*;
+
+    #[test]
+    fn a_token_goes_to_its_own_cluster_only() {
+        let reach =
+            |server: &str, tls| Reach { servers: vec![server.into()], tls, ..Reach::default() };
+        let login = |server: &str, named: &str| {
+            let reply = wire::Login { nodes: vec![named.into()], ..Default::default() };
+            (server.into(), Saved::new(reach(server, true), RefreshToken([0; 48]), reply, 0))
+        };
+        let logins = [login("evil:1", "home:1"), login("home:1", "home:2")];
+        let chosen = |server, tls| choose(&logins, &reach(server, tls))?.0.to_str();
+        assert_eq!([chosen("home:1", true), chosen("home:2", true)], [Some("home:1"); 2]);
+        assert_eq!([chosen("home:1", false), chosen("other:1", true)], [None; 2]);
+    }
+}

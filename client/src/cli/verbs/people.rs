@@ -1,0 +1,241 @@
+//! The commands about logins, accounts and invites.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{Args, Subcommand};
+use jam_cli::time_span;
+use jam_proto::limits::{INVITE_SECS_MAX, INVITE_USES_MAX};
+use jam_proto::people::Role;
+
+use super::RoomArg;
+
+/// Commands about people.
+#[derive(Subcommand, Debug)]
+pub enum PersonVerb {
+    /// Make a link and a QR code by which guests come into a room
+    #[command(
+        after_help = "Examples:\n  jam invite\n  jam invite \"Friday night\" --as dj --for 6h --uses 1\n\nRoles:\n  listener  hears and sees\n  guest     also adds songs, and removes or skips their own\n  dj        also plays, pauses, seeks, and edits the whole queue"
+    )]
+    Invite(InviteArgs),
+    /// List your open invites, or withdraw one
+    #[command(after_help = "Examples:\n  jam invites\n  jam invites withdraw 3f9a1c20")]
+    Invites {
+        /// What to do instead of listing them
+        #[command(subcommand)]
+        verb: Option<InvitesVerb>,
+    },
+    /// Make an account, and log in on this device
+    #[command(
+        after_help = "Examples:\n  jam register ann --invite 'https://jam.example.net/register#…'\n  jam register ann --invite-file ./n1/claim      as the first operator"
+    )]
+    Register(RegisterArgs),
+    /// Log in on this device
+    #[command(
+        after_help = "Examples:\n  jam login ann\n  jam login ann --device kitchen --password-file secret.txt"
+    )]
+    Login {
+        /// The name of your account [default: --user]
+        name: Option<String>,
+        /// This device
+        #[command(flatten)]
+        device: DeviceArgs,
+    },
+    /// Log out on this device; a guest is forgotten
+    #[command(after_help = "Examples:\n  jam logout\n  jam logout --everywhere")]
+    Logout {
+        /// Log out on all your devices
+        #[arg(long)]
+        everywhere: bool,
+    },
+    /// Show who the cluster takes you for
+    #[command(after_help = "Example:\n  jam whoami")]
+    Whoami,
+    /// Change your password, and log out on your other devices
+    #[command(
+        after_help = "Examples:\n  jam passwd\n  jam passwd --reset 'https://jam.example.net/reset#…'\n\nA file or standard input has the old password on its first line and the new one on its second.\nWith --reset it has the new one only."
+    )]
+    Passwd {
+        /// The link that an operator made with `jam people reset`, if you have lost your password
+        #[arg(long, value_name = "LINK", hide_env_values = true)]
+        reset: Option<String>,
+        /// This device
+        #[command(flatten)]
+        device: DeviceArgs,
+    },
+    /// List the devices on which you are logged in, or log one out
+    #[command(after_help = "Examples:\n  jam devices\n  jam devices forget kitchen")]
+    Devices {
+        /// What to do instead of listing them
+        #[command(subcommand)]
+        verb: Option<DevicesVerb>,
+    },
+    /// Change your name, export your data, or have yourself forgotten
+    #[command(subcommand, after_help = "Example:\n  jam me export")]
+    Me(MeVerb),
+    /// List accounts and guests, invite somebody to register, or help with an account
+    #[command(after_help = "Examples:\n  jam people           for operators\n  jam people invite")]
+    People {
+        /// What to do instead of listing them
+        #[command(subcommand)]
+        verb: Option<PeopleVerb>,
+    },
+}
+
+impl PersonVerb {
+    pub(super) fn changes_something(&self) -> bool {
+        !matches!(
+            self,
+            Self::Whoami
+                | Self::Me(MeVerb::Export)
+                | Self::Invites { verb: None }
+                | Self::Devices { verb: None }
+                | Self::People { verb: None }
+        )
+    }
+}
+
+/// `jam invite`
+#[derive(Args, Debug)]
+pub struct InviteArgs {
+    /// Which room
+    #[command(flatten)]
+    pub room: RoomArg,
+    /// What the guests may do
+    #[arg(long = "as", value_name = "ROLE", default_value = "guest", value_parser = role())]
+    pub role: Role,
+    /// How long the link lets guests in, such as 30m, 24h or 7d; who is in stays
+    #[arg(long = "for", value_name = "TIME", default_value = "24h", value_parser = lifetime)]
+    pub lifetime: Duration,
+    /// How many guests it lets in
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = uses())]
+    pub uses: u32,
+}
+
+/// `jam invites`
+#[derive(Subcommand, Debug)]
+pub enum InvitesVerb {
+    /// End an invite; whoever came by it stays
+    #[command(after_help = "Example:\n  jam invites withdraw 3f9a1c20")]
+    Withdraw {
+        /// Its id or the beginning of that, as `jam invites` lists it, or its link
+        invite: String,
+    },
+}
+
+/// `jam register`
+#[derive(Args, Debug)]
+pub struct RegisterArgs {
+    /// What others will call you [default: --user]
+    pub name: Option<String>,
+    /// The link that a member made with `jam people invite`, or the claim that the first node printed
+    #[arg(long, value_name = "LINK", hide_env_values = true)]
+    pub invite: Option<String>,
+    /// A file that holds it, instead of --invite
+    #[arg(long, value_name = "FILE", conflicts_with = "invite")]
+    pub invite_file: Option<PathBuf>,
+    /// This device
+    #[command(flatten)]
+    pub device: DeviceArgs,
+}
+
+/// What a device logs in with.
+#[derive(Args, Debug, Default)]
+pub struct DeviceArgs {
+    /// A file that holds the password [default: ask for it, or read standard input]
+    #[arg(long, value_name = "FILE")]
+    pub password_file: Option<PathBuf>,
+    /// What `jam devices` calls this device [default: the name of this machine]
+    #[arg(long, value_name = "NAME")]
+    pub device: Option<String>,
+}
+
+/// `jam devices`
+#[derive(Subcommand, Debug)]
+pub enum DevicesVerb {
+    /// Log out one of your devices
+    #[command(after_help = "Example:\n  jam devices forget kitchen")]
+    Forget {
+        /// Its name, its id, or the beginning of its id
+        device: String,
+    },
+}
+
+/// `jam me`
+#[derive(Subcommand, Debug)]
+pub enum MeVerb {
+    /// Change your name, in all rooms and their histories
+    #[command(after_help = "Example:\n  jam me rename Annie")]
+    Rename {
+        /// What others will call you, and what you log in with
+        name: String,
+    },
+    /// Print all that the cluster holds about you, as JSON
+    #[command(after_help = "Example:\n  jam me export > me.json")]
+    Export,
+    /// Delete your account, and take your name out of all rooms; your songs stay in their queues
+    #[command(after_help = "Example:\n  jam me delete")]
+    Delete {
+        /// Don't ask whether you are sure
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+/// `jam people`
+#[derive(Subcommand, Debug)]
+pub enum PeopleVerb {
+    /// Make a link by which somebody registers
+    #[command(
+        after_help = "Examples:\n  jam people invite\n  jam people invite --uses 5 --for 30d"
+    )]
+    Invite {
+        /// The new account is an operator's; only operators can give this
+        #[arg(long, conflicts_with = "uses")]
+        operator: bool,
+        /// How long the link lasts
+        #[arg(long = "for", value_name = "TIME", default_value = "7d", value_parser = lifetime)]
+        lifetime: Duration,
+        /// How many accounts it makes
+        #[arg(long, value_name = "N", default_value_t = 1, value_parser = uses())]
+        uses: u32,
+    },
+    /// End an account's password and devices, and make a link that sets a new password (operators)
+    #[command(after_help = "Example:\n  jam people reset ann")]
+    Reset {
+        /// A name or an id, as `jam people` lists them
+        name: String,
+    },
+    /// Delete an account or a guest, and take the name out of all rooms (operators)
+    #[command(
+        after_help = "Examples:\n  jam people forget ann\n  jam people forget ann --unverified"
+    )]
+    Forget {
+        /// A name or an id, as `jam people` lists them
+        name: String,
+        /// It is a name that somebody used without a login
+        #[arg(long)]
+        unverified: bool,
+        /// Don't ask whether you are sure
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+fn role() -> impl TypedValueParser<Value = Role> {
+    PossibleValuesParser::new(Role::ALL.map(Role::as_str))
+        .try_map(|name| Role::parse(&name).ok_or("is no role"))
+}
+
+fn uses() -> impl TypedValueParser<Value = u32> {
+    clap::value_parser!(u32).range(1..=i64::from(INVITE_USES_MAX))
+}
+
+fn lifetime(text: &str) -> Result<Duration, String> {
+    let span = time_span(text)?;
+    match (1..=INVITE_SECS_MAX.into()).contains(&span.as_secs()) {
+        true => Ok(span),
+        false => Err(format!("must be from 1s to {}d", INVITE_SECS_MAX / 86_400)),
+    }
+}

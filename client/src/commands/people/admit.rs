@@ -1,0 +1,173 @@
+//! The four ways in which this device gets a login.
+
+use std::io;
+use std::path::Path;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::people::secrets::{RefreshToken, digest};
+use jam_proto::wire::v1::{AcceptRequest, Credentials, Person};
+use jam_world::{Disk, make_lasting_folder, replace_secret};
+
+use super::account::{end_login, forget_login};
+use super::calls::{change, person_json, person_text};
+use super::prompt::Passwords;
+use crate::cli::{DeviceArgs, Options, RegisterArgs, RoomArg};
+use crate::connection::ask_as_stranger;
+use crate::error::Failure;
+use crate::invite_link::{InviteLink, NoInvite, is_link};
+use crate::login::{Reach, Saved};
+
+#[derive(Clone, Copy, Debug)]
+enum Way {
+    Register,
+    LogIn,
+    Enter,
+    Recover,
+}
+
+pub(super) async fn register(typed: &Options, args: RegisterArgs) -> Result<(), Failure> {
+    let from_file = args.invite_file.map(|path| {
+        std::fs::read_to_string(&path).map_err(|error| {
+            Failure::local(format!("can't read the invite in {}", path.display()), error)
+        })
+    });
+    let link = from_file.transpose()?.or(args.invite).as_deref().map(parse).transpose()?;
+    let options =
+        link.as_ref().map_or_else(|| typed.clone(), |link| typed.following(link)).for_password()?;
+    let asked = Credentials {
+        name: args.name.map_or_else(|| typed.user(), Ok)?,
+        password: Passwords::open(&options, &args.device)?.choose()?,
+        invite: link.map(|link| link.secret.0.to_vec()).unwrap_or_default(),
+        ..Credentials::default()
+    };
+    admit_and_tell(&options, Way::Register, asked, args.device).await
+}
+
+pub(super) async fn log_in(
+    options: &Options,
+    name: Option<String>,
+    device: DeviceArgs,
+) -> Result<(), Failure> {
+    let name = name.or(options.user.clone()).map_or_else(|| options.user(), Ok)?;
+    let password = Passwords::open(options, &device)?.read("Password")?;
+    let asked = Credentials { name, password, ..Credentials::default() };
+    admit_and_tell(options, Way::LogIn, asked, device).await
+}
+
+pub(super) async fn recover(
+    typed: &Options,
+    link: &str,
+    device: DeviceArgs,
+) -> Result<(), Failure> {
+    let link = parse(link)?;
+    let options = typed.following(&link).for_password()?;
+    let password = Passwords::open(&options, &device)?.choose()?;
+    let asked = Credentials { password, invite: link.secret.0.to_vec(), ..Credentials::default() };
+    admit_and_tell(&options, Way::Recover, asked, device).await
+}
+
+/// If a room is given as a link, comes in by it, and names the room instead. Returns the options with the login to go on with.
+pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options, Failure> {
+    let Some(link) = room.word().filter(|word| is_link(word)).map(parse).transpose()? else {
+        return Ok(typed.logged_in());
+    };
+    let other = "this link leads to no room; it is for `jam register --invite LINK` or `jam passwd --reset LINK`";
+    *room = RoomArg::named(link.room.as_ref().ok_or(Failure::Usage(other.to_owned()))?.to_string());
+    let (options, invite) = (typed.following(&link).logged_in(), link.secret.0.to_vec());
+    if options.login.is_some() {
+        let request = AcceptRequest { invite: invite.clone() };
+        match change(&options, "the invite", async |mut node| node.accept(request.clone()).await)
+            .await
+        {
+            Err(failure) if failure.code() == ErrorCode::LoggedOut => {}
+            accepted => return accepted.map(|_| options),
+        }
+    }
+    let asked = Credentials { name: typed.user()?, invite, ..Credentials::default() };
+    let guest = admit(&options, Way::Enter, asked, DeviceArgs::default()).await;
+    let guest = guest.map_err(|failure| match failure.code() {
+        ErrorCode::NameTaken | ErrorCode::Invalid => {
+            Failure::refused(failure.code(), format!("{failure} (--user NAME)"))
+        }
+        _ => failure,
+    })?;
+    options
+        .output()
+        .remark(&format!("you are in as {}, until you run `jam logout`", person_text(&guest)));
+    Ok(options.logged_in())
+}
+
+fn parse(link: &str) -> Result<InviteLink, Failure> {
+    link.parse().map_err(|error: NoInvite| Failure::Usage(error.to_string()))
+}
+
+async fn admit_and_tell(
+    options: &Options,
+    way: Way,
+    asked: Credentials,
+    device: DeviceArgs,
+) -> Result<(), Failure> {
+    let person = admit(options, way, asked, device).await?;
+    options
+        .output()
+        .show(|| person_json(&person), || format!("Logged in as {}.", person_text(&person)));
+    Ok(())
+}
+
+/// Gets a login and keeps it, in place of the one that this device had at the cluster.
+async fn admit(
+    options: &Options,
+    way: Way,
+    mut asked: Credentials,
+    device: DeviceArgs,
+) -> Result<Person, Failure> {
+    let (dialer, reach, folder) = (options.dialer()?, options.reach()?, options.logins_dir()?);
+    let (disk, clock) = (dialer.world().disk.as_ref(), &dialer.world().clock);
+    let trouble =
+        |error| Failure::local(format!("can't keep a login in {}", folder.display()), error);
+    let intent = format!("{way:?} {:?} {} {:?}", reach.servers, asked.name, asked.invite);
+    let pending = folder.join(hex::encode(digest("jam pending login", intent.as_bytes())));
+    let token = make_lasting_folder(disk, &folder)
+        .and_then(|()| first_token(disk, &pending))
+        .map_err(trouble)?;
+    asked.refresh_token = token.0.to_vec();
+    asked.device = device.device.unwrap_or_else(machine_name);
+    let reply =
+        ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| match way {
+            Way::Register => node.auth().register(asked.clone()).await,
+            Way::LogIn => node.auth().log_in(asked.clone()).await,
+            Way::Enter => node.auth().enter(asked.clone()).await,
+            Way::Recover => node.auth().recover(asked.clone()).await,
+        });
+    let reply = reply.await.inspect_err(|failure| {
+        if failure.code() == ErrorCode::Unauthenticated {
+            // An earlier run kept its login and died before it removed this. The next one draws another token.
+            let _ = disk.remove(&pending);
+        }
+    })?;
+    let person = reply.person.clone().unwrap_or_default();
+    let is_other = options.login.as_ref().is_some_and(|before| before.saved().refresh != token.0);
+    let path = folder.join(hex::encode(token.device().0)).with_extension("json");
+    let reach =
+        Reach { as_guest: matches!(way, Way::Enter), since_unix: clock.unix_secs(), ..reach };
+    Saved::new(reach, token, reply, clock.unix_secs()).write(disk, &path).map_err(trouble)?;
+    disk.remove(&pending).map_err(trouble)?;
+    if is_other {
+        // Without its file nobody has the old login, whether or not the cluster hears of that.
+        let _ = end_login(options).await;
+        forget_login(options).await?;
+    }
+    Ok(person)
+}
+
+/// It stays in its file until there is a login, so the same command after a lost answer is the same request, and uses no invite twice.
+fn first_token(disk: &dyn Disk, pending: &Path) -> io::Result<RefreshToken> {
+    let earlier = disk.read(pending).ok().and_then(|bytes| RefreshToken::from_wire(&bytes).ok());
+    let token = earlier.unwrap_or_else(|| RefreshToken(rand::random()));
+    replace_secret(disk, pending, &token.0).map(|()| token)
+}
+
+fn machine_name() -> String {
+    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    name.split_whitespace().next().unwrap_or("a computer").to_owned()
+}

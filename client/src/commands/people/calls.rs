@@ -1,0 +1,101 @@
+//! What the commands about people share: calls of the `Accounts` service, and how their answers are shown.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::Person;
+use jam_proto::wire::v1::accounts_client::AccountsClient;
+use serde_json::{Value, json};
+use tonic::{Response, Status};
+
+use crate::cli::Options;
+use crate::connection::Signed;
+use crate::error::Failure;
+use crate::text;
+
+/// The last second that has a date of four digits.
+const UNIX_MAX: i64 = 253_402_300_799;
+
+/// A question, at any of the servers that were given: an admin token counts at one of them only.
+pub(super) async fn ask<T>(
+    options: &Options,
+    what: &str,
+    call: impl AsyncFn(AccountsClient<Signed>) -> Result<Response<T>, Status>,
+) -> Result<T, Failure> {
+    let mut cluster = options.find_for_operator().await?;
+    cluster.ask(what, async |door, _| call(door.accounts()).await).await
+}
+
+/// A change, in the same way.
+pub(super) async fn change<T>(
+    options: &Options,
+    what: &str,
+    call: impl AsyncFn(AccountsClient<Signed>) -> Result<Response<T>, Status>,
+) -> Result<T, Failure> {
+    let mut cluster = options.find_for_operator().await?;
+    cluster.edit(what, &mut false, async |door, _| call(door.accounts()).await).await
+}
+
+/// The only one of those that a word fits. `list` is the command that shows them.
+pub(super) fn only<T>(
+    found: impl IntoIterator<Item = T>,
+    word: &str,
+    list: &str,
+) -> Result<T, Failure> {
+    let (mut found, word) = (found.into_iter(), text::clean(word));
+    let why = match (found.next(), found.next()) {
+        (Some(one), None) => return Ok(one),
+        (Some(_), Some(_)) => {
+            format!("'{word}' fits several; say the id, as `jam {list}` shows it")
+        }
+        (None, _) => format!("there is no '{word}'; `jam {list}` shows what there is"),
+    };
+    Err(Failure::refused(ErrorCode::Invalid, why))
+}
+
+/// Enough of an id to tell it from others.
+pub(super) fn short(id: &[u8]) -> String {
+    hex::encode(&id[..id.len().min(4)])
+}
+
+/// Whether a word is an id, or as much of it as [`short`] shows. Less might be a name, such as `ada`.
+pub(super) fn is_id(word: &str, id: &[u8]) -> bool {
+    word.starts_with(&short(id)) && hex::encode(id).starts_with(word)
+}
+
+/// `2026-12-25`
+pub(super) fn day(unix: i64) -> String {
+    minute(unix)[..10].to_owned()
+}
+
+/// `2026-12-25 18:30 UTC`
+pub(super) fn minute(unix: i64) -> String {
+    let time = UNIX_EPOCH + Duration::from_secs(unix.clamp(0, UNIX_MAX).unsigned_abs());
+    humantime::format_rfc3339_seconds(time).to_string()[..16].replace('T', " ") + " UTC"
+}
+
+pub(super) fn person_json(person: &Person) -> Value {
+    json!({"person": hex::encode(&person.id), "name": person.name, "kind": person.kind})
+}
+
+pub(super) fn person_text(person: &Person) -> String {
+    text::clean(&format!("{} ({})", person.name, person.kind))
+}
+
+/// A line of JSON for each, or one table.
+pub(super) fn show_all<T>(
+    options: &Options,
+    all: &[T],
+    json: fn(&T) -> Value,
+    row: fn(&T) -> Vec<String>,
+) {
+    let output = options.output();
+    if output.is_json() {
+        all.iter().for_each(|one| output.show(|| json(one), String::new));
+    } else if all.is_empty() {
+        output.remark("there are none");
+    } else {
+        let clean = |row: Vec<String>| row.iter().map(|cell| text::clean(cell)).collect();
+        output.line(text::table(&all.iter().map(row).map(clean).collect::<Vec<_>>()));
+    }
+}

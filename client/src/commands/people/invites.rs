@@ -1,0 +1,137 @@
+//! Making, listing and withdrawing invites.
+
+use std::io::{IsTerminal, stdout};
+use std::time::Duration;
+
+use jam_proto::people::Purpose;
+use jam_proto::people::secrets::InviteSecret;
+use jam_proto::wire::v1::{Invite, InviteRequest, ListInvitesRequest, WithdrawRequest};
+use qrcode::render::unicode::Dense1x2;
+use qrcode::{EcLevel, QrCode};
+use serde_json::{Value, json};
+
+use super::calls::{ask, change, is_id, minute, only, short, show_all};
+use crate::cli::{InviteArgs, Options};
+use crate::connection::{ClusterConnection, NodeClient};
+use crate::error::{Failure, malformed};
+use crate::invite_link::{self, InviteLink};
+use crate::target::Target;
+use crate::text;
+
+pub(super) async fn to_room(options: &Options, args: &InviteArgs) -> Result<(), Failure> {
+    let room = Target::find(options, args.room.word()).await?.room;
+    make(options, &Purpose::Room(room, args.role), args.lifetime, args.uses).await
+}
+
+pub(super) async fn to_register(
+    options: &Options,
+    operator: bool,
+    lifetime: Duration,
+    uses: u32,
+) -> Result<(), Failure> {
+    make(options, if operator { &Purpose::Operator } else { &Purpose::Account }, lifetime, uses)
+        .await
+}
+
+/// Prints the link of a new invite, and for a person its QR code and how to use it.
+pub(super) async fn make(
+    options: &Options,
+    purpose: &Purpose,
+    lifetime: Duration,
+    uses: u32,
+) -> Result<(), Failure> {
+    let secret = InviteSecret(rand::random());
+    let request = InviteRequest {
+        secret: secret.0.to_vec(),
+        purpose: Some(purpose.to_wire()),
+        lifetime_secs: lifetime.as_secs() as u32,
+        uses,
+    };
+    let mut cluster = options.find_for_operator().await?;
+    let asked = async |node: NodeClient, _| node.accounts().invite(request.clone()).await;
+    let reply = cluster.edit("the invite", &mut false, asked).await?;
+    let base = match reply.public_url {
+        url if url.is_empty() => url_of(options, &cluster)?,
+        url => text::clean(&url),
+    };
+    let (link, invite) =
+        (invite_link::write(&base, purpose, secret), reply.invite.unwrap_or_default());
+    let mut object = invite_json(&invite);
+    object["link"] = link.clone().into();
+    let is_seen = stdout().is_terminal() && !options.quiet;
+    let code = qr_code(&link).filter(|_| is_seen).unwrap_or_default();
+    options.output().show(|| object, || format!("{code}{link}"));
+    let command = match purpose {
+        Purpose::Room(..) => "jam join 'LINK' --user NAME",
+        Purpose::Reset(_) => "jam passwd --reset 'LINK'",
+        Purpose::Account | Purpose::Operator | Purpose::Claim => {
+            "jam register NAME --invite 'LINK'"
+        }
+    };
+    let (uses, until) = (text::count(uses as usize, "time"), minute(invite.expires_unix));
+    options.output().remark(&format!("`{command}` works {uses}, until {until}"));
+    Ok(())
+}
+
+/// Of the node that answers, as it is told to clients: the first of `--servers` may be down, or a port for operators.
+fn url_of(options: &Options, cluster: &ClusterConnection) -> Result<String, Failure> {
+    let status = cluster.status();
+    let node = status.nodes.iter().find(|node| node.id == status.answered_by);
+    let node = node.ok_or_else(|| malformed("a node that is no member"))?;
+    let scheme = if options.reach()?.tls { "https" } else { "http" };
+    Ok(format!("{scheme}://{}", text::clean(&node.address)))
+}
+
+/// Lines of black on white, whatever colours the terminal has.
+fn qr_code(link: &str) -> Option<String> {
+    let code = QrCode::with_error_correction_level(link, EcLevel::L).ok()?;
+    let drawn = code.render::<Dense1x2>().build();
+    Some(drawn.lines().map(|line| format!("\x1b[30;107m{line}\x1b[0m\n")).collect())
+}
+
+pub(super) async fn list(options: &Options) -> Result<(), Failure> {
+    show_all(options, &open(options).await?, invite_json, |invite| {
+        let (purpose, room) = purpose_of(invite);
+        let left = format!("{} left", text::count(invite.uses_left as usize, "use"));
+        let until = format!("until {}", minute(invite.expires_unix));
+        vec![short(&invite.id), purpose.to_owned(), room.unwrap_or_default(), left, until]
+    });
+    Ok(())
+}
+
+pub(super) async fn withdraw(options: &Options, word: &str) -> Result<(), Failure> {
+    let linked = word.parse::<InviteLink>().ok().map(|link| link.secret.id().to_wire());
+    let ids = open(options).await?.into_iter().map(|invite| invite.id);
+    let id =
+        only(ids.filter(|id| is_id(word, id) || linked.as_ref() == Some(id)), word, "invites")?;
+    let request = WithdrawRequest { invite: id.clone() };
+    change(options, "the withdrawal", async |mut node| node.withdraw(request.clone()).await)
+        .await?;
+    let text = || "The invite is withdrawn. Whoever came by it stays.".to_owned();
+    options.output().show(|| json!({"withdrawn": hex::encode(&id)}), text);
+    Ok(())
+}
+
+/// The one that ends first comes first.
+pub(super) async fn open(options: &Options) -> Result<Vec<Invite>, Failure> {
+    let asked = ask(options, "the invites", async |mut node| {
+        node.list_invites(ListInvitesRequest {}).await
+    });
+    let mut invites = asked.await?.invites;
+    invites.sort_by_key(|invite| invite.expires_unix);
+    Ok(invites)
+}
+
+pub(super) fn invite_json(invite: &Invite) -> Value {
+    let (purpose, room) = purpose_of(invite);
+    json!({"invite": hex::encode(&invite.id), "as": purpose, "room": room, "uses": invite.uses_left, "expires_unix": invite.expires_unix})
+}
+
+/// What it is for, and its room.
+fn purpose_of(invite: &Invite) -> (&'static str, Option<String>) {
+    match Purpose::from_wire(invite.purpose.as_ref()) {
+        Ok(Purpose::Room(room, role)) => (role.as_str(), Some(room.to_string())),
+        Ok(purpose) => (purpose.as_str(), None),
+        Err(_) => ("unknown", None),
+    }
+}

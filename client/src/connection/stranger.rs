@@ -1,0 +1,58 @@
+//! Asking without a token: nodes don't tell a stranger who leads, but each of them passes a login on.
+
+use std::time::Duration;
+
+use jam_link::{Address, Backoff, first_success};
+use jam_proto::error_code::{ErrorCode, ErrorKind};
+use tokio::time::{Instant, sleep, timeout_at};
+use tonic::{Response, Status};
+
+use super::find::each_once;
+use super::node_client::{Dialer, NodeClient};
+use crate::call_error::CallError;
+use crate::error::Failure;
+
+/// A password may wait for others to be checked.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Asks the servers in turn, until one answers or `patience` has passed. `op` must have the same effect when it is repeated.
+pub async fn ask_as_stranger<T>(
+    dialer: &Dialer,
+    mut servers: Vec<Address>,
+    patience: Duration,
+    op: impl AsyncFn(NodeClient) -> Result<Response<T>, Status>,
+) -> Result<T, Failure> {
+    let deadline = Instant::now() + patience;
+    let (mut backoff, mut maybe_applied) = (Backoff::default(), false);
+    loop {
+        let dialling: Vec<_> = servers.iter().map(|server| dialer.dial(server)).collect();
+        let error = match first_success(dialling).await {
+            Ok(door) => {
+                match timeout_at(deadline.min(Instant::now() + ATTEMPT_TIMEOUT), op(door)).await {
+                    Ok(Ok(reply)) => return Ok(reply.into_inner()),
+                    Ok(Err(status)) => CallError::of(&status),
+                    Err(_) => CallError::new(ErrorCode::Unknown, "the node did not answer in time"),
+                }
+            }
+            Err(tried) if !maybe_applied => {
+                return Err(Failure::Unreachable { tried: each_once(&tried) });
+            }
+            Err(tried) => CallError::new(ErrorCode::Unreachable, each_once(&tried)),
+        };
+        maybe_applied |= error.kind() == ErrorKind::Unknown;
+        // A new cluster raises its level within a second or two.
+        if error.kind() == ErrorKind::Refused && error.code != ErrorCode::LevelNeeded {
+            return Err(error.into());
+        }
+        if Instant::now() + error.wait >= deadline || !backoff.pause_before(deadline).await {
+            return Err(match maybe_applied {
+                true => Failure::Unknown { what: "the login".to_owned(), last: error.message },
+                false => error.into(),
+            });
+        }
+        match error.wait {
+            Duration::ZERO => servers.rotate_left(1),
+            wait => sleep(wait).await,
+        }
+    }
+}

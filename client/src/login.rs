@@ -1,0 +1,147 @@
+//! This device's login: an access token for every request, and the refresh token that renews it.
+//!
+//! All processes of a device share one file. One of them renews at a time, under a lock. It writes the next refresh token down before
+//! it sends it, so whoever finds the file after a crash or a lost answer sends the same request again.
+
+mod saved;
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::people::Denial;
+use jam_proto::people::secrets::RefreshToken;
+use jam_proto::wire::v1::RefreshRequest;
+use jam_proto::wire::v1::auth_client::AuthClient;
+use jam_world::World;
+use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep, timeout};
+use tonic::Status;
+use tonic::transport::Channel;
+
+pub use saved::{Reach, Saved};
+
+/// For the lock, and for the node's answer.
+const RENEW_TIMEOUT: Duration = Duration::from_secs(3);
+/// Between two tries to renew a token that no node has refused yet.
+const RETRY_EVERY: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// A login, as one process uses it.
+pub struct Login {
+    world: World,
+    path: PathBuf,
+    saved: ArcSwap<Saved>,
+    /// Held while this process renews: when it last tried.
+    tried: Mutex<Option<Instant>>,
+}
+
+impl Login {
+    /// The login that the file at `path` holds.
+    pub fn new(world: &World, path: PathBuf, saved: Saved) -> Arc<Self> {
+        let saved = ArcSwap::from_pointee(saved);
+        Arc::new(Self { world: world.clone(), path, saved, tried: Mutex::default() })
+    }
+
+    /// As this process knows it.
+    pub fn saved(&self) -> Arc<Saved> {
+        self.saved.load_full()
+    }
+
+    /// Whether the access token is near its end, and nobody sees to that yet.
+    pub(crate) fn is_due(&self) -> bool {
+        let has_rested =
+            |tried: Option<Instant>| tried.is_none_or(|at| at.elapsed() >= RETRY_EVERY);
+        self.world.clock.unix_secs() >= self.saved.load().renew_unix
+            && self.tried.try_lock().is_ok_and(|tried| has_rested(*tried))
+    }
+
+    /// Gets a token in place of the one in `stale`: from another process of this device, or from the node behind `channel`.
+    pub async fn renew(self: Arc<Self>, stale: Arc<Saved>, channel: Channel) -> Result<(), Status> {
+        let mut tried = self.tried.lock().await;
+        *tried = Some(Instant::now());
+        let (_lock, mut saved) = self.lock().await.map_err(|error| self.trouble(&error))?;
+        if saved.refresh == stale.refresh {
+            saved = match self.rotate(saved.clone(), channel.clone()).await {
+                // No process of this device has used the successor, so a copy has. A second successor ends the login.
+                Err(why) if ErrorCode::of(&why) == Some(ErrorCode::Unauthenticated) => {
+                    self.rotate(Saved { next: Vec::new(), ..saved }, channel).await?
+                }
+                rotated => rotated?,
+            };
+        }
+        self.saved.store(Arc::new(saved));
+        Ok(())
+    }
+
+    /// Under the lock.
+    async fn rotate(&self, mut saved: Saved, channel: Channel) -> Result<Saved, Status> {
+        let drawn = RefreshToken(saved.refresh).successor(rand::random());
+        let next = RefreshToken::from_wire(&saved.next).unwrap_or(drawn);
+        saved.next = next.0.to_vec();
+        self.write(&saved).await.map_err(|error| self.trouble(&error))?;
+        let request = RefreshRequest { refresh_token: saved.refresh.to_vec(), next: saved.next };
+        let reply = timeout(RENEW_TIMEOUT, AuthClient::new(channel).refresh(request)).await;
+        let reply = reply.map_err(|_| ErrorCode::Unknown.status("no new token came in time"))??;
+        let saved = Saved::new(saved.reach, next, reply.into_inner(), self.world.clock.unix_secs());
+        self.write(&saved).await.map_err(|error| self.trouble(&error))?;
+        Ok(saved)
+    }
+
+    /// The person is called something else now.
+    pub async fn rename(&self, name: &str) -> io::Result<()> {
+        let (_lock, saved) = self.lock().await?;
+        self.write(&Saved { name: name.to_owned(), ..saved }).await
+    }
+
+    /// Takes the login off this machine.
+    pub async fn remove(&self) -> io::Result<()> {
+        let _lock = self.lock().await?;
+        let (disk, path) = (self.world.disk.clone(), self.path.clone());
+        let remove = move || disk.remove(&path).and(disk.remove(&path.with_extension("lock")));
+        self.world.try_blocking(remove).await
+    }
+
+    /// Keeps the other processes out, and reads what they have left.
+    async fn lock(&self) -> io::Result<(Box<dyn Send + Sync>, Saved)> {
+        let deadline = Instant::now() + RENEW_TIMEOUT;
+        while Instant::now() < deadline {
+            let (disk, path) = (self.world.disk.clone(), self.path.clone());
+            let locked = self.world.try_blocking(move || {
+                // The lock is a file of its own: the login's file is replaced at each write.
+                let lock = disk.lock(&path.with_extension("lock"))?;
+                lock.map(|lock| Ok((lock, Saved::read(disk.as_ref(), &path)?))).transpose()
+            });
+            match locked.await? {
+                Some(locked) => return Ok(locked),
+                None => sleep(POLL_INTERVAL).await,
+            }
+        }
+        Err(io::Error::new(io::ErrorKind::TimedOut, "another jam holds it"))
+    }
+
+    async fn write(&self, saved: &Saved) -> io::Result<()> {
+        let (disk, path, saved) = (self.world.disk.clone(), self.path.clone(), saved.clone());
+        self.world.try_blocking(move || saved.write(disk.as_ref(), &path)).await
+    }
+
+    fn trouble(&self, error: &io::Error) -> Status {
+        let code = match error.kind() {
+            io::ErrorKind::NotFound => {
+                return ErrorCode::LoggedOut.status(Denial::LoggedOut.to_string());
+            }
+            io::ErrorKind::TimedOut => ErrorCode::Unavailable,
+            _ => ErrorCode::Local,
+        };
+        code.status(format!("can't renew the login in {}: {error}", self.path.display()))
+    }
+}
+
+impl std::fmt::Debug for Login {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(out, "the login in {}", self.path.display())
+    }
+}
