@@ -13,6 +13,7 @@
 mod digest;
 mod heard;
 mod hex;
+mod login;
 mod read;
 mod show;
 mod words;
@@ -22,6 +23,7 @@ use serde::{Deserialize, Serialize};
 pub use self::hex::Hex;
 pub use digest::Digest;
 pub use heard::{ListenerSample, Sound, Stretch};
+pub use login::LoginStep;
 pub use read::{HistoryError, Reader};
 pub(crate) use show::reply_text;
 pub(crate) use words::{Voting, command_name};
@@ -183,6 +185,8 @@ pub enum What {
         /// Its last words, if it ended by itself; `None`: it still ran when all was over.
         said: Option<String>,
     },
+    /// Something happened to the login of this number.
+    Login(u64, LoginStep),
     /// The machine that all ran on had no time to give, so that nobody could have played.
     Stalled {
         /// True time, ns.

@@ -31,6 +31,7 @@ pub mod freshness;
 pub mod hearing;
 pub mod impostors;
 pub mod linearizable;
+pub mod logins;
 mod operations;
 pub mod order;
 pub mod progress;

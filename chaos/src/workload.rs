@@ -3,8 +3,10 @@
 
 mod client;
 pub mod coded_listener;
+pub mod guest;
 mod host;
 mod in_process_listener;
+mod member;
 mod operator;
 mod watcher;
 
@@ -24,6 +26,7 @@ use crate::seed::Stream;
 pub use client::Client;
 pub use host::Host;
 pub use in_process_listener::{InProcessListener, TrueClock};
+pub use member::Member;
 pub use operator::{Orders, run as operate};
 pub use watcher::Watcher;
 
@@ -49,6 +52,8 @@ pub struct WorkloadContext {
     pub home: PathBuf,
     /// Where all is written down.
     pub recorder: HistoryRecorder,
+    /// The listeners within this process are guests with logins.
+    pub people: bool,
     /// Of all draws.
     pub seed: u64,
     /// True time from which on nothing is broken, and watchers stay where they are, ns.

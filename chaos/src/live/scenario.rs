@@ -28,6 +28,7 @@ const OWN: &[(&str, &str)] = &[
     ("operations", include_str!("../../scenarios/operations.toml")),
     ("outage", include_str!("../../scenarios/outage.toml")),
     ("pauses", include_str!("../../scenarios/pauses.toml")),
+    ("people", include_str!("../../scenarios/people.toml")),
     ("power", include_str!("../../scenarios/power.toml")),
     ("rot", include_str!("../../scenarios/rot.toml")),
     ("zombie", include_str!("../../scenarios/zombie.toml")),
@@ -115,11 +116,13 @@ pub struct Load {
     pub listeners: u64,
     /// Listeners within the runner, in another room with a host.
     pub gallery: u64,
+    /// Those are guests, and somebody logs in and out all the time.
+    pub people: bool,
 }
 
 impl Default for Load {
     fn default() -> Self {
-        Self { clients: 4, watchers: 4, listeners: 2, gallery: 2 }
+        Self { clients: 4, watchers: 4, listeners: 2, gallery: 2, people: false }
     }
 }
 

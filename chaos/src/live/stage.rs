@@ -30,7 +30,8 @@ use crate::history_recorder::{HistoryRecorder, TrueTime};
 use crate::seed::Stream;
 use crate::tls::Tls;
 use crate::workload::{
-    Client, Host, InProcessListener, Orders, Song, TrueClock, Watcher, WorkloadContext, operate,
+    Client, Host, InProcessListener, Member, Orders, Song, TrueClock, Watcher, WorkloadContext,
+    operate,
 };
 
 /// Clients rest for so long at the end: what they asked for last is answered, ns.
@@ -198,6 +199,9 @@ async fn start_clients(
         crowd.spawn(Watcher::new(number, 1, &world, context.clone()).run());
     }
     let world = mesh.connect_here("office").await?;
+    if load.people {
+        crowd.spawn(Member::new(&world, context.clone()).run());
+    }
     let (addresses, told) = (context.addresses.clone(), orders.clone());
     crowd.spawn(async move { operate(&world, &addresses, told).await });
     if load.listeners > 0 {
@@ -320,6 +324,7 @@ fn scenes(
         concert: concert.into(),
         addresses: mesh.addresses().into(),
         home: dir.join("host"),
+        people: schedule.scenario.load.people,
         recorder: recorder.clone(),
         seed: schedule.seed,
         healed_ns: schedule.healed_ms as i64 * 1_000_000,

@@ -75,6 +75,7 @@ pub(super) fn judged(name: &str) -> &'static str {
         "progress" => "waits and comparisons judged",
         "voting" => "end of a run judged",
         "songs" => "fetched songs judged",
+        "logins" => "steps of logins judged",
         "impostors" => "impostors judged",
         "sometimes" => "things reached",
         _ => "judged",

@@ -8,7 +8,7 @@ use super::replay::Replay;
 use super::sometimes::Counters;
 use super::verdict::Verdict;
 use super::{
-    acknowledged, agreement, freshness, hearing, impostors, linearizable, order, progress,
+    acknowledged, agreement, freshness, hearing, impostors, linearizable, logins, order, progress,
     shared_time, songs, standing, streams, voting,
 };
 use crate::history::History;
@@ -80,6 +80,9 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     }
     if songs::is_told(history) {
         promises.push(Judgement { promise: "songs", verdict: songs::judge(history) });
+    }
+    if logins::is_told(history) {
+        promises.push(Judgement { promise: "logins", verdict: logins::judge(history) });
     }
     if impostors::is_told(history) {
         promises.push(Judgement { promise: "impostors", verdict: impostors::judge(history) });

@@ -37,6 +37,12 @@ pub const SONG_REPAIRED: &str = "song repaired";
 pub const CERTIFICATE_REFUSED: &str = "a wrong certificate changed nothing";
 /// A node used a certificate until it ended, and said so.
 pub const CERTIFICATE_EXPIRED: &str = "a certificate expired";
+/// The answer to a refresh was lost, and the same request gave a token.
+pub const ROTATION_REPEATED: &str = "token rotation repeated";
+/// A refresh token was used again after its successor, and that ended its device.
+pub const THEFT_NOTICED: &str = "stolen token noticed";
+/// A node without a quorum let a token read that it had called expired.
+pub const READ_IN_GRACE: &str = "expired token read without a quorum";
 
 /// Songs that were damaged somewhere and could be fetched whole from everywhere afterwards.
 fn repaired(history: &History) -> usize {

@@ -69,6 +69,9 @@ pub struct Plan {
     /// Nodes know each other by certificates.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
+    /// Somebody logs in and out all the time, and the listeners are guests.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub people: bool,
     /// A bug that is there on purpose.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub planted: Option<String>,
@@ -263,6 +266,7 @@ impl Plan {
             healed_ms: share(LIVENESS_SHARE),
             faults: Vec::new(),
             tls: false,
+            people: seed.is_multiple_of(2),
             planted: None,
         };
         let every_ms = match profile {

@@ -25,7 +25,7 @@ use crate::history::{History, Phase, What};
 use crate::history_recorder::HistoryRecorder;
 use crate::seed::Stream;
 use crate::workload::{
-    Client, Host, InProcessListener, Orders, Song, Watcher, WorkloadContext, operate,
+    Client, Host, InProcessListener, Member, Orders, Song, Watcher, WorkloadContext, operate,
 };
 
 const HOST: &str = "host";
@@ -136,6 +136,9 @@ fn populate(
     let world = office.world();
     sim_hosts.start(OFFICE, async move {
         let addresses = context.addresses.clone();
+        if context.people {
+            tokio::spawn(Member::new(&world, context.clone()).run());
+        }
         join(Host::new(HOST, &world, context).run(), operate(&world, &addresses, orders)).await;
     })?;
     Ok(director)
@@ -163,6 +166,7 @@ fn context(plan: &Plan, recorder: &HistoryRecorder) -> WorkloadContext {
         concert,
         addresses,
         home,
+        people: plan.people,
         recorder,
         seed,
         healed_ns,

@@ -17,7 +17,7 @@ use jam_world::World;
 use tokio::time::{Instant, sleep};
 
 use super::coded_listener::{CodedListener, Known};
-use super::{Song, WorkloadContext};
+use super::{Song, WorkloadContext, guest};
 use crate::history::{ListenerSample, What};
 use crate::promises::sometimes;
 use crate::seed::Stream;
@@ -81,10 +81,15 @@ impl InProcessListener {
             self.context.addresses.iter().map(|address| Address::parse(address)).collect();
         let servers = servers.map_err(|error| Failure::Usage(error.to_string()))?;
         let cluster = ClusterConnection::find(dialer, servers, TIMEOUT).await?;
+        let WorkloadContext { people, home, seed, .. } = &self.context;
+        let dialer = match people {
+            true => guest::dialer(&cluster, &self.name, &self.room, home, *seed).await?,
+            false => cluster.dialer().clone(),
+        };
         let cache = DiskCache::open(world, self.context.home.join(CACHE), CACHE_BYTES);
         let ear = self.ear(life);
         let mut listener = Listener::start(ListenerConfig {
-            dialer: cluster.dialer().clone(),
+            dialer,
             cluster: cluster.id().to_vec(),
             addresses: cluster.addresses(),
             room: self.room.clone(),

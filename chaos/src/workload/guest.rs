@@ -1,0 +1,73 @@
+//! Invites, and coming in by one. Whoever invites is unverified: the clusters of runs are open on their own machines.
+
+use std::path::Path;
+use std::time::Duration;
+
+use jam_client::connection::{ClusterConnection, Credential, Dialer};
+use jam_client::error::Failure;
+use jam_client::login::{Login, Reach, Saved};
+use jam_proto::ids::RoomCode;
+use jam_proto::people::secrets::RefreshToken;
+use jam_proto::people::{Purpose, Role};
+use jam_proto::wire::v1::{Credentials, InviteRequest};
+
+use crate::seed::Stream;
+
+const LIFETIME: Duration = Duration::from_secs(24 * 3600);
+
+/// Bytes that are drawn.
+pub fn drawn<const N: usize>(draws: &mut Stream) -> [u8; N] {
+    std::array::from_fn(|_| draws.draw() as u8)
+}
+
+/// An invite for one person, and what that person comes in with, but for a password.
+pub fn invitation(
+    name: &str,
+    purpose: &Purpose,
+    draws: &mut Stream,
+) -> (InviteRequest, Credentials) {
+    let secret = drawn::<16>(draws).to_vec();
+    let credentials = Credentials {
+        name: name.to_owned(),
+        password: String::new(),
+        invite: secret.clone(),
+        device: "jam-chaos".to_owned(),
+        refresh_token: drawn::<48>(draws).to_vec(),
+    };
+    let (purpose, lifetime_secs) = (Some(purpose.to_wire()), LIFETIME.as_secs() as u32);
+    (InviteRequest { secret, purpose, lifetime_secs, uses: 1 }, credentials)
+}
+
+/// How a guest of a room reaches nodes. The login is kept in `home`, and a later life of the guest takes it up.
+pub async fn dialer(
+    cluster: &ClusterConnection,
+    name: &str,
+    room: &RoomCode,
+    home: &Path,
+    seed: u64,
+) -> Result<Dialer, Failure> {
+    let (world, path) = (cluster.dialer().world().clone(), home.join(format!("{name}.json")));
+    let saved = match Saved::read(world.disk.as_ref(), &path) {
+        Ok(saved) => saved,
+        Err(_) => {
+            let mut draws = Stream::new(seed, &format!("login of {name}"));
+            let (invite, guest) =
+                invitation(name, &Purpose::Room(room.clone(), Role::Listener), &mut draws);
+            let token = RefreshToken::from_wire(&guest.refresh_token)?;
+            let node = cluster.door();
+            let entering = async {
+                node.accounts().invite(invite).await?;
+                node.auth().enter(guest).await
+            };
+            let reply =
+                entering.await.map_err(|status| Failure::Usage(status.message().to_owned()))?;
+            let saved =
+                Saved::new(Reach::default(), token, reply.into_inner(), world.clock.unix_secs());
+            saved
+                .write(world.disk.as_ref(), &path)
+                .map_err(|error| Failure::local("no login", error))?;
+            saved
+        }
+    };
+    Ok(Dialer::new(world.clone(), Credential::Login(Login::new(&world, path, saved))))
+}
