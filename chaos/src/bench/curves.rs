@@ -8,6 +8,7 @@ mod audience;
 mod growth;
 mod load;
 mod long;
+mod people;
 mod plot;
 mod spread;
 mod stage;
@@ -29,6 +30,9 @@ pub enum Curve {
     /// Measure what TLS costs: commands, watchers, songs, failovers, idle nodes, and a flood of connections
     #[command(after_help = "Example:\n  jam-chaos bench tls --trials 1")]
     Tls(tls::Tls),
+    /// Measure what logins cost: commands, watchers, and a writer beside a flood of wrong passwords
+    #[command(after_help = "Example:\n  jam-chaos bench people --trials 3")]
+    People(people::People),
     /// Measure the processor time of three idle nodes
     #[command(after_help = "Example:\n  jam-chaos bench idle --secs 20")]
     Idle(steady::Idle),
@@ -46,6 +50,7 @@ pub fn run(curve: &Curve, output: Output) -> anyhow::Result<()> {
             Curve::Growth(args) => growth::run(args, output).await,
             Curve::Long(args) => long::run(args, output).await,
             Curve::Tls(args) => tls::run(args, output).await,
+            Curve::People(args) => people::run(args, output).await,
             Curve::Idle(args) => steady::idle(args, output).await,
             Curve::Busy(args) => steady::busy(args, output).await,
         }

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use jam_link::Bearer;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::watch_message::Kind;
 use jam_proto::wire::v1::{WatchMessage, WatchRequest};
@@ -12,8 +13,13 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 use tonic::Streaming;
 
-use super::load::dial;
+use super::load::{dial, seek};
+use super::stage::Stage;
 
+/// Of a room whose commands are timed.
+pub const WATCHERS: usize = 100;
+/// Commands whose way to the watchers is timed.
+const WATCHED_COMMANDS: u64 = 200;
 /// Connections that are opened at a time.
 const OPENING_MAX: usize = 32;
 /// Longer than any event takes, whatever the machine does.
@@ -29,13 +35,14 @@ impl Audience {
     /// `count` watchers, shared out among the nodes, each of which has got the room.
     pub async fn gather(
         world: &World,
+        token: &Bearer,
         addresses: &[String],
         room: &str,
         count: usize,
     ) -> anyhow::Result<Self> {
         let (tell, heard) = unbounded_channel();
         let streams: Vec<_> = stream::iter(addresses.iter().cycle().take(count))
-            .map(|address| watch(world, address, room))
+            .map(|address| watch(world, token, address, room))
             .buffer_unordered(OPENING_MAX)
             .try_collect()
             .await?;
@@ -75,11 +82,13 @@ impl Audience {
 
 async fn watch(
     world: &World,
+    token: &Bearer,
     address: &str,
     room: &str,
 ) -> anyhow::Result<Streaming<WatchMessage>> {
     let request = WatchRequest { cluster_id: Vec::new(), room: room.to_owned(), after_revision: 0 };
-    let stream = RoomsClient::new(dial(world, address).await?).watch(request).await?;
+    let mut rooms = RoomsClient::with_interceptor(dial(world, address).await?, token.clone());
+    let stream = rooms.watch(request).await?;
     Ok(stream.into_inner())
 }
 
@@ -96,4 +105,26 @@ async fn listen(mut stream: Streaming<WatchMessage>, tell: UnboundedSender<(u64,
             return;
         }
     }
+}
+
+/// Times commands in `room` until all of [`WATCHERS`] have heard of them, ms, in ascending order.
+pub async fn time_commands(
+    stage: &mut Stage,
+    token: &Bearer,
+    room: &str,
+) -> anyhow::Result<Vec<f64>> {
+    let nodes = stage.cluster.running();
+    let addresses: Vec<String> = nodes.map(|node| stage.cluster.address(node)).collect();
+    let mut audience =
+        Audience::gather(&stage.cluster.world, token, &addresses, room, WATCHERS).await?;
+    let client = stage.clients.first_mut().context("nobody sends commands")?;
+    let mut taken_ms = Vec::new();
+    for count in 0..WATCHED_COMMANDS {
+        let sent = Instant::now();
+        let revision = client.submit(room, seek(count)).await?.revision;
+        let heard = audience.all_heard(revision).await?;
+        taken_ms.push(heard.duration_since(sent).as_secs_f64() * 1e3);
+    }
+    taken_ms.sort_unstable_by(f64::total_cmp);
+    Ok(taken_ms)
 }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::Context;
+use jam_link::Bearer;
 use jam_proto::limits::QUEUE_ENTRIES_MAX;
 use serde::Serialize;
 
@@ -227,7 +228,9 @@ async fn watch(
     let addresses: Vec<String> =
         stage.cluster.running().map(|node| stage.cluster.address(node)).collect();
     let before = memory(stage.cluster.pids())?;
-    let mut audience = Audience::gather(&stage.cluster.world, &addresses, room, watchers).await?;
+    let mut audience =
+        Audience::gather(&stage.cluster.world, &Bearer::default(), &addresses, room, watchers)
+            .await?;
     let client = stage.clients.first_mut().context("nobody sends commands")?;
     let mut taken_ms = Vec::new();
     for count in 0..WATCHED_COMMANDS {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
-use jam_link::{Address, Options, connect};
+use jam_link::{Address, Bearer, Options, connect};
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::command::Kind;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
@@ -14,6 +14,7 @@ use jam_proto::wire::v1::{
 };
 use jam_world::World;
 use tokio::task::JoinSet;
+use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
@@ -30,7 +31,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 /// One client.
 pub struct Client {
-    rooms: RoomsClient<Channel>,
+    rooms: RoomsClient<InterceptedService<Channel, Bearer>>,
     session: Vec<u8>,
     number: u64,
 }
@@ -38,7 +39,17 @@ pub struct Client {
 impl Client {
     /// Connects to `address` and opens session `id`.
     pub async fn open(world: &World, address: &str, id: u128) -> anyhow::Result<Self> {
-        let mut rooms = RoomsClient::new(dial(world, address).await?);
+        Self::open_as(Bearer::default(), world, address, id).await
+    }
+
+    /// The same with a token.
+    pub async fn open_as(
+        token: Bearer,
+        world: &World,
+        address: &str,
+        id: u128,
+    ) -> anyhow::Result<Self> {
+        let mut rooms = RoomsClient::with_interceptor(dial(world, address).await?, token);
         let session = id.to_be_bytes().to_vec();
         let open =
             OpenSessionRequest { session: session.clone(), user: "bench".into(), deadline_ms: 0 };

@@ -7,11 +7,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use jam_link::Bearer;
 use jam_proto::wire::v1::FetchRequest;
 use jam_proto::wire::v1::songs_client::SongsClient;
 use serde::Serialize;
 
-use super::audience::Audience;
+use super::audience::{WATCHERS, time_commands};
 use super::load::{Client, Rate, Seeks, closed_loop, dial, seek};
 use super::spread::{Spread, percentile, table};
 use super::stage::Stage;
@@ -21,9 +22,6 @@ use crate::output::Output;
 
 /// Clients that send commands, in turns.
 const CLIENTS: [usize; 3] = [1, 16, 64];
-const WATCHERS: usize = 100;
-/// Commands whose way to the watchers is timed.
-const WATCHED_COMMANDS: u64 = 200;
 /// Times that a leader is killed in each trial.
 const KILLS: usize = 2;
 /// The first session of those who write while a leader is killed.
@@ -111,7 +109,7 @@ impl Tls {
             let each_us = spent_us / rate.commands as f64;
             figures.add(format!("{who}: CPU of all nodes a command, µs"), each_us);
         }
-        let taken_ms = watch(&mut stage, &rooms[1]).await?;
+        let taken_ms = time_commands(&mut stage, &Bearer::default(), &rooms[1]).await?;
         let what = format!("to the last of {WATCHERS} watchers, ms");
         figures.add(what, percentile(&taken_ms, 50));
         let (megabytes, spent_us) = self.fetch(&stage).await?;
@@ -187,23 +185,6 @@ impl Tls {
         let (rate, _) = self.load(stage, rooms, 1).await?;
         Ok((rate, flood.end() as f64 / self.lasts().as_secs_f64()))
     }
-}
-
-/// Times commands in `room` until all its watchers have heard of them, ms, in ascending order.
-async fn watch(stage: &mut Stage, room: &str) -> anyhow::Result<Vec<f64>> {
-    let nodes = stage.cluster.running();
-    let addresses: Vec<String> = nodes.map(|node| stage.cluster.address(node)).collect();
-    let mut audience = Audience::gather(&stage.cluster.world, &addresses, room, WATCHERS).await?;
-    let client = stage.clients.first_mut().context("nobody sends commands")?;
-    let mut taken_ms = Vec::new();
-    for count in 0..WATCHED_COMMANDS {
-        let sent = Instant::now();
-        let revision = client.submit(room, seek(count)).await?.revision;
-        let heard = audience.all_heard(revision).await?;
-        taken_ms.push(heard.duration_since(sent).as_secs_f64() * 1e3);
-    }
-    taken_ms.sort_unstable_by(f64::total_cmp);
-    Ok(taken_ms)
 }
 
 /// Kills the node that leads, and starts it again: the time until another one acknowledges a command, ms.

@@ -1,0 +1,139 @@
+//! What rights cost: guests with access tokens and unverified people take turns in one cluster.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use jam_link::Bearer;
+use jam_proto::ids::RoomCode;
+use jam_proto::people::{Purpose, Role};
+use jam_proto::wire::v1::accounts_client::AccountsClient;
+use jam_proto::wire::v1::auth_client::AuthClient;
+use jam_proto::wire::v1::{Credentials, InviteRequest};
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+use tonic::transport::Endpoint;
+
+use super::audience::{WATCHERS, time_commands};
+use super::load::{Client, Rate, Seeks, closed_loop, dial};
+use super::spread::{Spread, percentile, table};
+use super::stage::Stage;
+use super::usage::cpu_us;
+use crate::output::Output;
+use crate::seed::Stream;
+use crate::workload::guest::{drawn, invitation};
+
+const CLIENTS: usize = 64;
+/// The flood comes from so many addresses, so that their limits let through more than a node can hash.
+const FLOOD_ADDRESSES: u8 = 64;
+/// Between two tries from one of them.
+const FLOOD_PAUSE: Duration = Duration::from_millis(200);
+
+/// How much to measure.
+#[derive(clap::Args)]
+pub struct People {
+    /// How long each run takes, in seconds
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=5))]
+    secs: u64,
+    /// How often each figure is taken; all of them within the ten minutes of a token
+    #[arg(long, default_value_t = 9, value_parser = clap::value_parser!(u64).range(1..=12))]
+    trials: u64,
+    /// The song that the nodes store
+    #[arg(long, value_name = "FILE", default_value = "docs/tunes/lantern-street.mp3")]
+    song: PathBuf,
+}
+
+/// Measures, and prints a table.
+pub async fn run(args: &People, output: Output) -> anyhow::Result<()> {
+    let mut stage = Stage::start(&args.song, CLIENTS + 1, &["--renditions", "none"]).await?;
+    let rooms: Arc<[String]> = stage.make_rooms(1).await?.into();
+    stage.settle().await?;
+    let (guests, token) = invite(&stage, &rooms[0]).await?;
+    let mut sides = [(stage.clients.split_off(1), Bearer::default()), (guests, token)];
+    let mut figures: BTreeMap<String, [Vec<f64>; 2]> = BTreeMap::new();
+    // Without, with, with, without: a machine that gets slower favours neither.
+    for side in (0..2 * args.trials as usize).map(|turn| turn.div_ceil(2) % 2) {
+        let mut add = |what: String, figure| figures.entry(what).or_default()[side].push(figure);
+        let (clients, token) = &mut sides[side];
+        for count in [1, CLIENTS] {
+            let before_us = cpu_us(stage.cluster.pids())?;
+            let rate = load(clients, count, &rooms, args.secs).await?;
+            let each_us = (cpu_us(stage.cluster.pids())? - before_us) / rate.commands as f64;
+            add(format!("logins, {count} writing: commands/s"), rate.per_sec);
+            add(format!("logins, {count} writing: CPU of all nodes a command, µs"), each_us);
+        }
+        let taken_ms = time_commands(&mut stage, token, &rooms[0]).await?;
+        add(format!("logins: to the last of {WATCHERS} watchers, ms"), percentile(&taken_ms, 50));
+        let flood = (side == 1).then(|| flood(&stage.cluster.address(stage.leader))).transpose()?;
+        sleep(2 * FLOOD_PAUSE).await;
+        let rate = load(&mut stage.clients, 1, &rooms, args.secs).await?;
+        add("wrong passwords at the leader: p99 of one writer, ms".to_owned(), rate.p99_ms);
+        drop(flood);
+        sleep(FLOOD_PAUSE).await;
+    }
+    let rows = figures.iter().map(|(what, [without, with])| {
+        let ratios = Spread::of(with.iter().zip(without).map(|(with, without)| with / without));
+        let spread = |figures: &[f64]| Spread::of(figures.iter().copied()).to_string();
+        [what.clone(), spread(without), spread(with), ratios.to_string()]
+    });
+    output.say(table(["", "without", "with", "with / without, trial by trial"], rows));
+    println!("{}", serde_json::to_string(&figures)?);
+    Ok(())
+}
+
+/// DJs of a room, each with a session at the leader, and the token of one of them.
+async fn invite(stage: &Stage, room: &str) -> anyhow::Result<(Vec<Client>, Bearer)> {
+    let (world, address) = (&stage.cluster.world, stage.cluster.address(stage.leader));
+    let (node, mut draws) = (dial(world, &address).await?, Stream::new(0, "guests"));
+    let (invite, guest) =
+        invitation("bench", &Purpose::Room(RoomCode::parse(room)?, Role::Dj), &mut draws);
+    AccountsClient::new(node.clone())
+        .invite(InviteRequest { uses: CLIENTS as u32, ..invite })
+        .await?;
+    let (mut guests, mut token) = (Vec::new(), Bearer::default());
+    for _ in 0..CLIENTS {
+        let guest =
+            Credentials { refresh_token: drawn::<48>(&mut draws).to_vec(), ..guest.clone() };
+        let login = AuthClient::new(node.clone()).enter(guest).await?.into_inner();
+        token = Bearer::new(Some(&login.access_token))?;
+        guests.push(Client::open_as(token.clone(), world, &address, draws.draw().into()).await?);
+    }
+    Ok((guests, token))
+}
+
+/// So many of the clients send commands.
+async fn load(
+    clients: &mut Vec<Client>,
+    count: usize,
+    rooms: &Arc<[String]>,
+    secs: u64,
+) -> anyhow::Result<Rate> {
+    let script = |at| Seeks { rooms: rooms.clone(), at, stride: count };
+    let (rate, lent) = closed_loop(clients.split_off(clients.len() - count), secs, script).await?;
+    clients.extend(lent);
+    Ok(rate)
+}
+
+/// Strangers try passwords, each under a new name, until this is dropped.
+#[allow(clippy::disallowed_methods, reason = "attackers choose their own addresses")]
+fn flood(target: &str) -> anyhow::Result<JoinSet<()>> {
+    let endpoint = Endpoint::from_shared(format!("http://{target}")).context("a node's address")?;
+    let mut strangers = JoinSet::new();
+    for number in 1..=FLOOD_ADDRESSES {
+        let from = endpoint.clone().local_address(Some([127, 0, 1, number].into()));
+        let mut node = AuthClient::new(from.connect_lazy());
+        strangers.spawn(async move {
+            sleep(FLOOD_PAUSE * u32::from(number) / u32::from(FLOOD_ADDRESSES)).await;
+            loop {
+                let name = crate::cluster::monotonic_ns().to_string();
+                let guess =
+                    Credentials { name, refresh_token: vec![0; 48], ..Credentials::default() };
+                // Each is refused, one way or another.
+                let _ = tokio::join!(node.log_in(guess), sleep(FLOOD_PAUSE));
+            }
+        });
+    }
+    Ok(strangers)
+}
