@@ -93,9 +93,9 @@ async fn a_stranger_can_only_ask_to_come_in() {
 
 #[tokio::test]
 async fn only_operators_change_the_cluster() {
-    let site = Site::start(1, &["--trusted-proxies=127.0.0.1"]).await;
-    let (account, admin) =
-        (site.invite("Bobby", Purpose::Account).await, site.file(1, "admin-token").await);
+    let site = Site::start(1, &["--trusted-proxies=127.0.0.1", "--open-registration"]).await;
+    let account = site.admit(&Purpose::Account, credentials("Bobby", vec![])).await.expect("in");
+    let admin = site.file(1, "admin-token").await;
     let guarded = |method: &&String| method.starts_with("Cluster/") && *method != "Cluster/Status";
     for method in methods().iter().filter(guarded) {
         assert_eq!(call(&site, &account, method).await, "forbidden", "{method}");
@@ -257,6 +257,18 @@ async fn a_guest_sees_one_room_until_the_login_ends() {
         code(tokio::time::timeout(crate::cluster::TIMEOUT, ended).await.expect("it ends")),
         "logged_out"
     );
+    // The guest is forgotten, and the log that had the name goes.
+    let headers = format!("Host: localhost\r\nAuthorization: Bearer {}\r\n", site.operator);
+    for node in 1..=3 {
+        wait("a purge", async || {
+            let page = site.cluster.http(node, "GET /metrics", &headers, b"");
+            page.lines()
+                .find_map(|line| line.strip_prefix("jam_purged_index "))
+                .filter(|index| *index != "0")
+                .map(drop)
+        })
+        .await;
+    }
 }
 
 #[tokio::test]
