@@ -15,7 +15,9 @@ use crate::time::Flicks;
 
 /// How long exchanges count, and how many at most.
 const WINDOW_NS: i64 = 90_000_000_000;
-const POINTS_MAX: usize = 2048;
+const POINTS_MAX: usize = 4096;
+/// The line is found anew when one in so many exchanges is new: fewer hardly move it, and finding it looks at all.
+const NEW_ONE_IN: usize = 32;
 /// Before so many, and so long, there is no line.
 const POINTS_MIN: usize = 16;
 const SPAN_NS_MIN: i64 = 500_000_000;
@@ -46,6 +48,8 @@ pub(super) struct Envelope {
     points: VecDeque<Point>,
     base: Option<SharedMap>,
     fit: Option<Fit>,
+    /// Exchanges since then.
+    new: usize,
 }
 
 /// One exchange, as seconds and nanoseconds from the base line.
@@ -104,15 +108,18 @@ impl Envelope {
             back_s: seconds(probe.back_ns),
             back_ns: probe.replied.since(base.at(probe.back_ns)).as_nanos() as f64,
         }));
+        self.new += probes.len();
         let from_ns = last.back_ns - WINDOW_NS;
         let surplus = self.points.len().saturating_sub(POINTS_MAX);
         let old = self.points.iter().take_while(|point| point.raw_ns < from_ns).count();
         self.points.drain(..surplus.max(old));
     }
 
-    /// Finds the line anew.
+    /// Finds the line anew, if enough is new.
     pub fn draw(&mut self) {
-        self.fit = self.line();
+        if self.new >= self.points.len() / NEW_ONE_IN {
+            (self.fit, self.new) = (self.line(), 0);
+        }
     }
 
     fn line(&self) -> Option<Fit> {
