@@ -112,15 +112,20 @@ impl Exchange {
     async fn burst(&mut self, mut report: Option<ListenerReport>) -> Result<Burst, String> {
         let mut slept_before_ns = slept_ns(self.machine.as_ref());
         loop {
-            let immediate = self.prober.is_immediate();
+            let (immediate, longest) = (self.prober.is_immediate(), self.prober.reply_timeout());
             let probe = TimeProbe { immediate, report: report.take(), ..TimeProbe::default() };
-            let answered = self.probes.exchange(probe, self.prober.reply_timeout()).await;
-            let (probe, reply) = answered.map_err(|status| status.message().to_owned())?;
+            let answers = match self.prober.train() {
+                Some(train) => self.probes.train(train, longest).await,
+                None => self.probes.exchange(probe, longest).await.map(|answer| vec![answer]),
+            };
+            let mut answers = answers.map_err(|status| status.message().to_owned())?.into_iter();
             let slept_now_ns = slept_ns(self.machine.as_ref());
             if differ(slept_now_ns, slept_before_ns) {
                 self.prober.forget();
                 slept_before_ns = slept_now_ns;
-            } else if let Some(burst) = self.prober.take(probe, reply) {
+            } else if let Some(burst) =
+                answers.find_map(|(probe, reply)| self.prober.take(probe, reply))
+            {
                 return Ok(burst);
             }
         }

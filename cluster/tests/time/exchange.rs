@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jam_proto::sync::Probe;
 use jam_proto::sync::clock_follower::{
-    Burst, LeaderBurst, LeaderClock, LinkId, ProbePolicy, Prober,
+    Burst, LeaderBurst, LeaderClock, LinkId, ProbePolicy, Prober, Train,
 };
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::TimeReply;
@@ -22,6 +22,8 @@ pub struct Asker {
     /// Waits for its next turn: new policy don't let it wait.
     pub rests: bool,
     sent_ns: i64,
+    /// When the last reply came: none overtakes another.
+    back_ns: i64,
     target_life: u32,
     asks: Asks,
 }
@@ -43,13 +45,20 @@ impl Asker {
             let prober = Box::new(Prober::new(LinkId(target)));
             Asks::Node { prober, next_ns: 0, burst: Burst::default() }
         };
-        Self { host, target, turn: 0, rests: false, sent_ns: 0, target_life: 0, asks }
+        Self { host, target, turn: 0, rests: false, sent_ns: 0, back_ns: 0, target_life: 0, asks }
     }
 
     fn reply_ns_max(&self) -> i64 {
         match &self.asks {
             Asks::Leader(_) => nanos(LeaderClock::REPLY_TIMEOUT),
             Asks::Node { prober, .. } => nanos(prober.reply_timeout()),
+        }
+    }
+
+    fn train(&self) -> Option<Train> {
+        match &self.asks {
+            Asks::Leader(_) => None,
+            Asks::Node { prober, .. } => prober.train(),
         }
     }
 
@@ -97,6 +106,7 @@ impl Site {
             }
         }
         (this.target_life, this.rests) = (self.hosts[this.target].life, false);
+        this.back_ns = now_ns;
         self.sends(asker, now_ns);
     }
 
@@ -105,7 +115,8 @@ impl Site {
         this.sent_ns = sent_ns;
         let (turn, host, target) = (this.turn, this.host, this.target);
         let delay_ns = self.paths[host][target].there.delay_ns(sent_ns);
-        self.at(sent_ns + delay_ns, Event::Arrives { asker, turn });
+        // One of a train left before the one ahead of it arrived, and does not overtake that.
+        self.at(self.now_ns.max(sent_ns + delay_ns), Event::Arrives { asker, turn });
     }
 
     /// A probe is at its node, if that is there.
@@ -140,6 +151,8 @@ impl Site {
 
     fn comes_back(&mut self, asker: usize, reply: TimeReply, back_ns: i64, late: bool) {
         let this = &mut self.askers[asker];
+        let (train, back_ns) = (this.train(), back_ns.max(this.back_ns));
+        this.back_ns = back_ns;
         let (turn, machine) = (this.turn, &self.machines[this.host]);
         let raw_ns = |true_ns| machine.raw_at(true_ns);
         let probe = Probe::answered(raw_ns(this.sent_ns), &reply, raw_ns(back_ns));
@@ -147,6 +160,9 @@ impl Site {
             self.at(back_ns, Event::Fails { asker, turn });
         } else if this.takes(probe.expect("instants that can be"), reply) {
             self.at(back_ns, Event::Back { asker, turn });
+        } else if let Some(train) = train {
+            let again_ns = this.sent_ns + nanos(train.spacing);
+            self.sends(asker, again_ns);
         } else {
             let again_ns = back_ns + self.draws.exponential(10e3) as i64;
             self.sends(asker, again_ns);

@@ -93,7 +93,7 @@ use publisher::Publisher;
 
 pub use burst::Burst;
 pub use leader_clock::{LeaderBurst, LeaderClock};
-pub use prober::Prober;
+pub use prober::{Prober, Train};
 
 /// A clock that says of itself that it may be off by more is not worth being warm for.
 const WARM_BOUND_NS_MAX: i64 = 5_000_000;

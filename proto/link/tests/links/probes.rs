@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
 use jam_link::{Options, ProbeStream, channel};
+use jam_proto::sync::clock_follower::Train;
 use jam_proto::wire::v1::time_client::TimeClient;
 use jam_proto::wire::v1::time_server::{Time, TimeServer};
 use jam_proto::wire::v1::{TimeProbe, TimeReply};
@@ -37,17 +38,30 @@ impl Time for Node {
     }
 }
 
-#[tokio::test]
-async fn each_probe_has_its_own_answer() {
+async fn open(world: &World) -> ProbeStream {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let node = address(&listener.local_addr().expect("its address").to_string());
     let server = Server::builder().add_service(TimeServer::new(Node));
     tokio::spawn(server.serve_with_incoming(TcpListenerStream::new(listener)));
 
-    let world = World::real();
-    let mut client = TimeClient::new(channel(&world, &node, Options::default()));
+    let mut client = TimeClient::new(channel(world, &node, Options::default()));
     let sync = |probes| async move { client.sync(probes).await };
-    let mut probes = ProbeStream::open(world.clock.clone(), sync).await.expect("a stream");
+    ProbeStream::open(world.clock.clone(), sync).await.expect("a stream")
+}
+
+#[tokio::test]
+async fn each_probe_of_a_train_has_its_own_stamps() {
+    let train = Train { probes: 2, spacing: Duration::ZERO };
+    let answers = open(&World::real()).await.train(train, TIMEOUT).await.expect("answers");
+    let [(first, one), (second, other)] = &answers[..] else { panic!("{answers:?}") };
+    assert_eq!((one.seq, other.seq), (1, 2));
+    assert!(first.sent_ns < second.sent_ns && second.sent_ns <= second.back_ns, "{answers:?}");
+}
+
+#[tokio::test]
+async fn each_probe_has_its_own_answer() {
+    let world = World::real();
+    let mut probes = open(&world).await;
     let mut back_ns = world.clock.raw_ns();
     for seq in 1..=2 {
         let answered = probes.exchange(TimeProbe::default(), TIMEOUT).await;

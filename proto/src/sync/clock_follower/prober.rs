@@ -27,12 +27,30 @@ const LEADER_PAUSE: Duration = Duration::from_secs(1);
 const EAGER_PAUSE: Duration = Duration::from_millis(200);
 const EAGER_FOR: u32 = 200;
 const EAGER_LATER_PAUSE: Duration = Duration::from_millis(500);
+/// On a path that is at least so long, and scatters by so much, probes that wait for each other are too few.
+const POOR_RTT_NS_MIN: i64 = 15_000_000;
+const POOR_SCATTER_NS_MIN: i64 = 5_000_000;
+/// There a burst has two such probes, and then a train. Closer probes would only queue behind a slow one.
+const BEFORE_TRAIN: usize = 2;
+const TRAIN: Train = Train { probes: 22, spacing: Duration::from_millis(20) };
+/// Such a burst this often for a minute, then once a second.
+const TRAIN_PAUSE: Duration = Duration::from_millis(500);
+const TRAINS_FOR: u32 = 120;
 /// The others stay warm at this rate.
 const WARM_PAUSE: Duration = Duration::from_secs(10);
 /// While nobody leads, each is asked this often whether it does now.
 const SEARCH_PAUSE: Duration = Duration::from_millis(100);
 /// A node that can't be reached is tried again after so long.
 const AWAY_PAUSE: Duration = Duration::from_secs(2);
+
+/// Probes that leave at even intervals, without waiting for replies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Train {
+    /// How many.
+    pub probes: usize,
+    /// From one to the next.
+    pub spacing: Duration,
+}
 
 /// Asks one node, over one connection: a new connection begins with a new one.
 #[derive(Clone, Debug)]
@@ -46,6 +64,10 @@ pub struct Prober {
     began_ns: i64,
     reply_timeout: Duration,
     burst: Burst,
+    /// The last burst found the path long and uneven.
+    is_poor: bool,
+    /// This burst ends with a train.
+    has_train: bool,
 }
 
 impl Prober {
@@ -59,6 +81,8 @@ impl Prober {
             began_ns: 0,
             reply_timeout: FIRST_REPLY_TIMEOUT,
             burst: Burst::default(),
+            is_poor: false,
+            has_train: false,
         }
     }
 
@@ -72,10 +96,15 @@ impl Prober {
     pub fn begin(&mut self, policy: ProbePolicy, raw_now_ns: i64) -> Duration {
         let leads = policy.leader == Some(self.link);
         self.led_for = if leads { self.led_for.saturating_add(1) } else { 0 };
+        self.has_train = self.is_poor && policy.eager && self.led_for > QUICK_BURSTS;
         let (probes, pause) = match (policy.leader, self.led_for) {
             (None, _) => (1, SEARCH_PAUSE),
             (Some(_), 0) => (PROBES, WARM_PAUSE),
             (Some(_), ..=QUICK_BURSTS) if policy.urgent => (PROBES, URGENT_PAUSE),
+            (Some(_), ..=TRAINS_FOR) if self.has_train => {
+                (BEFORE_TRAIN + TRAIN.probes, TRAIN_PAUSE)
+            }
+            (Some(_), _) if self.has_train => (BEFORE_TRAIN + TRAIN.probes, LEADER_PAUSE),
             (Some(_), ..=EAGER_FOR) if policy.eager => (PROBES, EAGER_PAUSE),
             (Some(_), _) if policy.eager => (PROBES, EAGER_LATER_PAUSE),
             (Some(_), ..=QUICK_BURSTS) => (PROBES, QUICK_PAUSE),
@@ -93,6 +122,12 @@ impl Prober {
         self.made > 0
     }
 
+    /// The train that the rest of this burst is, if it is one.
+    pub fn train(&self) -> Option<Train> {
+        let probes = self.wanted.saturating_sub(self.made);
+        (self.has_train && self.made >= BEFORE_TRAIN).then_some(Train { probes, ..TRAIN })
+    }
+
     /// How long a reply is waited for.
     pub fn reply_timeout(&self) -> Duration {
         self.reply_timeout
@@ -102,11 +137,17 @@ impl Prober {
     pub fn take(&mut self, probe: Probe, reply: TimeReply) -> Option<Burst> {
         let took_ns = u64::try_from(probe.back_ns - probe.sent_ns).unwrap_or(0);
         self.reply_timeout = REPLY_TIMEOUT.max(2 * Duration::from_nanos(took_ns));
-        let is_late = probe.back_ns - self.began_ns > BURST_NS_MAX;
+        let is_late = probe.back_ns - self.began_ns > BURST_NS_MAX && self.train().is_none();
         self.made += 1;
         self.burst.take(probe, reply);
-        (self.made >= self.wanted || is_late && self.made > 1)
-            .then(|| std::mem::take(&mut self.burst))
+        if self.made < self.wanted && !(is_late && self.made > 1) {
+            return None;
+        }
+        let rtts_ns = || self.burst.probes.iter().map(Probe::rtt_ns);
+        self.is_poor = rtts_ns().min().zip(rtts_ns().max()).is_some_and(|(least, most)| {
+            least >= POOR_RTT_NS_MIN && most - least >= POOR_SCATTER_NS_MIN
+        });
+        Some(std::mem::take(&mut self.burst))
     }
 
     /// The machine slept, in which the raw clock stands still: what was asked before is older than it looks. The burst

@@ -342,3 +342,24 @@ fn what_was_asked_before_a_sleep_does_not_count() {
     let burst = (1..9).find_map(|sent_ns| prober.take(probe(sent_ns), TimeReply::default()));
     assert_eq!(burst.map(|burst| burst.probes), Some((1..9).map(probe).collect()));
 }
+
+#[test]
+fn only_a_long_and_uneven_path_gets_trains() {
+    let policy = ProbePolicy { leader: Some(link(1)), eager: true, urgent: false };
+    for (rtts_ms, in_train) in [([25, 55], 22), ([40, 41], 0), ([2, 55], 0)] {
+        let (mut prober, mut trains) = (Prober::new(link(1)), Vec::new());
+        for _ in 0..4 {
+            prober.begin(policy, 0);
+            for (number, rtt_ms) in (0..).zip(rtts_ms.iter().cycle()) {
+                trains.extend(prober.train());
+                let (sent_ns, at) = (number * 40 * MILLI, SharedTime(0));
+                let probe =
+                    Probe { sent_ns, received: at, replied: at, back_ns: sent_ns + rtt_ms * MILLI };
+                if prober.take(probe, TimeReply::default()).is_some() {
+                    break;
+                }
+            }
+        }
+        assert_eq!(trains.len(), in_train, "{rtts_ms:?}: in the fourth burst, and to its end");
+    }
+}
