@@ -60,7 +60,7 @@ impl Audience {
     }
 
     /// When the last of them heard of a revision that nobody has heard of before.
-    pub async fn all_heard(&mut self, revision: u64) -> anyhow::Result<Instant> {
+    async fn all_heard(&mut self, revision: u64) -> anyhow::Result<Instant> {
         let mut waiting = self.watchers.len();
         let mut last = None;
         while waiting > 0 {
@@ -77,6 +77,24 @@ impl Audience {
             Some(_) = self.watchers.join_next() => bail!("a watcher's stream ended"),
             () = tokio::time::sleep(TIMEOUT) => bail!("a watcher did not hear of an event"),
         }
+    }
+
+    /// Times commands in `room` until every watcher has heard of them: ms, in ascending order.
+    pub async fn time_commands(
+        &mut self,
+        stage: &mut Stage,
+        room: &str,
+    ) -> anyhow::Result<Vec<f64>> {
+        let client = stage.clients.first_mut().context("nobody sends commands")?;
+        let mut taken_ms = Vec::new();
+        for count in 0..WATCHED_COMMANDS {
+            let sent = Instant::now();
+            let revision = client.submit(room, seek(count)).await?.revision;
+            let heard = self.all_heard(revision).await?;
+            taken_ms.push(heard.duration_since(sent).as_secs_f64() * 1e3);
+        }
+        taken_ms.sort_unstable_by(f64::total_cmp);
+        Ok(taken_ms)
     }
 }
 
@@ -117,14 +135,5 @@ pub async fn time_commands(
     let addresses: Vec<String> = nodes.map(|node| stage.cluster.address(node)).collect();
     let mut audience =
         Audience::gather(&stage.cluster.world, token, &addresses, room, WATCHERS).await?;
-    let client = stage.clients.first_mut().context("nobody sends commands")?;
-    let mut taken_ms = Vec::new();
-    for count in 0..WATCHED_COMMANDS {
-        let sent = Instant::now();
-        let revision = client.submit(room, seek(count)).await?.revision;
-        let heard = audience.all_heard(revision).await?;
-        taken_ms.push(heard.duration_since(sent).as_secs_f64() * 1e3);
-    }
-    taken_ms.sort_unstable_by(f64::total_cmp);
-    Ok(taken_ms)
+    audience.time_commands(stage, room).await
 }

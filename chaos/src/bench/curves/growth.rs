@@ -7,7 +7,6 @@ mod report;
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Instant;
 
 use anyhow::Context;
 use jam_link::Bearer;
@@ -20,9 +19,6 @@ use super::spread::{Spread, percentile};
 use super::stage::Stage;
 use super::usage::{Memory, cpu_us, memory};
 use crate::output::Output;
-
-/// Commands whose way to the watchers is timed, at each number of watchers.
-const WATCHED_COMMANDS: u64 = 200;
 
 /// How much to measure.
 #[derive(clap::Args)]
@@ -231,16 +227,8 @@ async fn watch(
     let mut audience =
         Audience::gather(&stage.cluster.world, &Bearer::default(), &addresses, room, watchers)
             .await?;
-    let client = stage.clients.first_mut().context("nobody sends commands")?;
-    let mut taken_ms = Vec::new();
-    for count in 0..WATCHED_COMMANDS {
-        let sent = Instant::now();
-        let revision = client.submit(room, seek(count)).await?.revision;
-        let heard = audience.all_heard(revision).await?;
-        taken_ms.push(heard.duration_since(sent).as_secs_f64() * 1e3);
-    }
+    let taken_ms = audience.time_commands(stage, room).await?;
     let during = memory(stage.cluster.pids())?;
-    taken_ms.sort_unstable_by(f64::total_cmp);
     Ok(WatchPoint {
         rooms,
         watchers,
