@@ -24,7 +24,7 @@ use super::audit::{Audit, Record};
 use super::files;
 use super::limits::Limits;
 use super::passwords::Passwords;
-use super::tokens::{Grant, Payload, SigningKey, Unverified, Verifier};
+use super::tokens::{Grant, Payload, SigningKey, TokenError, Verifier};
 use crate::api_error::ApiError;
 use crate::forward::Forwarder;
 use crate::metrics::{Page, counters};
@@ -118,9 +118,9 @@ impl Directory {
     fn verify(&self, token: &[u8]) -> Result<Payload, Denial> {
         let key_of = |node| self.group.read(|shard| shard.key_of(node));
         self.verifier.verify(token, key_of).map_err(|why| match why {
-            Unverified::Foreign => Denial::LoggedOut,
+            TokenError::Foreign => Denial::LoggedOut,
             // Its node may have been replaced. An honest client gets another token.
-            Unverified::Unsigned(said) => {
+            TokenError::BadSignature(said) => {
                 self.group.read(|shard| said.unless_behind(shard, Denial::TokenExpired))
             }
         })

@@ -68,16 +68,16 @@ impl Requester {
     }
 
     pub async fn expect_enter(&self, room: &RoomCode) -> Result<(), ApiError> {
-        self.expect(Denial::NotInvited, &|_, person| person.may_enter(room)).await
+        self.require(Denial::NotInvited, &|_, person| person.may_enter(room)).await
     }
 
     /// Who may not hear a track does not learn whether the cluster has it.
     pub async fn expect_hear(&self, track: TrackId) -> Result<(), ApiError> {
-        self.expect(Denial::TrackGone, &|state, person| state.may_hear(person.id, &track)).await
+        self.require(Denial::TrackGone, &|state, person| state.may_hear(person.id, &track)).await
     }
 
     pub async fn expect_upload(&self) -> Result<(), ApiError> {
-        self.expect(Denial::ListensOnly, &|_, person| person.may_upload()).await
+        self.require(Denial::ListensOnly, &|_, person| person.may_upload()).await
     }
 
     /// Counts a command or a new session against the person's limit.
@@ -91,7 +91,7 @@ impl Requester {
         self.take_turn()?;
         match command.command {
             Command::Create { .. } => {
-                self.expect(Denial::NeedsAccount, &|_, person| person.kind != Kind::Guest).await
+                self.require(Denial::NeedsAccount, &|_, person| person.kind != Kind::Guest).await
             }
             Command::Enqueue { track, .. } => {
                 self.expect_enter(&command.room).await?;
@@ -108,7 +108,7 @@ impl Requester {
     }
 
     /// A no counts only from a node that has caught up: the right may be a moment old.
-    async fn expect(&self, denial: Denial, may: Rule<'_>) -> Result<(), ApiError> {
+    async fn require(&self, denial: Denial, may: Rule<'_>) -> Result<(), ApiError> {
         let Some((directory, _)) = self.login().filter(|_| !self.may(may)) else { return Ok(()) };
         // Boxed, so that the usual way needs no large future.
         Box::pin(directory.catch_up()).await?;

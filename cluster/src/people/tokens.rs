@@ -64,7 +64,7 @@ pub enum Grant {
 }
 
 impl Payload {
-    /// Of an access token.
+    /// The claims of an access token. The token of a track has none.
     pub fn claims(&self) -> Option<Claims> {
         let Grant::Login { sub, dev, generation, .. } = self.grant else { return None };
         Some(Claims {
@@ -97,7 +97,7 @@ pub struct SigningKey {
 }
 
 impl SigningKey {
-    /// From random bytes.
+    /// Derives the key from 32 random bytes.
     pub fn new(seed: &[u8; 32]) -> Self {
         ed25519::install();
         let pair = Ed25519KeyPair::from_seed_unchecked(seed).expect("any 32 bytes are a seed");
@@ -122,11 +122,11 @@ pub struct Verifier {
 
 /// Why a token was not taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unverified {
+pub enum TokenError {
     /// It is no token of this cluster.
     Foreign,
     /// It does not fit the key of the node that it names. It says this, which nobody may believe.
-    Unsigned(Payload),
+    BadSignature(Payload),
 }
 
 impl Verifier {
@@ -144,9 +144,9 @@ impl Verifier {
         &self,
         token: &[u8],
         key_of: impl Fn(u64) -> Option<PublicKey>,
-    ) -> Result<Payload, Unverified> {
+    ) -> Result<Payload, TokenError> {
         if token.len() > BYTES_MAX {
-            return Err(Unverified::Foreign);
+            return Err(TokenError::Foreign);
         }
         let verified = || self.verified.lock().unwrap_or_else(PoisonError::into_inner);
         let hash = blake3::hash(token);
@@ -155,11 +155,11 @@ impl Verifier {
             return Ok(payload);
         }
         let said = insecure_decode_claims::<Payload>(token).ok();
-        let said = said.filter(|said| said.aud == self.cluster).ok_or(Unverified::Foreign)?;
-        let key = key_of(said.node).ok_or(Unverified::Unsigned(said))?;
+        let said = said.filter(|said| said.aud == self.cluster).ok_or(TokenError::Foreign)?;
+        let key = key_of(said.node).ok_or(TokenError::BadSignature(said))?;
         let decoded =
             jsonwebtoken::decode(token, &DecodingKey::from_ed_der(&key.0), &self.validation);
-        let payload = decoded.map_err(|_| Unverified::Unsigned(said))?.claims;
+        let payload = decoded.map_err(|_| TokenError::BadSignature(said))?.claims;
         verified().put(hash, (payload, key));
         Ok(payload)
     }
@@ -182,11 +182,11 @@ mod tests {
         for now in [None, Some(SigningKey::new(&[8; 32]).public)] {
             assert_eq!(
                 verifier.verify(token.as_bytes(), |_| now),
-                Err(Unverified::Unsigned(PAYLOAD))
+                Err(TokenError::BadSignature(PAYLOAD))
             );
         }
         let elsewhere = Verifier::new(Id([9; 16])).verify(token.as_bytes(), |_| Some(key.public));
-        assert_eq!(elsewhere, Err(Unverified::Foreign));
+        assert_eq!(elsewhere, Err(TokenError::Foreign));
     }
 
     #[test]
