@@ -15,6 +15,7 @@ use jam_cluster::record::Recorder;
 use jam_cluster::{identity, node, server};
 use jam_world::{LogLines, World};
 use rustix::fs::Mode;
+use rustix::io::Errno;
 use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
 use tracing_subscriber::EnvFilter;
@@ -64,7 +65,14 @@ fn main() -> ExitCode {
     observer.claim =
         Arc::new(|secret| drop(writeln!(std::io::stdout(), "{}", claim::advice(secret))));
     // An earlier release made it readable for all. A new folder is not there yet.
-    let _ = rustix::fs::chmod(args.data.join(identity::RAFT), Mode::RWXU);
+    let raft = args.data.join(identity::RAFT);
+    match rustix::fs::chmod(&raft, Mode::RWXU) {
+        Ok(()) | Err(Errno::NOENT | Errno::NOTDIR) => {}
+        Err(error) => tracing::warn!(
+            "can't make {} private: {error}; it holds password hashes, so give it mode 700",
+            raft.display()
+        ),
+    }
     let config = match args.check() {
         Ok(config) => config,
         Err(error @ ConfigError::Usage(_)) => return fail(WRONG_USAGE, &error.to_string()),
