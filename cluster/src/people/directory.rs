@@ -149,6 +149,8 @@ impl Directory {
         password: &str,
         from: Option<IpAddr>,
     ) -> Result<Person, ApiError> {
+        // Before the leader is asked: a flood of logins shall cost it nothing.
+        self.passwords.expect_room()?;
         self.expect_level().await?;
         // A password that nobody looks at is no wrong one.
         self.passwords.expect_room()?;
