@@ -18,6 +18,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .bytes(".jam.v1.Rendition.manifest")
         .bytes(".jam.peer.v1")
         .boxed(".jam.log.v1.LogEntry.op.people")
+        .boxed(".jam.v1.RoomSnapshot.rules")
         .compile_fds(descriptors)?;
     Ok(())
 }

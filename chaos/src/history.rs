@@ -10,6 +10,7 @@
 //!   end, from the nodes' logs; then it is only less telling.
 //! - Times are true time, which no node's own clock has a part in.
 
+mod attempt;
 mod digest;
 mod heard;
 mod hex;
@@ -21,6 +22,7 @@ mod words;
 use serde::{Deserialize, Serialize};
 
 pub use self::hex::Hex;
+pub use attempt::Attempt;
 pub use digest::Digest;
 pub use heard::{ListenerSample, Sound, Stretch};
 pub use login::LoginStep;
@@ -187,6 +189,8 @@ pub enum What {
     },
     /// Something happened to the login of this number.
     Login(u64, LoginStep),
+    /// Somebody tried something in a room with rules.
+    Tried(Box<Attempt>),
     /// The machine that all ran on had no time to give, so that nobody could have played.
     Stalled {
         /// True time, ns.

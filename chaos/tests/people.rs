@@ -182,7 +182,7 @@ fn a_guest_listens_by_a_link_and_a_forgotten_name_leaves_the_disk() -> Result<()
     assert!(guest.leave()?.success());
     site.jam("olga", &["pause", &room])?;
     site.jam("olga", &["cluster", "snapshot"])?;
-    site.jam("olga", &["rename", "After the snapshot"])?;
+    site.jam("Sam", &["rename", "After the snapshot"])?;
 
     let is_on_disk = |site: &Site| -> Result<bool> {
         let all =

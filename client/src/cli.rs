@@ -28,10 +28,11 @@ pub use verbs::people::{
 };
 pub use verbs::{
     AddArgs, CalibrateArgs, CertsArgs, ClusterVerb, HistoryArgs, JoinArgs, LookArgs, MoveArgs,
-    QueueArgs, RoomArg, RoomsArgs, Shell, StatusArgs, Verb, WaitArgs,
+    QueueArgs, RoomArg, RoomsArgs, RuleVerb, Shell, StatusArgs, Verb, WaitArgs,
 };
 
 use jam_link::{Address, Bearer, Detours};
+use jam_proto::author::Author;
 
 use crate::audio::Trims;
 use crate::error::Failure;
@@ -202,9 +203,15 @@ impl Options {
                 .find_map(|name| std::env::var(name).ok())
                 .filter(|name| !name.is_empty())
         };
-        let user = self.user.clone().or_else(login).unwrap_or_else(|| "someone".to_owned());
+        let user = self.user.clone().or_else(login).unwrap_or_else(|| "anonymous".to_owned());
         check_user_name(&user)?;
         Ok(user)
+    }
+
+    /// The same, as rooms name the user.
+    pub fn author(&self) -> Result<Author, Failure> {
+        let id = self.login.as_ref().map(|login| login.saved().person.clone());
+        Ok(Author::from_wire(&id.unwrap_or_default(), &self.user()?)?)
     }
 
     /// The servers, of which there must be one.

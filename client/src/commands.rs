@@ -12,8 +12,10 @@ mod people;
 mod play;
 mod progress;
 mod queue;
+mod remarks;
 mod remove;
 mod rooms;
+mod rules;
 mod shell;
 mod wait;
 
@@ -43,6 +45,7 @@ pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), 
     };
     match verb {
         Verb::Person(verb) => people::run(typed, verb).await,
+        Verb::Rule(verb) => rules::run(options, verb, output).await,
         Verb::Create { name } => rooms::create(options, &name, output).await,
         Verb::Rooms(args) => rooms::list(options, &args, output).await,
         Verb::Add(args) => add::add(options, &args, output).await,
@@ -168,7 +171,7 @@ fn entry_json(entry: &Entry) -> Value {
         "frames": entry.frames,
         "sample_rate": entry.sample_rate,
         "added_by": entry.added_by.name(),
-        "added_by_id": entry.added_by.id().map(|id| hex::encode(id.0)),
+        "added_by_id": text::id(&entry.added_by),
         "album": entry.album,
         "gain_millibels": entry.gain.0,
     })

@@ -40,6 +40,8 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(4);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// How often it is asked whether the node is up to date.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The refusals that no accident causes.
+const FINAL: [ErrorCode; 3] = [ErrorCode::LoggedOut, ErrorCode::NotMember, ErrorCode::RoomClosed];
 
 /// Which room is followed, and where it shows.
 pub struct FollowConfig {
@@ -86,7 +88,7 @@ impl Follower {
         Self { config, start_over: false, was_following: false, stays: false }
     }
 
-    /// Follows for ever. Ends only if the nodes refuse before the room was ever known, or if the login has ended.
+    /// Follows for ever. Ends only if the nodes refuse before the room was ever known, or for good.
     pub async fn run(mut self) -> Failure {
         let mut backoff = Backoff::default();
         loop {
@@ -98,7 +100,7 @@ impl Follower {
             self.config.followed.store(None);
             match ended {
                 Ended::Refused(failure) if self.config.room.load().is_none() => return failure,
-                Ended::Refused(failure) if failure.code() == ErrorCode::LoggedOut => {
+                Ended::Refused(failure) if FINAL.contains(&failure.code()) => {
                     return failure;
                 }
                 Ended::Refused(failure) => self.lost(failure.to_string()),
@@ -274,6 +276,8 @@ impl Follower {
         let mut folded = Vec::with_capacity(events.len());
         for event in events {
             let event = Event::from_wire(event)
+                // It may be of a newer release. A snapshot has what it did.
+                .inspect_err(|_| self.start_over = true)
                 .map_err(|error| format!("an event makes no sense: {error}"))?;
             match &mut room {
                 Some(room) if event.revision <= room.revision() => continue,

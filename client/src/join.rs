@@ -3,6 +3,7 @@
 //! A [`Listener`] does it; here are the line that shows how it goes, the keys, and the signals that end it.
 
 mod controls;
+mod expelled;
 mod followed;
 pub(crate) mod keys;
 mod line;
@@ -16,6 +17,7 @@ mod unheard;
 
 use std::time::Duration;
 
+use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use serde_json::json;
@@ -82,7 +84,7 @@ pub async fn join(
 ) -> Result<(), Failure> {
     let spec = OutputSpec::parse(args.output.as_deref().unwrap_or("default"));
     let spec = spec.map_err(|error| Failure::Usage(error.to_string()))?;
-    let user = options.user()?;
+    let user = options.author()?;
     let leave_at = args.stay.map(|stay| Instant::now() + stay);
     let cache_dir = options.cache_dir()?.join("songs");
     let cannot = |error| {
@@ -99,7 +101,7 @@ pub async fn join(
         cluster: cluster.id().to_vec(),
         addresses: cluster.addresses(),
         room: room.clone(),
-        user: user.clone(),
+        user: user.to_string(),
         cache,
         quality: args.quality,
         player: player_config(spec, &args, options.trims()?),
@@ -126,11 +128,16 @@ pub async fn join(
         screen: Screen::open(output, args.headless),
     };
     let ended = listening.run(leave_at).await;
+    while let Some(news) = listening.listener.last_news() {
+        listening.tell(&news);
+    }
     if let Ok(Err(failure)) = timeout(LAST_EDIT_TIMEOUT, listening.controls.finish()).await {
         listening.screen.tell(format!("! {failure}"));
     }
     let Listening { listener, mut screen, summary, .. } = listening;
-    if let Some(room) = listener.room() {
+    if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::RoomClosed) {
+        target.closed();
+    } else if let Some(room) = listener.room() {
         target.used(Some(room.name()));
     }
     let status = listener.stop().await;
@@ -158,7 +165,7 @@ fn player_config(output: OutputSpec, args: &JoinArgs, trims: Trims) -> PlayerCon
 struct Listening<'a> {
     listener: Listener,
     /// Who presses the keys.
-    user: String,
+    user: Author,
     controls: Controls<'a>,
     here: watch::Receiver<Vec<wire::Listener>>,
     screen: Screen,
@@ -193,14 +200,8 @@ impl Listening<'_> {
             tokio::select! {
                 happened = self.listener.next(within) => {
                     if let Some(news) = happened? {
-                        match &news {
-                            News::Unheard { why, .. } => self.unheard = Some(why.clone()),
-                            News::Leader { .. } => self.unheard = None,
-                            _ => {}
-                        }
-                        let room = self.listener.room();
-                        let lines = self.notices.of(&news, room.as_deref());
-                        lines.into_iter().for_each(|line| self.screen.tell(line));
+                        self.tell(&news);
+                        expelled::check(&self.user, &news, self.listener.room().as_deref())?;
                     }
                     self.look();
                 }
@@ -219,6 +220,16 @@ impl Listening<'_> {
                 () = end.recv() => return Ok(()),
             }
         }
+    }
+
+    fn tell(&mut self, news: &News) {
+        match news {
+            News::Unheard { why, .. } => self.unheard = Some(why.clone()),
+            News::Leader { .. } => self.unheard = None,
+            _ => {}
+        }
+        let lines = self.notices.of(news, self.listener.room().as_deref());
+        lines.into_iter().for_each(|line| self.screen.tell(line));
     }
 
     /// Shows how it goes.

@@ -207,6 +207,11 @@ impl Listener {
         }
     }
 
+    /// News that came before the end, and that nobody has taken.
+    pub fn last_news(&mut self) -> Option<News> {
+        self.news.try_recv().ok()
+    }
+
     /// How long the parts do without another look.
     pub fn look_every(&self) -> Duration {
         if self.sounding.load(Ordering::Relaxed) { CALM_POLL_INTERVAL } else { POLL_INTERVAL }

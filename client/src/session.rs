@@ -308,6 +308,11 @@ fn describe(command: &wire::Command) -> &'static str {
         Some(Kind::Jump(_)) => "playing the entry",
         Some(Kind::Shuffle(_)) => "shuffling the queue",
         Some(Kind::Repeat(_)) => "setting what is repeated",
+        Some(Kind::Vote(_)) => "the vote",
+        Some(Kind::Note(_)) => "writing the note",
+        Some(Kind::Configure(_)) => "changing the setting",
+        Some(Kind::Member(_)) => "changing the member",
+        Some(Kind::Close(_)) => "closing the room",
         None => "the command",
     }
 }

@@ -30,6 +30,18 @@ impl Target {
         Ok(Self { cluster, room, known })
     }
 
+    /// The same for what can't be undone: the beginning of a name is not enough.
+    pub async fn find_exactly(options: &Options, word: &str) -> Result<Self, Failure> {
+        let found = Self::find(options, Some(word)).await?;
+        if found.known.as_ref().is_some_and(|known| !known.is_room(word)) {
+            return Err(Failure::Usage(format!(
+                "give the room's whole name, or its code: {}",
+                found.room
+            )));
+        }
+        Ok(found)
+    }
+
     /// A room that is known already.
     pub fn new(options: &Options, cluster: ClusterConnection, room: RoomCode) -> Self {
         let known = known(options, &cluster);
@@ -69,6 +81,11 @@ impl Target {
             // Names are a convenience: the command itself is not affected.
             let _ = known.used(&self.room, name);
         }
+    }
+
+    /// The room is closed, so its name is free. It stays the default: no later command shall reach another room by surprise.
+    pub fn closed(&mut self) {
+        self.used(Some(""));
     }
 }
 

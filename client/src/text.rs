@@ -2,10 +2,13 @@
 
 // Nodes check names, but tags come from files.
 pub use jam_media::clean;
+mod rules;
+
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::EntryId;
 use jam_proto::room::{Action, LastAction};
 use jam_proto::time::Flicks;
+pub use rules::{configured, expiry, expiry_line, id, member_changed, noted, role, tally, turn};
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 /// `m:ss`, or `h:mm:ss` from an hour on.
@@ -178,8 +181,13 @@ pub fn table(rows: &[Vec<String>]) -> String {
     lines.join("\n")
 }
 
-/// A queue, one line each: the entry's number, the song, its length, who added it.
-pub fn queue(entries: &[Entry], current: Option<EntryId>, playing: bool) -> String {
+/// A queue, one line each: the entry's number, the song, its length, who added it, and a `remark`.
+pub fn queue(
+    entries: &[Entry],
+    current: Option<EntryId>,
+    playing: bool,
+    remark: impl Fn(EntryId) -> String,
+) -> String {
     let rows: Vec<Vec<String>> = entries
         .iter()
         .map(|entry| {
@@ -194,6 +202,7 @@ pub fn queue(entries: &[Entry], current: Option<EntryId>, playing: bool) -> Stri
                 fit(&entry_song(entry), 56),
                 clock(entry.length()),
                 added_by,
+                remark(entry.id),
             ]
         })
         .collect();
@@ -309,7 +318,7 @@ mod tests {
     fn a_queue_lines_up() {
         let (one, two) = (entry(7, "First", "Ann"), entry(12, "Second\u{1b}[2J", ""));
         let want = "▶   7  Ann — First  3:05  added by ann\n   12  Second [2J   3:05  added by ann";
-        assert_eq!(queue(&[one, two], Some(EntryId(7)), true), want);
+        assert_eq!(queue(&[one, two], Some(EntryId(7)), true, |_| String::new()), want);
     }
 
     #[test]

@@ -73,6 +73,8 @@ impl About {
             Op::PauseUnheard(pause) => {
                 Self { room: Some(ShortHash::of_room(&pause.room)), ..alone("pause unheard room") }
             }
+            Op::MarkHeard(_) => alone("mark heard"),
+            Op::ExpireRoom(_) => alone("expire room"),
             Op::RegisterTrack(_) => alone("register track"),
             Op::ForgetTrack(_) => alone("forget track"),
             Op::ClockEpoch(_) => alone("clock epoch"),
@@ -102,6 +104,11 @@ fn name(kind: &Kind) -> &'static str {
         Kind::Jump(_) => "jump",
         Kind::Shuffle(_) => "shuffle",
         Kind::Repeat(_) => "repeat",
+        Kind::Vote(_) => "vote",
+        Kind::Note(_) => "note",
+        Kind::Configure(_) => "configure",
+        Kind::Member(_) => "change member",
+        Kind::Close(_) => "close",
     }
 }
 

@@ -110,6 +110,9 @@ pub struct Args {
     /// How long a song is kept after the last room has played it, if no queue has it
     #[arg(long, value_name = "7d|12h|30m", default_value = "7d", value_parser = grace)]
     pub forget_after: Duration,
+    /// How long a room is kept that nobody hears or edits
+    #[arg(long, value_name = "90d|12h|30m", default_value = "90d", value_parser = grace)]
+    pub expire_rooms_after: Duration,
     /// Where to keep a further copy of every song: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER
     #[arg(long, value_name = "URL")]
     pub songs_store: Option<StoreUrl>,
@@ -181,6 +184,8 @@ pub struct Config {
     pub hot_bytes: u64,
     /// When a song that no room needs is forgotten.
     pub forget_after: Duration,
+    /// When a room that nobody uses is closed.
+    pub expire_rooms_after: Duration,
     /// Where songs are kept besides the nodes.
     pub songs_store: Option<StoreUrl>,
 }
@@ -274,6 +279,7 @@ impl Args {
             packs_bytes: self.packs_mb.saturating_mul(1_000_000),
             hot_bytes: self.hot_mb * 1_000_000,
             forget_after: self.forget_after,
+            expire_rooms_after: self.expire_rooms_after,
             songs_store: self.songs_store,
         })
     }
@@ -305,93 +311,4 @@ impl Args {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn parse(flags: &str) -> Result<Args, clap::Error> {
-        Args::try_parse_from(std::iter::once("jamd").chain(flags.split_whitespace()))
-    }
-
-    const GOOD: &str = "--id 2 --data d --listen 127.0.0.1:0 --peers 1=a:1,2=b:2,3=c:3";
-
-    #[test]
-    fn the_flags_and_their_defaults() {
-        let config = parse(GOOD).expect("flags").check().expect("they fit");
-        assert_eq!(config.advertise, "b:2");
-        assert_eq!(
-            (
-                config.timing.election_ms_min,
-                config.timing.election_ms_max,
-                config.timing.heartbeat_ms
-            ),
-            (60, 95, 30)
-        );
-        assert!(config.access.token.is_none());
-        assert_eq!(config.forget_after, Duration::from_secs(7 * 24 * 3600));
-    }
-
-    #[test]
-    fn a_node_allows_no_level_that_its_build_does_not_know() {
-        for (flag, allowed) in [
-            ("", FeatureLevel::CURRENT),
-            ("--level-max 0", FeatureLevel::FIRST),
-            ("--level-max 99", FeatureLevel::CURRENT),
-        ] {
-            let config =
-                parse(&format!("{GOOD} {flag}")).expect("flags").check().expect("they fit");
-            assert_eq!(config.level_max, allowed, "{flag}");
-        }
-    }
-
-    #[test]
-    fn a_renamed_flag_keeps_its_old_name() {
-        for (flag, ms) in [("", 60_000), ("--pause-idle-ms 300", 300), ("--unheard-ms 300", 300)] {
-            let config = parse(&format!("{GOOD} {flag}")).expect("flags").check();
-            assert_eq!(config.expect("they fit").pause_idle_ms, ms, "{flag}");
-        }
-    }
-
-    #[test]
-    fn each_door_has_an_address() {
-        let checked = |flags: &str| parse(&format!("{GOOD} {flags}")).expect("flags").check();
-        let told = |flags: &str| {
-            let config = checked(flags).expect("they fit");
-            (config.advertise, config.peer_advertise)
-        };
-        let both = |one: &str, other: &str| (one.to_owned(), other.to_owned());
-        assert_eq!(told("--advertise x:9"), both("x:9", "x:9"));
-        let apart = "--peer-listen 127.0.0.1:8";
-        assert_eq!(told(&format!("{apart} --advertise x:9")), both("x:9", "b:2"));
-        let all = format!("{apart} --advertise x:9 --peer-advertise y:9");
-        assert_eq!(told(&all), both("x:9", "y:9"));
-        let refusal = |flags: &str| checked(flags).expect_err(flags).to_string();
-        assert!(refusal(apart).contains("--advertise"), "a port that the system chooses");
-        let open = refusal("--advertise x:9 --peer-listen 0.0.0.0:8");
-        assert!(open.contains("--peer-listen 0.0.0.0:8 is reachable"), "{open}");
-        assert!(parse(&format!("{GOOD} --peer-advertise y:9")).is_err());
-    }
-
-    #[test]
-    fn wrong_flags_are_named() {
-        for (flags, said) in [
-            (GOOD.replace("2=b:2", "2=b"), "'b' is no address"),
-            (GOOD.replace("2=b:2", "1=b:2"), "named twice"),
-            (GOOD.replace("--id 2", "--id 0"), "0"),
-            (format!("{GOOD} --election-ms 120..75"), "60..95"),
-            (format!("{GOOD} --forget-after 0m"), "7d, 12h or 30m"),
-            (format!("{GOOD} --forget-after ä"), "7d, 12h or 30m"),
-            (format!("{GOOD} --scrub-mb-per-s 0"), "1..=10000"),
-            (format!("{GOOD} --renditions 24,5"), "6 to 510"),
-            (format!("{GOOD} --packs-mb 0"), "1.."),
-            (format!("{GOOD} --hot-mb x"), "x"),
-            (format!("{GOOD} --songs-store /srv/songs"), "file:///folder"),
-            (format!("{GOOD} --public-url jam.local"), "http://jam.example.net:7701"),
-        ] {
-            let error = parse(&flags).expect_err(&flags).to_string();
-            assert!(error.contains(said), "{error}");
-        }
-        assert!(parse(&GOOD.replace("--id 2", "--id 100")).is_err(), "ids above are replacements'");
-        let strange = parse(&GOOD.replace("--id 2", "--id 9")).expect("flags").check();
-        assert!(strange.expect_err("not a peer").to_string().contains("node 9"));
-    }
-}
+mod tests;

@@ -48,6 +48,7 @@ pub mod disk_room;
 mod doors;
 mod ends;
 mod evictions;
+mod expiry;
 mod fair;
 mod forgetting;
 pub mod formation;

@@ -4,6 +4,7 @@
 //! or founds the cluster, and then serves everybody.
 
 mod services;
+mod stamps;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,21 +12,20 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
-use jam_proto::ids::RoomCode;
-use jam_proto::time::{Flicks, SharedTime};
 use jam_world::{LostLines, World};
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
-use tokio::time::Instant;
 
+use self::stamps::LeaderStamps;
 use crate::blobs::{Blobs, Mirror, Pace, StoreUrl};
 use crate::certificates::Certificates;
 use crate::config::Config;
 use crate::credential::{Credential, PeerTokens};
 use crate::disk_room;
 use crate::doors::Doors;
+use crate::expiry::Expiry;
 use crate::forgetting::forget_unused;
 use crate::formation::{GroupConfig, Local};
 use crate::forward::Forwarder;
@@ -45,7 +45,7 @@ use crate::raft::handle::Levels;
 use crate::rendering::Rendering;
 use crate::routing::Served;
 use crate::segments::Segments;
-use crate::shard::{Group, Stamper};
+use crate::shard::Group;
 use crate::slow::drop_slow;
 use crate::songs::{Applied, SongCluster};
 use crate::time::clock::NodeClock;
@@ -205,6 +205,8 @@ struct Parts {
     packs_bytes: u64,
     hot_bytes: u64,
     forget_after: Duration,
+    expiry: Expiry,
+    makes_private_rooms: bool,
     songs_store: Option<StoreUrl>,
     certificates: Arc<Certificates>,
     people: people::Settings,
@@ -252,6 +254,8 @@ impl Parts {
             packs_bytes: config.packs_bytes,
             hot_bytes: config.hot_bytes,
             forget_after: config.forget_after,
+            expiry: Expiry::after(config.expire_rooms_after),
+            makes_private_rooms: config.access.requires_login,
             songs_store: config.songs_store.clone(),
             certificates: Arc::default(),
             people: config.access.people.clone(),
@@ -303,6 +307,7 @@ impl Parts {
         tasks.spawn(async move { moves.count(moving).await });
         tasks.spawn(pause_idle_rooms(group.clone(), presence.clone(), clock.clone(), self.unheard));
         tasks.spawn(forget_unused(group.clone(), clock.clone(), self.forget_after));
+        tasks.spawn(self.expiry.run(group.clone(), presence.clone(), clock.clone()));
         let follower = Follower {
             group: group.clone(),
             clock: clock.clone(),
@@ -355,23 +360,6 @@ impl Parts {
         tasks.spawn(people::keep_files(people.clone(), founder));
         tasks.spawn(people::erase_forgotten(group.clone()));
         people
-    }
-}
-
-/// The leader's stamps: shared time, and how far ahead the room's listeners need to know.
-struct LeaderStamps {
-    clock: Arc<NodeClock>,
-    presence: Arc<Presence>,
-    metrics: Arc<Metrics>,
-}
-
-impl Stamper for LeaderStamps {
-    fn now(&self) -> SharedTime {
-        self.clock.now()
-    }
-
-    fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks {
-        self.presence.lead(room, foreseen, self.metrics.recent_commit_ns(), Instant::now())
     }
 }
 

@@ -3,11 +3,11 @@
 //! Nothing here is logged. A leader that just took over knows nobody until the reports come in,
 //! and so it counts a room as unheard only from when it began to lead.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use jam_proto::ids::{Origin, RoomCode};
+use jam_proto::ids::{Origin, PersonId, RoomCode};
 use jam_proto::sync::lead::{Audience, Reported, Stream};
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::{Listener, ListenerReport};
@@ -32,6 +32,8 @@ pub struct StreamId(pub u64);
 pub struct Measured {
     /// Where it comes from.
     pub origin: Option<Origin>,
+    /// Who has logged in on it.
+    pub person: Option<PersonId>,
     /// Whether it has shown that it fetched sound.
     pub has_sound: bool,
     /// Its round trip, nanoseconds; 0: not measured yet.
@@ -62,6 +64,8 @@ struct Inner {
 struct Heard {
     listeners: BTreeMap<StreamId, Present>,
     looked: Option<Looked>,
+    /// How many people these were, and when.
+    counted: Option<(usize, Instant)>,
 }
 
 /// Those who wait for commands, as they were at some instant.
@@ -179,6 +183,14 @@ impl Presence {
         self.lock().rooms.get(room).map_or(0, |heard| heard.listeners.len())
     }
 
+    /// How many people listen to `room`, on however many devices. `None`: this node has just begun to lead, and does not know.
+    pub fn people(&self, room: &RoomCode, now: Instant) -> Option<usize> {
+        let mut inner = self.lock();
+        let is_known = inner.known_from.is_none_or(|known_from| known_from <= now);
+        let people = inner.rooms.get_mut(room).map_or(0, |heard| heard.people(now));
+        is_known.then_some(people)
+    }
+
     /// How many listen to any room.
     pub fn total(&self) -> usize {
         self.lock().streams.len()
@@ -209,6 +221,12 @@ impl Presence {
 }
 
 impl Heard {
+    fn people(&mut self, now: Instant) -> usize {
+        self.counted.take_if(|(_, at)| now.saturating_duration_since(*at) >= LOOK_FOR);
+        let people = self.listeners.values().map(|it| (it.measured.person, &it.listener.user));
+        self.counted.get_or_insert_with(|| (people.collect::<BTreeSet<_>>().len(), now)).0
+    }
+
     fn present(&self) -> impl Iterator<Item = &Present> {
         self.listeners.values()
     }

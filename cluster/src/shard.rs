@@ -51,6 +51,8 @@ pub trait Stamper: Send + Sync {
     fn now(&self) -> SharedTime;
     /// How far ahead a command for `room` is announced; `foreseen`: listeners have what it brings.
     fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks;
+    /// How many people listen to `room`; `None`: that is not known yet.
+    fn people(&self, room: &RoomCode) -> Option<usize>;
 }
 
 /// Why a proposal got no outcome.

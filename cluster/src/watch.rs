@@ -37,6 +37,8 @@ pub struct Batch {
     pub after: u64,
     /// And once all of it is folded.
     pub last: u64,
+    /// Whether the room ends with it.
+    pub closes: bool,
     /// As it is sent, encoded once for all who watch.
     pub message: Bytes,
 }
@@ -193,6 +195,7 @@ impl WatchHub {
 impl Inner {
     fn publish(&mut self, index: u64, room: &RoomCode, events: &[Event]) {
         let (Some(first), Some(last)) = (events.first(), events.last()) else { return };
+        let closes = last.kind == EventKind::Closed;
         let (after, last) = (first.revision.0 - 1, last.revision.0);
         if events.iter().any(|event| matches!(event.kind, EventKind::AuthorChanged { .. })) {
             // The events so far have the old name.
@@ -201,8 +204,12 @@ impl Inner {
         }
         let events = v1::Events { events: events.iter().map(Event::to_wire).collect(), index };
         let message = framed(&v1::WatchMessage { kind: Some(Kind::Events(events)) });
-        let batch = Arc::new(Batch { after, last, message });
+        let batch = Arc::new(Batch { after, last, closes, message });
         let feed = self.feeds.entry(room.clone()).or_insert_with(|| RoomFeed::at(batch.after));
+        // The events of a closed room go with it, and another room may get its code one day.
+        if closes || after == 0 {
+            feed.start_over(after);
+        }
         debug_assert_eq!(feed.head, batch.after, "revisions are contiguous");
         feed.head = batch.last;
         feed.history.push_back(batch);
@@ -210,6 +217,9 @@ impl Inner {
         self.order.push_back(room.clone());
         if feed.history.len() > ROOM_BATCHES_MAX {
             feed.drop_oldest();
+        }
+        if closes {
+            self.drop_unused(room);
         }
         // Where a room's own limit dropped one, its place in `order` drops another one early: that
         // costs somebody a snapshot, never an event.
@@ -224,8 +234,9 @@ impl Inner {
     }
 
     fn drop_unused(&mut self, room: &RoomCode) {
-        let unused =
-            |feed: &RoomFeed| feed.history.is_empty() && feed.changed.receiver_count() == 0;
+        let unused = |feed: &RoomFeed| {
+            feed.history.iter().all(|batch| batch.closes) && feed.changed.receiver_count() == 0
+        };
         if self.feeds.get(room).is_some_and(unused) {
             self.feeds.remove(room);
         }

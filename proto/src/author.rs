@@ -37,6 +37,11 @@ impl Author {
         self.id().map(PersonId::to_wire).unwrap_or_default()
     }
 
+    /// Whether it stands for somebody who was forgotten.
+    pub fn is_forgotten(&self) -> bool {
+        self.id().is_none() && self.name() == FORGOTTEN_NAME
+    }
+
     /// As others see it.
     pub fn name(&self) -> &str {
         &self.0.1

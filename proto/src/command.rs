@@ -1,8 +1,11 @@
 //! What people ask of a room, and how a room says no.
 
+use crate::author::Author;
+use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::Repeat;
 use crate::ids::{EntryId, Revision, RoomCode, SessionId, TrackId};
+use crate::rules::{MemberChange, Setting};
 use crate::time::{Flicks, SharedTime};
 
 /// One edit of a room. Each names what its user saw, and fails if the room has moved on.
@@ -83,18 +86,49 @@ pub enum Command {
         /// What it plays again from now on.
         repeat: Repeat,
     },
+    /// Votes to skip the current song.
+    Vote {
+        /// The entry that the user heard.
+        entry: EntryId,
+        /// How many people listen, as the leader has stamped it; 0: it does not know yet.
+        present: u32,
+    },
+    /// Writes a note on an entry of the queue.
+    Note {
+        /// The entry.
+        entry: EntryId,
+        /// Empty: takes the note away.
+        text: String,
+    },
+    /// Changes one setting.
+    Configure(Setting),
+    /// Gives a person a role, or kicks, bans or unbans them.
+    Member {
+        /// The log has the id alone of a person who has one.
+        person: Author,
+        /// What is done.
+        change: MemberChange,
+    },
+    /// Ends the room for good.
+    Close,
 }
 
 impl Command {
     /// Whether the other one is this one, sent again. A title may be there for the first time then: a node leaves it out while
-    /// the cluster's feature level does not know it.
+    /// the cluster's feature level does not know it. A vote is stamped anew each time.
     pub(crate) fn is_repeated_by(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Enqueue { track, next, .. }, Self::Enqueue { track: again, next: too, .. }) => {
                 (track, next) == (again, too)
             }
+            (Self::Vote { entry, .. }, Self::Vote { entry: again, .. }) => entry == again,
             _ => self == other,
         }
+    }
+
+    /// Whether it can change what sounds, so that listeners need time to get ready for it.
+    pub(crate) fn is_audible(&self) -> bool {
+        !matches!(self, Self::Rename { .. } | Self::Note { .. } | Self::Member { .. })
     }
 }
 
@@ -165,9 +199,6 @@ pub enum Rejection {
         "a song of less than a second can't be repeated; leave it out of the queue, or have `jam repeat off`"
     )]
     TooShort,
-    /// The sender's role in the room does not allow it.
-    #[error("your invite does not allow this; ask a DJ, or somebody with an account")]
-    NotAllowed,
     /// The queue's limit.
     #[error("the queue is full: {limit} entries at most; remove some first")]
     QueueFull {
@@ -208,7 +239,7 @@ pub enum Rejection {
     /// The session's last number, with another command.
     #[error("command number {0} was used for another command; use a higher one")]
     NumberReused(u64),
-    /// From a newer node: one that this version does not know.
+    /// A [`Denial`], or a rejection of a newer node that this version does not know.
     #[error("{message}")]
     Other {
         /// Its stable code.
@@ -231,7 +262,6 @@ impl Rejection {
             Self::PastEnd { .. } => ErrorCode::PastEnd,
             Self::NoHistory => ErrorCode::NoHistory,
             Self::TrackGone(_) => ErrorCode::TrackGone,
-            Self::NotAllowed => ErrorCode::NotAllowed,
             Self::TooShort => ErrorCode::TooShort,
             Self::QueueFull { .. } => ErrorCode::QueueFull,
             Self::RoomsFull { .. } => ErrorCode::RoomsFull,
@@ -248,6 +278,12 @@ impl Rejection {
     /// every attempt gets the same one.
     pub fn is_by_session(&self) -> bool {
         matches!(self, Self::SessionExpired | Self::Stale { .. } | Self::NumberReused(_))
+    }
+}
+
+impl From<Denial> for Rejection {
+    fn from(denial: Denial) -> Self {
+        Self::Other { code: denial.code(), message: denial.to_string() }
     }
 }
 

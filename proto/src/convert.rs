@@ -5,10 +5,12 @@
 
 mod command;
 mod event;
+mod rules;
 
 use crate::author::Author;
 use crate::ids::{InvalidName, PersonId, check_user_name};
 use crate::limits;
+use crate::rules::InvalidSetting;
 use crate::time::{Flicks, SharedTime};
 use crate::wire;
 
@@ -21,6 +23,9 @@ pub enum Malformed {
     /// A name or an id that can't be.
     #[error(transparent)]
     Name(#[from] InvalidName),
+    /// A setting that can't be.
+    #[error(transparent)]
+    Setting(#[from] InvalidSetting),
     /// A number out of its range.
     #[error("{what} must be {range}, not {got}")]
     OutOfRange {

@@ -1,7 +1,8 @@
 //! Why somebody may not do something.
 
 use crate::error_code::ErrorCode;
-use crate::limits::OWN_INVITES_MAX;
+use crate::limits::{COUNTED_ENTRIES_MAX, OWN_INVITES_MAX};
+use crate::rules::Role;
 
 /// Why a request about people, or by a person, was refused. Each says what to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -21,9 +22,37 @@ pub enum Denial {
         "this cluster takes new accounts by invitation only; ask a member to run `jam people invite`"
     )]
     NeedsInvite,
-    #[error("you are not invited to this room; ask somebody in it for a link")]
+    #[error("you are not a member of this room (any more); ask somebody in it for a link")]
     NotInvited,
-    #[error("your invite lets you listen only; ask for one as a guest to add songs")]
+    #[error("you are banned from this room; only its owner can lift that")]
+    Banned,
+    #[error("this room is closed; `jam create NAME` makes a new one")]
+    RoomClosed,
+    #[error("only {} may do this here", .0.and_above())]
+    NeedsRole(Role),
+    #[error("your invite does not allow this; ask a DJ, or somebody with an account")]
+    NotInInvite,
+    #[error("only the person who added a song may write its note")]
+    NotOwnSong,
+    #[error("the owner stays in the room; hand it over first with `jam role PERSON owner`")]
+    OwnerStays,
+    #[error("this person is banned from the room; run `jam unban` first")]
+    UnbanFirst,
+    #[error(
+        "the owner and the members of a private room need logins; `jam register` makes an account"
+    )]
+    PrivateNeedsLogins,
+    #[error("an account has one personal room, among those that it made")]
+    OnePersonalRoom,
+    #[error("a guest may have {0} waiting here; wait until a song of yours begins, or ask a DJ")]
+    TooManyWaiting(u16),
+    #[error(
+        "with fair turns or a limit of waiting songs, a queue has {COUNTED_ENTRIES_MAX} entries at most; remove some first"
+    )]
+    TooLongToCount,
+    #[error("your quota is {1} {0}; close rooms or remove songs that you don't need")]
+    OverQuota(&'static str, usize),
+    #[error("you may add songs to none of your rooms; ask an owner for another role")]
     ListensOnly,
     #[error("the access token has expired; get a new one with the refresh token")]
     TokenExpired,
@@ -74,11 +103,15 @@ impl Denial {
             | Self::NeedsOperator
             | Self::NeedsNode
             | Self::NeedsInvite
-            | Self::NotInvited
             | Self::Claimed
             | Self::OwnAccount
             | Self::LastOperator => ErrorCode::Forbidden,
-            Self::ListensOnly => ErrorCode::NotAllowed,
+            Self::NotInvited | Self::Banned => ErrorCode::NotMember,
+            Self::RoomClosed => ErrorCode::RoomClosed,
+            Self::ListensOnly | Self::NeedsRole(_) | Self::NotInInvite | Self::NotOwnSong => {
+                ErrorCode::NotAllowed
+            }
+            Self::OwnerStays | Self::UnbanFirst | Self::PrivateNeedsLogins => ErrorCode::Invalid,
             Self::TokenExpired => ErrorCode::TokenExpired,
             Self::Behind => ErrorCode::Behind,
             Self::LoggedOut | Self::Stolen => ErrorCode::LoggedOut,
@@ -88,7 +121,12 @@ impl Denial {
             Self::PersonUnknown => ErrorCode::PersonUnknown,
             Self::RoomUnknown => ErrorCode::RoomUnknown,
             Self::TrackGone => ErrorCode::TrackGone,
-            Self::Full(..) | Self::TooManyInvites => ErrorCode::Limit,
+            Self::Full(..)
+            | Self::TooManyInvites
+            | Self::OnePersonalRoom
+            | Self::TooManyWaiting(_)
+            | Self::TooLongToCount
+            | Self::OverQuota(..) => ErrorCode::Limit,
         }
     }
 }

@@ -154,6 +154,10 @@ error_codes! {
 
     /// There is no such room.
     RoomUnknown = "room_unknown", Refused, NotFound;
+    /// The room was closed, or has expired.
+    RoomClosed = "room_closed", Refused, NotFound;
+    /// The caller may not enter the room: not invited, kicked or banned.
+    NotMember = "not_member", Refused, PermissionDenied;
     /// The code of a new room is taken.
     RoomExists = "room_exists", Refused;
     /// There is no such entry in the queue.

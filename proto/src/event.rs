@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::author::Author;
 use crate::ids::{EntryId, Revision, RoomCode, TrackId};
 use crate::loudness::Gain;
+use crate::rules::{MemberChange, Setting};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::v1::Track;
 
@@ -219,4 +220,31 @@ pub enum EventKind {
         /// it names this one from now on.
         now: Author,
     },
+    /// Somebody voted to skip the current song. With enough votes it is skipped.
+    Voted {
+        /// The current entry.
+        entry: EntryId,
+        /// How many people have voted, this one included.
+        votes: u32,
+        /// How many are enough.
+        needed: u32,
+    },
+    /// An entry has another note.
+    Noted {
+        /// The entry of the queue.
+        entry: EntryId,
+        /// Empty: it has none.
+        text: String,
+    },
+    /// A setting has another value.
+    Configured(Setting),
+    /// A person's place in the room changed. By the person themselves: they came by an invite, or left.
+    MemberChanged {
+        /// Whose.
+        person: Author,
+        /// How.
+        change: MemberChange,
+    },
+    /// The room ended, and falls silent. By the cluster: it expired. No event follows.
+    Closed,
 }

@@ -39,8 +39,10 @@ impl FeatureLevel {
     pub const ORDERED: Self = Self(5);
     /// Accounts, guests, devices and invites.
     pub const PEOPLE: Self = Self(6);
+    /// Rooms have members, settings, votes and notes, and they end. People have quotas.
+    pub const RULES: Self = Self(7);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(6);
+    pub const CURRENT: Self = Self(7);
 }
 
 impl fmt::Display for FeatureLevel {
@@ -65,7 +67,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::RaiseLevel(raise) => FeatureLevel(raise.level),
         Op::TimeMark(_) | Op::MarkLost(_) => FeatureLevel::GUARDED,
         Op::People(_) => FeatureLevel::PEOPLE,
-        Op::Command(command) if !command.device.is_empty() => FeatureLevel::PEOPLE,
+        Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
         Op::Command(command) => needed_by(command),
         Op::RegisterTrack(register) if has_album_artist(register) => FeatureLevel::NAMED,
@@ -83,6 +85,11 @@ pub fn needed(op: &Op) -> FeatureLevel {
 
 fn needed_by(command: &log::RoomCommand) -> FeatureLevel {
     match command.command.as_ref().and_then(|command| command.kind.as_ref()) {
+        Some(
+            Kind::Vote(_) | Kind::Note(_) | Kind::Configure(_) | Kind::Member(_) | Kind::Close(_),
+        ) => FeatureLevel::RULES,
+        _ if command.private => FeatureLevel::RULES,
+        _ if !command.device.is_empty() => FeatureLevel::PEOPLE,
         Some(Kind::Jump(_) | Kind::Shuffle(_) | Kind::Repeat(_)) => FeatureLevel::ORDERED,
         Some(Kind::Enqueue(enqueue)) if !enqueue.title.is_empty() => FeatureLevel::NAMED,
         _ => FeatureLevel::FIRST,

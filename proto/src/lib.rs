@@ -59,6 +59,7 @@
 //!
 //! - [`wire`]: the messages, as generated from `wire/*.proto`; [`convert`] parses them once, at the edge.
 //! - [`room`]: a room, as above; [`command`] and [`event`] are what goes in and comes out.
+//! - [`rules`]: the roles and settings of a room; [`room::may`] judges by them.
 //! - [`shard`]: the rooms, sessions and tracks of one Raft group, as a function of its log.
 //! - [`people`]: accounts, guests, devices and invites, and who may do what.
 //! - [`error_code`]: why something was not done, as nodes, clients and judges call it.
@@ -71,6 +72,7 @@ pub mod author;
 mod codec;
 pub mod command;
 pub mod convert;
+pub mod denial;
 pub mod error_code;
 pub mod event;
 pub mod ids;
@@ -83,6 +85,7 @@ pub mod planted;
 pub mod quality;
 pub mod rate;
 pub mod room;
+pub mod rules;
 pub mod shard;
 pub mod sync;
 pub mod time;

@@ -76,3 +76,36 @@ pub const INVITE_USES_MAX: u32 = 1_000;
 pub const INVITE_SECS_MAX: u32 = 90 * 24 * 3600;
 /// Pairs of a track and a person who uploaded it.
 pub const UPLOADS_MAX: usize = TRACKS_MAX;
+/// Rooms whose invites one account has followed.
+pub const ACCOUNT_ROOMS_MAX: usize = 200;
+/// Members of a room, and people who are banned from it, each.
+pub const MEMBERS_MAX: usize = 2_000;
+/// Invites to one room, above which only accounts make more.
+pub const ROOM_INVITES_MAX: usize = 50;
+/// Entries in a queue with fair turns or a limit of waiting songs. Each edit of such a queue looks at all of it.
+pub const COUNTED_ENTRIES_MAX: usize = 1_000;
+/// Characters in a note.
+pub const NOTE_CHARS_MAX: usize = 140;
+/// Notes in a queue.
+pub const NOTES_MAX: usize = 500;
+/// Closed rooms whose codes are remembered.
+pub const CLOSED_ROOMS_MAX: usize = ROOMS_MAX;
+
+/// What one person may make the cluster hold.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Quota {
+    /// Rooms that they made, and that are not closed.
+    pub rooms: usize,
+    /// Entries that they added, in all queues and histories.
+    pub entries: usize,
+    /// Songs that they uploaded, and that the cluster still has.
+    pub uploads: usize,
+    /// GiB of these songs.
+    pub upload_gib: usize,
+}
+
+/// Of a guest.
+pub const GUEST_QUOTA: Quota = Quota { rooms: 0, entries: 1_000, uploads: 200, upload_gib: 4 };
+/// Of an account that is no operator.
+pub const ACCOUNT_QUOTA: Quota =
+    Quota { rooms: 100, entries: 50_000, uploads: 10_000, upload_gib: 100 };

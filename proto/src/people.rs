@@ -5,9 +5,9 @@
 
 mod accounts;
 mod change;
-mod denial;
 mod devices;
 mod invites;
+mod joining;
 mod person;
 pub mod rights;
 pub mod secrets;
@@ -18,13 +18,15 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use crate::author::Author;
+pub use crate::denial::Denial;
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode, TrackId};
 use crate::limits;
+use crate::room::Room;
+pub use crate::rules::Role;
 use crate::time::SharedTime;
 pub use change::{Actor, Change, NewDevice, Purpose, Request};
-pub use denial::Denial;
 pub use invites::Invite;
-pub use person::{Device, Kind, Membership, Name, Person, Role};
+pub use person::{Device, Kind, Membership, Name, Person};
 
 /// All people of a cluster. A clone shares all that it holds.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -51,12 +53,24 @@ pub(crate) struct NameChange {
     pub rooms: Option<Vec<RoomCode>>,
 }
 
+/// What a request means for rooms.
+#[derive(Default)]
+pub(crate) struct Effects {
+    pub names: Vec<NameChange>,
+    /// Somebody has followed an invite, and gets a role.
+    pub joined: Option<(RoomCode, Author, Role)>,
+}
+
+/// The rooms, whose rules judge invites. `None`: below [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).
+pub(crate) type RuledRooms<'a> = Option<&'a OrdMap<RoomCode, Arc<Room>>>;
+
 /// One request while it is applied.
 struct Applying<'a> {
     state: &'a mut People,
     actor: Actor,
     now: SharedTime,
-    names: Vec<NameChange>,
+    rooms: RuledRooms<'a>,
+    effects: Effects,
 }
 
 impl People {
@@ -105,10 +119,12 @@ impl People {
         &mut self,
         request: Request,
         now: SharedTime,
-    ) -> (Result<(), Denial>, Vec<NameChange>) {
-        let mut applying = Applying { state: self, actor: request.actor, now, names: Vec::new() };
+        rooms: RuledRooms<'_>,
+    ) -> (Result<(), Denial>, Effects) {
+        let mut applying =
+            Applying { state: self, actor: request.actor, now, rooms, effects: Effects::default() };
         applying.end_idle_devices();
-        (applying.change(request.change), applying.names)
+        (applying.change(request.change), applying.effects)
     }
 
     /// The cluster does not have a track any more.
@@ -120,7 +136,7 @@ impl People {
         }
     }
 
-    fn person_of(&self, actor: Actor) -> Option<&Person> {
+    pub(crate) fn person_of(&self, actor: Actor) -> Option<&Person> {
         match actor {
             Actor::Device(device) => self.of_device(device),
             Actor::Anonymous | Actor::Admin => None,

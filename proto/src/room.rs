@@ -11,31 +11,45 @@
 //!
 //! What a room repeats comes about in the same way, without an event (`rounds`).
 
+mod action;
 mod authors;
 mod following;
 mod judge;
 mod level;
 mod look;
+mod members;
+mod notes;
 mod parts;
 mod queue;
 mod queue_view;
+mod rights;
 mod rounds;
+mod rules;
 mod shuffle;
 #[cfg(test)]
 mod tests;
 mod timeline;
+mod turnover;
+mod turns;
+mod votes;
 mod wire;
 
 use std::collections::VecDeque;
 
 use crate::author::Author;
 use crate::event::{Entry, Event, EventKind, Repeat};
-use crate::ids::{EntryId, Revision, RoomCode, TrackId};
+use crate::ids::{EntryId, Revision, RoomCode};
 use crate::time::{Flicks, SharedTime};
+pub use action::{Action, LastAction};
 pub use parts::Parts;
 use queue::Queue;
+pub use rights::may;
+use rules::Rules;
 use timeline::{Piece, Timeline};
 pub use timeline::{Span, Spans};
+pub(crate) use turnover::{Turnover, Usage};
+pub use turns::Turn;
+pub use votes::Votes;
 
 /// One room. Nodes and clients hold the same type and fold the same events.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,6 +70,7 @@ pub struct Room {
     round: Option<EntryId>,
     last_action: Option<LastAction>,
     stopped: Option<LastAction>,
+    rules: Rules,
 }
 
 /// An entry of the history.
@@ -64,45 +79,6 @@ struct Played {
     entry: Entry,
     /// As which it was queued again, if it was.
     again: Option<EntryId>,
-}
-
-/// The tracks of entries that came to be queued or remembered, and of those that are so no longer: one for each entry.
-#[derive(Debug, Default)]
-pub(crate) struct Turnover {
-    pub came: Vec<TrackId>,
-    pub gone: Vec<TrackId>,
-}
-
-/// Who last changed what sounds or clears the way for it, and how.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LastAction {
-    /// Who; empty: the cluster itself.
-    pub by: Author,
-    /// What they did.
-    pub what: Action,
-    /// From when on it could be heard.
-    pub at: SharedTime,
-}
-
-/// What someone did to a room.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Action {
-    /// Started the clock.
-    Played,
-    /// Stopped it.
-    Paused,
-    /// The cluster stopped it: nobody had listened for a minute.
-    PausedNobodyListening,
-    /// Ended a song early.
-    Skipped,
-    /// Moved within a song.
-    Sought,
-    /// Went to the song before.
-    WentBack,
-    /// Took an entry out.
-    Removed,
-    /// Took all upcoming entries out.
-    Cleared,
 }
 
 /// What sounds at one instant.
@@ -148,6 +124,7 @@ impl Room {
             round: None,
             last_action: None,
             stopped: None,
+            rules: Rules::default(),
         })
     }
 
@@ -172,7 +149,7 @@ impl Room {
             self.resume(floor.clamp(self.last_effective, at), at, turnover);
         }
         self.play_on(at, turnover);
-        let action = self.change(&event.kind, at, turnover).map(|what| LastAction {
+        let action = self.change(event, at, turnover).map(|what| LastAction {
             by: event.by.clone(),
             what,
             at,
@@ -183,6 +160,8 @@ impl Room {
             _ => {}
         }
         self.last_action = action.or(self.last_action.take());
+        self.take_turns(&event.kind);
+        self.drop_past_notes();
         self.revision = event.revision;
         self.last_effective = at;
         self.timeline.prune(event.stamp);
@@ -219,14 +198,9 @@ impl Room {
         }
     }
 
-    /// What `kind` changes at `at`, up to which the room has played on.
-    fn change(
-        &mut self,
-        kind: &EventKind,
-        at: SharedTime,
-        turnover: &mut Turnover,
-    ) -> Option<Action> {
-        match kind {
+    /// What an event changes at `at`, up to which the room has played on.
+    fn change(&mut self, event: &Event, at: SharedTime, turnover: &mut Turnover) -> Option<Action> {
+        match &event.kind {
             EventKind::Created { .. } | EventKind::EpochBumped { .. } => None,
             EventKind::Renamed { name } => {
                 self.name.clone_from(name);
@@ -237,7 +211,7 @@ impl Room {
                 None
             }
             EventKind::Enqueued { entry, before } => {
-                turnover.came.push(entry.track);
+                turnover.came.push(entry.usage());
                 self.enqueue(entry.clone(), *before, at);
                 None
             }
@@ -249,11 +223,7 @@ impl Room {
                 self.level_around(to);
                 None
             }
-            EventKind::Cleared => {
-                turnover.gone.extend(self.upcoming.iter().map(|entry| entry.track));
-                self.upcoming.clear();
-                Some(Action::Cleared)
-            }
+            EventKind::Cleared => Some(self.clear(turnover)),
             EventKind::Played => {
                 self.set_clock(at, true);
                 Some(Action::Played)
@@ -274,7 +244,27 @@ impl Room {
                 self.set_repeat(*repeat);
                 None
             }
+            EventKind::Voted { entry, votes, needed } if votes >= needed => {
+                self.skip(*entry, at, turnover)
+            }
+            EventKind::Voted { .. }
+            | EventKind::Noted { .. }
+            | EventKind::Configured(_)
+            | EventKind::MemberChanged { .. } => {
+                self.change_rules(event);
+                None
+            }
+            EventKind::Closed => {
+                self.clear(turnover);
+                self.remove(self.current_id()?, at, turnover)
+            }
         }
+    }
+
+    fn clear(&mut self, turnover: &mut Turnover) -> Action {
+        turnover.gone.extend(self.upcoming.iter().map(|entry| entry.usage()));
+        self.upcoming.clear();
+        Action::Cleared
     }
 
     fn remove(
@@ -284,12 +274,12 @@ impl Room {
         turnover: &mut Turnover,
     ) -> Option<Action> {
         if let Some(current) = self.current().filter(|current| current.id == entry) {
-            turnover.gone.push(current.track);
+            turnover.gone.push(current.usage());
             let next = self.upcoming.pop_front();
             self.continue_with(at, next);
         } else {
             let (index, removed) = self.upcoming.remove(entry)?;
-            turnover.gone.push(removed.track);
+            turnover.gone.push(removed.usage());
             self.level_around(index);
         }
         Some(Action::Removed)
@@ -353,6 +343,8 @@ impl Room {
 
     /// Makes `entry` current, from its start.
     fn continue_with(&mut self, at: SharedTime, entry: Option<Entry>) {
+        self.count_turn(at);
+        self.rules.votes = Votes::default();
         let playing = self.timeline.last().playing;
         self.timeline.push(Piece { from: at, entry, position: Flicks::ZERO, playing });
         self.name_round();
@@ -368,13 +360,11 @@ impl Room {
         self.timeline.last().entry.as_ref()
     }
 
-    fn current_id(&self) -> Option<EntryId> {
-        self.current().map(|entry| entry.id)
+    fn is_queued(&self, entry: EntryId) -> bool {
+        self.current_id() == Some(entry) || self.upcoming.contains(entry)
     }
 
-    /// The track of each entry that is queued, current or remembered.
-    pub(crate) fn tracks(&self) -> impl Iterator<Item = TrackId> {
-        let known = self.history().chain(self.current()).map(|entry| entry.track);
-        known.chain(self.upcoming.iter().map(|entry| entry.track))
+    fn current_id(&self) -> Option<EntryId> {
+        self.current().map(|entry| entry.id)
     }
 }

@@ -4,11 +4,15 @@
 //! decides. Each entry gets a *stamp* above the one before, and a room's entries take effect in
 //! their order: `effective_at` never falls.
 
+mod commands;
 mod derived;
+mod lifetimes;
 mod lost;
 mod nodes;
 mod opening;
 mod people;
+mod quotas;
+mod rights;
 mod sessions;
 mod stamps;
 mod tracks;
@@ -22,21 +26,22 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use crate::author::Author;
-use crate::command::{Command, Rejection, Reply, RoomCommand};
+use crate::command::Reply;
 use crate::convert::{Malformed, within_range};
 use crate::event::{Event, EventKind, Song};
-use crate::ids::{ContentHash, DeviceId, Origin, Revision, RoomCode, SessionId, TrackId};
+use crate::ids::{ContentHash, Origin, RoomCode, SessionId, TrackId};
 use crate::level::{self, FeatureLevel};
-use crate::limits;
 use crate::people::{Denial, People};
 use crate::room::{Room, Turnover};
 use crate::sync::Succession;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1 as log;
 use crate::wire::v1::Track;
+use lifetimes::Lifetimes;
 use log::log_entry::Op;
+use quotas::Holdings;
 pub use sessions::Evicted;
-use sessions::{Admission, Sessions};
+use sessions::Sessions;
 use stamps::Times;
 use uses::Uses;
 
@@ -52,6 +57,8 @@ pub struct Shard {
     epoch: log::ClockEpoch,
     succession: Succession,
     rooms: OrdMap<RoomCode, Arc<Room>>,
+    lifetimes: Lifetimes,
+    holdings: Holdings,
     sessions: Sessions,
     people: People,
     tracks: OrdMap<TrackId, Arc<Track>>,
@@ -74,7 +81,7 @@ pub struct Shard {
 pub struct Applied {
     /// For the one who proposed it.
     pub outcome: Outcome,
-    /// What watchers of each room hear. Only an epoch bump, a lost track and a changed name touch more than one room.
+    /// What watchers of each room hear. A command touches one room at most.
     pub events: Vec<(RoomCode, Vec<Event>)>,
     /// Bytes that nobody needs any more: a track's own, and what was made of it.
     pub gone: Vec<ContentHash>,
@@ -126,7 +133,7 @@ impl Shard {
         let stated = FeatureLevel(entry.level);
         let applied = match &entry.op {
             Some(op) if level::needed(op) > stated => Err(Malformed::Contradiction("its level")),
-            Some(Op::RaiseLevel(raise)) => Ok(Applied::only(self.raise_level(raise))),
+            Some(Op::RaiseLevel(raise)) => Ok(self.raise_level(raise, times)),
             Some(_) if stated > self.level => Err(Malformed::Contradiction("its level")),
             Some(Op::OpenSession(open)) => self.open_session(open, times.aged),
             Some(Op::Command(command)) => self.command(command, times),
@@ -140,138 +147,45 @@ impl Shard {
             Some(Op::ReplaceNode(replace)) => self.replace_node(replace).map(Applied::only),
             Some(Op::MarkLost(mark)) => self.mark_lost(mark, times),
             Some(Op::People(change)) => self.change_people(change, times),
+            Some(Op::MarkHeard(mark)) => self.mark_heard(mark, times),
+            Some(Op::ExpireRoom(expire)) => self.expire(expire, times),
             Some(Op::TimeMark(log::TimeMark {})) => Ok(Applied::only(Outcome::Nothing)),
             None => Err(Malformed::Missing("the operation")),
         };
         applied.unwrap_or_else(|_| Applied::only(Outcome::Nothing))
     }
 
-    fn raise_level(&mut self, raise: &log::RaiseLevel) -> Outcome {
+    fn raise_level(&mut self, raise: &log::RaiseLevel, times: Times) -> Applied {
+        let had_rules = self.has_rules();
         self.level = self.level.max(FeatureLevel(raise.level));
-        Outcome::Level(self.level)
+        let mut applied = Applied::only(Outcome::Level(self.level));
+        if self.has_rules() && !had_rules {
+            self.rooms.keys().for_each(|code| self.lifetimes.mark_used(code, times.aged));
+            applied.events = self.make_guests_members(times);
+        }
+        applied
     }
 
-    fn command(&mut self, command: &log::RoomCommand, times: Times) -> Result<Applied, Malformed> {
-        let request = RoomCommand::from_wire(command)?;
-        let device = DeviceId::optional(&command.device)?;
-        self.sessions.expire(times.aged, Some(request.session));
-        let user = match self.admit(&request, device) {
-            Admission::New(user) => user,
-            Admission::Repeated(reply) => return Ok(Applied::only(Outcome::Command(reply))),
-            Admission::Refused(rejection) => {
-                let reply = self.rejected(&request.room, rejection, times);
-                return Ok(Applied::only(Outcome::Command(reply)));
-            }
-        };
-        let (reply, event) = match &request.command {
-            _ if !self.may_send(&user, &request) => {
-                (self.rejected(&request.room, Rejection::NotAllowed, times), None)
-            }
-            Command::Create { name } => self.create(&request.room, name, &user, times),
-            command => self.edit(&request.room, command, &user, times),
-        };
-        let events = event.map(|event| (request.room.clone(), vec![event])).into_iter().collect();
-        self.sessions.settle(request, reply.clone(), times.aged);
-        Ok(Applied { events, ..Applied::only(Outcome::Command(reply)) })
+    fn has_rules(&self) -> bool {
+        self.level >= FeatureLevel::RULES
     }
 
-    fn rejected(&self, code: &RoomCode, rejection: Rejection, times: Times) -> Reply {
-        let room = self.room(code);
-        Reply {
-            revision: room.map_or(Revision(0), |room| room.revision()),
-            effective_at: room.map_or(times.audible, |room| times.effective_in(room)),
-            entry: None,
-            rejection: Some(rejection),
+    /// Gives a room its next event, and keeps true all that is counted of rooms.
+    fn append(&mut self, code: &RoomCode, kind: EventKind, by: &Author, times: Times) -> Event {
+        let room = Arc::make_mut(self.rooms.get_mut(code).expect("the caller has found the room"));
+        let (before, mut turnover) = (weight::of(room), Turnover::default());
+        let event = room.append(kind, by, times.stamp, times.effective_in(room), &mut turnover);
+        self.held = self.held - before + weight::of(room);
+        self.count(code, &turnover, times.aged);
+        if event.kind == EventKind::Closed {
+            self.remove_room(code, times.aged);
         }
+        event
     }
 
-    fn create(
-        &mut self,
-        code: &RoomCode,
-        name: &str,
-        user: &Author,
-        times: Times,
-    ) -> (Reply, Option<Event>) {
-        let mut reply = Reply {
-            revision: Revision(0),
-            effective_at: times.audible,
-            entry: None,
-            rejection: None,
-        };
-        if let Some(room) = self.rooms.get(code) {
-            reply.revision = room.revision();
-            reply.rejection = Some(Rejection::RoomExists(code.clone()));
-            return (reply, None);
-        }
-        if self.rooms.len() >= limits::ROOMS_MAX {
-            reply.rejection = Some(Rejection::RoomsFull { limit: limits::ROOMS_MAX });
-            return (reply, None);
-        }
-        if let Some(full) = self.is_full(weight::ROOM_BYTES) {
-            reply.rejection = Some(full);
-            return (reply, None);
-        }
-        reply.revision = Revision(1);
-        let created = Event {
-            revision: reply.revision,
-            stamp: times.stamp,
-            effective_at: times.audible,
-            by: user.clone(),
-            kind: EventKind::Created { code: code.clone(), name: name.to_owned() },
-        };
-        let room = Room::begin(&created).expect("a Created event begins a room");
-        self.held += weight::of(&room);
-        self.rooms.insert(code.clone(), Arc::new(room));
-        (reply, Some(created))
-    }
-
-    fn edit(
-        &mut self,
-        code: &RoomCode,
-        command: &Command,
-        user: &Author,
-        times: Times,
-    ) -> (Reply, Option<Event>) {
-        let song = match command {
-            Command::Enqueue { track, title, .. } => self.song(track, title),
-            _ => None,
-        };
-        let own_bytes = song.as_ref().map_or(0, |song| song.own_bytes());
-        let (level, is_full) = (self.level, self.is_full(weight::ENTRY_BYTES + own_bytes));
-        let Some(room) = self.rooms.get_mut(code) else {
-            return (self.rejected(code, Rejection::RoomUnknown(code.clone()), times), None);
-        };
-        let effective_at = match command {
-            // A name makes no sound: nobody needs time to get ready for it.
-            Command::Rename { .. } => times.stamp.max(room.last_effective()),
-            _ => times.effective_in(room),
-        };
-        let mut reply =
-            Reply { revision: room.revision(), effective_at, entry: None, rejection: None };
-        match (room.judge(level, command, user, song, effective_at), is_full) {
-            (Ok(None), _) => (reply, None),
-            (Ok(Some(EventKind::Enqueued { .. })), Some(full)) => {
-                reply.rejection = Some(full);
-                (reply, None)
-            }
-            (Ok(Some(kind)), _) => {
-                let mut turnover = Turnover::default();
-                let before = weight::of(room);
-                let room = Arc::make_mut(room);
-                let event = room.append(kind, user, times.stamp, effective_at, &mut turnover);
-                self.held = self.held - before + weight::of(room);
-                reply.revision = event.revision;
-                if let EventKind::Enqueued { entry, .. } = &event.kind {
-                    reply.entry = Some(entry.id);
-                }
-                self.uses.turn_over(turnover, times.aged);
-                (reply, Some(event))
-            }
-            (Err(rejection), _) => {
-                reply.rejection = Some(rejection);
-                (reply, None)
-            }
-        }
+    fn count(&mut self, code: &RoomCode, turnover: &Turnover, aged: SharedTime) {
+        self.uses.turn_over(code, turnover, aged);
+        self.holdings.turn_over(turnover);
     }
 
     fn begin_epoch(
@@ -287,7 +201,6 @@ impl Shard {
         self.succession = self.succession.followed_by(epoch);
         self.epoch = log::ClockEpoch { epoch: epoch.epoch.max(self.epoch.epoch), ..*epoch };
         let mut applied = Applied::only(Outcome::Epoch);
-        let mut turnover = Turnover::default();
         if bumped {
             // As the stamp was given: its floor may have been cut.
             let floor = within_range(epoch.floor).min(times.stamp);
@@ -299,18 +212,11 @@ impl Shard {
             let sounding = self.rooms().filter(|(_, room)| sounds(room));
             let sounding: Vec<RoomCode> = sounding.map(|(code, _)| code.clone()).collect();
             for code in sounding {
-                let room = self.rooms.get_mut(&code).expect("it was found there");
-                let effective_at = times.effective_in(room);
                 let kind = EventKind::EpochBumped { epoch: epoch.epoch, floor };
-                let before = weight::of(room);
-                let room = Arc::make_mut(room);
-                let event =
-                    room.append(kind, &Author::default(), times.stamp, effective_at, &mut turnover);
-                self.held = self.held - before + weight::of(room);
+                let event = self.append(&code, kind, &Author::default(), times);
                 applied.events.push((code, vec![event]));
             }
         }
-        self.uses.turn_over(turnover, times.aged);
         Ok(applied)
     }
 
@@ -320,7 +226,7 @@ impl Shard {
         times: Times,
     ) -> Result<Applied, Malformed> {
         let code = RoomCode::parse(&pause.room)?;
-        let Some(room) = self.rooms.get_mut(&code) else {
+        let Some(room) = self.room(&code) else {
             return Ok(Applied::only(Outcome::Nothing));
         };
         if room.revision().0 != pause.revision || !room.is_playing() {
@@ -328,12 +234,7 @@ impl Shard {
         }
         let effective_at = times.effective_in(room);
         let kind = EventKind::Paused { nobody_listening: true };
-        let mut turnover = Turnover::default();
-        let before = weight::of(room);
-        let room = Arc::make_mut(room);
-        let event = room.append(kind, &Author::default(), times.stamp, effective_at, &mut turnover);
-        self.held = self.held - before + weight::of(room);
-        self.uses.turn_over(turnover, times.aged);
+        let event = self.append(&code, kind, &Author::default(), times);
         let reply = Reply { revision: event.revision, effective_at, entry: None, rejection: None };
         Ok(Applied { events: vec![(code, vec![event])], ..Applied::only(Outcome::Command(reply)) })
     }

@@ -350,10 +350,18 @@ mod largest {
             ("lost tracks", count(limits::TRACKS_MAX) * (2 + count(id().len()))),
             ("sessions", count(limits::SESSIONS_MAX) * in_list(&session())),
             ("places", (limits::PLACE_MAX + 1) * in_list(&replaced)),
-            ("accounts", count(limits::ACCOUNTS_MAX) * in_list(&person(limits::DEVICES_MAX, 0))),
+            (
+                "accounts",
+                count(limits::ACCOUNTS_MAX)
+                    * in_list(&person(limits::DEVICES_MAX, limits::ACCOUNT_ROOMS_MAX)),
+            ),
             ("guests", count(limits::GUESTS_MAX) * in_list(&person(1, limits::GUEST_ROOMS_MAX))),
             ("uploads", count(limits::UPLOADS_MAX) * (2 + count(id().len()))),
             ("invites", count(limits::INVITES_MAX) * 128),
+            (
+                "last uses and closed rooms",
+                count(limits::ROOMS_MAX * 10 + limits::CLOSED_ROOMS_MAX * 17),
+            ),
             ("the rest", 1024),
         ];
         parts.iter().for_each(|(what, bytes)| println!("{what}: {} MB", bytes / 1_000_000));
@@ -372,7 +380,9 @@ mod largest {
             pieces: vec![piece(); pieces()],
             ..room()
         };
-        assert!(room.encoded_len() <= limits::ROOM_MESSAGE_BYTES_MAX, "{}", room.encoded_len());
+        let rules =
+            (2 * limits::MEMBERS_MAX + limits::COUNTED_ENTRIES_MAX) * 128 + limits::NOTES_MAX * 600;
+        assert!(room.encoded_len() + rules <= limits::ROOM_MESSAGE_BYTES_MAX);
     }
 
     #[test]

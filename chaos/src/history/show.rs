@@ -124,6 +124,7 @@ impl fmt::Display for What {
             Self::Panicked { process, said } => write!(out, "{process} panicked: {said}"),
             Self::Impostor { what, said: Some(said) } => write!(out, "{what} ended: {said}"),
             Self::Impostor { what, said: None } => write!(out, "{what} still runs"),
+            Self::Tried(attempt) => write!(out, "{attempt}"),
             Self::Login(number, step) => write!(out, "login {number}: {step:?}"),
             Self::Damaged { place, what } => write!(out, "disk of n{place} damaged: {what}"),
             Self::Stalled { from_ns, until_ns } => {
@@ -270,6 +271,8 @@ fn op_text(op: Option<&Op>) -> String {
         Some(Op::ClockEpoch(epoch)) => {
             format!("clock epoch {} of node {} in term {}", epoch.epoch, epoch.node, epoch.term)
         }
+        Some(Op::MarkHeard(mark)) => format!("{} is heard", mark.room),
+        Some(Op::ExpireRoom(expire)) => format!("{} expires", expire.room),
         Some(Op::PauseUnheard(pause)) => format!("{} pauses, nobody listens", pause.room),
         Some(Op::ReplaceNode(replace)) => format!("place {} gets a new node", replace.node),
         None => "nothing".to_owned(),

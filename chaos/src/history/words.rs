@@ -16,7 +16,13 @@ pub(super) fn command_text(kind: &Kind) -> String {
     };
     let name = command_name(kind);
     match kind {
-        Kind::Create(_) | Kind::Clear(_) | Kind::Rename(_) | Kind::Shuffle(_) => name.to_owned(),
+        Kind::Create(_) | Kind::Clear(_) | Kind::Rename(_) | Kind::Shuffle(_) | Kind::Close(_) => {
+            name.to_owned()
+        }
+        Kind::Vote(vote) => format!("{name} entry {}", vote.entry),
+        Kind::Note(note) => format!("{name} entry {}", note.entry),
+        Kind::Configure(setting) => format!("{name} {} to {}", setting.name, setting.value),
+        Kind::Member(member) => format!("{name}: {}", member.change),
         Kind::Enqueue(enqueue) => {
             let place = if enqueue.next { "next" } else { "at the end" };
             format!("{name} song {} {place}", Hex(enqueue.track.clone()).short())
@@ -57,6 +63,11 @@ pub(crate) fn command_name(kind: &Kind) -> &'static str {
         Kind::Jump(_) => "jump to",
         Kind::Shuffle(_) => "shuffle the queue",
         Kind::Repeat(_) => "repeat",
+        Kind::Vote(_) => "vote to skip",
+        Kind::Note(_) => "write a note on",
+        Kind::Configure(_) => "set",
+        Kind::Member(_) => "change a member",
+        Kind::Close(_) => "close the room",
     }
 }
 

@@ -223,6 +223,7 @@ impl SimNode {
             renditions: Vec::new(),
             packs_bytes: 1 << 30,
             hot_bytes: 1 << 20,
+            expire_rooms_after: Duration::from_secs(90 * 24 * 3600),
             forget_after: Duration::from_secs(7 * 24 * 3600),
             songs_store: None,
         }

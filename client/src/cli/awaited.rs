@@ -44,14 +44,19 @@ impl Awaited {
             | EventKind::Sought { .. }
             | EventKind::Skipped { .. }
             | EventKind::WentBack { .. }
+            | EventKind::Voted { .. }
             | EventKind::Jumped { .. }
             | EventKind::EpochBumped { .. } => Self::Player,
             EventKind::Enqueued { .. }
             | EventKind::Removed { .. }
             | EventKind::Moved { .. }
+            | EventKind::Noted { .. }
             | EventKind::Cleared
             | EventKind::Shuffled { .. } => Self::Queue,
             EventKind::Created { .. }
+            | EventKind::Configured(_)
+            | EventKind::MemberChanged { .. }
+            | EventKind::Closed
             | EventKind::Renamed { .. }
             | EventKind::AuthorChanged { .. }
             | EventKind::RepeatChanged { .. } => Self::Room,

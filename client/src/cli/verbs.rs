@@ -6,6 +6,7 @@ mod listen;
 mod look;
 mod order;
 pub(super) mod people;
+mod rules;
 
 use std::path::PathBuf;
 
@@ -15,6 +16,7 @@ pub use cluster::ClusterVerb;
 pub use listen::{CalibrateArgs, JoinArgs};
 pub use look::{HistoryArgs, LookArgs, QueueArgs, StatusArgs, WaitArgs};
 pub use order::{MoveArgs, PlayArgs, RepeatArgs};
+pub use rules::RuleVerb;
 
 use super::complete;
 use super::position::SeekTo;
@@ -46,7 +48,7 @@ pub enum Verb {
         #[arg(required = true)]
         name: String,
     },
-    /// List the rooms, those with listeners first
+    /// List your rooms and the listed ones, those with listeners first
     #[command(after_help = "Examples:\n  jam rooms\n  jam rooms friday --limit 5")]
     Rooms(RoomsArgs),
     /// Show what plays now, what comes next, and who listens
@@ -148,12 +150,12 @@ pub enum Verb {
     /// Wait until something happens in the room, and print it
     #[command(
         override_usage = "jam wait [OPTIONS] [ROOM] [EVENT]...",
-        after_help = "Examples:\n  jam wait\n  jam wait song && jam status\n  jam wait ABCD-EFGH-JKMN player queue --for 10m\n\nEvents:\n  song    another song begins\n  player  somebody plays, pauses, skips, seeks or goes back\n  queue   songs are added, moved, shuffled or removed\n  room    the room gets another name, or repeats something else"
+        after_help = "Examples:\n  jam wait\n  jam wait song && jam status\n  jam wait ABCD-EFGH-JKMN player queue --for 10m\n\nEvents:\n  song    another song begins\n  player  somebody plays, pauses, skips, votes, seeks or goes back\n  queue   songs are added, moved, shuffled or removed\n  room    its name, a setting, a member or what it repeats changes, or it is closed"
     )]
     Wait(WaitArgs),
     /// Listen to a room
     #[command(
-        after_help = "Examples:\n  jam join\n  jam join 'https://jam.example.net/j/ABCD-EFGH-JKMN#…' --user Sam     as a guest\n  jam join ABCD-EFGH-JKMN --output wav:heard.wav --headless --for 20s\n\nKeys for everybody in the room: Space pauses, n skips, b goes back, the arrows ← and → move by 10 s.\nKeys for you alone: + and - change the volume, m mutes, i shows details, ? shows all keys, q quits."
+        after_help = "Examples:\n  jam join\n  jam join 'https://jam.example.net/j/ABCD-EFGH-JKMN#…' --user Sam     as a guest\n  jam join ABCD-EFGH-JKMN --output wav:heard.wav --headless --for 20s\n\nKeys for everybody in the room: Space pauses, n skips, v votes to skip, b goes back, the arrows ← and → move by 10 s.\nKeys for you alone: + and - change the volume, m mutes, i shows details, ? shows all keys, q quits."
     )]
     Join(JoinArgs),
     /// List the audio devices for `jam join --output`
@@ -168,6 +170,9 @@ pub enum Verb {
         after_help = "Examples:\n  jam calibrate\n  jam calibrate --output alsa:hw:1 --set 120\n\nThe device clicks at every whole second. With a microphone, jam measures by itself how late the clicks are.\nWithout one, run `jam calibrate --by-ear` on a second machine too, whose device is right, and move the clicks\ntogether with the arrow keys."
     )]
     Calibrate(CalibrateArgs),
+    /// The rules of a room
+    #[command(flatten)]
+    Rule(RuleVerb),
     /// Logins, accounts and invites
     #[command(flatten)]
     Person(people::PersonVerb),
@@ -207,6 +212,7 @@ impl Verb {
             | Self::Completions { .. }
             | Self::Man { .. } => false,
             Self::Person(verb) => verb.changes_something(),
+            Self::Rule(RuleVerb::Room { words }) => words.len() > 1,
             Self::Add(args) => !args.dry_run,
             Self::Cluster(verb) => !matches!(
                 verb,

@@ -2,6 +2,7 @@
 //! hears: if the room has moved on by the time that they take effect, nothing happens and the user hears why.
 
 mod order;
+mod rules;
 
 use jam_proto::command::{Command, Rejection};
 use jam_proto::error_code::ErrorCode;
@@ -230,7 +231,7 @@ impl<'a> Editor<'a> {
             let submitted = session.submit(cluster, STEP, room, command.to_wire()).await;
             let settled = submitted.map_err(|failure| match refused {
                 Some((code, message)) if code == failure.code() => Failure::refused(code, message),
-                _ => failure,
+                _ => rules::with_advice(failure, &view, &command),
             })?;
             Ok((settled, done))
         };

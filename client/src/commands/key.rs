@@ -27,6 +27,7 @@ async fn press(editor: &mut Editor<'_>, pressed: Pressed) -> Result<(), Failure>
     match pressed.key {
         RoomKey::Toggle => editor.toggle().await,
         RoomKey::Skip => editor.skip(pressed.skips).await,
+        RoomKey::Vote => editor.vote(pressed.skips).await,
         RoomKey::Back => editor.back().await,
         RoomKey::Seek { secs } => editor.seek(SeekTo::By(Flicks::from_secs(secs))).await,
     }

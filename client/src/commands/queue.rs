@@ -3,8 +3,9 @@
 use jam_proto::event::Entry;
 use serde_json::Value;
 
+use super::View;
 use super::look::{tell_age, with_age};
-use super::{View, entry_json};
+use super::remarks::Remarks;
 use crate::cli::{HistoryArgs, LookArgs, Options, QueueArgs};
 use crate::error::Failure;
 use crate::fields::EntryField;
@@ -23,7 +24,8 @@ pub(super) async fn queue(
     let entries = view.room.queue_at(view.settled());
     let sounding = view.room.at(view.settled());
     let current = sounding.entry.map(|entry| entry.id);
-    let table = || text::queue(&entries, current, sounding.playing);
+    let remarks = Remarks::of(view);
+    let table = || text::queue(&entries, current, sounding.playing, |entry| remarks.text(entry));
     listing.show(&entries, "the queue is empty; `jam add` puts songs into it", table);
     Ok(())
 }
@@ -37,7 +39,9 @@ pub(super) async fn history(
     let listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
     let mut played = listing.view.room.history_at(listing.view.now());
     played.drain(..played.len().saturating_sub(args.limit.unwrap_or(usize::MAX)));
-    listing.show(&played, "nothing was played yet", || text::queue(&played, None, false));
+    listing.show(&played, "nothing was played yet", || {
+        text::queue(&played, None, false, |_| String::new())
+    });
     Ok(())
 }
 
@@ -67,8 +71,9 @@ impl<'a> Listing<'a> {
         if let Some(format) = self.format {
             entries.iter().for_each(|entry| output.line(format.fill(|field| field.of(entry))));
         } else if output.is_json() {
+            let remarks = Remarks::of(&self.view);
             for entry in entries {
-                output.show(|| with_age(entry_json(entry), self.is_stale, stale_ms), String::new);
+                output.show(|| with_age(remarks.json(entry), self.is_stale, stale_ms), String::new);
             }
         } else if entries.is_empty() {
             output.remark(none);

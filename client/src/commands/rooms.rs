@@ -10,7 +10,8 @@ use jam_proto::wire::v1 as wire;
 use serde_json::{Value, json};
 
 use super::look::{SHOW_STALE, tell_age, unanswered, with_age};
-use super::{View, edit, entry_json};
+use super::remarks::Remarks;
+use super::{View, edit};
 use crate::cli::{Options, RoomsArgs, StatusArgs};
 use crate::error::Failure;
 use crate::fields::{StatusField, repeat_name};
@@ -101,7 +102,7 @@ pub(super) async fn list(
 }
 
 fn room_table(rooms: &[wire::RoomSummary]) -> String {
-    let header = ["CODE", "NAME", "", "SONGS", "LISTENING"].map(str::to_owned).to_vec();
+    let header = ["CODE", "NAME", "", "SONGS", "LISTENING", ""].map(str::to_owned).to_vec();
     let rows = rooms.iter().map(|room| {
         let state = if room.playing { "playing" } else { "paused" };
         vec![
@@ -110,6 +111,7 @@ fn room_table(rooms: &[wire::RoomSummary]) -> String {
             state.to_owned(),
             room.entries.to_string(),
             room.listeners.to_string(),
+            room.expires_in_secs.map(text::expiry).unwrap_or_default(),
         ]
     });
     text::table(&std::iter::once(header).chain(rows).collect::<Vec<_>>())
@@ -122,6 +124,7 @@ fn room_json(room: &wire::RoomSummary) -> Value {
         "playing": room.playing,
         "entries": room.entries,
         "listeners": room.listeners,
+        "expires_in_secs": room.expires_in_secs,
     })
 }
 
@@ -178,7 +181,9 @@ fn status_field(view: &View, field: StatusField) -> String {
 fn status_json(view: &View) -> Value {
     let sounding = view.sounding();
     let entry = sounding.entry.as_ref();
-    let queue: Vec<Value> = view.room.queue_at(view.settled()).iter().map(entry_json).collect();
+    let remarks = Remarks::of(view);
+    let queue: Vec<Value> =
+        view.room.queue_at(view.settled()).iter().map(|entry| remarks.json(entry)).collect();
     let listeners: Vec<Value> = view.reply.listeners.iter().map(listener_json).collect();
     json!({
         "room": view.room.code().as_str(),
@@ -198,6 +203,7 @@ fn status_json(view: &View) -> Value {
         "leader": view.reply.leader,
         "term": view.reply.term,
         "epoch": view.reply.epoch,
+        "expires_in_secs": view.reply.expires_in_secs,
         "queue": queue,
         "listeners": listeners,
     })
@@ -226,6 +232,8 @@ fn why_silent(view: &View) -> Option<String> {
 fn status_text(view: &View) -> String {
     let sounding = view.sounding();
     let mut out = format!("{}  {}\n", text::clean(view.room.name()), view.room.code());
+    let remarks = Remarks::of(view);
+    out += &text::expiry_line(view.reply.expires_in_secs);
     match (&sounding.entry, why_silent(view)) {
         (Some(entry), why) => {
             let mark = if sounding.playing { "▶" } else { "⏸" };
@@ -235,6 +243,10 @@ fn status_text(view: &View) -> String {
                 text::entry_song(entry),
                 text::clean(&entry.added_by)
             );
+            let remark = remarks.text(entry.id);
+            if !remark.is_empty() {
+                out += &format!("  {remark}\n");
+            }
             if let Some(why) = why {
                 out += &format!("  silent: {why}\n");
             }
@@ -255,7 +267,7 @@ fn status_text(view: &View) -> String {
         out += &format!(
             "\nNext ({}):\n{}\n",
             text::count(upcoming.len(), "song"),
-            text::queue(&upcoming, None, false)
+            text::queue(&upcoming, None, false, |entry| remarks.text(entry))
         );
     }
     out += "\n";

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use futures_util::FutureExt;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::{Entry, Event, EventKind};
 use jam_proto::room::Room;
@@ -77,9 +78,11 @@ async fn next(
         reporter,
     });
     let waiting = Waiting { awaited, room, clock, patience, news };
+    let mut happened = std::pin::pin!(waiting.happened(target, known));
     tokio::select! {
-        happened = waiting.happened(target, known) => happened,
-        refused = follower.run() => Err(refused),
+        happened = &mut happened => happened,
+        // The last event of a room comes together with the end of its stream.
+        refused = follower.run() => happened.now_or_never().unwrap_or(Err(refused)),
     }
 }
 

@@ -40,6 +40,8 @@ pub enum RoomKey {
     Skip,
     /// Goes back to the previous song.
     Back,
+    /// A vote to skip the current song.
+    Vote,
     /// Moves within the song, ahead or back.
     Seek {
         /// How far.
@@ -49,7 +51,7 @@ pub enum RoomKey {
 
 /// What `?` shows.
 pub(super) const HELP: [&str; 2] = [
-    "  for everybody: Space pause or play · n next · b back · ← → 10 s back or ahead",
+    "  for everybody: Space pause or play · n next · v vote · b back · ← → 10 s",
     "  for you: + - volume · m mute · i details · ? keys · Ctrl-Z suspend · q quit",
 ];
 
@@ -109,6 +111,7 @@ pub(crate) fn meaning(event: &Event) -> Option<Key> {
     Some(match key.code {
         KeyCode::Char(' ' | 'p' | 'P') => Key::Room(RoomKey::Toggle),
         KeyCode::Char('n' | 'N' | '>') => Key::Room(RoomKey::Skip),
+        KeyCode::Char('v' | 'V') => Key::Room(RoomKey::Vote),
         KeyCode::Char('b' | 'B' | '<') => Key::Room(RoomKey::Back),
         KeyCode::Left => Key::Room(RoomKey::Seek { secs: -STEP_SECS }),
         KeyCode::Right => Key::Room(RoomKey::Seek { secs: STEP_SECS }),

@@ -1,13 +1,14 @@
 //! What happens, in words or as JSON lines.
 
+mod events;
 mod status;
 
-use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::EntryId;
 use jam_proto::room::Room;
 use jam_proto::sync::clock_follower::Moved;
 use serde_json::{Value, json};
 
+pub(crate) use self::events::{event_json, event_text};
 use super::followed;
 use super::outage::{NEWS_AFTER_NS, Outage};
 use super::unheard::unheard;
@@ -178,73 +179,6 @@ impl Notices {
     fn say_if(&self, is_told: bool, value: Value, words: String) -> Vec<String> {
         if self.json || is_told { vec![self.say(value, words)] } else { Vec::new() }
     }
-}
-
-/// An event in words.
-pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
-    let who = if event.by.is_empty() { "the cluster".to_owned() } else { text::clean(&event.by) };
-    let song = |id: &EntryId| {
-        let entry = room.and_then(|room| room.entry(*id));
-        entry.as_ref().map_or_else(|| format!("entry {id}"), text::entry_song)
-    };
-    match &event.kind {
-        EventKind::Created { name, .. } => format!("{who} made the room {}", text::clean(name)),
-        EventKind::Enqueued { entry, .. } => format!("{who} added {}", text::entry_song(entry)),
-        EventKind::Removed { entry } => format!("{who} removed {}", song(entry)),
-        EventKind::Moved { entry, .. } => format!("{who} moved {}", song(entry)),
-        EventKind::Cleared => format!("{who} cleared the queue"),
-        EventKind::Played => format!("{who} pressed play"),
-        EventKind::Paused { nobody_listening: true } => {
-            "paused: nobody had listened for a minute".to_owned()
-        }
-        EventKind::Paused { nobody_listening: false } => format!("{who} paused"),
-        EventKind::Sought { position, .. } => format!("{who} moved to {}", text::clock(*position)),
-        EventKind::Skipped { entry } => format!("{who} skipped {}", song(entry)),
-        EventKind::WentBack { entry } => format!("{who} went back to {}", song(entry)),
-        EventKind::Renamed { name } => format!("{who} named the room {}", text::clean(name)),
-        EventKind::AuthorChanged { now, .. } => {
-            format!("somebody is called {} now", text::clean(now))
-        }
-        EventKind::Jumped { entry } => format!("{who} went on with {}", song(entry)),
-        EventKind::Shuffled { .. } => format!("{who} shuffled the queue"),
-        EventKind::RepeatChanged { repeat } => format!("{who} {}", text::repeating(*repeat)),
-        EventKind::EpochBumped { epoch, .. } => {
-            format!("the cluster's clock began anew (epoch {epoch})")
-        }
-    }
-}
-
-/// An event for programs.
-pub(crate) fn event_json(event: &Event) -> Value {
-    let (what, entry) = match &event.kind {
-        EventKind::Created { .. } => ("created", None),
-        EventKind::Enqueued { entry, .. } => ("enqueued", Some(entry.id)),
-        EventKind::Removed { entry } => ("removed", Some(*entry)),
-        EventKind::Moved { entry, .. } => ("moved", Some(*entry)),
-        EventKind::Cleared => ("cleared", None),
-        EventKind::Played => ("played", None),
-        EventKind::Paused { .. } => ("paused", None),
-        EventKind::Sought { entry, .. } => ("sought", Some(*entry)),
-        EventKind::Skipped { entry } => ("skipped", Some(*entry)),
-        EventKind::WentBack { entry } => ("went_back", Some(*entry)),
-        EventKind::EpochBumped { .. } => ("epoch_bumped", None),
-        EventKind::Renamed { .. } => ("renamed", None),
-        EventKind::Jumped { entry } => ("jumped", Some(*entry)),
-        EventKind::AuthorChanged { .. } => ("author_changed", None),
-        EventKind::Shuffled { .. } => ("shuffled", None),
-        EventKind::RepeatChanged { .. } => ("repeat", None),
-    };
-    let mut value = json!({
-        "event": what,
-        "by": event.by.name(),
-        "entry": entry.map(|entry| entry.0),
-        "revision": event.revision.0,
-        "effective_at_ns": event.effective_at.as_nanos(),
-    });
-    if let EventKind::Created { name, .. } | EventKind::Renamed { name } = &event.kind {
-        value["name"] = json!(name);
-    }
-    value
 }
 
 #[cfg(test)]

@@ -189,7 +189,7 @@ impl AccountsService {
         }
         self.directory.limits.own_walks.take(who.person())?;
         // A guest has few rooms.
-        if who.only_rooms()?.is_some() { Ok(()) } else { self.directory.limits.walks.take(()) }
+        if who.is_guest()? { Ok(()) } else { self.directory.limits.walks.take(()) }
     }
 
     async fn current(&self) -> Result<Shard, ApiError> {

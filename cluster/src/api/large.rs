@@ -4,8 +4,9 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
-use jam_proto::ids::RoomCode;
+use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::room::{Parts, Room};
+use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::{ListRoomsReply, RoomSummary};
 use jam_world::World;
@@ -15,6 +16,7 @@ use tokio::sync::Semaphore;
 use super::encodings::Encodings;
 use crate::answers::{Message, cut};
 use crate::charge::passed_to_thread;
+use crate::expiry::Expiry;
 use crate::lines::Line;
 use crate::presence::Presence;
 
@@ -55,7 +57,7 @@ impl AnswerEncoder {
         field: u8,
         rest: Vec<u8>,
     ) -> io::Result<Option<(Arc<Room>, Message)>> {
-        let Some(entries) = find().map(|room| room.entries_kept()) else { return Ok(None) };
+        let Some(entries) = find().map(|room| room.items_kept()) else { return Ok(None) };
         // Who waits for room keeps no state that others have gone on from.
         let source = line.source(ANSWER_BYTES + entries * ENTRY_BYTES + rest.len()).await;
         let Some(room) = find() else { return Ok(None) };
@@ -73,7 +75,7 @@ impl AnswerEncoder {
         &self,
         room: &Arc<Room>,
     ) -> io::Result<(usize, Box<dyn Iterator<Item = Bytes> + Send>)> {
-        if room.entries_kept() < MEASURED_AT_ONCE {
+        if room.items_kept() < MEASURED_AT_ONCE {
             let parts = Parts::new(room.clone());
             let length = parts.encoded_len();
             return Ok((length, Box::new(parts.map(|part| part.encode_to_vec().into()))));
@@ -99,9 +101,11 @@ impl AnswerEncoder {
     }
 }
 
-/// A list of rooms. `stale_ms`: for how long no leader was heard, if none is.
-pub fn list<'a>(
-    rooms: impl Iterator<Item = (&'a RoomCode, &'a Room)>,
+/// The rooms that a person is shown. `stale_ms`: for how long no leader was heard, if none is.
+pub fn list(
+    state: &Shard,
+    person: Option<PersonId>,
+    expiry: Expiry,
     now: SharedTime,
     presence: &Presence,
     stale_ms: Option<u64>,
@@ -112,8 +116,9 @@ pub fn list<'a>(
         playing: room.is_playing(),
         entries: count(room.queue_len_at(now)),
         listeners: count(presence.count(code)),
+        expires_in_secs: expiry.warning(state, code, now),
     };
-    let rooms = rooms.take(ROOMS_LISTED_MAX).map(summary).collect();
+    let rooms = state.rooms_shown_to(person).take(ROOMS_LISTED_MAX).map(summary).collect();
     ListRoomsReply { rooms, stale_ms }
 }
 

@@ -8,7 +8,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use jam_proto::ids::RoomCode;
+use jam_proto::denial::Denial;
+use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::peer::v1::forward_client::ForwardClient;
@@ -23,11 +24,12 @@ use tonic::{Code, Response, Status};
 
 use super::large::{self, ROOM_FIELD};
 use super::rooms::RoomsService;
-use crate::answers::{Message, framed};
+use crate::answers::Message;
 use crate::api_error::ApiError;
 use crate::forward::{Leader, LeaderEndpoint, RequestKind};
 use crate::lines::Line;
 use crate::links::judge;
+use crate::people::Requester;
 use crate::single_flight::SingleFlight;
 
 /// A current read that takes longer than this has no use any more.
@@ -41,7 +43,7 @@ pub struct Questions {
     statuses: SingleFlight<(String, RoomCode), Result<StatusAnswer, ApiError>>,
     lists: SingleFlight<Option<String>, Result<Bytes, ApiError>>,
     /// Of what this node has.
-    stale_lists: SingleFlight<(), Result<Bytes, ApiError>>,
+    stale_lists: SingleFlight<Option<PersonId>, Result<Bytes, ApiError>>,
 }
 
 /// A room's status.
@@ -95,20 +97,26 @@ impl RoomsService {
     /// What this node knows of a room as the leader, but for the room.
     pub(crate) async fn status_here(&self, code: &RoomCode) -> Result<RoomStatusReply, ApiError> {
         self.barrier().await?;
-        let applied = self.group.read_at(|applied, shard| shard.room(code).map(|_| applied));
-        let applied = applied.ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
+        let (applied, expires_in_secs) = self.look_up(code)?;
         let Now { leader, term, epoch, shared } = self.time_here()?;
         let listeners = self.presence.listeners(code);
         let shared_time = shared.0;
-        let status =
-            StatusReply { room: None, shared_time, leader, term, epoch, listeners, stale_ms: None };
+        let status = StatusReply {
+            room: None,
+            shared_time,
+            leader,
+            term,
+            epoch,
+            listeners,
+            stale_ms: None,
+            expires_in_secs,
+        };
         Ok(RoomStatusReply { status: Some(status), applied })
     }
 
     /// What this node has of a room, but for the room. Asks nobody.
     pub(super) fn stale_status_here(&self, code: &RoomCode) -> Result<StatusAnswer, ApiError> {
-        let applied = self.group.read_at(|applied, shard| shard.room(code).map(|_| applied));
-        let applied = applied.ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
+        let (applied, expires_in_secs) = self.look_up(code)?;
         let (status, stale_ms) = (self.group.status(), self.group.contact().stale_ms());
         let status = StatusReply {
             room: None,
@@ -118,13 +126,25 @@ impl RoomsService {
             epoch: self.clock.epoch(),
             listeners: self.presence.listeners(code),
             stale_ms,
+            expires_in_secs,
         };
         Ok(StatusAnswer::But(RoomStatusReply { status: Some(status), applied }))
+    }
+
+    /// The log index at which this node has a room, and the warning of its expiry.
+    fn look_up(&self, code: &RoomCode) -> Result<(u64, Option<u64>), ApiError> {
+        let now = self.clock.now();
+        self.group.read_at(|applied, shard| match shard.room(code) {
+            Some(_) => Ok((applied, self.expiry.warning(shard, code, now))),
+            None if shard.is_closed(code) => Err(Denial::RoomClosed.into()),
+            None => Err(ApiError::RoomUnknown(code.clone())),
+        })
     }
 
     /// The answer to whoever asked for a room's status.
     pub(super) async fn tell(
         &self,
+        who: &Requester,
         line: &Line,
         code: &RoomCode,
         known: StatusAnswer,
@@ -143,6 +163,8 @@ impl RoomsService {
         let rest = but.status.unwrap_or_default().encode_to_vec();
         let find = || self.group.read(|shard| shard.room(code).cloned());
         let made = self.encoder.with_room(line, find, ROOM_FIELD, rest).await.map_err(failed)?;
+        // When the request came, this node may not have known the room, or who is in it.
+        who.expect_enter(code).await?;
         made.map(|(_, message)| message).ok_or_else(|| ApiError::RoomUnknown(code.clone()))
     }
 
@@ -182,41 +204,44 @@ impl RoomsService {
         let asks = self.clone();
         let ask = move || async move {
             asks.barrier().await?;
-            let now = asks.time_here()?.shared;
-            let (state, presence) = (asks.group.read(Shard::clone), asks.presence.clone());
-            asks.encode(move || large::list(state.rooms(), now, &presence, None).encode_to_vec())
-                .await
+            asks.encode_list(None, asks.time_here()?.shared, None).await
         };
         self.questions.lists.ask(None, Handle::current(), ask).boxed()
     }
 
-    /// The rooms that this node has. Asks nobody.
-    pub(super) async fn stale_list(&self, line: &Line) -> Result<Message, ApiError> {
+    /// The rooms that this node has for a person. Asks nobody.
+    pub(super) async fn stale_list(
+        &self,
+        line: &Line,
+        person: Option<PersonId>,
+    ) -> Result<Message, ApiError> {
         let source = line.source(LIST_BYTES).await;
         let asks = self.clone();
         let ask = move || async move {
-            let (now, stale_ms) = (asks.clock.now(), asks.group.contact().stale_ms());
-            let (state, presence) = (asks.group.read(Shard::clone), asks.presence.clone());
-            asks.encode(move || {
-                large::list(state.rooms(), now, &presence, stale_ms).encode_to_vec()
-            })
-            .await
+            asks.encode_list(person, asks.clock.now(), asks.group.contact().stale_ms()).await
         };
-        let list = self.questions.stale_lists.ask((), Handle::current(), ask).await?;
+        let list = self.questions.stale_lists.ask(person, Handle::current(), ask).await?;
         Ok(Message::encoded(list, source))
     }
 
-    /// The few rooms of a guest.
-    pub(super) async fn list_only(&self, codes: &[RoomCode]) -> Result<Message, ApiError> {
+    /// The current list of somebody who has logged in. Each has another one, so the leader is not asked for it.
+    pub(super) async fn list_of(&self, line: &Line, person: PersonId) -> Result<Message, ApiError> {
         self.forwarder.catch_up(READ_TIMEOUT).await?;
-        Ok(self.stale_list_only(codes))
+        in_time(self.stale_list(line, Some(person))).await?
     }
 
-    /// The same, as this node has them.
-    pub(super) fn stale_list_only(&self, codes: &[RoomCode]) -> Message {
-        let (state, stale_ms) = (self.group.read(Shard::clone), self.group.contact().stale_ms());
-        let rooms = codes.iter().filter_map(|code| Some((code, state.room(code)?.as_ref())));
-        Message::ready(framed(&large::list(rooms, self.clock.now(), &self.presence, stale_ms)))
+    async fn encode_list(
+        &self,
+        person: Option<PersonId>,
+        now: SharedTime,
+        stale_ms: Option<u64>,
+    ) -> Result<Bytes, ApiError> {
+        let (state, presence, expiry) =
+            (self.group.read(Shard::clone), self.presence.clone(), self.expiry);
+        self.encode(move || {
+            large::list(&state, person, expiry, now, &presence, stale_ms).encode_to_vec()
+        })
+        .await
     }
 
     async fn encode(

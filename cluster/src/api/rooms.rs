@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream::{self, Empty};
+use jam_proto::author::Author;
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::convert::session_user;
 use jam_proto::ids::RoomCode;
@@ -29,10 +30,11 @@ use super::{deadline, origin};
 use crate::about::About;
 use crate::answers::attach;
 use crate::api_error::ApiError;
+use crate::expiry::Expiry;
 use crate::forward::Forwarder;
 use crate::lines::{Line, Lines};
 use crate::links::is_forwarded;
-use crate::people::Requester;
+use crate::people::{Requester, names};
 use crate::presence::Presence;
 use crate::rates::Rates;
 use crate::server::RemoteAddress;
@@ -68,6 +70,10 @@ pub struct RoomsService {
     pub clock: Arc<NodeClock>,
     /// How fast sessions send commands.
     pub rates: Arc<Rates>,
+    /// When rooms expire.
+    pub expiry: Expiry,
+    /// Whether a room is private that an account makes here.
+    pub makes_private_rooms: bool,
     /// This cluster's id.
     pub cluster_id: Vec<u8>,
     /// True once the node stops.
@@ -115,8 +121,8 @@ impl Rooms for RoomsService {
         request: Request<ListRoomsRequest>,
     ) -> Result<Response<ListRoomsReply>, Status> {
         let line = self.line_of(&request);
-        let message = match Requester::of(request.extensions()).only_rooms()? {
-            Some(rooms) => self.list_only(&rooms).await?,
+        let message = match Requester::of(request.extensions()).person() {
+            Some(person) => self.list_of(&line, person).await?,
             None if is_forwarded(&request) => in_time(self.list_for_node(&line)).await??,
             None => self.list(&line).await?,
         };
@@ -128,12 +134,13 @@ impl Rooms for RoomsService {
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusReply>, Status> {
         let (line, forwarded) = (self.line_of(&request), is_forwarded(&request));
-        let room = enter(&Requester::of(request.extensions()), &request.get_ref().room).await?;
+        let who = Requester::of(request.extensions());
+        let room = enter(&who, &request.get_ref().room).await?;
         let known = match forwarded {
             true => StatusAnswer::But(self.status_here(&room).await.map_err(Status::from)?),
             false => self.current_status(&room).await?,
         };
-        let message = in_time(self.tell(&line, &room, known)).await??;
+        let message = in_time(self.tell(&who, &line, &room, known)).await??;
         Ok(attach(StatusReply::default(), line, stream::iter([Ok(message)])))
     }
 
@@ -142,10 +149,8 @@ impl Rooms for RoomsService {
         request: Request<ListRoomsRequest>,
     ) -> Result<Response<ListRoomsReply>, Status> {
         let line = self.line_of(&request);
-        let message = match Requester::of(request.extensions()).only_rooms()? {
-            Some(rooms) => self.stale_list_only(&rooms),
-            None => in_time(self.stale_list(&line)).await??,
-        };
+        let person = Requester::of(request.extensions()).person();
+        let message = in_time(self.stale_list(&line, person)).await??;
         Ok(attach(ListRoomsReply::default(), line, stream::iter([Ok(message)])))
     }
 
@@ -154,9 +159,10 @@ impl Rooms for RoomsService {
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusReply>, Status> {
         let line = self.line_of(&request);
-        let room = enter(&Requester::of(request.extensions()), &request.get_ref().room).await?;
+        let who = Requester::of(request.extensions());
+        let room = enter(&who, &request.get_ref().room).await?;
         let known = self.stale_status_here(&room)?;
-        let message = in_time(self.tell(&line, &room, known)).await??;
+        let message = in_time(self.tell(&who, &line, &room, known)).await??;
         Ok(attach(StatusReply::default(), line, stream::iter([Ok(message)])))
     }
 
@@ -205,16 +211,26 @@ impl RoomsService {
     ) -> Result<SubmitReply, ApiError> {
         let timeout = deadline(request.deadline_ms);
         request.session = session_id(&request.session)?.to_wire();
-        let command = RoomCommand::from_request(&request)?;
-        who.expect_send(&command).await?;
-        match self.forwarder.propose(self.operation(who.actor(), command)?, timeout).await? {
+        let mut command = RoomCommand::from_request(&request)?;
+        if let Command::Member { person, .. } = &mut command.command
+            && person.id().is_none()
+        {
+            self.forwarder.catch_up(timeout).await?;
+            let folded = names::fold(person);
+            if let Some(id) = self.group.read(|shard| Some(shard.people().named(&folded)?.id)) {
+                *person = Author::new(Some(id), "");
+            }
+        }
+        let op = self.operation(who.actor(), &mut command)?;
+        who.expect_send(&command, self.clock.now()).await?;
+        match self.forwarder.propose(op, timeout).await? {
             Outcome::Command(reply) => Ok(reply.to_wire()),
             other => Err(ApiError::strange(&other)),
         }
     }
 
     /// What the log is to hold of a command, if it may be proposed now.
-    fn operation(&self, actor: Actor, mut command: RoomCommand) -> Result<Op, ApiError> {
+    fn operation(&self, actor: Actor, command: &mut RoomCommand) -> Result<Op, ApiError> {
         let in_force = self.group.read(Shard::level);
         if let Command::Enqueue { title, .. } = &mut command.command
             && in_force < FeatureLevel::NAMED
@@ -224,22 +240,27 @@ impl RoomsService {
         let mut logged = command.to_wire();
         if let Actor::Device(device) = actor {
             logged.device = device.to_wire();
+            logged.private = self.makes_private_rooms
+                && in_force >= FeatureLevel::RULES
+                && matches!(command.command, Command::Create { .. });
         }
         let op = Op::Command(logged);
         let needed = level::needed(&op);
         if needed > in_force {
             return Err(ApiError::LevelNeeded { command: About::op(&op).what, needed, in_force });
         }
-        self.rates.take(command.session, self.work_of(&command), Instant::now())?;
+        self.rates.take(command.session, self.work_of(command), Instant::now())?;
         Ok(op)
     }
 
     /// As how many ordinary commands one counts: a few look at each entry of the queue.
     fn work_of(&self, command: &RoomCommand) -> usize {
-        if !matches!(command.command, Command::Shuffle { .. } | Command::Repeat { .. }) {
-            return 1;
-        }
-        let entries = |shard: &Shard| shard.room(&command.room).map_or(0, |room| room.entries());
+        let walks = matches!(command.command, Command::Shuffle { .. } | Command::Repeat { .. });
+        let entries = |shard: &Shard| {
+            let room =
+                shard.room(&command.room).filter(|room| walks || room.settings().counts_songs());
+            room.map_or(0, |room| room.entries())
+        };
         1 + self.group.read(entries) / ENTRIES_A_COMMAND
     }
 

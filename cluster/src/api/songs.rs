@@ -50,7 +50,7 @@ impl Songs for Service {
         let id = TrackId::from_wire(&request.get_ref().id).map_err(SongError::from)?;
         let who = Requester::of(request.extensions());
         if let Some(upload) = owes_proof(&who, id) {
-            who.expect_upload().await?;
+            who.expect_upload(0).await?;
             let held = self.blobs.have(&id).err().unwrap_or(u64::MAX);
             let offset = self.proofs.sent(upload).min(held);
             return Ok(Response::new(HaveReply { track: None, offset }));
@@ -67,7 +67,6 @@ impl Songs for Service {
         request: Request<Streaming<UploadChunk>>,
     ) -> Result<Response<UploadReply>, Status> {
         let (origin, who) = (origin::line(&request), Requester::of(request.extensions()));
-        who.expect_upload().await?;
         let mut chunks = request.into_inner();
         let first = chunks.message().await?;
         let (start, data) =
@@ -83,6 +82,7 @@ impl Songs for Service {
             file_name: start.file_name,
             origin,
         };
+        who.expect_upload(start.bytes).await?;
         let rest = chunks.map(|chunk| chunk.map(|chunk| chunk.data));
         let data = stream::iter([Ok(data)]).chain(rest);
         let Added { track, missing_frames } = match owes_proof(&who, start.id) {

@@ -164,7 +164,7 @@ impl Exchange {
     fn report(&mut self, mut report: ListenerReport) -> Result<(), ApiError> {
         let room = RoomCode::parse(&report.room)?;
         if let Some(author) = self.who.author()? {
-            report.user = author.to_string();
+            (report.user, self.measured.person) = (author.to_string(), author.id());
         }
         check_user_name(&report.user)?;
         check_text("a device's name", USER_NAME_BYTES_MAX, &report.device)?;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{Stream, stream};
+use jam_proto::denial::Denial;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::watch_message::Kind;
 use jam_proto::wire::v1::{Progress, WatchHello, WatchMessage};
@@ -63,6 +64,7 @@ impl Watcher {
             watcher: self,
             hello: Some(hello),
             fresh,
+            is_closed: false,
             batches: VecDeque::new(),
             progress_at: Instant::now() + PROGRESS_EVERY,
         };
@@ -81,6 +83,8 @@ struct Source {
     hello: Option<WatchHello>,
     /// Nothing of the room was sent yet, and the watcher has nothing of it.
     fresh: bool,
+    /// The last event of the room was taken.
+    is_closed: bool,
     batches: VecDeque<Arc<Batch>>,
     progress_at: Instant,
 }
@@ -88,11 +92,18 @@ struct Source {
 impl Source {
     /// The next message, once there is one.
     async fn next(&mut self) -> Result<Message, ApiError> {
+        if self.is_closed {
+            return Err(Denial::RoomClosed.into());
+        }
         let asked = self.watcher.subscription.asked();
         let message = if asked { self.find().await } else { Err(ApiError::SlowWatcher) };
+        let entered = self.watcher.who.expect_enter(&self.watcher.room).await;
         self.watcher.subscription.given();
-        self.watcher.who.expect_logged_in()?;
-        message
+        match entered {
+            // The event that says who closed it still goes out.
+            Err(ApiError::Denied(Denial::RoomClosed)) if self.is_closed => message,
+            entered => entered.and(message),
+        }
     }
 
     async fn find(&mut self) -> Result<Message, ApiError> {
@@ -105,7 +116,7 @@ impl Source {
         let mut ahead_since = None;
         loop {
             if let Some(batch) = self.batches.pop_front() {
-                self.watcher.cursor = batch.last;
+                (self.watcher.cursor, self.is_closed) = (batch.last, batch.closes);
                 self.progress_at = Instant::now() + PROGRESS_EVERY;
                 return Ok(Message::ready(batch.message.clone()));
             }

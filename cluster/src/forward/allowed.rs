@@ -45,6 +45,8 @@ fn leaders_own(op: &Op) -> Option<&'static str> {
         Op::RaiseLevel(_) => Some("RaiseLevel"),
         Op::TimeMark(_) => Some("TimeMark"),
         Op::MarkLost(_) => Some("MarkLost"),
+        Op::MarkHeard(_) => Some("MarkHeard"),
+        Op::ExpireRoom(_) => Some("ExpireRoom"),
     }
 }
 
@@ -107,6 +109,7 @@ mod tests {
         let command = Some(Command { kind: Some(Kind::Skip(Skip { entry })) });
         let room = "ABCD-EFGH-JKMN".to_owned();
         Op::Command(log::RoomCommand {
+            private: false,
             session: vec![1; 16],
             number,
             room,
@@ -140,6 +143,8 @@ mod tests {
             (Op::SetDerived(SetDerived::default()), "SetDerived"),
             (Op::ForgetTrack(ForgetTrack::default()), "ForgetTrack"),
             (Op::PauseUnheard(PauseUnheard::default()), "PauseUnheard"),
+            (Op::MarkHeard(Default::default()), "MarkHeard"),
+            (Op::ExpireRoom(Default::default()), "ExpireRoom"),
             (Op::RaiseLevel(RaiseLevel { level: 1 }), "RaiseLevel"),
             (Op::TimeMark(TimeMark {}), "TimeMark"),
             (Op::MarkLost(MarkLost::default()), "MarkLost"),

@@ -101,6 +101,8 @@ impl Parts {
             presence: self.presence.clone(),
             clock: self.clock.clone(),
             rates: Arc::default(),
+            expiry: self.expiry,
+            makes_private_rooms: self.makes_private_rooms,
             cluster_id: joined.cluster_id.clone(),
             stopping: self.stopping.clone(),
         }

@@ -9,12 +9,13 @@ use jam_proto::ids::{PersonId, RoomCode, TrackId};
 use jam_proto::people::rights::{Claims, Principal};
 use jam_proto::people::{Actor, Denial, Kind, Person};
 use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::people_change;
 
 use super::directory::Directory;
 use crate::api_error::ApiError;
 
-/// Who asks. The default is an unverified person or a node, who may enter every room and hear every track.
+/// Who asks. The default is a node, who may enter every room and hear every track.
 #[derive(Clone, Default)]
 pub struct Requester(Option<(Arc<Directory>, Principal)>);
 
@@ -46,10 +47,8 @@ impl Requester {
         self.look(|person| person.author.clone())
     }
 
-    /// The only rooms that they may enter, if they may not enter all.
-    pub fn only_rooms(&self) -> Result<Option<Vec<RoomCode>>, ApiError> {
-        let rooms = |guest: &Person| guest.rooms.keys().cloned().collect();
-        Ok(self.look(|person| (person.kind == Kind::Guest).then(|| rooms(person)))?.flatten())
+    pub fn is_guest(&self) -> Result<bool, ApiError> {
+        Ok(self.look(|person| person.kind)? == Some(Kind::Guest))
     }
 
     /// For an open stream: it lasts as long as the login does, however old its token is.
@@ -59,25 +58,27 @@ impl Requester {
 
     /// By what this node has applied.
     pub fn may_enter(&self, room: &RoomCode) -> bool {
-        self.may(&|_, person| person.may_enter(room))
+        self.judge(&|state, _| state.may_enter(self.person(), room)).is_ok()
     }
 
     /// By what this node has applied.
     pub fn may_hear(&self, track: TrackId) -> bool {
-        self.may(&|state, person| state.may_hear(person.id, &track))
+        self.judge(&|state, person| hears(state, person, track)).is_ok()
     }
 
+    /// A stream asks this again before each message.
     pub async fn expect_enter(&self, room: &RoomCode) -> Result<(), ApiError> {
-        self.require(Denial::NotInvited, &|_, person| person.may_enter(room)).await
+        self.require(&|state, _| state.may_enter(self.person(), room)).await
     }
 
-    /// Who may not hear a track does not learn whether the cluster has it.
     pub async fn expect_hear(&self, track: TrackId) -> Result<(), ApiError> {
-        self.require(Denial::TrackGone, &|state, person| state.may_hear(person.id, &track)).await
+        self.require(&|state, person| hears(state, person, track)).await
     }
 
-    pub async fn expect_upload(&self) -> Result<(), ApiError> {
-        self.require(Denial::ListensOnly, &|_, person| person.may_upload()).await
+    /// Of one more song, of so many bytes.
+    pub async fn expect_upload(&self, bytes: u64) -> Result<(), ApiError> {
+        self.require(&|state, person| person.map_or(Ok(()), |it| state.may_upload(it.id, bytes)))
+            .await
     }
 
     /// Counts a command or a new session against the person's limit.
@@ -86,19 +87,26 @@ impl Requester {
             .map_or(Ok(()), |(directory, claims)| directory.limits.commands.take(claims.person))
     }
 
-    /// What is judged of a command before it is proposed. `apply` judges the role.
-    pub async fn expect_send(&self, command: &RoomCommand) -> Result<(), ApiError> {
+    /// What is judged of a command before it is proposed. `apply` judges the sender's rights again.
+    pub async fn expect_send(&self, sent: &RoomCommand, now: SharedTime) -> Result<(), ApiError> {
         self.take_turn()?;
-        match command.command {
-            Command::Create { .. } => {
-                self.require(Denial::NeedsAccount, &|_, person| person.kind != Kind::Guest).await
+        self.require(&|state, person| {
+            // A repeat gets its first reply, also if the sender has lost the right since.
+            let Some(sender) = person.filter(|_| !state.is_settled(sent)) else { return Ok(()) };
+            state.may(&sender.author, &sent.room, &sent.command, now)?;
+            match &sent.command {
+                Command::Enqueue { track, .. } => hears(state, person, *track),
+                // Among people with logins, a name that nobody has is a slip.
+                Command::Member { person: whom, .. }
+                    if whom.id().is_none()
+                        && state.room(&sent.room).is_some_and(|room| !room.mentions(whom)) =>
+                {
+                    Err(Denial::PersonUnknown)
+                }
+                _ => Ok(()),
             }
-            Command::Enqueue { track, .. } => {
-                self.expect_enter(&command.room).await?;
-                self.expect_hear(track).await
-            }
-            _ => self.expect_enter(&command.room).await,
-        }
+        })
+        .await
     }
 
     /// They have sent all bytes of a track, and may hear it from now on.
@@ -108,19 +116,23 @@ impl Requester {
     }
 
     /// A no counts only from a node that has caught up: the right may be a moment old.
-    async fn require(&self, denial: Denial, may: Rule<'_>) -> Result<(), ApiError> {
-        let Some((directory, _)) = self.login().filter(|_| !self.may(may)) else { return Ok(()) };
-        // Boxed, so that the usual way needs no large future.
-        Box::pin(directory.catch_up()).await?;
-        self.expect_logged_in()?;
-        if self.may(may) { Ok(()) } else { Err(denial.into()) }
+    async fn require(&self, rule: Rule<'_>) -> Result<(), ApiError> {
+        match (self.judge(rule), &self.0) {
+            // These two are for good.
+            (Err(denial @ (Denial::LoggedOut | Denial::RoomClosed)), _) => Err(denial.into()),
+            (Err(_), Some((directory, _))) => {
+                // Boxed, so that the usual way needs no large future.
+                Box::pin(directory.catch_up()).await?;
+                Ok(self.judge(rule)?)
+            }
+            (judged, _) => Ok(judged?),
+        }
     }
 
-    fn may(&self, may: Rule<'_>) -> bool {
-        self.login().is_none_or(|(directory, claims)| {
-            directory
-                .group
-                .read(|state| state.people().holder(claims).is_ok_and(|person| may(state, person)))
+    fn judge(&self, rule: Rule<'_>) -> Result<(), Denial> {
+        let Some((directory, _)) = &self.0 else { return Ok(()) };
+        directory.group.read(|state| {
+            rule(state, self.login().map(|(_, claims)| state.people().holder(claims)).transpose()?)
         })
     }
 
@@ -137,4 +149,13 @@ impl Requester {
     }
 }
 
-type Rule<'a> = &'a (dyn Fn(&Shard, &Person) -> bool + Sync);
+/// Judges a person; `None`: an unverified one.
+type Rule<'a> = &'a (dyn Fn(&Shard, Option<&Person>) -> Result<(), Denial> + Sync);
+
+/// Who may not hear a track does not learn whether the cluster has it.
+fn hears(state: &Shard, person: Option<&Person>, track: TrackId) -> Result<(), Denial> {
+    person
+        .is_none_or(|person| state.may_hear(person.id, &track))
+        .then_some(())
+        .ok_or(Denial::TrackGone)
+}

@@ -279,12 +279,19 @@ fn log_applied(requests: &[(Option<RequestId>, About)], written: LogId) {
 }
 
 impl Proposer {
-    fn stamp(&self, op: Op) -> LogEntry {
+    fn stamp(&self, mut op: Op) -> LogEntry {
         let room = match &op {
             Op::Command(command) => RoomCode::parse(&command.room).ok(),
             Op::PauseUnheard(pause) => RoomCode::parse(&pause.room).ok(),
             _ => None,
         };
+        if let Op::Command(command) = &mut op
+            && let Some(Kind::Vote(vote)) = command.command.as_mut().and_then(|it| it.kind.as_mut())
+        {
+            let people = room.as_ref().and_then(|room| self.stamper.people(room));
+            // The voter is there, if nobody else is.
+            vote.present = people.map_or(0, |people| people.max(1) as u32);
+        }
         let now = self.stamper.now();
         let foreseen = self.is_foreseen(&op, room.as_ref(), now);
         let effective = now + self.stamper.lead(room.as_ref(), foreseen);

@@ -34,6 +34,9 @@ impl Stamper for Clock {
     fn lead(&self, _: Option<&RoomCode>, _: bool) -> Flicks {
         Flicks::ZERO
     }
+    fn people(&self, _: &RoomCode) -> Option<usize> {
+        None
+    }
 }
 
 #[derive(Default)]

@@ -1,5 +1,6 @@
 //! What strangers, guests, accounts and operators can do to nodes that require logins.
 
+mod rules;
 mod site;
 
 use jam_cluster::people::tokens::{Payload, SigningKey};
@@ -7,6 +8,7 @@ use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::people::{Purpose, Role};
+use jam_proto::rules::{Access, Setting};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::accounts_client::AccountsClient;
 use jam_proto::wire::v1::auth_client::AuthClient;
@@ -192,6 +194,9 @@ async fn sound_is_for_those_who_may_hear() {
     assert_eq!(upload(&site, &site.operator, (size, 0), song()).await, "ok");
     assert!(hears(&site, &site.operator, track).await && !hears(&site, &account, track).await);
     assert_eq!(site.send(&site.operator, &site.room, enqueue()).await, Ok(()));
+    assert!(!hears(&site, &account, track).await, "the room is private");
+    let open = Command::Configure(Setting::Access(Access::Open));
+    assert_eq!(site.send(&site.operator, &site.room, open).await, Ok(()));
     assert!(hears(&site, &account, track).await && hears(&site, &guest, track).await);
 
     // Eve knows the hash, and has no bytes.
@@ -237,8 +242,8 @@ async fn a_guest_sees_one_room_until_the_login_ends() {
         let request = wire::WatchRequest { room: room.to_string(), ..Default::default() };
         settled(async || node.clone().watch(request.clone()).await).await
     };
-    assert_eq!(status(&elsewhere).await.err(), Some(ErrorCode::Forbidden));
-    assert_eq!(watch(&elsewhere).await.err(), Some(ErrorCode::Forbidden));
+    assert_eq!(status(&elsewhere).await.err(), Some(ErrorCode::NotMember));
+    assert_eq!(watch(&elsewhere).await.err(), Some(ErrorCode::NotMember));
     let room = status(&site.room).await.expect("a status").room.expect("a room");
     assert_eq!(room.created_by, "Olga", "and not what her session claimed");
     assert_eq!(site.send(&guest, &site.room, Command::Clear).await, Err(ErrorCode::NotAllowed));

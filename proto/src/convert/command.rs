@@ -1,11 +1,13 @@
 //! Commands and their replies.
 
-use super::{Malformed, instant, position};
+use super::rules::note_text;
+use super::{Malformed, instant, position, session_user};
 use crate::command::{Command, Rejection, Reply, RoomCommand};
 use crate::error_code::ErrorCode;
 use crate::event::Repeat;
 use crate::ids::{EntryId, Revision, RoomCode, SessionId, TrackId, check_room_name, check_text};
 use crate::limits;
+use crate::rules::{MemberChange, Setting};
 use crate::time::Flicks;
 use crate::wire::log::v1 as log;
 use crate::wire::v1 as wire;
@@ -46,6 +48,14 @@ impl Command {
             Kind::Jump(jump) => Self::Jump { entry: named(jump.entry)? },
             Kind::Shuffle(shuffle) => Self::Shuffle { seed: shuffle.seed },
             Kind::Repeat(set) => Self::Repeat { repeat: Repeat::from_wire(set.repeat)? },
+            Kind::Vote(vote) => Self::Vote { entry: named(vote.entry)?, present: vote.present },
+            Kind::Note(note) => Self::Note { entry: named(note.entry)?, text: note_text(note)? },
+            Kind::Configure(setting) => Self::Configure(Setting::from_wire(setting)?),
+            Kind::Member(member) => {
+                let (person, change) = MemberChange::from_wire(member)?;
+                Self::Member { person: session_user(&person.id_to_wire(), &person)?, change }
+            }
+            Kind::Close(wire::CloseRoom {}) => Self::Close,
         })
     }
 
@@ -73,6 +83,13 @@ impl Command {
             Self::Jump { entry } => Kind::Jump(wire::JumpTo { entry: entry.0 }),
             Self::Shuffle { seed } => Kind::Shuffle(wire::ShuffleQueue { seed }),
             Self::Repeat { repeat } => Kind::Repeat(wire::SetRepeat { repeat: repeat.to_wire() }),
+            Self::Vote { entry, present } => Kind::Vote(wire::Vote { entry: entry.0, present }),
+            Self::Note { entry, ref text } => {
+                Kind::Note(wire::Note { entry: entry.0, text: text.clone() })
+            }
+            Self::Configure(setting) => Kind::Configure(setting.to_wire()),
+            Self::Member { ref person, change } => Kind::Member(change.to_wire(person)),
+            Self::Close => Kind::Close(wire::CloseRoom {}),
         };
         wire::Command { kind: Some(kind) }
     }
@@ -92,6 +109,7 @@ impl RoomCommand {
             room: self.room.as_str().to_owned(),
             command: Some(self.command.to_wire()),
             device: Vec::new(),
+            private: false,
         }
     }
 
@@ -169,7 +187,6 @@ impl Rejection {
             ErrorCode::TrackGone => {
                 TrackId::from_wire(&rejection.track).map_or_else(|_| other(), Self::TrackGone)
             }
-            ErrorCode::NotAllowed => Self::NotAllowed,
             ErrorCode::TooShort => Self::TooShort,
             ErrorCode::QueueFull => Self::QueueFull { limit },
             ErrorCode::RoomsFull => Self::RoomsFull { limit },
@@ -202,11 +219,7 @@ impl Rejection {
             Self::StateFull { limit } => wire.limit = limit,
             Self::Stale { number, last } => (wire.number, wire.last) = (number, last),
             Self::NumberReused(number) => wire.number = number,
-            Self::NoHistory
-            | Self::NotAllowed
-            | Self::TooShort
-            | Self::SessionExpired
-            | Self::Other { .. } => {}
+            Self::NoHistory | Self::TooShort | Self::SessionExpired | Self::Other { .. } => {}
         }
         wire
     }

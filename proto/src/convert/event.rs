@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use super::command::{named, optional, or_zero};
+use super::rules::note_text;
 use super::{Malformed, check_length, instant, position};
 use crate::author::Author;
 use crate::event::{Entry, Event, EventKind, Repeat, Song};
 use crate::ids::{Revision, RoomCode, TrackId};
 use crate::loudness::Gain;
+use crate::rules::{MemberChange, Setting};
 use crate::wire::v1 as wire;
 use crate::wire::v1::event::Kind;
 
@@ -155,6 +157,16 @@ impl EventKind {
             Kind::RepeatChanged(changed) => {
                 Self::RepeatChanged { repeat: Repeat::from_wire(changed.repeat)? }
             }
+            &Kind::Voted(wire::Voted { entry, votes, needed }) => {
+                Self::Voted { entry: named(entry)?, votes, needed }
+            }
+            Kind::Noted(note) => Self::Noted { entry: named(note.entry)?, text: note_text(note)? },
+            Kind::Configured(setting) => Self::Configured(Setting::from_wire(setting)?),
+            Kind::MemberChanged(member) => {
+                let (person, change) = MemberChange::from_wire(member)?;
+                Self::MemberChanged { person, change }
+            }
+            Kind::Closed(wire::RoomClosed {}) => Self::Closed,
         })
     }
 
@@ -194,6 +206,17 @@ impl EventKind {
             Self::RepeatChanged { repeat } => {
                 Kind::RepeatChanged(wire::RepeatChanged { repeat: repeat.to_wire() })
             }
+            Self::Voted { entry, votes, needed } => {
+                Kind::Voted(wire::Voted { entry: entry.0, votes, needed })
+            }
+            Self::Noted { entry, ref text } => {
+                Kind::Noted(wire::Note { entry: entry.0, text: text.clone() })
+            }
+            Self::Configured(setting) => Kind::Configured(setting.to_wire()),
+            Self::MemberChanged { ref person, change } => {
+                Kind::MemberChanged(change.to_wire(person))
+            }
+            Self::Closed => Kind::Closed(wire::RoomClosed {}),
         }
     }
 }

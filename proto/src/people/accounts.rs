@@ -1,10 +1,10 @@
 //! How people come, change their name or password, and go.
 
 use super::change::{Actor, NewDevice, Purpose};
-use super::denial::Denial;
 use super::person::{Kind, Membership, Name, Person};
 use super::{Applying, NameChange};
 use crate::author::{Author, FORGOTTEN_NAME};
+use crate::denial::Denial;
 use crate::ids::{InviteId, PersonId};
 use crate::limits;
 
@@ -46,8 +46,11 @@ impl Applying<'_> {
             return Err(Denial::Full("guests", limits::GUESTS_MAX));
         }
         let mut guest = Person::new(id, name, Kind::Guest, String::new());
+        let joined = self.judge_joining(&guest, invite, &room, role)?;
         guest.rooms.insert(room, Membership { role, invite });
-        self.add(guest, Some(invite), device)
+        self.add(guest, Some(invite), device)?;
+        self.effects.joined = joined;
+        Ok(())
     }
 
     fn add(
@@ -118,7 +121,7 @@ impl Applying<'_> {
         let (id, author) = (caller.id, Author::new(Some(caller.id), &name.shown));
         self.expect_free(&name, id)?;
         if caller.author != author {
-            self.names.push(name_change(caller, author.clone()));
+            self.effects.names.push(name_change(caller, author.clone()));
             self.state.edit(id, |person| (person.name, person.author) = (name, author));
         }
         Ok(())
@@ -141,7 +144,7 @@ impl Applying<'_> {
         if self.actor != Actor::Anonymous {
             self.expect_operator()?;
         }
-        self.names.push(NameChange { was, now: FORGOTTEN_NAME.into(), rooms: None });
+        self.effects.names.push(NameChange { was, now: FORGOTTEN_NAME.into(), rooms: None });
         self.state.forgotten = self.state.forgotten.saturating_add(1);
         Ok(())
     }
@@ -155,7 +158,7 @@ impl Applying<'_> {
         if person.kind != Kind::Guest {
             self.void_invites_of(id);
         }
-        self.names.push(name_change(&person, FORGOTTEN_NAME.into()));
+        self.effects.names.push(name_change(&person, FORGOTTEN_NAME.into()));
     }
 }
 

@@ -1,6 +1,6 @@
 //! What may be asked of the people of a cluster, and how it is read from the log.
 
-use super::person::{Name, Role};
+use super::person::Name;
 use crate::author::Author;
 use crate::convert::{Malformed, check_count};
 use crate::ids::{
@@ -8,6 +8,7 @@ use crate::ids::{
     check_user_name,
 };
 use crate::limits;
+use crate::rules::Role;
 use crate::time::Flicks;
 use crate::wire::log::v1 as log;
 use crate::wire::log::v1::people_change::Kind;
@@ -279,7 +280,8 @@ impl Purpose {
 
 impl Role {
     pub(super) fn from_wire(wire: &wire::RoomRole) -> Result<(RoomCode, Self), Malformed> {
-        let role = Self::parse(&wire.role).ok_or(Malformed::Missing("the role"))?;
+        let role = Self::parse(&wire.role).filter(|role| Self::INVITED.contains(role));
+        let role = role.ok_or(Malformed::Missing("the role"))?;
         Ok((RoomCode::parse(&wire.room)?, role))
     }
 

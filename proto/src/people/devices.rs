@@ -6,8 +6,8 @@
 
 use super::Applying;
 use super::change::{Change, NewDevice};
-use super::denial::Denial;
 use super::person::{Device, Kind};
+use crate::denial::Denial;
 use crate::ids::{DeviceId, PersonId, TokenHash};
 use crate::limits;
 use crate::time::{Flicks, SharedTime};

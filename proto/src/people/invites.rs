@@ -1,10 +1,10 @@
 //! Invites: to a room, to register, to set a new password, and the claim of the first operator.
 
 use super::change::{Actor, Purpose};
-use super::denial::Denial;
-use super::person::{Kind, Membership};
+use super::person::Kind;
 use super::{Applying, People};
-use crate::ids::{InviteId, PersonId};
+use crate::denial::Denial;
+use crate::ids::{InviteId, PersonId, RoomCode};
 use crate::limits;
 use crate::time::{Flicks, SharedTime};
 
@@ -51,6 +51,17 @@ impl People {
             sees_all || is_in && is_ordinary && invite.by == person
         })
     }
+
+    /// The invites to a room, also those that have ended of late. Looks at all invites.
+    pub(crate) fn invites_to(&self, room: &RoomCode) -> Vec<InviteId> {
+        let leads_there =
+            |invite: &Invite| matches!(&invite.purpose, Purpose::Room(code, _) if code == room);
+        self.invites.iter().filter(|(_, invite)| leads_there(invite)).map(|(id, _)| *id).collect()
+    }
+
+    pub(crate) fn end_invite(&mut self, id: InviteId, now: SharedTime) {
+        self.invites.get_mut(&id).into_iter().for_each(|invite| invite.end(now));
+    }
 }
 
 impl Applying<'_> {
@@ -85,6 +96,9 @@ impl Applying<'_> {
 
     fn expect_may_invite(&self, purpose: &Purpose) -> Result<(), Denial> {
         match purpose {
+            Purpose::Room(code, role) if self.rooms.is_some() => {
+                self.expect_may_invite_to(code, *role)
+            }
             _ if self.caller().is_ok_and(|caller| caller.kind == Kind::Guest) => {
                 Err(Denial::NeedsAccount)
             }
@@ -127,27 +141,6 @@ impl Applying<'_> {
         let is_own = self.state.invites_of(self.actor).any(|(own, _)| *own == id);
         let invite = self.state.invites.get_mut(&id).filter(|_| is_own);
         invite.ok_or(Denial::InviteVoid)?.end(self.now);
-        Ok(())
-    }
-
-    pub(super) fn accept(&mut self, invite: InviteId) -> Result<(), Denial> {
-        let caller = self.caller()?;
-        // An account may enter every room, and a guest may follow their own link again.
-        if caller.kind != Kind::Guest || caller.rooms.values().any(|room| room.invite == invite) {
-            return Ok(());
-        }
-        let Purpose::Room(room, role) = self.purpose_of(invite)? else {
-            return Err(Denial::InviteVoid);
-        };
-        match caller.rooms.get(&room) {
-            Some(has) if has.role >= role => return Ok(()),
-            None if caller.rooms.len() >= limits::GUEST_ROOMS_MAX => {
-                return Err(Denial::Full("rooms of one guest", limits::GUEST_ROOMS_MAX));
-            }
-            _ => {}
-        }
-        self.state.edit(caller.id, |guest| guest.rooms.insert(room, Membership { role, invite }));
-        self.use_invite(invite);
         Ok(())
     }
 

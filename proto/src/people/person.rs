@@ -6,6 +6,8 @@ use imbl::OrdSet;
 
 use crate::author::Author;
 use crate::ids::{DeviceId, InviteId, PersonId, RoomCode, TokenHash, TrackId};
+use crate::limits::{ACCOUNT_QUOTA, GUEST_QUOTA, Quota};
+use crate::rules::Role;
 use crate::time::SharedTime;
 
 /// An account or a guest.
@@ -25,7 +27,7 @@ pub struct Person {
     pub generation: u64,
     /// The logins.
     pub devices: BTreeMap<DeviceId, Device>,
-    /// The rooms that a guest is invited to.
+    /// The last invite that the person followed into each room. No other room names a guest.
     pub rooms: BTreeMap<RoomCode, Membership>,
     /// The committed tracks whose bytes the person has sent.
     pub uploads: OrdSet<TrackId>,
@@ -47,7 +49,7 @@ pub struct Name {
 pub enum Kind {
     /// Came by a link, has no password, and may enter the rooms of their invites only.
     Guest,
-    /// May make, enter and edit rooms, and invite others.
+    /// May make rooms, enter open ones, and invite others.
     Account,
     /// An account that may also change the cluster and other accounts.
     Operator,
@@ -64,24 +66,13 @@ pub struct Device {
     pub refresh: Vec<TokenHash>,
 }
 
-/// A guest's place in a room.
+/// How a person came into a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Membership {
-    /// What the guest may do there.
+    /// What the invite gave. From [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES) on, the room has the role that counts.
     pub role: Role,
-    /// What the guest came by.
+    /// What the person came by.
     pub invite: InviteId,
-}
-
-/// What a guest may do in a room. Each includes those before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Role {
-    /// Hears and sees.
-    Listener,
-    /// Adds songs at the end, and removes or skips their own.
-    Guest,
-    /// Does everything to the music and the queue.
-    Dj,
 }
 
 impl Person {
@@ -105,6 +96,15 @@ impl Name {
 }
 
 impl Kind {
+    /// What such a person may make the cluster hold; `None`: only the cluster's limits count.
+    pub fn quota(self) -> Option<Quota> {
+        match self {
+            Self::Guest => Some(GUEST_QUOTA),
+            Self::Account => Some(ACCOUNT_QUOTA),
+            Self::Operator => None,
+        }
+    }
+
     /// Its stable name.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -116,24 +116,5 @@ impl Kind {
 
     pub(super) fn parse(name: &str) -> Option<Self> {
         [Self::Guest, Self::Account, Self::Operator].into_iter().find(|kind| kind.as_str() == name)
-    }
-}
-
-impl Role {
-    /// The least first.
-    pub const ALL: [Self; 3] = [Self::Listener, Self::Guest, Self::Dj];
-
-    /// Its stable name.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Listener => "listener",
-            Self::Guest => "guest",
-            Self::Dj => "dj",
-        }
-    }
-
-    /// From that name.
-    pub fn parse(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|role| role.as_str() == name)
     }
 }

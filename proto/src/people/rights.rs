@@ -1,11 +1,12 @@
-//! Who may do what. Nodes ask here for each request, and `apply` asks for each command.
+//! Who may do what in a cluster. Nodes ask here for each request. [`crate::room::may`] judges commands.
 
 use super::People;
-use super::denial::Denial;
-use super::person::{Kind, Person, Role};
+use super::person::{Kind, Person};
 use crate::command::Command;
-use crate::ids::{DeviceId, PersonId, RoomCode};
+use crate::denial::Denial;
+use crate::ids::{DeviceId, PersonId};
 use crate::room::Room;
+use crate::rules::Role;
 
 /// By so many seconds the wall clocks of two nodes may differ.
 pub const LEEWAY_SECS: i64 = 60;
@@ -93,18 +94,20 @@ impl People {
 }
 
 impl Person {
-    /// Whether the person may see and hear a room.
-    pub fn may_enter(&self, room: &RoomCode) -> bool {
-        self.kind != Kind::Guest || self.rooms.contains_key(room)
+    /// The person's role in a room, or why they may not enter.
+    pub(crate) fn role_in(&self, room: &Room) -> Result<Role, Denial> {
+        let role = room.role_of(&self.author);
+        match self.kind {
+            Kind::Operator if !room.has_verified_owner() => Ok(Role::Owner),
+            // A link to one room opens no other one.
+            Kind::Guest => role.and(room.member_role(&self.author).ok_or(Denial::NotInvited)),
+            Kind::Account | Kind::Operator => role,
+        }
     }
 
-    /// Whether the person may send songs to the cluster.
-    pub fn may_upload(&self) -> bool {
-        self.kind != Kind::Guest || self.rooms.values().any(|room| room.role >= Role::Guest)
-    }
-
-    /// Whether the person may send a command to a room; `None`: to one that is not there.
-    pub fn may_send(&self, command: &Command, room: Option<&Room>) -> bool {
+    /// The rule below [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES): whether the person may send a command to a room;
+    /// `None`: to one that is not there.
+    pub(crate) fn invite_allows(&self, command: &Command, room: Option<&Room>) -> bool {
         if self.kind != Kind::Guest {
             return true;
         }

@@ -3,9 +3,10 @@
 use super::People;
 use super::change::Purpose;
 use super::invites::Invite;
-use super::person::{Device, Kind, Membership, Name, Person, Role};
+use super::person::{Device, Kind, Membership, Name, Person};
 use crate::convert::{Malformed, instant};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, TokenHash, TrackId};
+use crate::rules::Role;
 use crate::wire::log::v1 as log;
 use crate::wire::v1;
 

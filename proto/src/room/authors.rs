@@ -1,13 +1,17 @@
 //! The people that a room names. Each function here looks at the whole queue.
 
 use super::Room;
+use super::rules::Rules;
 use crate::author::Author;
 use crate::event::Entry;
 
 impl Room {
     /// Whether it names a person anywhere.
     pub fn mentions(&self, author: &Author) -> bool {
+        let Rules { banned, votes, had_turn, .. } = &self.rules;
         self.created_by == *author
+            || self.member_role(author).is_some()
+            || [banned, &votes.voters, had_turn].iter().any(|people| people.contains(author))
             || self.last_action.iter().chain(&self.stopped).any(|action| action.by == *author)
             || self.leaving().any(|entry| entry.added_by == *author)
             || self.added_by(author).next().is_some()
@@ -25,12 +29,30 @@ impl Room {
                 author.clone_from(now);
             }
         };
+        self.change_author_in_rules(was, now);
         change(&mut self.created_by);
+        self.rules.owner.iter_mut().for_each(change);
         for action in self.last_action.iter_mut().chain(&mut self.stopped) {
             change(&mut action.by);
         }
         let played = self.history.iter_mut().map(|played| &mut played.entry);
         played.chain(self.timeline.entries_mut()).for_each(|entry| change(&mut entry.added_by));
         self.upcoming.change_authors(change);
+    }
+
+    /// Whoever is forgotten leaves all lists, and their notes go too.
+    fn change_author_in_rules(&mut self, was: &Author, now: &Author) {
+        let now = Some(now.clone()).filter(|now| !now.is_forgotten());
+        if now.is_none() {
+            let own: Vec<Entry> = self.added_by(was).collect();
+            own.iter().for_each(|entry| self.set_note(entry.id, ""));
+        }
+        let Rules { members, banned, votes, had_turn, .. } = &mut self.rules;
+        for people in [banned, &mut votes.voters, had_turn] {
+            let renamed = people.remove(was).and(now.clone());
+            people.extend(renamed);
+        }
+        let member = members.remove(was);
+        members.extend(now.zip(member));
     }
 }

@@ -6,10 +6,12 @@ use super::queue_view::QueueView;
 use super::{Room, Turnover};
 use crate::author::Author;
 use crate::command::{Command, Rejection};
+use crate::denial::Denial;
 use crate::event::{Entry, Event, EventKind, Repeat, Song};
 use crate::ids::{EntryId, Revision, TrackId};
 use crate::level::FeatureLevel;
 use crate::limits;
+use crate::rules::{Access, Setting};
 use crate::time::{Flicks, SharedTime};
 
 impl Room {
@@ -33,9 +35,7 @@ impl Room {
                 view.judge_enqueue(id, next, by, song).map(Some)
             }
             Command::Remove { entry } => {
-                if view.current_id() != Some(entry) {
-                    view.place_of(entry)?;
-                }
+                view.expect_queued(entry)?;
                 Ok(Some(EventKind::Removed { entry }))
             }
             Command::Move { entry, before } => view.judge_move(entry, before),
@@ -43,10 +43,12 @@ impl Room {
             Command::Play { entry } => view.judge_play(by_what_was_heard, entry),
             Command::Pause { entry } => view.judge_pause(by_what_was_heard, entry),
             Command::Seek { entry, position } => view.judge_seek(entry, position).map(Some),
+            Command::Skip { entry } | Command::Vote { entry, .. }
+                if by_what_was_heard && self.was_skipped(entry) =>
+            {
+                Err(Rejection::AlreadySkipped(entry))
+            }
             Command::Skip { entry } => {
-                if by_what_was_heard && self.was_skipped(entry) {
-                    return Err(Rejection::AlreadySkipped(entry));
-                }
                 view.expect_named(entry)?;
                 Ok(Some(EventKind::Skipped { entry }))
             }
@@ -62,6 +64,16 @@ impl Room {
                 Ok((view.waiting() > 1).then_some(EventKind::Shuffled { seed }))
             }
             Command::Repeat { repeat } => view.judge_repeat(repeat),
+            Command::Vote { entry, present } => {
+                view.expect_named(entry).map(|_| self.judge_vote(entry, by, present))
+            }
+            Command::Note { entry, ref text } => {
+                view.expect_queued(entry)?;
+                Ok(self.judge_note(entry, text)?)
+            }
+            Command::Configure(setting) => Ok(view.judge_setting(setting)?),
+            Command::Member { ref person, change } => Ok(self.judge_member(person, change)?),
+            Command::Close => Ok(Some(EventKind::Closed)),
         }
     }
 
@@ -106,8 +118,15 @@ impl QueueView<'_> {
             .ok_or(Rejection::NotCurrent { current: self.current_id() })
     }
 
+    fn expect_queued(&self, entry: EntryId) -> Result<(), Rejection> {
+        if self.current_id() == Some(entry) { Ok(()) } else { self.place_of(entry).map(drop) }
+    }
+
     fn expect_place(&self) -> Result<(), Rejection> {
-        let limit = limits::QUEUE_ENTRIES_MAX;
+        let limit = match self.room.settings().counts_songs() {
+            true => limits::COUNTED_ENTRIES_MAX,
+            false => limits::QUEUE_ENTRIES_MAX,
+        };
         if self.entries() < limit { Ok(()) } else { Err(Rejection::QueueFull { limit }) }
     }
 
@@ -196,6 +215,17 @@ impl QueueView<'_> {
             queued.try_for_each(|entry| may_repeat(&entry))?;
         }
         Ok((repeat != self.room.repeat).then_some(EventKind::RepeatChanged { repeat }))
+    }
+
+    fn judge_setting(&self, setting: Setting) -> Result<Option<EventKind>, Denial> {
+        let settings = self.room.settings().with(setting);
+        if setting == Setting::Access(Access::Private) && !self.room.has_verified_owner() {
+            return Err(Denial::PrivateNeedsLogins);
+        }
+        if settings.counts_songs() && self.entries() > limits::COUNTED_ENTRIES_MAX {
+            return Err(Denial::TooLongToCount);
+        }
+        Ok((settings != *self.room.settings()).then_some(EventKind::Configured(setting)))
     }
 
     fn judge_move(

@@ -149,10 +149,17 @@ impl Room {
         self.entries() + self.history.len() + self.leaving().count()
     }
 
-    /// What these entries hold besides what they share with their tracks.
+    /// These entries, and the people and notes that it lists.
+    pub fn items_kept(&self) -> usize {
+        self.entries_kept() + self.rules.items()
+    }
+
+    /// What its rules hold, and these entries besides what they share with their tracks.
     pub(crate) fn own_bytes(&self) -> u64 {
         let known = self.history().chain(self.current()).chain(self.leaving());
-        known.map(|entry| entry.own_bytes()).sum::<u64>() + self.upcoming.own_bytes()
+        known.map(|entry| entry.own_bytes()).sum::<u64>()
+            + self.upcoming.own_bytes()
+            + self.rules.bytes()
     }
 
     /// Who last changed what sounds, and how.

@@ -28,8 +28,12 @@ impl Parts {
         Self { room, leaving, next: None }
     }
 
-    /// Entries in all parts: what they take is about in proportion.
+    /// Entries, people and notes in all parts: what they take is about in proportion.
     pub fn entries(&self) -> usize {
+        self.songs() + self.room.rules.items()
+    }
+
+    fn songs(&self) -> usize {
         self.room.upcoming.len() + self.room.history.len() + self.leaving.len()
     }
 
@@ -55,7 +59,11 @@ impl Iterator for Parts {
         };
         let (upcoming, history) = (&self.room.upcoming, &self.room.history);
         let mut part = wire::RoomSnapshot::default();
-        for at in from..self.entries().min(from + ENTRIES_MAX) {
+        let (songs, end) = (self.songs(), self.entries().min(from + ENTRIES_MAX));
+        if from >= end {
+            return None;
+        }
+        for at in from..end.min(songs) {
             let (past_upcoming, past_history) =
                 (at.checked_sub(upcoming.len()), at.checked_sub(upcoming.len() + history.len()));
             match (past_upcoming, past_history) {
@@ -65,9 +73,14 @@ impl Iterator for Parts {
                     part.upcoming.extend(upcoming.get(at).map(|entry| entry.to_wire()));
                 }
             }
-            self.next = Some(at + 1);
         }
-        (self.next != Some(from)).then_some(part)
+        if end > songs {
+            part.rules = Some(Box::new(
+                self.room.rules.write_items(from.saturating_sub(songs)..end - songs),
+            ));
+        }
+        self.next = Some(end);
+        Some(part)
     }
 }
 

@@ -5,6 +5,7 @@
 
 use super::following::Following;
 use super::{Played, Room};
+use crate::author::Author;
 use crate::event::{Entry, Repeat};
 use crate::ids::EntryId;
 use crate::time::SharedTime;
@@ -74,6 +75,17 @@ impl QueueView<'_> {
         self.room.upcoming.iter().skip(self.ended)
     }
 
+    /// How many of a person's entries wait. Looks at the whole queue.
+    pub fn waiting_of(&self, person: &Author) -> usize {
+        let is_own = |entry: &Entry| entry.added_by == *person;
+        if self.room.repeat == Repeat::Off {
+            return self.upcoming().filter(is_own).count();
+        }
+        // The room has the same songs all the time, and one of them is current.
+        let all = self.room.current().cloned().into_iter().chain(self.room.upcoming.iter());
+        all.filter(is_own).count() - usize::from(self.current.as_ref().is_some_and(is_own))
+    }
+
     /// The id of an entry that is added now.
     pub fn next_entry(&self) -> EntryId {
         let rounds = if self.room.repeat == Repeat::Off { 0 } else { self.ended as u64 };
@@ -86,8 +98,7 @@ impl QueueView<'_> {
         // A song that is repeated alone is no history yet.
         if self.ended == 0 || room.repeat == Repeat::One {
             let Played { entry, again } = room.history.back()?;
-            let is_queued = |id| room.current_id() == Some(id) || room.upcoming.contains(id);
-            return Some((entry.clone(), again.is_some_and(is_queued)));
+            return Some((entry.clone(), again.is_some_and(|id| room.is_queued(id))));
         }
         let played = match self.ended.checked_sub(2) {
             None => room.current().cloned(),

@@ -73,17 +73,17 @@ impl Room {
         // Of all rounds of one entry, the history has the last.
         let before = self.history.iter().position(|played| played.again == Some(entry.id));
         turnover.gone.extend(
-            before.and_then(|index| self.history.remove(index)).map(|played| played.entry.track),
+            before.and_then(|index| self.history.remove(index)).map(|played| played.entry.usage()),
         );
         let again = self.round.filter(|_| self.repeat == Repeat::All);
         if let Some(id) = again {
             self.upcoming.insert(Entry { id, ..entry.clone() }, None);
-            turnover.came.push(entry.track);
+            turnover.came.push(entry.usage());
         }
         self.history.push_back(Played { entry, again });
         if self.history.len() > limits::HISTORY_ENTRIES_MAX {
             let forgotten = self.history.pop_front();
-            turnover.gone.extend(forgotten.map(|played| played.entry.track));
+            turnover.gone.extend(forgotten.map(|played| played.entry.usage()));
         }
     }
 
@@ -91,11 +91,11 @@ impl Room {
     pub(super) fn take_back(&mut self, turnover: &mut Turnover) -> Option<Entry> {
         let Played { entry, again } = self.history.pop_back()?;
         if let Some((at, round)) = again.and_then(|round| self.upcoming.remove(round)) {
-            turnover.gone.push(round.track);
+            turnover.gone.push(round.usage());
             self.level_around(at);
         }
         match self.current().cloned() {
-            Some(current) if again == Some(current.id) => turnover.gone.push(current.track),
+            Some(current) if again == Some(current.id) => turnover.gone.push(current.usage()),
             Some(current) => self.upcoming.push_front(current),
             None => {}
         }

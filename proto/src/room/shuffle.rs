@@ -7,12 +7,17 @@ use crate::event::Entry;
 use crate::ids::EntryId;
 
 impl Room {
-    /// Puts the upcoming entries into the order that `seed` gives them. Neighbours of one album come to one gain, as where a
-    /// queue is edited; what has begun keeps its own. Takes steps in proportion to the queue's length.
+    /// Puts the upcoming entries into the order that `seed` gives them. Takes steps in proportion to the queue's length.
     pub(super) fn shuffle(&mut self, seed: u64) {
-        let begun: BTreeSet<EntryId> = self.begun().collect();
         let mut entries: Vec<Entry> = self.upcoming.iter().collect();
         entries.sort_by_cached_key(|entry| drawn(seed, entry.id));
+        self.reorder(entries);
+    }
+
+    /// Takes the upcoming entries in another order. Neighbours of one album come to one gain, as where a queue is edited; what has
+    /// begun keeps its own.
+    pub(super) fn reorder(&mut self, mut entries: Vec<Entry>) {
+        let begun: BTreeSet<EntryId> = self.begun().collect();
         let mut current = self.current();
         for run in entries.chunk_by_mut(is_one_album) {
             // Only the first ones follow the current song.

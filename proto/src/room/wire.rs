@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::rules::Rules;
 use super::timeline::{Piece, Timeline};
 use super::{Action, LastAction, Played, Room};
 use crate::author::Author;
@@ -32,11 +33,12 @@ impl Room {
             upcoming: self.upcoming.iter().map(|entry| write(&entry)).collect(),
             history: self.history.iter().map(|played| played.write(&write)).collect(),
             leaving: self.leaving().map(&write).collect(),
+            rules: self.rules.write(self.rules.items()),
             ..self.write_but_entries(&write)
         }
     }
 
-    /// All but the entries that are not current.
+    /// All but the entries that are not current, and the items of the rules.
     pub(super) fn write_but_entries(
         &self,
         write: impl Fn(&Entry) -> wire::Entry,
@@ -60,6 +62,7 @@ impl Room {
             stopped: self.stopped.as_ref().map(LastAction::to_wire),
             repeat: self.repeat.to_wire(),
             round: self.round.map_or(0, |round| round.0),
+            rules: self.rules.write(0),
         }
     }
 
@@ -111,6 +114,7 @@ impl Room {
             round,
             last_action: snapshot.last_action.as_ref().map(LastAction::from_wire).transpose()?,
             stopped: snapshot.stopped.as_ref().map(LastAction::from_wire).transpose()?,
+            rules: snapshot.rules.as_deref().map(Rules::read).transpose()?.unwrap_or_default(),
         };
         let begun: Vec<EntryId> = room.begun().collect();
         room.upcoming.set_returned(begun.into_iter());
@@ -240,37 +244,6 @@ impl LastAction {
             what: self.what.as_str().to_owned(),
             at: self.at.0,
         }
-    }
-}
-
-impl Action {
-    const ALL: [Self; 8] = [
-        Self::Played,
-        Self::Paused,
-        Self::PausedNobodyListening,
-        Self::Skipped,
-        Self::Sought,
-        Self::WentBack,
-        Self::Removed,
-        Self::Cleared,
-    ];
-
-    /// Its stable name.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Played => "played",
-            Self::Paused => "paused",
-            Self::PausedNobodyListening => "paused_nobody_listening",
-            Self::Skipped => "skipped",
-            Self::Sought => "sought",
-            Self::WentBack => "went_back",
-            Self::Removed => "removed",
-            Self::Cleared => "cleared",
-        }
-    }
-
-    fn parse(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|action| action.as_str() == name)
     }
 }
 

@@ -3,14 +3,11 @@
 //! A lost track stays in the log's state, since entries name it. No room queues it again, and a new node may vote without
 //! it. Who registers the same bytes again ends the mark.
 
-use std::sync::Arc;
-
-use super::{Applied, Outcome, Shard, Times, derived, weight};
+use super::{Applied, Outcome, Shard, Times, derived};
 use crate::author::Author;
 use crate::convert::Malformed;
 use crate::event::EventKind;
-use crate::ids::{ContentHash, RoomCode, TrackId};
-use crate::room::Turnover;
+use crate::ids::{ContentHash, TrackId};
 use crate::wire::log::v1 as log;
 
 impl Shard {
@@ -26,26 +23,17 @@ impl Shard {
             return Ok(Applied::only(Outcome::Nothing));
         }
         let mut applied = Applied::only(Outcome::Lost);
-        let mut turnover = Turnover::default();
-        let rooms: Vec<RoomCode> = self.rooms.keys().cloned().collect();
-        for code in rooms {
-            let room = self.rooms.get_mut(&code).expect("its code was found there");
-            let effective_at = times.effective_in(room);
-            let entries = room.upcoming_of(&id, effective_at);
-            if entries.is_empty() {
-                continue;
+        // The rule of this operation's level: a track that it frees is unused since the stamp itself.
+        let times = Times { aged: times.stamp, ..times };
+        for (code, room) in &self.rooms.clone() {
+            let remove =
+                |entry| self.append(code, EventKind::Removed { entry }, &Author::default(), times);
+            let events: Vec<_> =
+                room.upcoming_of(&id, times.effective_in(room)).into_iter().map(remove).collect();
+            if !events.is_empty() {
+                applied.events.push((code.clone(), events));
             }
-            let before = weight::of(room);
-            let room = Arc::make_mut(room);
-            let remove = |entry| {
-                let kind = EventKind::Removed { entry };
-                room.append(kind, &Author::default(), times.stamp, effective_at, &mut turnover)
-            };
-            let events = entries.into_iter().map(remove).collect();
-            self.held = self.held - before + weight::of(room);
-            applied.events.push((code, events));
         }
-        self.uses.turn_over(turnover, times.stamp);
         Ok(applied)
     }
 

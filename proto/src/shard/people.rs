@@ -1,16 +1,15 @@
 //! Where people meet rooms, sessions and tracks.
 
-use std::sync::Arc;
-
 use super::sessions::Admission;
 use super::{Applied, Outcome, Shard, Times, weight};
 use crate::author::Author;
 use crate::command::{Rejection, RoomCommand};
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
-use crate::ids::{DeviceId, PersonId, PublicKey, RoomCode, TrackId};
+use crate::ids::{DeviceId, PublicKey, RoomCode};
+use crate::limits;
 use crate::people::{Change, Denial, Kind, NameChange, People, Purpose, Request};
-use crate::room::Turnover;
+use crate::rules::{MemberChange, Role};
 use crate::wire::log::v1 as log;
 
 impl Shard {
@@ -26,29 +25,14 @@ impl Shard {
 
     /// What the log would say to a request now. Changes nothing.
     pub fn try_out(&self, request: Request) -> Result<(), Denial> {
-        self.check_references(&request.change)?;
-        self.people.clone().apply(request, self.aged(self.last_stamp)).0
+        self.check_references(&request)?;
+        let rooms = self.has_rules().then_some(&self.rooms);
+        self.people.clone().apply(request, self.aged(self.last_stamp), rooms).0
     }
 
-    /// Whether a person may fetch a track, and queue it by its hash: they uploaded it, or it is in the queue or the history of a
-    /// room that they may enter. For a guest this looks through the guest's rooms.
-    pub fn may_hear(&self, person: PersonId, track: &TrackId) -> bool {
-        let Some(person) = self.people.get(person) else { return false };
-        if person.uploads.contains(track) {
-            return true;
-        }
-        let is_in_a_room = self.tracks.contains_key(track) && self.uses.since(track).is_none();
-        let mut rooms = person.rooms.keys().filter_map(|code| self.room(code));
-        is_in_a_room
-            && (person.kind != Kind::Guest
-                || rooms.any(|room| room.tracks().any(|id| id == *track)))
-    }
-
-    /// Whether the user's role allows a command.
-    pub fn may_send(&self, user: &Author, request: &RoomCommand) -> bool {
-        let Some(id) = user.id() else { return true };
-        let room = self.room(&request.room).map(Arc::as_ref);
-        self.people.get(id).is_some_and(|person| person.may_send(&request.command, room))
+    /// Whether a command was judged already, so that the log would only repeat its reply.
+    pub fn is_settled(&self, request: &RoomCommand) -> bool {
+        matches!(self.sessions.admit(request), Admission::Repeated(_))
     }
 
     /// A session takes commands from its own person only, by a device that is logged in. For all others it is not there.
@@ -70,43 +54,112 @@ impl Shard {
         times: Times,
     ) -> Result<Applied, Malformed> {
         let request = Request::from_wire(change)?;
-        if let Err(denial) = self.check_references(&request.change) {
+        if let Err(denial) = self.check_references(&request) {
             return Ok(Applied::only(Outcome::People(Err(denial))));
         }
-        let (changed, names) = self.people.apply(request, times.aged);
-        let events = names.into_iter().flat_map(|name| self.change_name(name, times)).collect();
+        let rooms = self.has_rules().then_some(&self.rooms);
+        let (changed, effects) = self.people.apply(request, times.aged, rooms);
+        let times = times.without_lead();
+        let mut events: Vec<_> =
+            effects.names.into_iter().flat_map(|name| self.change_name(name, times)).collect();
+        if let Some((code, person, role)) = effects.joined {
+            // The same request may have found the owner idle, and made this person the heir.
+            if self.room(&code).is_some_and(|room| room.owner() != Some(&person)) {
+                events.push((
+                    code.clone(),
+                    vec![self.give_role(&code, &person, role, &person, times)],
+                ));
+            }
+        }
         Ok(Applied { events, ..Applied::only(Outcome::People(changed)) })
     }
 
-    fn check_references(&self, change: &Change) -> Result<(), Denial> {
-        match change {
+    fn check_references(&self, request: &Request) -> Result<(), Denial> {
+        match &request.change {
             Change::Invite { purpose: Purpose::Room(code, _), .. } if self.room(code).is_none() => {
-                Err(Denial::RoomUnknown)
+                Err(if self.is_closed(code) { Denial::RoomClosed } else { Denial::RoomUnknown })
             }
-            Change::Uploaded(track) if self.track(track).is_none() => Err(Denial::TrackGone),
+            Change::Enter { .. } | Change::Accept(_)
+                if self.has_rules() && self.is_full(weight::ENTRY_BYTES).is_some() =>
+            {
+                Err(Denial::Full("MiB of rooms", (limits::ROOMS_BYTES_MAX >> 20) as usize))
+            }
+            Change::Uploaded(id) => {
+                let bytes = self.track(id).ok_or(Denial::TrackGone)?.bytes;
+                let sender = self
+                    .people
+                    .person_of(request.actor)
+                    .filter(|sender| !sender.uploads.contains(id));
+                sender.map_or(Ok(()), |sender| self.expect_upload_within_quota(sender, bytes))
+            }
             _ => Ok(()),
         }
     }
 
-    /// Gives each room that names the person an event.
+    /// Gives each room that names the person an event, and an heir if it has lost its owner.
     fn change_name(&mut self, change: NameChange, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
         let NameChange { was, now, rooms } = change;
-        if was.id().is_none() {
-            self.sessions.close_all_of(&was);
-        }
         let mut codes = rooms.unwrap_or_else(|| self.rooms.keys().cloned().collect());
         codes.retain(|code| self.room(code).is_some_and(|room| room.mentions(&was)));
-        let (mut events, mut turnover) = (Vec::new(), Turnover::default());
+        let (mut told, cluster) = (Vec::new(), Author::default());
         for code in codes {
-            let room = Arc::make_mut(self.rooms.get_mut(&code).expect("it was found there"));
+            let owned =
+                self.room(&code).filter(|room| now.is_forgotten() && room.owner() == Some(&was));
+            let heir = owned.and_then(|room| room.heir().cloned());
             let kind = EventKind::AuthorChanged { was: was.clone(), now: now.clone() };
-            // A name makes no sound: nobody needs time to get ready for it.
-            let (before, at) = (weight::of(room), times.stamp.max(room.last_effective()));
-            let event = room.append(kind, &Author::default(), times.stamp, at, &mut turnover);
-            self.held = self.held - before + weight::of(room);
-            events.push((code, vec![event]));
+            let mut events = vec![self.append(&code, kind, &cluster, times)];
+            events.extend(
+                heir.map(|heir| self.give_role(&code, &heir, Role::Owner, &cluster, times)),
+            );
+            told.push((code, events));
         }
-        self.uses.turn_over(turnover, times.aged);
-        events
+        match was.id() {
+            None => self.sessions.close_all_of(&was),
+            Some(id) if now.is_forgotten() => self.holdings.forget(id),
+            Some(_) => {}
+        }
+        told
+    }
+
+    /// When rooms get rules, each takes in its guests with the roles of their invites.
+    pub(super) fn make_guests_members(&mut self, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
+        let mut told = Vec::new();
+        for guest in self.people.clone().iter() {
+            for (code, came) in &guest.rooms {
+                if self.room(code).is_some() {
+                    let event = self.give_role(
+                        code,
+                        &guest.author,
+                        came.role,
+                        &guest.author,
+                        times.without_lead(),
+                    );
+                    told.push((code.clone(), vec![event]));
+                }
+            }
+        }
+        told
+    }
+
+    /// A guest who is banned could come back by the same link, as a new person.
+    pub(super) fn end_invite_of_guest(&mut self, person: &Author, code: &RoomCode, times: Times) {
+        let guest =
+            person.id().and_then(|id| self.people.get(id)).filter(|it| it.kind == Kind::Guest);
+        if let Some(came) = guest.and_then(|guest| guest.rooms.get(code)) {
+            self.people.end_invite(came.invite, times.aged);
+        }
+    }
+
+    fn give_role(
+        &mut self,
+        code: &RoomCode,
+        person: &Author,
+        role: Role,
+        by: &Author,
+        times: Times,
+    ) -> Event {
+        let kind =
+            EventKind::MemberChanged { person: person.clone(), change: MemberChange::Role(role) };
+        self.append(code, kind, by, times)
     }
 }

@@ -20,6 +20,11 @@ pub(super) struct Times {
 }
 
 impl Times {
+    /// For what makes no sound: nobody needs time to get ready for it.
+    pub fn without_lead(self) -> Self {
+        Self { audible: self.stamp, ..self }
+    }
+
     pub fn effective_in(self, room: &Room) -> SharedTime {
         self.audible.max(room.last_effective())
     }

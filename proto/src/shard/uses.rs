@@ -5,15 +5,15 @@
 
 use imbl::{OrdMap, OrdSet};
 
-use crate::ids::TrackId;
-use crate::room::Turnover;
+use crate::ids::{RoomCode, TrackId};
+use crate::room::{Turnover, Usage};
 use crate::time::SharedTime;
 
 /// How often each committed track is needed.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Uses {
-    /// Entries that name it; no more than those of all rooms.
-    entries: OrdMap<TrackId, u64>,
+    /// How many entries of a room name a track. No key has `None`, which sorts before all rooms.
+    entries: OrdMap<(TrackId, Option<RoomCode>), usize>,
     /// Committed tracks that no entry names, and since when.
     unused: OrdMap<TrackId, SharedTime>,
     by_age: OrdSet<(SharedTime, TrackId)>,
@@ -22,28 +22,33 @@ pub(crate) struct Uses {
 impl Uses {
     /// A track was committed, and nobody needs it yet.
     pub fn begin(&mut self, id: TrackId, since: SharedTime) {
-        if !self.entries.contains_key(&id) {
+        if self.rooms_with(id).next().is_none() {
             self.take_unused(&id);
             self.unused.insert(id, since);
             self.by_age.insert((since, id));
         }
     }
 
-    /// An entry names it.
-    pub fn add(&mut self, id: TrackId) {
-        *self.entries.entry(id).or_insert(0) += 1;
-        self.take_unused(&id);
+    /// The rooms in which an entry names a track.
+    pub fn rooms_with(&self, id: TrackId) -> impl Iterator<Item = &RoomCode> {
+        self.entries
+            .range((id, None)..)
+            .map_while(move |((track, room), _)| room.as_ref().filter(|_| *track == id))
     }
 
-    /// Entries came and went, one for each time that a track is listed.
-    pub fn turn_over(&mut self, turnover: Turnover, stamp: SharedTime) {
-        turnover.came.into_iter().for_each(|id| self.add(id));
-        for id in turnover.gone {
-            let Some(left) = self.entries.get_mut(&id) else { continue };
-            *left -= 1;
-            if *left == 0 {
-                self.entries.remove(&id);
-                self.begin(id, stamp);
+    pub fn is_in(&self, id: TrackId, room: &RoomCode) -> bool {
+        self.entries.contains_key(&(id, Some(room.clone())))
+    }
+
+    /// Entries of a room came and went.
+    pub fn turn_over(&mut self, room: &RoomCode, turnover: &Turnover, stamp: SharedTime) {
+        for &Usage { track, .. } in &turnover.came {
+            *self.entries.entry((track, Some(room.clone()))).or_insert(0) += 1;
+            self.take_unused(&track);
+        }
+        for &Usage { track, .. } in &turnover.gone {
+            if count_down(&mut self.entries, &(track, Some(room.clone()))) {
+                self.begin(track, stamp);
             }
         }
     }
@@ -77,4 +82,11 @@ impl Uses {
             self.by_age.remove(&(since, *id));
         }
     }
+}
+
+/// Takes one from a count, and drops the count at 0. Returns whether it was dropped.
+pub(super) fn count_down<K: Ord + Clone>(counts: &mut OrdMap<K, usize>, key: &K) -> bool {
+    let Some(left) = counts.get_mut(key) else { return false };
+    *left -= 1;
+    *left == 0 && counts.remove(key).is_some()
 }

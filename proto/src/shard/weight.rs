@@ -10,9 +10,11 @@
 
 use super::Shard;
 use crate::command::Rejection;
+use crate::event::EventKind;
 use crate::level::FeatureLevel;
 use crate::limits;
 use crate::room::Room;
+use crate::rules::MemberChange;
 
 /// A room without entries, its name included.
 pub const ROOM_BYTES: u64 = 1024;
@@ -22,6 +24,21 @@ pub const ENTRY_BYTES: u64 = 256;
 /// What a room weighs.
 pub(super) fn of(room: &Room) -> u64 {
     ROOM_BYTES + ENTRY_BYTES * room.entries_kept() as u64 + room.own_bytes()
+}
+
+/// About what an event adds to that, if it is one that is refused when the rooms are full.
+pub(super) fn added_by(kind: &EventKind) -> Option<u64> {
+    match kind {
+        EventKind::Created { .. } => Some(ROOM_BYTES),
+        EventKind::Enqueued { entry, .. } => Some(ENTRY_BYTES + entry.own_bytes()),
+        EventKind::Noted { text, .. } if text.is_empty() => None,
+        EventKind::Noted { .. }
+        | EventKind::Voted { .. }
+        | EventKind::MemberChanged { change: MemberChange::Role(_) | MemberChange::Ban, .. } => {
+            Some(ENTRY_BYTES)
+        }
+        _ => None,
+    }
 }
 
 impl Shard {

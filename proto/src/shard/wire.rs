@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use prost::Message;
 
+use super::Shard;
+use super::lifetimes::Lifetimes;
 use super::sessions::{Session, Sessions, Settled};
-use super::{Shard, weight};
 use crate::author::Author;
 use crate::command::{Command, Reply};
 use crate::convert::{self, Malformed};
@@ -14,7 +15,7 @@ use crate::event::{Entry, Song};
 use crate::ids::{Origin, RoomCode, SessionId, TrackId};
 use crate::level::FeatureLevel;
 use crate::people::People;
-use crate::room::Room;
+use crate::room::{Room, Turnover};
 use crate::sync::Succession;
 use crate::time::Flicks;
 use crate::wire::log::v1 as log;
@@ -49,6 +50,8 @@ impl Shard {
                 .collect(),
             lost: self.lost().map(|id| id.to_wire()).collect(),
             people: (self.level >= FeatureLevel::PEOPLE).then(|| self.people.to_wire()),
+            rooms_used: self.lifetimes.used.values().map(|used| used.0).collect(),
+            closed: self.lifetimes.closed.iter().map(RoomCode::to_string).collect(),
         }
     }
 
@@ -78,15 +81,22 @@ impl Shard {
         let mut names = BTreeSet::new();
         for room in &snapshot.rooms {
             let room = Room::read(room, &mut |entry| shard.read_entry(entry, &mut names))?;
-            shard.held += weight::of(&room);
-            shard.rooms.insert(room.code().clone(), Arc::new(room));
+            if shard.room(room.code()).is_some() {
+                return Err(Malformed::Contradiction("a room stands twice"));
+            }
+            let turnover = Turnover { came: room.usages().collect(), gone: Vec::new() };
+            shard.count(room.code(), &turnover, shard.last_stamp);
+            shard.insert_room(room);
+        }
+        if shard.has_rules() {
+            shard.lifetimes = Lifetimes::read(snapshot)?;
         }
         shard.sessions =
             snapshot.sessions.iter().try_fold(Sessions::default(), |mut sessions, wire| {
                 sessions.insert(SessionId::from_wire(&wire.session)?, Session::from_wire(wire)?);
                 Ok::<_, Malformed>(sessions)
             })?;
-        shard.count_uses(&snapshot.unused)?;
+        shard.read_unused(&snapshot.unused)?;
         for lost in &snapshot.lost {
             shard.lost.insert(TrackId::from_wire(lost)?);
         }
@@ -139,10 +149,7 @@ impl Shard {
 
     /// What the rooms need is theirs to say. A track that nobody needs and that is not listed is of a version that did not
     /// count: its grace begins here.
-    fn count_uses(&mut self, unused: &[log::UnusedTrack]) -> Result<(), Malformed> {
-        for room in self.rooms.values() {
-            room.tracks().for_each(|track| self.uses.add(track));
-        }
+    fn read_unused(&mut self, unused: &[log::UnusedTrack]) -> Result<(), Malformed> {
         for wire in unused {
             let id = TrackId::from_wire(&wire.track)?;
             let since = convert::instant("since when a track is unused", wire.since)?;

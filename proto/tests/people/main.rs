@@ -1,5 +1,6 @@
 //! Accounts, guests, devices and invites in the replicated state.
 
+mod members;
 mod steps;
 
 use jam_proto::command::{Command, Rejection};
@@ -183,7 +184,7 @@ fn who_may_change_which_people() {
 }
 
 #[test]
-fn what_each_role_may_send() {
+fn what_each_role_may_send_before_rooms_have_rules() {
     let (others, own) = (EntryId(1), EntryId(2));
     for (command, least) in [
         (ENQUEUE, Some(Role::Guest)),
@@ -204,11 +205,12 @@ fn what_each_role_may_send() {
         (Command::Rename { name: "Mine".into() }, None),
         (Command::Create { name: "Mine".into() }, None),
     ] {
-        for role in Role::ALL {
+        for role in Role::INVITED {
             let mut cluster = Cluster::with_people(role);
             cluster.send(BOB, BOB, ENQUEUE);
             cluster.send(GUEST, GUEST, ENQUEUE);
-            let may = cluster.send(GUEST, GUEST, command.clone()) != Some(Rejection::NotAllowed);
+            let may =
+                cluster.send(GUEST, GUEST, command.clone()) != Some(Denial::NotInInvite.into());
             assert_eq!(may, least.is_some_and(|least| role >= least), "{role:?}: {command:?}");
         }
     }

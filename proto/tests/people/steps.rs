@@ -80,12 +80,15 @@ impl Cluster {
         let entry =
             log::LogEntry { proposed_stamp: stamp, proposed_effective: stamp, level, op: Some(op) };
         let applied = self.shard.apply(1, &entry);
-        for event in applied.events.iter().flat_map(|(_, events)| events) {
+        for event in
+            applied.events.iter().filter(|(code, _)| *code == room()).flat_map(|(_, events)| events)
+        {
             match &mut self.folded {
                 Some(room) => room.fold(event).expect("it is the next one"),
                 none => *none = Room::begin(event),
             }
         }
+        self.folded.take_if(|_| self.shard.is_closed(&room()));
         assert_eq!(self.folded.as_ref(), self.shard.room(&room()).map(AsRef::as_ref));
         applied.outcome
     }
@@ -99,6 +102,16 @@ impl Cluster {
 
     /// In the session of a person, by a device. Both 0: as the unverified person `Zoltan`.
     pub fn send(&mut self, person: u8, device: u8, command: Command) -> Option<Rejection> {
+        self.send_to(room(), person, device, command)
+    }
+
+    pub fn send_to(
+        &mut self,
+        room: RoomCode,
+        person: u8,
+        device: u8,
+        command: Command,
+    ) -> Option<Rejection> {
         let unless_0 = |number| if number == 0 { Vec::new() } else { id(number) };
         let open = log::OpenSession {
             session: id(person),
@@ -108,12 +121,8 @@ impl Cluster {
         };
         self.apply(Op::OpenSession(open));
         self.sent += 1;
-        let command = RoomCommand {
-            session: SessionId([person; 16]),
-            number: self.sent,
-            room: room(),
-            command,
-        };
+        let command =
+            RoomCommand { session: SessionId([person; 16]), number: self.sent, room, command };
         match self
             .apply(Op::Command(log::RoomCommand { device: unless_0(device), ..command.to_wire() }))
         {
@@ -144,7 +153,7 @@ impl Cluster {
             9 => Kind::Rename(name(called)),
             10 => Kind::Forget(id(one)),
             11 => Kind::ForgetUnverified("Zoltan".into()),
-            12 => invite(one, &Purpose::Room(room(), Role::ALL[usize::from(other % 3)])),
+            12 => invite(one, &Purpose::Room(room(), Role::INVITED[usize::from(other % 3)])),
             13 => invite(
                 one,
                 &[Purpose::Account, Purpose::Operator, Purpose::Claim][usize::from(other % 3)],

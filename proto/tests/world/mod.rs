@@ -9,6 +9,7 @@ use jam_proto::event::{Event, Repeat};
 use jam_proto::ids::{EntryId, RoomCode, SessionId, TrackId};
 use jam_proto::level;
 use jam_proto::room::Room;
+use jam_proto::rules::{MemberChange, Setting};
 use jam_proto::shard::{Applied, Outcome, Shard};
 use jam_proto::time::{FLICKS_PER_SECOND, Flicks, SharedTime};
 use jam_proto::wire::log::v1 as log;
@@ -81,6 +82,7 @@ impl World {
                 self.here().history_at(instant(time)).iter().map(show::entry).collect()
             }
             ["history"] => self.here().history().map(show::entry).collect(),
+            ["rules", time] => show::rules(self.here(), instant(time)),
             ["who"] => show::who(self.here()),
             ["name"] => vec![self.here().name().to_owned()],
             [time, ref what @ ..] => {
@@ -146,6 +148,14 @@ impl World {
                     revision: revision.parse().unwrap(),
                 }))
             }
+            ["heard"] => {
+                self.propose(Op::MarkHeard(log::MarkHeard { room: code(&self.room).to_string() }))
+            }
+            ["expire", revision, "used", used] => self.propose(Op::ExpireRoom(log::ExpireRoom {
+                room: code(&self.room).to_string(),
+                revision: revision.parse().unwrap(),
+                used: instant(used).0,
+            })),
             ["raise", level] => {
                 self.propose(Op::RaiseLevel(log::RaiseLevel { level: level.parse().unwrap() }))
             }
@@ -212,6 +222,7 @@ impl World {
             | Outcome::Forgotten
             | Outcome::People(_)
             | Outcome::Lost => Vec::new(),
+            Outcome::Nothing if !events.is_empty() => Vec::new(),
             outcome => vec![show::outcome(outcome)],
         };
         let rooms_told = events.len();
@@ -263,6 +274,15 @@ fn command(words: &[&str]) -> Command {
         ["repeat", "off"] => Command::Repeat { repeat: Repeat::Off },
         ["repeat", "all"] => Command::Repeat { repeat: Repeat::All },
         ["repeat", "one"] => Command::Repeat { repeat: Repeat::One },
+        ["vote", id, "among", present] => {
+            Command::Vote { entry: entry(id), present: present.parse().unwrap() }
+        }
+        ["note", id, ref text @ ..] => Command::Note { entry: entry(id), text: text.join(" ") },
+        ["set", name, value] => Command::Configure(Setting::parse(name, value).unwrap()),
+        ["role", person, change] | [change @ ("kick" | "ban" | "unban"), person] => {
+            Command::Member { person: person.into(), change: MemberChange::parse(change).unwrap() }
+        }
+        ["close"] => Command::Close,
         _ => panic!("no such command: {words:?}"),
     }
 }

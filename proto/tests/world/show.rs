@@ -54,6 +54,15 @@ pub fn event(event: &Event) -> String {
         EventKind::RepeatChanged { repeat: Repeat::Off } => "had nothing repeated".into(),
         EventKind::RepeatChanged { repeat: Repeat::All } => "had all songs repeated".into(),
         EventKind::RepeatChanged { repeat: Repeat::One } => "had the current song repeated".into(),
+        EventKind::Voted { entry, votes, needed } => {
+            format!("voted against entry {entry}: {votes} of {needed}")
+        }
+        EventKind::Noted { entry, text } => format!("noted on entry {entry}: {text:?}"),
+        EventKind::Configured(setting) => format!("set {} to {}", setting.name(), setting.value()),
+        EventKind::MemberChanged { person, change } => {
+            format!("changed {person}: {}", change.as_str())
+        }
+        EventKind::Closed => "closed the room".into(),
         EventKind::EpochBumped { epoch, floor } => {
             format!("began epoch {epoch}: time stood still from {}", time(*floor))
         }
@@ -100,6 +109,25 @@ pub fn who(room: &Room) -> Vec<String> {
         format!("{label}: {did}")
     };
     vec![line("last", room.last_action()), line("stopped", room.stopped())]
+}
+
+/// The members, and the queue with its turns, votes and notes.
+pub fn rules(room: &Room, time: SharedTime) -> Vec<String> {
+    let members = room.members().into_iter().map(|(who, role)| format!("{who}: {}", role.as_str()));
+    let banned = room.banned().map(|who| format!("{who}: banned"));
+    let turns = room.turns_at(time);
+    let queue = room.queue_at(time).into_iter().map(|queued| {
+        let mut words = vec![entry(&queued)];
+        words.extend(
+            turns
+                .get(&queued.id)
+                .map(|turn| turn.lap().map_or("pinned".into(), |lap| format!("lap {lap}"))),
+        );
+        words.extend(room.votes(queued.id).voters.iter().map(|who| format!("vote of {who}")));
+        words.extend(room.note(queued.id).map(|note| format!("{note:?}")));
+        words.join(", ")
+    });
+    members.chain(banned).chain(queue).collect()
 }
 
 fn place(before: Option<EntryId>) -> String {

@@ -147,6 +147,7 @@ fn tried(operations: &[Operation<'_>], found: &mut Findings) -> BTreeMap<Command
         let name = key.name();
         let tried = commands.entry(key).or_insert_with(|| Tried {
             command: log::RoomCommand {
+                private: false,
                 session: session.0.clone(),
                 number: *number,
                 room: room.clone(),

@@ -224,7 +224,7 @@ pub enum PeopleVerb {
 }
 
 fn role() -> impl TypedValueParser<Value = Role> {
-    PossibleValuesParser::new(Role::ALL.map(Role::as_str))
+    PossibleValuesParser::new(Role::INVITED.map(Role::as_str))
         .try_map(|name| Role::parse(&name).ok_or("is no role"))
 }
 

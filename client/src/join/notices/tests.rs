@@ -1,5 +1,6 @@
 use super::*;
 use crate::audio::{PlayerStatus, Silence};
+use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::Revision;
 use jam_proto::time::SharedTime;
 

@@ -60,6 +60,7 @@ impl Rooms for FakeNode {
         let stale_ms = self.stale_ms();
         let state = self.state();
         let summary = |(code, room): (&RoomCode, &jam_proto::room::Room)| wire::RoomSummary {
+            expires_in_secs: None,
             code: code.to_string(),
             name: room.name().to_owned(),
             playing: room.is_playing(),
@@ -88,6 +89,7 @@ impl Rooms for FakeNode {
         let state = self.state();
         let room = room(&state.shard, &request.into_inner().room)?;
         let reply = wire::StatusReply {
+            expires_in_secs: None,
             room: Some(room.to_wire()),
             shared_time: state.now,
             leader: 1,

@@ -25,7 +25,8 @@ pub(super) fn of(
     let author = if let Actor::Device(own) = actor {
         let person = state.people().of_device(own).ok_or(Denial::LoggedOut)?;
         reply.person = Some(person.summary());
-        reply.roles = person.rooms.iter().map(|(room, has)| has.role.to_wire(room)).collect();
+        let role = |code| Some(state.role(&person.author, state.room(code)?).ok()?.to_wire(code));
+        reply.roles = person.rooms.keys().filter_map(role).collect();
         reply.devices.extend(person.devices.iter().map(|(id, device)| Device {
             id: id.to_wire(),
             name: device.name.clone(),
@@ -52,9 +53,10 @@ pub(super) fn of(
 
 fn add_rooms(reply: &mut MeReply, state: &Shard, author: &Author) {
     let mut listed = 0;
-    let person = author.id().and_then(|id| state.people().get(id));
-    let rooms =
-        state.rooms().filter(|(code, _)| person.is_none_or(|person| person.may_enter(code)));
+    // Anybody can ask about the name of an unverified person.
+    let rooms = state
+        .rooms()
+        .filter(|(code, _)| author.id().is_some() || state.may_enter(None, code).is_ok());
     for (code, room) in rooms.filter(|(_, room)| room.mentions(author)) {
         if listed >= LISTED_MAX {
             reply.is_cut = true;

@@ -75,6 +75,12 @@ impl Pass {
             (Some(people), Self::Shared) if need == Need::Operate => {
                 (people, Principal::Unverified)
             }
+            (Some(people), Self::Shared) => {
+                request
+                    .extensions_mut()
+                    .insert(Requester::new(people.clone(), Principal::Unverified));
+                return Ok(next(request).await);
+            }
             (_, Self::Address { secs_left }) => {
                 return Ok(cached_by_all(next(request).await, secs_left));
             }

@@ -83,7 +83,12 @@ impl Counting {
             EventKind::Created { .. }
             | EventKind::EpochBumped { .. }
             | EventKind::Renamed { .. }
-            | EventKind::AuthorChanged { .. } => {}
+            | EventKind::AuthorChanged { .. }
+            | EventKind::Noted { .. }
+            | EventKind::MemberChanged { .. } => {}
+            EventKind::Voted { .. } | EventKind::Configured(_) | EventKind::Closed => {
+                unreachable!("these rooms have no rules")
+            }
             EventKind::Enqueued { ref entry, before } => {
                 assert_eq!(entry.id.0, self.ids + 1, "ids are given one by one");
                 self.ids += 1;

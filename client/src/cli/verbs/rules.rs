@@ -1,0 +1,83 @@
+//! The commands about the rules of a room.
+
+use clap::{Args, Subcommand};
+
+use super::RoomArg;
+use crate::cli::complete;
+
+/// Commands about settings, members, votes and notes.
+#[derive(Subcommand, Debug)]
+pub enum RuleVerb {
+    /// Vote to skip the current song
+    #[command(
+        after_help = "Example:\n  jam vote\n\nHalf of up to ten people skip a song; 7 of 20, and 9 of 40."
+    )]
+    Vote {
+        /// Which room
+        #[command(flatten)]
+        room: RoomArg,
+        /// Vote only if this entry is still the current one [default: the entry that is current now]
+        #[arg(long, value_name = "ENTRY", value_parser = clap::value_parser!(u64).range(1..))]
+        entry: Option<u64>,
+    },
+    /// Write a note on a song that you added
+    #[command(
+        override_usage = "jam note [OPTIONS] [ROOM] <ENTRY> <TEXT>",
+        after_help = "Examples:\n  jam note 17 \"for Sam's birthday\"\n  jam note 17 \"\"          take the note away"
+    )]
+    Note {
+        /// The entry, as `jam queue` numbers it, and up to 140 characters. A room may come before them
+        #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms_and_entries())]
+        words: Vec<String>,
+    },
+    /// Show a room's settings and members, or change a setting
+    #[command(
+        override_usage = "jam room [OPTIONS] [ROOM] [SETTING VALUE]",
+        after_help = "Examples:\n  jam room\n  jam room fair-turns on\n  jam room waiting 3\n  jam room \"Friday night\" access listed"
+    )]
+    Room {
+        /// A setting and its new value. A room may come before them
+        #[arg(value_name = "WORD", num_args = 0..=3, add = complete::rooms())]
+        words: Vec<String>,
+    },
+    /// Give somebody a role in a room
+    #[command(
+        override_usage = "jam role [OPTIONS] [ROOM] <PERSON> <ROLE>",
+        after_help = "Examples:\n  jam role sam dj\n  jam role \"Friday night\" bob owner      hand the room over; you stay as a DJ"
+    )]
+    Role {
+        /// The person, by name or by the id that `jam room` shows, and listener, guest, dj or owner. A room may come before them
+        #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms())]
+        words: Vec<String>,
+    },
+    /// Put somebody out of a room; an invite lets them in again
+    #[command(
+        allow_missing_positional = true,
+        after_help = "Example:\n  jam kick sam\n\nName yourself to leave a room."
+    )]
+    Kick(MemberArgs),
+    /// Put somebody out of a room for good; a guest's invite ends too
+    #[command(allow_missing_positional = true, after_help = "Example:\n  jam ban sam")]
+    Ban(MemberArgs),
+    /// Let somebody who was banned come back
+    #[command(allow_missing_positional = true, after_help = "Example:\n  jam unban sam")]
+    Unban(MemberArgs),
+    /// End a room for good, with its queue, its history and its invites
+    #[command(after_help = "Example:\n  jam close \"Friday night\"")]
+    Close {
+        /// The room: its code or its whole name
+        #[arg(value_name = "ROOM", add = complete::rooms())]
+        room: String,
+    },
+}
+
+/// Somebody in a room.
+#[derive(Args, Debug, Clone)]
+pub struct MemberArgs {
+    /// Which room
+    #[command(flatten)]
+    pub room: RoomArg,
+    /// The person, by name or by the id that `jam room` shows
+    #[arg(required = true)]
+    pub person: String,
+}

@@ -1,0 +1,141 @@
+//! Edits of a room's rules: votes, notes, settings, members, and its end.
+
+use std::collections::BTreeSet;
+
+use jam_proto::author::Author;
+use jam_proto::command::Command;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{EntryId, check_user_name};
+use jam_proto::room::may;
+use jam_proto::rules::{Access, MemberChange, Setting};
+
+use super::{Edit, Editor, nothing_current, song_of};
+use crate::commands::View;
+use crate::error::Failure;
+use crate::text;
+
+/// A refusal names so many of those who could do it.
+const NAMED_MAX: usize = 3;
+/// Fewer characters of an id could be somebody's name.
+const ID_CHARS_MIN: usize = 8;
+
+impl Editor<'_> {
+    /// `jam vote`; `entry`: only if this one is current.
+    pub(in crate::commands) async fn vote(
+        &mut self,
+        entry: Option<EntryId>,
+    ) -> Result<(), Failure> {
+        let vote = |view: &View| {
+            let entry = entry
+                .or_else(|| Some(view.shown()?.id))
+                .ok_or_else(|| nothing_current("vote on"))?;
+            let song = song_of(entry, view.room.entry(entry));
+            Edit::new(Command::Vote { entry, present: 0 }, format!("voted to skip {song}"))
+        };
+        let (settled, mut done) = self.settle(&format!("vote {entry:?}"), "voted", vote).await?;
+        // The vote counts, whether or not the tally can be read.
+        if let Ok(view) = View::of(&mut self.target).await
+            && view.room.revision().0 == settled.reply.revision
+        {
+            let votes = view.room.at(view.settled()).entry.map(|entry| view.room.votes(entry.id));
+            done += &match votes.filter(|votes| !votes.voters.is_empty()) {
+                Some(votes) => format!(": {}", text::tally(votes.voters.len(), votes.needed)),
+                None => "; it is over".to_owned(),
+            };
+        }
+        self.show(&settled, done);
+        Ok(())
+    }
+
+    /// `jam note`
+    pub(in crate::commands) async fn note(
+        &mut self,
+        entry: EntryId,
+        text: &str,
+    ) -> Result<(), Failure> {
+        let note = |view: &View| {
+            let done = text::noted(&song_of(entry, view.room.entry(entry)), text);
+            Edit::new(Command::Note { entry, text: text.to_owned() }, done)
+        };
+        self.edit(&format!("note {entry} {text}"), "wrote the note", note).await
+    }
+
+    /// `jam room SETTING VALUE`
+    pub(in crate::commands) async fn configure(&mut self, setting: Setting) -> Result<(), Failure> {
+        let done = text::configured(setting);
+        self.edit(&done, &done, |_| Edit::new(Command::Configure(setting), &done)).await
+    }
+
+    /// `jam role`, `kick`, `ban` and `unban`
+    pub(in crate::commands) async fn change_member(
+        &mut self,
+        word: &str,
+        change: MemberChange,
+    ) -> Result<(), Failure> {
+        check_user_name(word)?;
+        let edit = |view: &View| {
+            let person = find_person(view, word)?;
+            let mut done = text::member_changed(&person, change);
+            if change == MemberChange::Kick && view.room.settings().access != Access::Private {
+                done += "; whoever knows the code may come back, unless you `jam ban` them";
+            }
+            Edit::new(Command::Member { person, change }, done)
+        };
+        let intent = text::member_changed(&word.into(), change);
+        self.edit(&intent, &intent, edit).await
+    }
+
+    /// `jam close`
+    pub(in crate::commands) async fn close(&mut self) -> Result<(), Failure> {
+        // An operator may close a room without being allowed to look at it.
+        let mut session = super::claim(self.options, &self.target, "close")?;
+        let (cluster, room) = (&mut self.target.cluster, &self.target.room);
+        let closed = match session.resume(cluster, super::STEP).await.transpose() {
+            Some(earlier) => earlier,
+            None => session.submit(cluster, super::STEP, room, Command::Close.to_wire()).await,
+        };
+        let settled = super::finish(session, closed)?;
+        self.target.closed();
+        self.show(&settled, format!("closed the room {}", self.target.room));
+        Ok(())
+    }
+}
+
+/// Whom a word means. The node looks up a name that the room does not list.
+fn find_person(view: &View, word: &str) -> Result<Author, Failure> {
+    let listed =
+        view.room.members().into_iter().map(|(person, _)| person).chain(view.room.banned());
+    let has_id = |person| {
+        word.len() >= ID_CHARS_MIN && text::id(person).is_some_and(|id| id.starts_with(word))
+    };
+    let (by_id, others): (BTreeSet<&Author>, _) = listed.partition(|person| has_id(*person));
+    let by_name = others.into_iter().filter(|person| person.to_lowercase() == word.to_lowercase());
+    // Nobody hides behind a name that is another person's id.
+    let found: Vec<&Author> =
+        if by_id.is_empty() { by_name.collect() } else { by_id.into_iter().collect() };
+    match found[..] {
+        [] => Ok(word.into()),
+        [person] => Ok(person.clone()),
+        _ => Err(Failure::Usage(format!(
+            "{} people here are called {word}; give the id that `jam room` shows",
+            found.len()
+        ))),
+    }
+}
+
+/// Adds to the refusal of a command who could send it.
+pub(super) fn with_advice(failure: Failure, view: &View, command: &Command) -> Failure {
+    if failure.code() != ErrorCode::NotAllowed {
+        return failure;
+    }
+    let room = &view.room;
+    let could = room.members().into_iter().filter(|(person, role)| {
+        may(person, *role, room.settings(), command, room, view.settled()).is_ok()
+    });
+    let names: Vec<String> = could.take(NAMED_MAX).map(|(person, _)| text::clean(person)).collect();
+    let ask =
+        if names.is_empty() { String::new() } else { format!("; ask {}", names.join(" or ")) };
+    let vote =
+        if matches!(command, Command::Skip { .. }) { "; `jam vote` votes to skip" } else { "" };
+    Failure::refused(failure.code(), format!("{failure}{ask}{vote}"))
+}

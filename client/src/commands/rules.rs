@@ -1,0 +1,123 @@
+//! The commands about the rules of a room, and how `jam room` shows these.
+
+use jam_proto::author::Author;
+use jam_proto::ids::EntryId;
+use jam_proto::rules::{MemberChange, Role, Setting, Switch};
+use serde_json::{Map, Value, json};
+
+use super::View;
+use super::edit::Editor;
+use crate::cli::{Options, RuleVerb};
+use crate::error::Failure;
+use crate::output::Output;
+use crate::target::Target;
+use crate::{colour, text};
+
+pub(super) async fn run(options: &Options, verb: RuleVerb, output: Output) -> Result<(), Failure> {
+    let editor = async |room: Option<&str>| Editor::open(options, room, output).await;
+    let (args, change) = match verb {
+        RuleVerb::Kick(args) => (args, MemberChange::Kick),
+        RuleVerb::Ban(args) => (args, MemberChange::Ban),
+        RuleVerb::Unban(args) => (args, MemberChange::Unban),
+        RuleVerb::Vote { room, entry } => {
+            return editor(room.word()).await?.vote(entry.map(EntryId)).await;
+        }
+        RuleVerb::Close { room } => {
+            return Editor::of(options, Target::find_exactly(options, &room).await?, output)
+                .close()
+                .await;
+        }
+        RuleVerb::Room { words } if words.len() < 2 => {
+            return show(options, words.first(), output).await;
+        }
+        RuleVerb::Room { words } => {
+            let (room, name, value) = room_and_two(&words);
+            let setting =
+                Setting::parse(name, value).map_err(|error| Failure::Usage(error.to_string()))?;
+            return editor(room).await?.configure(setting).await;
+        }
+        RuleVerb::Role { words } => {
+            let (room, person, role) = room_and_two(&words);
+            let wrong =
+                || Failure::Usage(format!("'{role}' is no role; say listener, guest, dj or owner"));
+            let role = Role::parse(role).ok_or_else(wrong)?;
+            return editor(room).await?.change_member(person, MemberChange::Role(role)).await;
+        }
+        RuleVerb::Note { words } => {
+            let (room, entry, text) = room_and_two(&words);
+            let wrong = |_| {
+                Failure::Usage(format!(
+                    "'{entry}' is no entry; give its number, and the note in quotes"
+                ))
+            };
+            let entry = EntryId(entry.parse().map_err(wrong)?);
+            return editor(room).await?.note(entry, text.trim()).await;
+        }
+    };
+    editor(args.room.word()).await?.change_member(&args.person, change).await
+}
+
+fn room_and_two(words: &[String]) -> (Option<&str>, &str, &str) {
+    let (room, [one, other]) = words.split_last_chunk().expect("the command line has two words");
+    (room.first().map(String::as_str), one, other)
+}
+
+/// `jam room`
+async fn show(options: &Options, room: Option<&String>, output: Output) -> Result<(), Failure> {
+    let view = View::of(&mut Target::find(options, room.map(String::as_str)).await?).await?;
+    output.show(|| rules_json(&view), || colour::lines(&rules_text(&view), true));
+    Ok(())
+}
+
+fn rules_json(View { room, reply }: &View) -> Value {
+    let settings = room.settings().each().map(|it| (it.name().to_owned(), json!(it.value())));
+    let member = |(person, role): (&Author, Role)| json!({"name": person.name(), "id": text::id(person), "role": role.as_str()});
+    let banned = |person: &Author| json!({"name": person.name(), "id": text::id(person)});
+    json!({
+        "room": room.code().as_str(),
+        "name": room.name(),
+        "revision": room.revision().0,
+        "settings": settings.collect::<Map<_, _>>(),
+        "members": room.members().into_iter().map(member).collect::<Value>(),
+        "banned": room.banned().map(banned).collect::<Value>(),
+        "expires_in_secs": reply.expires_in_secs,
+    })
+}
+
+fn rules_text(View { room, reply }: &View) -> String {
+    let setting =
+        |it: Setting| vec![format!("  {}", it.name()), it.value(), meaning(it).to_owned()];
+    let members = room.members().into_iter().map(|(person, role)| (person, role.as_str()));
+    let people = members.chain(room.banned().map(|person| (person, "banned")));
+    let person = |(person, role): (&Author, &str)| {
+        let id = text::id(person).map_or("no login".to_owned(), |id| format!("{id:.8}"));
+        vec![format!("  {}", text::clean(person)), role.to_owned(), id]
+    };
+    format!(
+        "{}  {}\n{}\nSettings:\n{}\n\nPeople:\n{}",
+        text::clean(room.name()),
+        room.code(),
+        text::expiry_line(reply.expires_in_secs),
+        text::table(&room.settings().each().map(setting).collect::<Vec<_>>()),
+        text::table(&people.map(person).collect::<Vec<_>>()),
+    )
+}
+
+fn meaning(setting: Setting) -> &'static str {
+    match setting {
+        Setting::Access(_) => "private, open to who knows the code, or listed",
+        Setting::Visitors(_) => "the role of whoever comes by the code alone",
+        Setting::Invite(_) => "the least role that may invite",
+        Setting::Waiting(_) => "how many songs a guest may have waiting",
+        Setting::Switch(Switch::GuestsAdd, _) => "guests add songs",
+        Setting::Switch(Switch::GuestsAddNext, _) => "guests add songs right after the current one",
+        Setting::Switch(Switch::GuestsSkip, _) => "guests skip the songs of others",
+        Setting::Switch(Switch::GuestsPause, _) => "guests pause and play",
+        Setting::Switch(Switch::GuestsSeek, _) => "guests move within the current song",
+        Setting::Switch(Switch::GuestsMove, _) => "guests move and shuffle songs",
+        Setting::Switch(Switch::GuestsRemove, _) => "guests remove the songs of others",
+        Setting::Switch(Switch::ListenersVote, _) => "listeners vote to skip",
+        Setting::Switch(Switch::FairTurns, _) => "people take turns in the queue",
+        Setting::Switch(Switch::Personal, _) => "the room does not expire",
+    }
+}

@@ -1,0 +1,31 @@
+//! A listener who was kicked or banned leaves.
+//!
+//! Nodes end the streams of whoever may not enter. In an open room that is not enough: a kicked person may still enter, and a
+//! stream without a login has no name.
+
+use jam_proto::author::Author;
+use jam_proto::denial::Denial;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::event::{Event, EventKind};
+use jam_proto::room::Room;
+use jam_proto::rules::MemberChange;
+
+use crate::error::Failure;
+use crate::news::News;
+
+/// Fails if the news puts the user out of the room. `room` has that news folded in.
+pub(super) fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(), Failure> {
+    let why = match news {
+        News::Happened(Event {
+            kind: EventKind::MemberChanged { person, change: MemberChange::Kick },
+            ..
+        }) if person == user => "you were kicked from this room".to_owned(),
+        _ if user.id().is_none()
+            && room.is_some_and(|room| room.role_of(user) == Err(Denial::Banned)) =>
+        {
+            Denial::Banned.to_string()
+        }
+        _ => return Ok(()),
+    };
+    Err(Failure::refused(ErrorCode::NotMember, why))
+}

@@ -1,0 +1,122 @@
+//! The events of a room, in words and for programs.
+
+use jam_proto::event::{Event, EventKind};
+use jam_proto::ids::EntryId;
+use jam_proto::room::Room;
+use jam_proto::rules::MemberChange;
+use serde_json::{Value, json};
+
+use crate::text;
+
+/// An event in words.
+pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
+    let who = if event.by.is_empty() { "the cluster".to_owned() } else { text::clean(&event.by) };
+    let song = |id: &EntryId| {
+        let entry = room.and_then(|room| room.entry(*id));
+        entry.as_ref().map_or_else(|| format!("entry {id}"), text::entry_song)
+    };
+    match &event.kind {
+        EventKind::Created { name, .. } => format!("{who} made the room {}", text::clean(name)),
+        EventKind::Enqueued { entry, .. } => format!("{who} added {}", text::entry_song(entry)),
+        EventKind::Removed { entry } => format!("{who} removed {}", song(entry)),
+        EventKind::Moved { entry, .. } => format!("{who} moved {}", song(entry)),
+        EventKind::Cleared => format!("{who} cleared the queue"),
+        EventKind::Played => format!("{who} pressed play"),
+        EventKind::Paused { nobody_listening: true } => {
+            "paused: nobody had listened for a minute".to_owned()
+        }
+        EventKind::Paused { nobody_listening: false } => format!("{who} paused"),
+        EventKind::Sought { position, .. } => format!("{who} moved to {}", text::clock(*position)),
+        EventKind::Skipped { entry } => format!("{who} skipped {}", song(entry)),
+        EventKind::WentBack { entry } => format!("{who} went back to {}", song(entry)),
+        EventKind::Renamed { name } => format!("{who} named the room {}", text::clean(name)),
+        EventKind::AuthorChanged { now, .. } => {
+            format!("somebody is called {} now", text::clean(now))
+        }
+        EventKind::Jumped { entry } => format!("{who} went on with {}", song(entry)),
+        EventKind::Shuffled { .. } => format!("{who} shuffled the queue"),
+        EventKind::RepeatChanged { repeat } => format!("{who} {}", text::repeating(*repeat)),
+        EventKind::Voted { entry, votes, needed } => {
+            let outcome = if votes >= needed { ", so it is skipped" } else { "" };
+            format!(
+                "{who} voted to skip {}: {}{outcome}",
+                song(entry),
+                text::tally(*votes as usize, *needed)
+            )
+        }
+        EventKind::Noted { entry, text } => format!("{who} {}", text::noted(&song(entry), text)),
+        EventKind::Configured(setting) => format!("{who} {}", text::configured(*setting)),
+        EventKind::MemberChanged { person, change } => match (change, *person == event.by) {
+            (MemberChange::Role(role), true) => format!("{who} came in as {}", text::role(*role)),
+            (MemberChange::Kick, true) => format!("{who} left the room"),
+            _ => format!("{who} {}", text::member_changed(person, *change)),
+        },
+        EventKind::Closed if event.by.is_empty() => "the room has expired".to_owned(),
+        EventKind::Closed => format!("{who} closed the room"),
+        EventKind::EpochBumped { epoch, .. } => {
+            format!("the cluster's clock began anew (epoch {epoch})")
+        }
+    }
+}
+
+/// An event for programs.
+pub(crate) fn event_json(event: &Event) -> Value {
+    let (what, entry) = match &event.kind {
+        EventKind::Created { .. } => ("created", None),
+        EventKind::Enqueued { entry, .. } => ("enqueued", Some(entry.id)),
+        EventKind::Removed { entry } => ("removed", Some(*entry)),
+        EventKind::Moved { entry, .. } => ("moved", Some(*entry)),
+        EventKind::Cleared => ("cleared", None),
+        EventKind::Played => ("played", None),
+        EventKind::Paused { .. } => ("paused", None),
+        EventKind::Sought { entry, .. } => ("sought", Some(*entry)),
+        EventKind::Skipped { entry } => ("skipped", Some(*entry)),
+        EventKind::WentBack { entry } => ("went_back", Some(*entry)),
+        EventKind::EpochBumped { .. } => ("epoch_bumped", None),
+        EventKind::Renamed { .. } => ("renamed", None),
+        EventKind::Jumped { entry } => ("jumped", Some(*entry)),
+        EventKind::AuthorChanged { .. } => ("author_changed", None),
+        EventKind::Shuffled { .. } => ("shuffled", None),
+        EventKind::RepeatChanged { .. } => ("repeat", None),
+        EventKind::Voted { entry, .. } => ("voted", Some(*entry)),
+        EventKind::Noted { entry, .. } => ("noted", Some(*entry)),
+        EventKind::Configured(_) => ("configured", None),
+        EventKind::MemberChanged { .. } => ("member_changed", None),
+        EventKind::Closed => ("closed", None),
+    };
+    let mut value = json!({
+        "event": what,
+        "by": event.by.name(),
+        "entry": entry.map(|entry| entry.0),
+        "revision": event.revision.0,
+        "effective_at_ns": event.effective_at.as_nanos(),
+    });
+    for (field, detail) in details(&event.kind) {
+        value[field] = detail;
+    }
+    value
+}
+
+/// The fields that only some kinds of events have.
+fn details(kind: &EventKind) -> Vec<(&'static str, Value)> {
+    match kind {
+        EventKind::Created { name, .. } | EventKind::Renamed { name } => {
+            vec![("name", json!(name))]
+        }
+        EventKind::Voted { votes, needed, .. } => vec![
+            ("votes", json!(votes)),
+            ("needed", json!(needed)),
+            ("skipped", json!(votes >= needed)),
+        ],
+        EventKind::Noted { text, .. } => vec![("note", json!(text))],
+        EventKind::Configured(setting) => {
+            vec![("setting", json!(setting.name())), ("value", json!(setting.value()))]
+        }
+        EventKind::MemberChanged { person, change } => vec![
+            ("person", json!(person.name())),
+            ("person_id", json!(text::id(person))),
+            ("change", json!(change.as_str())),
+        ],
+        _ => Vec::new(),
+    }
+}

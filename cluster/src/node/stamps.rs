@@ -1,0 +1,33 @@
+//! What only the leader knows, and writes into each entry of the log.
+
+use std::sync::Arc;
+
+use jam_proto::ids::RoomCode;
+use jam_proto::time::{Flicks, SharedTime};
+use tokio::time::Instant;
+
+use crate::metrics::Metrics;
+use crate::presence::Presence;
+use crate::shard::Stamper;
+use crate::time::clock::NodeClock;
+
+/// The leader's stamps: shared time, and how far ahead the room's listeners need to know.
+pub(super) struct LeaderStamps {
+    pub clock: Arc<NodeClock>,
+    pub presence: Arc<Presence>,
+    pub metrics: Arc<Metrics>,
+}
+
+impl Stamper for LeaderStamps {
+    fn now(&self) -> SharedTime {
+        self.clock.now()
+    }
+
+    fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks {
+        self.presence.lead(room, foreseen, self.metrics.recent_commit_ns(), Instant::now())
+    }
+
+    fn people(&self, room: &RoomCode) -> Option<usize> {
+        self.presence.people(room, Instant::now())
+    }
+}

@@ -1,0 +1,115 @@
+//! Who belongs to a room, and as what.
+
+use super::Room;
+use super::rules::Member;
+use crate::author::Author;
+use crate::denial::Denial;
+use crate::event::EventKind;
+use crate::ids::Revision;
+use crate::limits::MEMBERS_MAX;
+use crate::rules::{Access, MemberChange, Role};
+
+impl Room {
+    /// Who owns it. `None`: the owner was forgotten, and no member could follow.
+    pub fn owner(&self) -> Option<&Author> {
+        Some(self.rules.owner.as_ref().unwrap_or(&self.created_by))
+            .filter(|owner| !owner.is_forgotten())
+    }
+
+    /// Whether its owner is somebody who has logged in.
+    pub fn has_verified_owner(&self) -> bool {
+        self.owner().is_some_and(|owner| owner.id().is_some())
+    }
+
+    /// The owner and all other members, the highest role first and then the eldest.
+    pub fn members(&self) -> Vec<(&Author, Role)> {
+        let mut members: Vec<_> = self.rules.members.iter().collect();
+        members.sort_by_key(|(_, member)| (std::cmp::Reverse(member.role), member.since));
+        let others = members.into_iter().map(|(person, member)| (person, member.role));
+        self.owner().map(|owner| (owner, Role::Owner)).into_iter().chain(others).collect()
+    }
+
+    /// Who may not come in.
+    pub fn banned(&self) -> impl Iterator<Item = &Author> {
+        self.rules.banned.iter()
+    }
+
+    /// The role of a member.
+    pub fn member_role(&self, person: &Author) -> Option<Role> {
+        let owns = (self.owner() == Some(person)).then_some(Role::Owner);
+        owns.or_else(|| Some(self.rules.members.get(person)?.role))
+    }
+
+    /// The role of somebody who knows the code, or why they may not enter.
+    pub fn role_of(&self, person: &Author) -> Result<Role, Denial> {
+        let role = self.member_role(person);
+        match self.settings().access {
+            _ if self.rules.banned.contains(person) => Err(Denial::Banned),
+            // Anybody can claim a name.
+            Access::Private => role.filter(|_| person.id().is_some()).ok_or(Denial::NotInvited),
+            Access::Open | Access::Listed => Ok(role.unwrap_or(self.settings().visitors)),
+        }
+    }
+
+    /// Who follows an owner that was forgotten: the eldest DJ, or else the eldest member. Whoever has logged in goes first.
+    pub(crate) fn heir(&self) -> Option<&Author> {
+        let members = self.rules.members.iter().filter(|(person, _)| self.role_of(person).is_ok());
+        let heir = members.min_by_key(|(person, member)| {
+            (person.id().is_none(), member.role != Role::Dj, member.since)
+        });
+        heir.map(|(person, _)| person)
+    }
+
+    /// Whether a person is a member, or can become one.
+    pub(crate) fn expect_place_for(&self, person: &Author) -> Result<(), Denial> {
+        let is_full = self.rules.members.len() >= MEMBERS_MAX && self.member_role(person).is_none();
+        if is_full { Err(Denial::Full("members of a room", MEMBERS_MAX)) } else { Ok(()) }
+    }
+
+    pub(super) fn judge_member(
+        &self,
+        person: &Author,
+        change: MemberChange,
+    ) -> Result<Option<EventKind>, Denial> {
+        let (role, is_banned) = (self.member_role(person), self.rules.banned.contains(person));
+        let is_private = self.settings().access == Access::Private;
+        let is_news = match change {
+            MemberChange::Unban => is_banned,
+            MemberChange::Role(new) if role == Some(new) => false,
+            _ if role == Some(Role::Owner) => return Err(Denial::OwnerStays),
+            MemberChange::Role(_) if is_banned => return Err(Denial::UnbanFirst),
+            MemberChange::Role(_) if is_private && person.id().is_none() => {
+                return Err(Denial::PrivateNeedsLogins);
+            }
+            MemberChange::Role(_) => self.expect_place_for(person).map(|()| true)?,
+            MemberChange::Kick => role.is_some() || self.role_of(person).is_ok(),
+            MemberChange::Ban if !is_banned && self.rules.banned.len() >= MEMBERS_MAX => {
+                return Err(Denial::Full("bans in a room", MEMBERS_MAX));
+            }
+            MemberChange::Ban => !is_banned,
+        };
+        Ok(is_news.then(|| EventKind::MemberChanged { person: person.clone(), change }))
+    }
+
+    pub(super) fn change_member(&mut self, person: &Author, change: MemberChange, now: Revision) {
+        let owner = self.owner().cloned();
+        let rules = &mut self.rules;
+        let since = rules.members.remove(person).map_or(now, |member| member.since);
+        match change {
+            MemberChange::Role(Role::Owner) => {
+                // The former owner takes the new one's place among the eldest.
+                rules.members.extend(owner.map(|owner| (owner, Member { role: Role::Dj, since })));
+                rules.owner = Some(person.clone());
+            }
+            MemberChange::Role(role) => {
+                rules.members.insert(person.clone(), Member { role, since });
+            }
+            MemberChange::Kick => drop(rules.votes.voters.remove(person)),
+            MemberChange::Ban => {
+                rules.votes.voters.remove(person);
+                rules.banned.insert(person.clone());
+            }
+            MemberChange::Unban => drop(rules.banned.remove(person)),
+        }
+    }
+}

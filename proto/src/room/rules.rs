@@ -1,0 +1,158 @@
+//! What a room holds besides its music, and how that stands in snapshots.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+
+use super::{Room, Votes};
+use crate::author::Author;
+use crate::convert::Malformed;
+use crate::event::{Event, EventKind};
+use crate::ids::{EntryId, Revision};
+use crate::rules::{Role, Setting, Settings};
+use crate::wire::v1 as wire;
+
+// Round numbers above what each takes, in memory and in a snapshot.
+const SETTINGS_BYTES: usize = 512;
+const ITEM_BYTES: usize = 256;
+const NOTE_TEXT_BYTES: usize = 512;
+const PIN_BYTES: usize = 32;
+
+/// A clone shares all that it holds.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Rules {
+    pub settings: Settings,
+    /// `None`: who created the room.
+    pub owner: Option<Author>,
+    /// Without the owner.
+    pub members: OrdMap<Author, Member>,
+    pub banned: OrdSet<Author>,
+    pub votes: Votes,
+    /// Who has played a song in this lap of fair turns.
+    pub had_turn: OrdSet<Author>,
+    /// Entries that fair turns leave where they are.
+    pub pinned: OrdSet<EntryId>,
+    pub notes: OrdMap<EntryId, Arc<str>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Member {
+    pub role: Role,
+    /// The event by which the person came.
+    pub since: Revision,
+}
+
+impl Room {
+    /// What its owner has set.
+    pub fn settings(&self) -> &Settings {
+        &self.rules.settings
+    }
+
+    /// Folds an event that leaves the music alone.
+    pub(super) fn change_rules(&mut self, event: &Event) {
+        match event.kind {
+            EventKind::Voted { entry, needed, .. } => self.add_vote(entry, &event.by, needed),
+            EventKind::Noted { entry, ref text } => self.set_note(entry, text),
+            EventKind::Configured(setting) => self.rules.settings = self.settings().with(setting),
+            EventKind::MemberChanged { ref person, change } => {
+                self.change_member(person, change, event.revision)
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Rules {
+    /// How many people and notes it lists.
+    pub fn items(&self) -> usize {
+        let people =
+            self.members.len() + self.banned.len() + self.votes.voters.len() + self.had_turn.len();
+        people + self.notes.len()
+    }
+
+    /// What it adds to the weight of a room.
+    pub fn bytes(&self) -> u64 {
+        let is_set = self.settings != Settings::default() || self.owner.is_some();
+        let lists = self.items() * ITEM_BYTES
+            + self.notes.len() * NOTE_TEXT_BYTES
+            + self.pinned.len() * PIN_BYTES;
+        (usize::from(is_set) * SETTINGS_BYTES + lists) as u64
+    }
+
+    /// With the first `items` of its items. `None`: there is nothing to say.
+    pub fn write(&self, items: usize) -> Option<Box<wire::RoomRules>> {
+        let default = Settings::default();
+        let changed = self.settings.each().filter(|setting| default.with(*setting) != default);
+        let wire = wire::RoomRules {
+            settings: changed.map(Setting::to_wire).collect(),
+            owner: self.owner.as_ref().map(Author::to_ref),
+            votes_needed: self.votes.needed,
+            pinned: self.pinned.iter().map(|entry| entry.0).collect(),
+            ..self.write_items(0..items)
+        };
+        (wire != wire::RoomRules::default()).then(|| Box::new(wire))
+    }
+
+    /// Some of its items, which are numbered through all lists.
+    pub fn write_items(&self, mut range: Range<usize>) -> wire::RoomRules {
+        let member = |(person, member): (&Author, &Member)| wire::RoomMember {
+            person: Some(person.to_ref()),
+            role: member.role.as_str().to_owned(),
+            since: member.since.0,
+        };
+        let note = |(entry, text): (&EntryId, &Arc<str>)| wire::Note {
+            entry: entry.0,
+            text: text.to_string(),
+        };
+        wire::RoomRules {
+            members: write_list(&mut range, self.members.iter(), member),
+            banned: write_list(&mut range, self.banned.iter(), Author::to_ref),
+            voters: write_list(&mut range, self.votes.voters.iter(), Author::to_ref),
+            had_turn: write_list(&mut range, self.had_turn.iter(), Author::to_ref),
+            notes: write_list(&mut range, self.notes.iter(), note),
+            ..Default::default()
+        }
+    }
+
+    pub fn read(wire: &wire::RoomRules) -> Result<Self, Malformed> {
+        let person = |person: &wire::PersonRef| Author::from_ref(Some(person));
+        let people =
+            |all: &[wire::PersonRef]| all.iter().map(person).collect::<Result<OrdSet<Author>, _>>();
+        let mut rules = Self {
+            owner: wire.owner.as_ref().map(person).transpose()?,
+            banned: people(&wire.banned)?,
+            votes: Votes { voters: people(&wire.voters)?, needed: wire.votes_needed },
+            had_turn: people(&wire.had_turn)?,
+            pinned: wire.pinned.iter().copied().map(EntryId).collect(),
+            notes: wire
+                .notes
+                .iter()
+                .map(|note| (EntryId(note.entry), note.text.as_str()))
+                .collect(),
+            ..Self::default()
+        };
+        for setting in &wire.settings {
+            rules.settings = rules.settings.with(Setting::from_wire(setting)?);
+        }
+        for wire::RoomMember { person, role, since } in &wire.members {
+            let role = Role::parse(role).ok_or(Malformed::Missing("the role of a member"))?;
+            rules.members.insert(
+                Author::from_ref(person.as_ref())?,
+                Member { role, since: Revision(*since) },
+            );
+        }
+        Ok(rules)
+    }
+}
+
+/// Writes the items of a list that lie in `range`, and moves the range on to the next list.
+fn write_list<T, W>(
+    range: &mut Range<usize>,
+    list: impl ExactSizeIterator<Item = T>,
+    write: impl Fn(T) -> W,
+) -> Vec<W> {
+    let (Range { start, end }, length) = (range.clone(), list.len());
+    *range = start.saturating_sub(length)..end.saturating_sub(length);
+    list.skip(start).take(end.min(length).saturating_sub(start)).map(write).collect()
+}

@@ -1,0 +1,50 @@
+//! Votes to skip the current song. They vanish when another entry is current.
+
+use imbl::OrdSet;
+
+use super::Room;
+use crate::author::Author;
+use crate::event::EventKind;
+use crate::ids::EntryId;
+use crate::rules::votes_needed;
+
+/// The votes against one entry.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Votes {
+    /// Who has voted.
+    pub voters: OrdSet<Author>,
+    /// How many votes were needed when the last one came; 0: none came.
+    pub needed: u32,
+}
+
+impl Room {
+    /// The votes against an entry.
+    pub fn votes(&self, entry: EntryId) -> Votes {
+        if self.current_id() == Some(entry) { self.rules.votes.clone() } else { Votes::default() }
+    }
+
+    /// A second vote of one person adds nothing, but it may be enough by now.
+    pub(super) fn judge_vote(
+        &self,
+        entry: EntryId,
+        by: &Author,
+        present: u32,
+    ) -> Option<EventKind> {
+        let before = self.votes(entry);
+        let is_new = !before.voters.contains(by);
+        let votes = before.voters.len() as u32 + u32::from(is_new);
+        let needed = match present {
+            // A new leader knows nobody yet. That must not let one vote skip the song of a full room.
+            0 => before.needed.max(votes + 1).min(votes_needed(u32::MAX)),
+            _ => votes_needed(present),
+        };
+        (is_new || votes >= needed).then_some(EventKind::Voted { entry, votes, needed })
+    }
+
+    pub(super) fn add_vote(&mut self, entry: EntryId, by: &Author, needed: u32) {
+        if self.current_id() == Some(entry) {
+            self.rules.votes.voters.insert(by.clone());
+            self.rules.votes.needed = needed;
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! What the owner of a room can set. Each setting has a stable name, and values in words.
+
+use super::Role;
+use crate::limits::COUNTED_ENTRIES_MAX;
+
+/// Who may enter a room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Access {
+    /// Its members, and whoever follows an invite.
+    Private,
+    /// Also whoever knows its code.
+    Open,
+    /// The same, and `jam rooms` tells the code.
+    Listed,
+}
+
+/// A setting that is on or off.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Switch {
+    /// Guests add songs.
+    GuestsAdd,
+    /// Guests add songs right after the current one.
+    GuestsAddNext,
+    /// Guests skip the songs of others.
+    GuestsSkip,
+    /// Guests pause and play.
+    GuestsPause,
+    /// Guests move within the current song.
+    GuestsSeek,
+    /// Guests move songs within the queue.
+    GuestsMove,
+    /// Guests remove the waiting songs of others.
+    GuestsRemove,
+    /// Listeners vote to skip.
+    ListenersVote,
+    /// People take turns in the queue.
+    FairTurns,
+    /// The room does not expire.
+    Personal,
+}
+
+/// All settings of a room. The default is a room in which whoever knows the code does everything to the music.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Settings {
+    /// Who may enter.
+    pub access: Access,
+    /// The role of somebody who enters by the code, and is no member.
+    pub visitors: Role,
+    /// The least role that may invite.
+    pub invite: Role,
+    /// How many songs a guest may have waiting; `None`: any number.
+    pub waiting: Option<u16>,
+    switches: [bool; Switch::ALL.len()],
+}
+
+/// One setting with a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Setting {
+    /// [`Settings::access`]
+    Access(Access),
+    /// [`Settings::visitors`]
+    Visitors(Role),
+    /// [`Settings::invite`]
+    Invite(Role),
+    /// [`Settings::waiting`]
+    Waiting(Option<u16>),
+    /// [`Settings::is_on`]
+    Switch(Switch, bool),
+}
+
+/// Words that are no setting.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidSetting {
+    /// No setting has this name.
+    #[error("there is no such setting; `jam room` lists them")]
+    Name,
+    /// This setting has no such value.
+    #[error("the setting {} takes {}", .0.name(), .0.values())]
+    Value(Setting),
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        let switches =
+            Switch::ALL.map(|it| matches!(it, Switch::GuestsAdd | Switch::ListenersVote));
+        Self { access: Access::Open, visitors: Role::Dj, invite: Role::Dj, waiting: None, switches }
+    }
+}
+
+impl Settings {
+    /// Whether a switch is on.
+    pub fn is_on(&self, switch: Switch) -> bool {
+        self.switches[switch as usize]
+    }
+
+    /// These settings, with one of them changed.
+    pub fn with(mut self, setting: Setting) -> Self {
+        match setting {
+            Setting::Access(access) => self.access = access,
+            Setting::Visitors(role) => self.visitors = role,
+            Setting::Invite(role) => self.invite = role,
+            Setting::Waiting(limit) => self.waiting = limit,
+            Setting::Switch(switch, is_on) => self.switches[switch as usize] = is_on,
+        }
+        self
+    }
+
+    /// Each setting with its value.
+    pub fn each(self) -> impl Iterator<Item = Setting> {
+        let Self { access, visitors, invite, waiting, .. } = self;
+        [
+            Setting::Access(access),
+            Setting::Visitors(visitors),
+            Setting::Invite(invite),
+            Setting::Waiting(waiting),
+        ]
+        .into_iter()
+        .chain(Switch::ALL.map(|switch| Setting::Switch(switch, self.is_on(switch))))
+    }
+
+    /// Whether an edit of the queue has to count each person's songs.
+    pub fn counts_songs(&self) -> bool {
+        self.waiting.is_some() || self.is_on(Switch::FairTurns)
+    }
+}
+
+impl Setting {
+    /// From its name and its value.
+    pub fn parse(name: &str, value: &str) -> Result<Self, InvalidSetting> {
+        let named =
+            Settings::default().each().find(|it| it.name() == name).ok_or(InvalidSetting::Name)?;
+        let among = |all: &[Self]| all.iter().copied().find(|it| it.value() == value);
+        let parsed = match named {
+            Self::Access(_) => {
+                among(&[Access::Private, Access::Open, Access::Listed].map(Self::Access))
+            }
+            Self::Visitors(_) => among(&Role::INVITED.map(Self::Visitors)),
+            Self::Invite(_) => among(&Role::ALL.map(Self::Invite)),
+            Self::Waiting(_) => {
+                let is_limit =
+                    |limit: &u16| (1..=COUNTED_ENTRIES_MAX).contains(&usize::from(*limit));
+                among(&[Self::Waiting(value.parse().ok().filter(is_limit))])
+            }
+            Self::Switch(switch, _) => {
+                among(&[true, false].map(|is_on| Self::Switch(switch, is_on)))
+            }
+        };
+        parsed.ok_or(InvalidSetting::Value(named))
+    }
+
+    /// Its stable name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Access(_) => "access",
+            Self::Visitors(_) => "visitors",
+            Self::Invite(_) => "invite",
+            Self::Waiting(_) => "waiting",
+            Self::Switch(switch, _) => switch.name(),
+        }
+    }
+
+    /// Its value, as a word.
+    pub fn value(self) -> String {
+        let word = match self {
+            Self::Access(Access::Private) => "private",
+            Self::Access(Access::Open) => "open",
+            Self::Access(Access::Listed) => "listed",
+            Self::Visitors(role) | Self::Invite(role) => role.as_str(),
+            Self::Waiting(Some(limit)) => return limit.to_string(),
+            Self::Waiting(None) => "any",
+            Self::Switch(_, true) => "on",
+            Self::Switch(_, false) => "off",
+        };
+        word.to_owned()
+    }
+
+    fn values(self) -> String {
+        match self {
+            Self::Access(_) => "private, open or listed".to_owned(),
+            Self::Visitors(_) => "listener, guest or dj".to_owned(),
+            Self::Invite(_) => "listener, guest, dj or owner".to_owned(),
+            Self::Waiting(_) => format!("a number from 1 to {COUNTED_ENTRIES_MAX}, or any"),
+            Self::Switch(..) => "on or off".to_owned(),
+        }
+    }
+}
+
+impl Switch {
+    /// In the order of their declaration.
+    pub const ALL: [Self; 10] = [
+        Self::GuestsAdd,
+        Self::GuestsAddNext,
+        Self::GuestsSkip,
+        Self::GuestsPause,
+        Self::GuestsSeek,
+        Self::GuestsMove,
+        Self::GuestsRemove,
+        Self::ListenersVote,
+        Self::FairTurns,
+        Self::Personal,
+    ];
+
+    /// Its stable name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::GuestsAdd => "guests-add",
+            Self::GuestsAddNext => "guests-add-next",
+            Self::GuestsSkip => "guests-skip",
+            Self::GuestsPause => "guests-pause",
+            Self::GuestsSeek => "guests-seek",
+            Self::GuestsMove => "guests-move",
+            Self::GuestsRemove => "guests-remove",
+            Self::ListenersVote => "listeners-vote",
+            Self::FairTurns => "fair-turns",
+            Self::Personal => "personal",
+        }
+    }
+}

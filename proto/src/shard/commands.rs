@@ -1,0 +1,161 @@
+//! A command's way through `apply`: its session, its sender's rights, its room, the limits, and then its events.
+
+use std::sync::Arc;
+
+use super::sessions::Admission;
+use super::{Applied, Outcome, Shard, Times, weight};
+use crate::author::Author;
+use crate::command::{Command, Rejection, Reply, RoomCommand};
+use crate::convert::Malformed;
+use crate::event::{Event, EventKind};
+use crate::ids::{DeviceId, Revision, RoomCode};
+use crate::limits;
+use crate::room::Room;
+use crate::rules::{Access, MemberChange, Role, Setting};
+use crate::wire::log::v1 as log;
+
+/// A room that begins as a private one gives its visitors little if it is opened later.
+const PRIVATE: [Setting; 2] = [Setting::Access(Access::Private), Setting::Visitors(Role::Guest)];
+
+impl Shard {
+    pub(super) fn command(
+        &mut self,
+        logged: &log::RoomCommand,
+        times: Times,
+    ) -> Result<Applied, Malformed> {
+        let request = RoomCommand::from_wire(logged)?;
+        let device = DeviceId::optional(&logged.device)?;
+        self.sessions.expire(times.aged, Some(request.session));
+        let user = match self.admit(&request, device) {
+            Admission::New(user) => user,
+            Admission::Repeated(reply) => return Ok(Applied::only(Outcome::Command(reply))),
+            Admission::Refused(rejection) => {
+                let reply = self.unchanged(&request.room, Some(rejection), times);
+                return Ok(Applied::only(Outcome::Command(reply)));
+            }
+        };
+        let (code, command) = (&request.room, &request.command);
+        let (reply, events) = match (self.may(&user, code, command, times.audible), command) {
+            (Err(denial), _) => (self.unchanged(code, Some(denial.into()), times), Vec::new()),
+            (Ok(()), Command::Create { name }) => {
+                let settings =
+                    if logged.private && user.id().is_some() { &PRIVATE[..] } else { &[] };
+                let created = self.create(code, name, settings, &user, times);
+                let (reply, events) = self.reply(code, created, times);
+                (Reply { effective_at: times.audible, ..reply }, events)
+            }
+            (Ok(()), _) => {
+                let has_lead = command.is_audible() || self.room(code).is_none();
+                let times = if has_lead { times } else { times.without_lead() };
+                let edited = self.edit(code, command, &user, times);
+                self.reply(code, edited, times)
+            }
+        };
+        let mut applied = Applied::only(Outcome::Command(reply.clone()));
+        if !events.is_empty() {
+            self.mark_used(code, times);
+            applied.events.push((code.clone(), events));
+        }
+        self.sessions.settle(request, reply, times.aged);
+        Ok(applied)
+    }
+
+    fn reply(
+        &self,
+        code: &RoomCode,
+        done: Result<Vec<Event>, Rejection>,
+        times: Times,
+    ) -> (Reply, Vec<Event>) {
+        let Ok([.., Event { revision, effective_at, kind, .. }]) = done.as_deref() else {
+            return (self.unchanged(code, done.err(), times), Vec::new());
+        };
+        let entry = match kind {
+            EventKind::Enqueued { entry, .. } => Some(entry.id),
+            _ => None,
+        };
+        (
+            Reply { revision: *revision, effective_at: *effective_at, entry, rejection: None },
+            done.unwrap_or_default(),
+        )
+    }
+
+    fn unchanged(&self, code: &RoomCode, rejection: Option<Rejection>, times: Times) -> Reply {
+        let room = self.room(code);
+        Reply {
+            revision: room.map_or(Revision(0), |room| room.revision()),
+            effective_at: room.map_or(times.audible, |room| times.effective_in(room)),
+            entry: None,
+            rejection,
+        }
+    }
+
+    fn create(
+        &mut self,
+        code: &RoomCode,
+        name: &str,
+        settings: &[Setting],
+        user: &Author,
+        times: Times,
+    ) -> Result<Vec<Event>, Rejection> {
+        if self.rooms.contains_key(code) || self.is_closed(code) {
+            return Err(Rejection::RoomExists(code.clone()));
+        }
+        if self.rooms.len() >= limits::ROOMS_MAX {
+            return Err(Rejection::RoomsFull { limit: limits::ROOMS_MAX });
+        }
+        let kind = EventKind::Created { code: code.clone(), name: name.to_owned() };
+        self.expect_within_limits(code, &kind, user)?;
+        let created = Event {
+            revision: Revision(1),
+            stamp: times.stamp,
+            effective_at: times.audible,
+            by: user.clone(),
+            kind,
+        };
+        self.insert_room(Room::begin(&created).expect("a Created event begins a room"));
+        let configure =
+            |setting: &Setting| self.append(code, EventKind::Configured(*setting), user, times);
+        Ok([created].into_iter().chain(settings.iter().map(configure)).collect())
+    }
+
+    /// Takes in a room. Its entries are not counted yet.
+    pub(super) fn insert_room(&mut self, room: Room) {
+        self.held += weight::of(&room);
+        self.holdings.add_room(&room);
+        self.rooms.insert(room.code().clone(), Arc::new(room));
+    }
+
+    fn edit(
+        &mut self,
+        code: &RoomCode,
+        command: &Command,
+        user: &Author,
+        times: Times,
+    ) -> Result<Vec<Event>, Rejection> {
+        let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
+        let song = match command {
+            Command::Enqueue { track, title, .. } => self.song(track, title),
+            _ => None,
+        };
+        let command = self.with_name(code, command)?;
+        let Some(kind) = room.judge(self.level, &command, user, song, times.effective_in(room))?
+        else {
+            return Ok(Vec::new());
+        };
+        self.expect_within_limits(code, &kind, user)?;
+        if let EventKind::MemberChanged { person, change: MemberChange::Ban } = &kind {
+            self.end_invite_of_guest(person, code, times);
+        }
+        Ok(vec![self.append(code, kind, user, times)])
+    }
+
+    fn expect_within_limits(
+        &self,
+        code: &RoomCode,
+        kind: &EventKind,
+        user: &Author,
+    ) -> Result<(), Rejection> {
+        self.expect_within_quota(code, kind, user)?;
+        weight::added_by(kind).and_then(|more| self.is_full(more)).map_or(Ok(()), Err)
+    }
+}

@@ -1,0 +1,119 @@
+//! How rooms end: when each was last in use, its expiry, and what is left of one that was closed.
+
+use imbl::{OrdMap, OrdSet, Vector};
+
+use super::{Applied, Outcome, Shard, Times, weight};
+use crate::author::Author;
+use crate::convert::{Malformed, instant};
+use crate::event::EventKind;
+use crate::ids::RoomCode;
+use crate::limits::CLOSED_ROOMS_MAX;
+use crate::room::Turnover;
+use crate::rules::Switch;
+use crate::time::SharedTime;
+use crate::wire::log::v1 as log;
+
+/// Empty below [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Lifetimes {
+    /// When each room was last edited or marked as heard, by [`Shard::aged`].
+    pub used: OrdMap<RoomCode, SharedTime>,
+    /// Oldest first. Whoever knew a room is told that it is closed, and nobody makes another one under its code.
+    pub closed: Vector<RoomCode>,
+    closed_index: OrdSet<RoomCode>,
+}
+
+impl Lifetimes {
+    pub fn read(snapshot: &log::ShardSnapshot) -> Result<Self, Malformed> {
+        if snapshot.rooms_used.len() != snapshot.rooms.len() {
+            return Err(Malformed::Missing("when a room was last used"));
+        }
+        let mut lifetimes = Self::default();
+        for code in &snapshot.closed {
+            lifetimes.close(&RoomCode::parse(code)?);
+        }
+        for (room, used) in snapshot.rooms.iter().zip(&snapshot.rooms_used) {
+            lifetimes
+                .mark_used(&RoomCode::parse(&room.code)?, instant("a room's last use", *used)?);
+        }
+        Ok(lifetimes)
+    }
+
+    pub fn mark_used(&mut self, code: &RoomCode, aged: SharedTime) {
+        self.used.insert(code.clone(), aged);
+    }
+
+    fn close(&mut self, code: &RoomCode) {
+        self.used.remove(code);
+        self.closed.push_back(code.clone());
+        self.closed_index.insert(code.clone());
+        if self.closed.len() > CLOSED_ROOMS_MAX
+            && let Some(oldest) = self.closed.pop_front()
+        {
+            self.closed_index.remove(&oldest);
+        }
+    }
+}
+
+impl Shard {
+    /// When a room that can expire was last edited or marked as heard, by [`Shard::aged`].
+    pub fn last_used(&self, code: &RoomCode) -> Option<SharedTime> {
+        self.lifetimes.used.get(code).copied().filter(|_| !self.is_personal(code))
+    }
+
+    /// Whether this is the code of a room that was closed or has expired.
+    pub fn is_closed(&self, code: &RoomCode) -> bool {
+        self.lifetimes.closed_index.contains(code)
+    }
+
+    /// A room is personal until its creator is forgotten.
+    pub(super) fn is_personal(&self, code: &RoomCode) -> bool {
+        self.room(code).is_some_and(|room| {
+            room.settings().is_on(Switch::Personal) && room.created_by().id().is_some()
+        })
+    }
+
+    pub(super) fn mark_used(&mut self, code: &RoomCode, times: Times) {
+        if self.has_rules() && self.rooms.contains_key(code) {
+            self.lifetimes.mark_used(code, times.aged);
+        }
+    }
+
+    pub(super) fn mark_heard(
+        &mut self,
+        mark: &log::MarkHeard,
+        times: Times,
+    ) -> Result<Applied, Malformed> {
+        self.mark_used(&RoomCode::parse(&mark.room)?, times);
+        Ok(Applied::only(Outcome::Nothing))
+    }
+
+    /// The log's order decides: a room stays that was heard or changed after the leader looked at it.
+    pub(super) fn expire(
+        &mut self,
+        expire: &log::ExpireRoom,
+        times: Times,
+    ) -> Result<Applied, Malformed> {
+        let code = RoomCode::parse(&expire.room)?;
+        let mut applied = Applied::only(Outcome::Nothing);
+        if self.last_used(&code) == Some(SharedTime(expire.used))
+            && self.room(&code).is_some_and(|room| room.revision().0 == expire.revision)
+        {
+            let event = self.append(&code, EventKind::Closed, &Author::default(), times);
+            applied.events.push((code, vec![event]));
+        }
+        Ok(applied)
+    }
+
+    /// Frees all that a closed room held, and ends its invites.
+    pub(super) fn remove_room(&mut self, code: &RoomCode, aged: SharedTime) {
+        let Some(room) = self.rooms.remove(code) else { return };
+        self.held -= weight::of(&room);
+        self.count(code, &Turnover { came: Vec::new(), gone: room.usages().collect() }, aged);
+        self.holdings.remove_room(&room);
+        self.lifetimes.close(code);
+        for invite in self.people.invites_to(code) {
+            self.people.end_invite(invite, aged);
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! What each person makes the cluster hold, and how much they may. Unverified people have no quota: they could take another name.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use super::Shard;
+use super::uses::count_down;
+use crate::author::Author;
+use crate::denial::Denial;
+use crate::event::EventKind;
+use crate::ids::{PersonId, RoomCode};
+use crate::limits::Quota;
+use crate::people::Person;
+use crate::room::{Room, Turnover};
+use crate::rules::{Setting, Switch};
+
+/// An index of the rooms. It has nobody who holds nothing.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Holdings {
+    /// A room counts for its creator, also after a handover: nobody can fill another person's quota.
+    rooms: OrdMap<PersonId, Arc<BTreeSet<RoomCode>>>,
+    entries: OrdMap<PersonId, usize>,
+}
+
+impl Holdings {
+    pub fn add_room(&mut self, room: &Room) {
+        if let Some(creator) = room.created_by().id() {
+            Arc::make_mut(self.rooms.entry(creator).or_default()).insert(room.code().clone());
+        }
+    }
+
+    pub fn remove_room(&mut self, room: &Room) {
+        let Some(creator) = room.created_by().id() else { return };
+        let mut rooms = self.rooms.remove(&creator).unwrap_or_default();
+        Arc::make_mut(&mut rooms).remove(room.code());
+        if !rooms.is_empty() {
+            self.rooms.insert(creator, rooms);
+        }
+    }
+
+    pub fn turn_over(&mut self, turnover: &Turnover) {
+        for person in turnover.came.iter().filter_map(|usage| usage.person) {
+            *self.entries.entry(person).or_default() += 1;
+        }
+        for person in turnover.gone.iter().filter_map(|usage| usage.person) {
+            count_down(&mut self.entries, &person);
+        }
+    }
+
+    pub fn forget(&mut self, person: PersonId) {
+        self.rooms.remove(&person);
+        self.entries.remove(&person);
+    }
+
+    fn rooms_of(&self, person: &Author) -> impl Iterator<Item = &RoomCode> {
+        person.id().and_then(|id| self.rooms.get(&id)).into_iter().flat_map(|rooms| rooms.iter())
+    }
+}
+
+impl Shard {
+    /// Whether a user's quota has a place for what an event adds.
+    pub(super) fn expect_within_quota(
+        &self,
+        code: &RoomCode,
+        kind: &EventKind,
+        user: &Author,
+    ) -> Result<(), Denial> {
+        let quota = user.id().and_then(|id| Some((id, self.quota_of(self.people.get(id)?)?)));
+        let made = || self.holdings.rooms_of(user);
+        match (kind, quota) {
+            (EventKind::Created { .. }, Some((_, quota))) if made().count() >= quota.rooms => {
+                Err(Denial::OverQuota("rooms", quota.rooms))
+            }
+            (EventKind::Enqueued { .. }, Some((id, quota)))
+                if self.holdings.entries.get(&id) >= Some(&quota.entries) =>
+            {
+                Err(Denial::OverQuota("entries in all rooms", quota.entries))
+            }
+            (EventKind::Configured(Setting::Switch(Switch::Personal, true)), _) => {
+                let is_first =
+                    made().any(|own| own == code) && !made().any(|own| self.is_personal(own));
+                if is_first { Ok(()) } else { Err(Denial::OnePersonalRoom) }
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The same for one more song. Looks at all uploads of the person.
+    pub(super) fn expect_upload_within_quota(
+        &self,
+        person: &Person,
+        bytes: u64,
+    ) -> Result<(), Denial> {
+        let Some(quota) = self.quota_of(person) else { return Ok(()) };
+        if person.uploads.len() >= quota.uploads {
+            return Err(Denial::OverQuota("uploaded songs", quota.uploads));
+        }
+        let tracks = person.uploads.iter().filter_map(|id| self.track(id));
+        if tracks.fold(bytes, |sum, track| sum.saturating_add(track.bytes))
+            > (quota.upload_gib as u64) << 30
+        {
+            return Err(Denial::OverQuota("GiB of uploaded songs", quota.upload_gib));
+        }
+        Ok(())
+    }
+
+    fn quota_of(&self, person: &Person) -> Option<Quota> {
+        person.kind.quota().filter(|_| self.has_rules())
+    }
+}

@@ -1,0 +1,136 @@
+//! What a person may do with rooms and tracks. This finds the person's role, and [`room::may`] judges by it.
+//!
+//! Where a function takes an optional id, `None` stands for all unverified people: only a command says which name they go by.
+
+use std::borrow::Cow;
+
+use super::Shard;
+use crate::author::Author;
+use crate::command::Command;
+use crate::denial::Denial;
+use crate::ids::{PersonId, RoomCode, TrackId};
+use crate::people::{Kind, Person};
+use crate::room::{self, Room};
+use crate::rules::{Access, Role, Switch};
+use crate::time::SharedTime;
+
+impl Shard {
+    /// Whether a user may send a command that would take effect at `at`.
+    pub fn may(
+        &self,
+        user: &Author,
+        code: &RoomCode,
+        command: &Command,
+        at: SharedTime,
+    ) -> Result<(), Denial> {
+        let (person, room) = (self.person(user.id())?, self.room(code).map(AsRef::as_ref));
+        if !self.has_rules() {
+            let is_allowed = person.is_none_or(|person| person.invite_allows(command, room));
+            return if is_allowed { Ok(()) } else { Err(Denial::NotInInvite) };
+        }
+        match (command, person.map(|person| person.kind), room) {
+            (Command::Create { .. }, Some(Kind::Guest), _) => Err(Denial::NeedsAccount),
+            (Command::Create { .. }, ..) | (Command::Close, Some(Kind::Operator), Some(_)) => {
+                Ok(())
+            }
+            (_, _, None) => self.may_enter(user.id(), code),
+            (_, _, Some(room)) => {
+                let role = self.role(user, room)?;
+                room::may(
+                    user,
+                    role,
+                    room.settings(),
+                    &*self.with_name(code, command)?,
+                    room,
+                    at.max(room.last_effective()),
+                )
+            }
+        }
+    }
+
+    /// A user's role in a room, or why they may not enter.
+    pub fn role(&self, user: &Author, room: &Room) -> Result<Role, Denial> {
+        match self.person(user.id())? {
+            Some(guest) if guest.kind == Kind::Guest && !self.has_rules() => {
+                Ok(guest.rooms.get(room.code()).ok_or(Denial::NotInvited)?.role)
+            }
+            Some(person) => person.role_in(room),
+            None => room.role_of(user),
+        }
+    }
+
+    /// Whether a person may see and hear a room. Whoever may enter by a code may also learn that no room has it.
+    pub fn may_enter(&self, person: Option<PersonId>, code: &RoomCode) -> Result<(), Denial> {
+        match (self.room(code), self.person(person)?) {
+            (Some(room), Some(person)) => self.role(&person.author, room).map(drop),
+            (Some(room), None) if room.settings().access == Access::Private => {
+                Err(Denial::NotInvited)
+            }
+            (None, _) if self.is_closed(code) => Err(Denial::RoomClosed),
+            (None, Some(person)) if person.kind == Kind::Guest => Err(Denial::NotInvited),
+            _ => Ok(()),
+        }
+    }
+
+    /// A person's own rooms, and the listed ones that they may enter. Looks at all rooms.
+    pub fn rooms_shown_to(&self, id: Option<PersonId>) -> impl Iterator<Item = (&RoomCode, &Room)> {
+        let person = id.and_then(|id| self.people.get(id));
+        let is_own = move |room: &Room| match person {
+            Some(person) => {
+                room.member_role(&person.author).is_some()
+                    || person.role_in(room) == Ok(Role::Owner)
+            }
+            None => !room.has_verified_owner(),
+        };
+        self.rooms().filter(move |(code, room)| {
+            (!self.has_rules() || room.settings().access == Access::Listed || is_own(room))
+                && self.may_enter(id, code).is_ok()
+        })
+    }
+
+    /// Whether a person may fetch a track, and queue it by its hash: they uploaded it, or it is in the queue or the history of a
+    /// room that they may enter.
+    pub fn may_hear(&self, person: PersonId, track: &TrackId) -> bool {
+        let Some(person) = self.people.get(person) else { return false };
+        let may_enter = |code| self.may_enter(Some(person.id), code).is_ok();
+        person.uploads.contains(track)
+            || person.rooms.keys().filter(|code| self.uses.is_in(*track, code)).any(may_enter)
+            || person.kind != Kind::Guest && self.uses.rooms_with(*track).any(may_enter)
+    }
+
+    /// Whether a person may send the cluster one more song of so many bytes.
+    pub fn may_upload(&self, person: PersonId, bytes: u64) -> Result<(), Denial> {
+        let person = self.people.get(person).ok_or(Denial::LoggedOut)?;
+        let adds = |room: &Room| match self.role(&person.author, room) {
+            Ok(Role::Guest) => room.settings().is_on(Switch::GuestsAdd),
+            role => role.is_ok_and(|role| role > Role::Guest),
+        };
+        if person.kind == Kind::Guest
+            && !person.rooms.keys().filter_map(|code| self.room(code)).any(|room| adds(room))
+        {
+            return Err(Denial::ListensOnly);
+        }
+        self.expect_upload_within_quota(person, bytes)
+    }
+
+    /// The command, with the present name of the person that it is about.
+    pub(super) fn with_name<'a>(
+        &self,
+        code: &RoomCode,
+        command: &'a Command,
+    ) -> Result<Cow<'a, Command>, Denial> {
+        let Command::Member { person, change } = command else { return Ok(Cow::Borrowed(command)) };
+        let person = match self.person(person.id()) {
+            Ok(None) if !person.is_forgotten() => person,
+            Ok(Some(known)) if known.kind != Kind::Guest || known.rooms.contains_key(code) => {
+                &known.author
+            }
+            _ => return Err(Denial::PersonUnknown),
+        };
+        Ok(Cow::Owned(Command::Member { person: person.clone(), change: *change }))
+    }
+
+    fn person(&self, id: Option<PersonId>) -> Result<Option<&Person>, Denial> {
+        id.map(|id| self.people.get(id).ok_or(Denial::LoggedOut)).transpose()
+    }
+}
