@@ -36,6 +36,7 @@ mod operations;
 pub mod order;
 pub mod progress;
 pub mod replay;
+pub mod rules;
 pub mod shared_time;
 pub mod sometimes;
 pub mod songs;

@@ -8,6 +8,7 @@ mod host;
 mod in_process_listener;
 mod member;
 mod operator;
+mod party;
 mod watcher;
 
 use std::path::PathBuf;
@@ -28,6 +29,7 @@ pub use host::Host;
 pub use in_process_listener::{InProcessListener, TrueClock};
 pub use member::Member;
 pub use operator::{Orders, run as operate};
+pub use party::Party;
 pub use watcher::Watcher;
 
 /// How everybody connects to nodes.

@@ -30,8 +30,8 @@ use crate::history_recorder::{HistoryRecorder, TrueTime};
 use crate::seed::Stream;
 use crate::tls::Tls;
 use crate::workload::{
-    Client, Host, InProcessListener, Member, Orders, Song, TrueClock, Watcher, WorkloadContext,
-    operate,
+    Client, Host, InProcessListener, Member, Orders, Party, Song, TrueClock, Watcher,
+    WorkloadContext, operate,
 };
 
 /// Clients rest for so long at the end: what they asked for last is answered, ns.
@@ -201,6 +201,7 @@ async fn start_clients(
     let world = mesh.connect_here("office").await?;
     if load.people {
         crowd.spawn(Member::new(&world, context.clone()).run());
+        crowd.spawn(Party::new(&world, context.clone()).run());
     }
     let (addresses, told) = (context.addresses.clone(), orders.clone());
     crowd.spawn(async move { operate(&world, &addresses, told).await });

@@ -9,7 +9,7 @@ use super::sometimes::Counters;
 use super::verdict::Verdict;
 use super::{
     acknowledged, agreement, freshness, hearing, impostors, linearizable, logins, order, progress,
-    shared_time, songs, standing, streams, voting,
+    rules, shared_time, songs, standing, streams, voting,
 };
 use crate::history::History;
 
@@ -83,6 +83,9 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     }
     if logins::is_told(history) {
         promises.push(Judgement { promise: "logins", verdict: logins::judge(history) });
+    }
+    if rules::is_told(history) {
+        promises.push(Judgement { promise: "rules", verdict: rules::judge(history, &replay) });
     }
     if impostors::is_told(history) {
         promises.push(Judgement { promise: "impostors", verdict: impostors::judge(history) });

@@ -43,6 +43,10 @@ pub const ROTATION_REPEATED: &str = "token rotation repeated";
 pub const THEFT_NOTICED: &str = "stolen token noticed";
 /// A node without a quorum let a token read that it had called expired.
 pub const READ_IN_GRACE: &str = "expired token read without a quorum";
+/// Somebody who was kicked or banned tried to come in, and was refused.
+pub const KEPT_OUT: &str = "kicked person kept out";
+/// A vote was taken.
+pub const VOTED: &str = "vote taken";
 
 /// Songs that were damaged somewhere and could be fetched whole from everywhere afterwards.
 fn repaired(history: &History) -> usize {

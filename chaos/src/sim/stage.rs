@@ -25,7 +25,7 @@ use crate::history::{History, Phase, What};
 use crate::history_recorder::HistoryRecorder;
 use crate::seed::Stream;
 use crate::workload::{
-    Client, Host, InProcessListener, Member, Orders, Song, Watcher, WorkloadContext, operate,
+    Client, Host, InProcessListener, Member, Orders, Party, Song, Watcher, WorkloadContext, operate,
 };
 
 const HOST: &str = "host";
@@ -138,6 +138,7 @@ fn populate(
         let addresses = context.addresses.clone();
         if context.people {
             tokio::spawn(Member::new(&world, context.clone()).run());
+            tokio::spawn(Party::new(&world, context.clone()).run());
         }
         join(Host::new(HOST, &world, context).run(), operate(&world, &addresses, orders)).await;
     })?;
