@@ -5,6 +5,7 @@ use jam_proto::command::{Command, RoomCommand};
 use jam_proto::event::Repeat;
 use jam_proto::ids::{EntryId, RoomCode, SessionId, TrackId};
 use jam_proto::level::{self, FeatureLevel};
+use jam_proto::rules::{MemberChange, Role, Setting, Switch};
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{
@@ -63,6 +64,11 @@ pub enum What {
     Jump(u8),
     Shuffle(u64),
     Repeat(u8),
+    Vote { entry: u8, present: u32 },
+    Note { entry: u8, text: String },
+    Switch(u8, bool),
+    Member { user: u8, change: u8 },
+    Close,
 }
 
 /// Makes log entries of deeds.
@@ -195,5 +201,20 @@ fn command(what: &What) -> Command {
             let repeat = [Repeat::Off, Repeat::All, Repeat::One][usize::from(what % 3)];
             Command::Repeat { repeat }
         }
+        What::Vote { entry: current, present } => Command::Vote { entry: entry(current), present },
+        What::Note { entry: noted, ref text } => {
+            Command::Note { entry: entry(noted), text: text.clone() }
+        }
+        What::Switch(which, is_on) => {
+            let switch = Switch::ALL[usize::from(which) % Switch::ALL.len()];
+            Command::Configure(Setting::Switch(switch, is_on))
+        }
+        What::Member { user, change } => {
+            let others = [MemberChange::Kick, MemberChange::Ban, MemberChange::Unban];
+            let changes = [&Role::ALL.map(MemberChange::Role)[..], &others].concat();
+            let person = format!("user {}", user % 4).as_str().into();
+            Command::Member { person, change: changes[usize::from(change) % changes.len()] }
+        }
+        What::Close => Command::Close,
     }
 }
