@@ -15,10 +15,11 @@
 //! | `in ROOM` | the room that is meant from here on; `kitchen` at first |
 //! | `TIME USER open [from PLACE]` | opens the user's session, for a client at an address that PLACE stands for |
 //! | `TIME USER COMMAND…` | a command with the session's next number: `create NAME`, `enqueue TITLE [next]`, `enqueue TITLE called NAME`, `remove N`, `move N before N`, `move N last`, `clear`, `play N`, `pause N`, `seek N M:SS`, `skip N`, `back N`, `rename NAME`, `jump N`, `shuffle SEED`, `repeat off\|all\|one`; N `-`: none |
+//! | `TIME USER RULE…` | the same: `vote N among PEOPLE`, `note N [WORD…]`, `set SETTING VALUE`, `role USER ROLE`, `kick\|ban\|unban USER`, `close` |
 //! | `TIME USER again` · `TIME USER numbered K COMMAND…` | the last command once more · a command with a number of its own |
 //! | `TIME raise LEVEL` | the leader raises the feature level |
-//! | `TIME epoch N floor SECONDS [term N]` · `TIME unheard REVISION` · `TIME replace PLACE [HOLDER]` · `TIME lost TITLE` | what the leader proposes |
-//! | `sounds TIME` · `queue TIME` · `gains TIME` · `next TIME` · `history [TIME]` · `who` · `name` | what anybody can ask of a room |
+//! | `TIME epoch N floor SECONDS [term N]` · `TIME unheard REVISION` · `TIME replace PLACE [HOLDER]` · `TIME lost TITLE` · `TIME heard` · `TIME expire REVISION used TIME` | what the leader proposes |
+//! | `sounds TIME` · `queue TIME` · `gains TIME` · `next TIME` · `history [TIME]` · `rules TIME` · `who` · `name` | what anybody can ask of a room |
 #![allow(clippy::disallowed_methods, clippy::unwrap_used)] // it reads files; a wrong script may panic
 
 mod world;
@@ -70,6 +71,12 @@ macro_rules! stories {
 
 stories! {
     life_of_a_queue
+    roles_and_bans
+    what_guests_may_do
+    votes
+    notes
+    fair_turns
+    rooms_end
     albums_and_gains
     what_songs_are_called
     two_who_skip_at_once
