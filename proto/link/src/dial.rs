@@ -36,8 +36,11 @@ pub(crate) fn connector(
     })
 }
 
-/// Connects to `HOST:PORT`, and encrypts the connection if this network does that.
-async fn open(net: Arc<dyn Net>, address: String) -> io::Result<Stream> {
+/// Connects to `HOST:PORT`, and encrypts the connection if this network does that. For what is not gRPC.
+///
+/// # Errors
+/// Those of the network, and of TLS.
+pub async fn open(net: Arc<dyn Net>, address: String) -> io::Result<Stream> {
     let stream = dial(net.clone(), address.clone()).await?;
     match net.secure(address.clone(), stream).await? {
         Some(stream) => Ok(stream),

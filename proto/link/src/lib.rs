@@ -52,6 +52,7 @@ pub use backoff::Backoff;
 pub use bearer::{Bearer, NotAscii};
 pub use channel::{KeepAlive, NoAnswer, Options, channel, connect};
 pub use detours::Detours;
+pub use dial::open;
 pub use pool::ChannelPool;
 pub use probe_stream::{OutgoingProbes, ProbeStream};
 pub use stagger::{ATTEMPT_DELAY, first_success};
