@@ -62,6 +62,11 @@ impl Room {
 
     /// The queue at `time`, the current entry first.
     pub fn queue_at(&self, time: SharedTime) -> Vec<Entry> {
+        self.queue_head_at(time, usize::MAX)
+    }
+
+    /// Its first `count` entries.
+    pub fn queue_head_at(&self, time: SharedTime, count: usize) -> Vec<Entry> {
         let room = self.played_on(time);
         let announced = room.timeline.pieces().filter(|piece| piece.from > time);
         let announced = announced.filter_map(|piece| piece.entry.clone());
@@ -73,6 +78,7 @@ impl Room {
             .chain(announced)
             .chain(room.upcoming.iter())
             .filter(|entry| listed.insert(entry.id))
+            .take(count)
             .collect()
     }
 
