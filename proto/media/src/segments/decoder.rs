@@ -183,6 +183,18 @@ impl SegmentDecoder {
         want
     }
 
+    /// All frames up to the segment's end: interleaved stereo, 16 bits, little-endian. What exceeds full scale is clipped.
+    pub fn read_s16(&mut self) -> Vec<u8> {
+        let left = self.taken.as_ref().map_or(0, |taken| taken.info.end() - self.position);
+        let mut samples = vec![0.0; 2 * left as usize];
+        self.read(&mut samples);
+        // The cast saturates.
+        samples
+            .iter()
+            .flat_map(|sample| ((sample * 32_768.0).round() as i16).to_le_bytes())
+            .collect()
+    }
+
     /// Samples that are there already, from the position on.
     fn held(&self, info: &SegmentInfo) -> &[f32] {
         let Some(taken) = &self.taken else { return &[] };
