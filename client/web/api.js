@@ -1,0 +1,76 @@
+// The shapes of version 1 of the web API. Types only: no browser loads this file.
+// docs/web-api.md explains each field, and docs/web-api.schema.json is what the node is tested against.
+
+/** @typedef {{id: string | null, name: string}} Person */
+
+/**
+ * @typedef {object} Song What a player needs of an entry.
+ * @property {number} entry
+ * @property {string} track
+ * @property {number} frames
+ * @property {number} sample_rate
+ * @property {number} gain_mb Hundredths of a decibel.
+ * @property {number[]} renditions Kilobits a second of each Opus rendition, from low to high.
+ */
+
+/**
+ * @typedef {object} Span A stretch of shared time in which one song sounds without a jump, or nothing does.
+ * @property {number} from_ns
+ * @property {number | null} until_ns
+ * @property {boolean} playing
+ * @property {number} position_ns In the song, at `from_ns`.
+ * @property {Song | null} song
+ */
+
+/**
+ * @typedef {object} Entry
+ * @property {number} entry
+ * @property {string} track
+ * @property {string} title
+ * @property {string} artist
+ * @property {number} length_ms
+ * @property {boolean} has_cover
+ * @property {Person} added_by
+ * @property {string | null} note
+ */
+
+/**
+ * @typedef {object} RoomState
+ * @property {number} revision
+ * @property {number | null} stamp_ns
+ * @property {string} name
+ * @property {Span[]} spans
+ * @property {Entry[]} entries The current one first.
+ * @property {number} entries_total
+ * @property {{by: Person[], needed: number}} votes
+ * @property {string} repeat
+ * @property {Record<string, string>} settings
+ * @property {{person: Person, role: string}[]} members
+ */
+
+/** @typedef {{person: Person, role: string, may: string[]}} You */
+/** @typedef {{user: string, device: string, state: string, bound_ns: number | null}} Listener */
+/** @typedef {{total: number, listeners: Listener[]}} Here */
+/** @typedef {{kind: string} & Record<string, unknown>} Command */
+
+/**
+ * @typedef {object} Failure
+ * @property {string} code
+ * @property {string} message
+ * @property {'refused' | 'later' | 'unknown'} outcome
+ * @property {number | null} wait_ms
+ */
+
+/**
+ * @typedef {object} TimeReply
+ * @property {number} seq
+ * @property {number} received_ns
+ * @property {number} sent_ns
+ * @property {number} epoch
+ * @property {number | null} bound_ns
+ */
+
+/** @typedef {{hash: string, first_frame: number, frames: number, preroll_frames: number}} Segment */
+/** @typedef {{sample_rate: number, frames: number, segments: Segment[]}} Manifest */
+
+export {};

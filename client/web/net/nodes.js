@@ -1,0 +1,157 @@
+// The way to the cluster over HTTP: which node is asked, with which token, and what happens when it fails.
+
+import { keep, recall } from '../kept.js';
+import { UNANSWERED, failureOf, needsToken } from './failure.js';
+import { randomHex } from './random.js';
+
+/** @import {Failure, Person} from '../api.js' */
+
+/** A request is given up when nothing of its answer comes for so long. */
+const SILENCE_TIMEOUT_MS = 4_000;
+/** A login waits for the leader, and for its turn at hashing. */
+const POST_TIMEOUT_MS = 12_000;
+const POST_TRIES = 4;
+const RETRY_MS = 300;
+const RENEW_RETRY_MS = 5_000;
+
+export class Nodes {
+  /** All that are known, the page's own first. */
+  #origins = [location.origin];
+  #timer = 0;
+  /** @type {Promise<void> | null} */
+  #renewing = null;
+  /** The one that is asked. */
+  origin = location.origin;
+  /** In memory only. The refresh token is in a cookie that no script can read. */
+  token = '';
+  /** Null without a login. @type {Person | null} */
+  person = null;
+  needsLogin = true;
+
+  /** @param {string[]} origins */
+  learn(origins) {
+    this.#origins = [...new Set([location.origin, ...origins])];
+  }
+
+  /** Goes on to the next node, unless that has happened since `origin` was asked. @param {string} origin */
+  leave(origin) {
+    if (origin === this.origin) this.origin = this.#origins[(this.#origins.indexOf(origin) + 1) % this.#origins.length];
+  }
+
+  /** Takes up the login that this browser has, if it has one. */
+  renew() {
+    if (!recall('salt')) keep('salt', randomHex(32));
+    this.#renewing ??= this.#session({ action: 'resume', salt: recall('salt') }).finally(() => (this.#renewing = null));
+    return this.#renewing;
+  }
+
+  /** Comes in as a guest. @param {string} name @param {string} invite */
+  enter(name, invite) {
+    return this.#session({ action: 'enter', name, invite, attempt: randomHex(32) });
+  }
+
+  /** @param {string} name @param {string} password */
+  logIn(name, password) {
+    return this.#session({ action: 'log_in', name, password, attempt: randomHex(32) });
+  }
+
+  /** A guest is forgotten then. */
+  async logOut() {
+    await this.post('/web/logout', {}, location.origin);
+    clearTimeout(this.#timer);
+    [this.token, this.person] = ['', null];
+  }
+
+  /** Rejects with a failure. @param {string} path */
+  async get(path) {
+    return this.#ask(this.origin, path, {}, SILENCE_TIMEOUT_MS);
+  }
+
+  /**
+   * Each POST of the API may be repeated, so this tries other nodes too. Rejects with a failure.
+   * @param {string} path
+   * @param {object} message
+   * @param {string} [origin] Whom to ask first.
+   */
+  async post(path, message, origin = this.origin) {
+    /** @type {RequestInit} */
+    const request = { method: 'POST', body: JSON.stringify(message), credentials: 'include' };
+    for (let tries = 1; ; tries += 1, origin = this.origin) {
+      try {
+        const { bytes } = await this.#ask(origin, path, request, POST_TIMEOUT_MS);
+        return JSON.parse(new TextDecoder().decode(bytes));
+      } catch (caught) {
+        const failure = /** @type {Failure} */ (caught);
+        const isFinal = (failure.outcome === 'refused' && !needsToken(failure)) || (failure.wait_ms ?? 0) > 2_000;
+        if (isFinal || tries === POST_TRIES) throw failure;
+        await new Promise((resolve) => setTimeout(resolve, failure.wait_ms ?? RETRY_MS));
+      }
+    }
+  }
+
+  /** What a request needs. @returns {Record<string, string>} */
+  headers() {
+    return this.token ? { authorization: `Bearer ${this.token}` } : {};
+  }
+
+  /** Draws the consequence of a failure at a node. @param {string} origin @param {Failure} failure */
+  async recover(origin, failure) {
+    // A failure to renew shows at the next request.
+    if (needsToken(failure)) await this.renew().catch(() => {});
+    else if (failure.outcome !== 'refused' && failure.wait_ms === null) this.leave(origin);
+  }
+
+  /** The cookie is of the page's own host, so that is asked first. @param {object} request */
+  async #session(request) {
+    clearTimeout(this.#timer);
+    let renewMs = RENEW_RETRY_MS;
+    try {
+      const { login, needs_login: needsLogin } = await this.post('/web/session', request, location.origin);
+      this.needsLogin = needsLogin;
+      if (!login) return;
+      [this.token, this.person] = [login.access_token, login.person];
+      renewMs = login.lifetime_secs * 500;
+    } finally {
+      if (this.token) this.#timer = setTimeout(() => this.renew().catch(() => {}), renewMs);
+    }
+  }
+
+  /** @param {string} origin @param {string} path @param {RequestInit} request @param {number} timeoutMs */
+  async #ask(origin, path, request, timeoutMs) {
+    const headers = { ...this.headers(), ...(request.body ? { 'content-type': 'application/json' } : {}) };
+    const answer = await receive(origin + path, { ...request, headers }, timeoutMs).catch(() => null);
+    if (answer?.status === 200) return answer;
+    const failure = answer
+      ? failureOf(answer.status, (name) => answer.headers.get(name), new TextDecoder().decode(answer.bytes))
+      : UNANSWERED;
+    // The renewal must not wait for itself.
+    if (path !== '/web/session' || !needsToken(failure)) await this.recover(origin, failure);
+    throw failure;
+  }
+}
+
+/** A whole answer, however slowly it comes. @param {string} url @param {RequestInit} request @param {number} timeoutMs */
+async function receive(url, request, timeoutMs) {
+  const abort = new AbortController();
+  let timer = setTimeout(() => abort.abort(), timeoutMs);
+  try {
+    const { status, headers, body } = await fetch(url, { ...request, signal: abort.signal });
+    const reader = body?.getReader();
+    /** @type {Uint8Array[]} */
+    const chunks = [];
+    for (let chunk; (chunk = (await reader?.read())?.value); ) {
+      chunks.push(chunk);
+      clearTimeout(timer);
+      timer = setTimeout(() => abort.abort(), timeoutMs);
+    }
+    const bytes = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
+    let at = 0;
+    for (const chunk of chunks) {
+      bytes.set(chunk, at);
+      at += chunk.length;
+    }
+    return { status, headers, bytes: bytes.buffer };
+  } finally {
+    clearTimeout(timer);
+  }
+}

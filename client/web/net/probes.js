@@ -1,0 +1,82 @@
+// The time socket: sends clock probes in bursts, and the player's report once a second.
+
+import { Socket } from './socket.js';
+
+/** @import {TimeReply} from '../api.js' */
+
+const BURST_PROBES = 8;
+/** The first bursts follow each other closely, so that the music begins in step. A node takes 256 probes in a second. */
+const QUICK_BURSTS = 16;
+const BURST_EVERY_MS = { quick: 100, usual: 1_000 };
+/** Of readings that are taken to find the step of the page's clock. */
+const RESOLUTION_STEPS = 3;
+
+/** The step of the page's clock, which browsers make coarse on purpose: from 5 µs to 1 ms. */
+export function clockResolutionNs() {
+  let [leastMs, lastMs] = [Infinity, performance.now()];
+  for (let steps = 0; steps < RESOLUTION_STEPS; ) {
+    const nowMs = performance.now();
+    if (nowMs > lastMs) [leastMs, lastMs, steps] = [Math.min(leastMs, nowMs - lastMs), nowMs, steps + 1];
+  }
+  return leastMs * 1e6;
+}
+
+export class Probes {
+  /** @type {import('../sound/filter.js').Probe[]} */
+  #burst = [];
+  #sentNs = 0;
+  #seq = 0;
+  #timer = 0;
+  #socket;
+  #clock;
+  #player;
+  #device;
+
+  /**
+   * @param {import('./nodes.js').Nodes} nodes
+   * @param {{room: string, user: string}} hello
+   * @param {import('../sound/clock.js').Clock} clock
+   * @param {import('../sound/player.js').Player} player
+   * @param {string | null} device What others see this device called. Null: a wall screen, which counts only while it sounds.
+   */
+  constructor(nodes, hello, clock, player, device) {
+    this.#clock = clock;
+    this.#player = player;
+    this.#device = device;
+    const stop = () => clearTimeout(this.#timer);
+    this.#socket = new Socket(nodes, '/web/time', hello, {
+      message: (message, cameNs) => (message.type === 'time' ? this.#take(message, cameNs) : this.#begin()),
+      lost: stop,
+      // The room's socket is refused as well, and tells.
+      refused: stop,
+    });
+  }
+
+  close() {
+    clearTimeout(this.#timer);
+    this.#socket.close();
+  }
+
+  #begin() {
+    this.#burst = [];
+    this.#probe();
+  }
+
+  #probe() {
+    const probe = { type: 'probe', seq: (this.#seq += 1), immediate: this.#burst.length > 0 };
+    this.#sentNs = performance.now() * 1e6;
+    this.#socket.send(probe);
+  }
+
+  /** @param {TimeReply} reply @param {number} backNs */
+  #take(reply, backNs) {
+    this.#burst.push({ sentNs: this.#sentNs, receivedNs: reply.received_ns, repliedNs: reply.sent_ns, backNs });
+    if (this.#burst.length < BURST_PROBES) return this.#probe();
+    if (reply.bound_ns !== null) this.#clock.observe(this.#burst, reply.epoch, reply.bound_ns);
+    this.#player.turn();
+    if (this.#device || this.#player.state !== 'remote') {
+      this.#socket.send({ type: 'report', device: this.#device ?? 'screen', ...this.#player.report() });
+    }
+    this.#timer = setTimeout(() => this.#begin(), BURST_EVERY_MS[this.#clock.bursts < QUICK_BURSTS ? 'quick' : 'usual']);
+  }
+}

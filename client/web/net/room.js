@@ -1,0 +1,162 @@
+// The room's socket: the room as the node has folded it, and commands that are applied once, whatever gets lost.
+
+import { UNANSWERED } from './failure.js';
+import { randomHex } from './random.js';
+import { Socket } from './socket.js';
+
+/** @import {Command, Failure, Here, RoomState, You} from '../api.js' */
+
+/** As long as `jam` tries. */
+const COMMAND_TIMEOUT_MS = 10_000;
+const RETRY_MS = 100;
+/** A node that has heard no leader for so long may be cut off, so another one is tried. */
+const STALE_MS = 3_000;
+/** @type {Failure} */
+const UNSENT = { ...UNANSWERED, outcome: 'later' };
+
+/** Sends the events `change`, and at last `end`. */
+export class Room extends EventTarget {
+  /** @type {RoomState | null} */
+  state = null;
+  /** @type {You | null} */
+  you = null;
+  /** @type {Here} */
+  here = { total: 0, listeners: [] };
+  /** `stale`: the node hears no leader. @type {'connecting' | 'live' | 'stale' | 'lost'} */
+  link = 'connecting';
+  /** Why it has ended. @type {Failure | null} */
+  failure = null;
+  #socket;
+  #follow;
+  /** Null until it is open. It is never opened again, or a repeated command could be applied twice. @type {string | null} */
+  #session = null;
+  #number = 0;
+  /** A session has one command in flight. @type {Promise<unknown>} */
+  #queue = Promise.resolve();
+  /** Takes the answer to what was sent last. @type {((answer: {error?: Failure}) => void) | null} */
+  #answer = null;
+  #isFresh = true;
+  #welcomedMs = 0;
+
+  /**
+   * @param {import('./nodes.js').Nodes} nodes
+   * @param {{room: string, user: string}} hello
+   * @param {(spans: import('../api.js').Span[], stampNs: number | null) => void} follow Hears of a change before anything is drawn.
+   */
+  constructor(nodes, hello, follow) {
+    super();
+    this.code = hello.room;
+    this.#follow = follow;
+    this.#socket = new Socket(nodes, '/web/room', hello, {
+      message: (message) => this.#take(message),
+      lost: () => {
+        this.#answer?.({ error: UNANSWERED });
+        this.#setLink('lost');
+      },
+      refused: (failure) => {
+        this.#answer?.({ error: UNANSWERED });
+        this.failure = failure;
+        this.dispatchEvent(new Event('end'));
+      },
+    });
+  }
+
+  /** @param {string} right One of `You.may`. */
+  may(right) {
+    return this.you?.may.includes(right) ?? false;
+  }
+
+  /** Whether a person is the one at this page. @param {import('../api.js').Person} person */
+  isYou({ id, name }) {
+    return id === this.you?.person.id && (id !== null || name === this.you.person.name);
+  }
+
+  /** Resolves when the command is applied. Rejects with a failure, whose outcome may be unknown. @param {Command} command */
+  send(command) {
+    const untilMs = performance.now() + COMMAND_TIMEOUT_MS;
+    const sent = this.#queue.then(() => this.#submit(command, untilMs));
+    this.#queue = sent.catch(() => {});
+    return sent;
+  }
+
+  close() {
+    this.#socket.close();
+  }
+
+  /** @param {Command} command @param {number} untilMs @returns {Promise<void>} */
+  async #submit(command, untilMs) {
+    if (!this.#session) {
+      const session = randomHex(16);
+      await this.#ask({ type: 'open', session }, untilMs).catch((failure) => {
+        throw { ...failure, outcome: failure.outcome === 'unknown' ? 'later' : failure.outcome };
+      });
+      [this.#session, this.#number] = [session, 0];
+    }
+    try {
+      await this.#ask({ type: 'command', session: this.#session, number: (this.#number += 1), command }, untilMs);
+    } catch (caught) {
+      const failure = /** @type {Failure} */ (caught);
+      if (failure.code !== 'session_expired') throw failure;
+      this.#session = null;
+      if (failure.outcome === 'unknown') throw failure;
+      return this.#submit(command, untilMs);
+    }
+  }
+
+  /** Repeats a request until the cluster has judged it. @param {object} request @param {number} untilMs */
+  async #ask(request, untilMs) {
+    for (let mayBeApplied = false; ; ) {
+      /** @type {{error?: Failure}} */
+      const { error } = await new Promise((resolve) => {
+        this.#answer = resolve;
+        if (this.#socket.isOpen) this.#socket.send(request);
+        else resolve({ error: UNSENT });
+      });
+      this.#answer = null;
+      if (!error) return;
+      const isExpired = error.code === 'session_expired';
+      mayBeApplied ||= error.outcome === 'unknown' && !isExpired;
+      if (isExpired) throw { ...error, outcome: mayBeApplied ? 'unknown' : 'refused' };
+      if (error.outcome === 'refused') throw error;
+      // Without a majority an edit is refused at once.
+      const isHopeless = (error.code === 'no_quorum' && !mayBeApplied) || this.failure;
+      if (isHopeless || performance.now() >= untilMs) throw { ...error, outcome: mayBeApplied ? 'unknown' : 'later' };
+      await new Promise((resolve) => setTimeout(resolve, error.wait_ms ?? RETRY_MS));
+    }
+  }
+
+  /** @param {any} message */
+  #take(message) {
+    switch (message.type) {
+      case 'welcome':
+        [this.#isFresh, this.#welcomedMs] = [true, performance.now()];
+        return this.#setLink('live');
+      case 'answer':
+        return this.#answer?.(message);
+      case 'alive':
+        this.#setLink(message.stale_ms === null ? 'live' : 'stale');
+        if (message.stale_ms > STALE_MS && performance.now() - this.#welcomedMs > STALE_MS) this.#socket.redial();
+        return;
+      case 'room':
+        // Another node may be behind the one that was lost.
+        if (message.revision < (this.state?.revision ?? 0)) return;
+        this.#follow(message.spans, this.#isFresh || message.revision === this.state?.revision ? null : message.stamp_ns);
+        [this.state, this.#isFresh] = [message, false];
+        break;
+      case 'you':
+        this.you = message;
+        break;
+      case 'here':
+        this.here = message;
+        break;
+    }
+    this.dispatchEvent(new Event('change'));
+  }
+
+  /** @param {Room['link']} link */
+  #setLink(link) {
+    if (link === this.link) return;
+    this.link = link;
+    this.dispatchEvent(new Event('change'));
+  }
+}

@@ -1,0 +1,111 @@
+// A WebSocket to whichever node answers. It says hello, notices silence, and dials the next node by itself.
+
+import { UNANSWERED, needsToken } from './failure.js';
+
+/** @import {Failure} from '../api.js' */
+
+const VERSION = 1;
+/** On both sockets something comes every second. */
+const SILENCE_TIMEOUT_MS = 3_500;
+/** Each dial that fails doubles the wait, up to the second of these. */
+const REDIAL_MS = { first: 50, max: 2_000 };
+
+/**
+ * @typedef {object} Handlers
+ * @property {(message: any, cameNs: number) => void} message Also for `welcome`, with which each connection begins.
+ * @property {() => void} lost The connection is gone, and another one is dialled.
+ * @property {(failure: Failure) => void} refused No node would take this page. Nothing is dialled any more.
+ */
+
+export class Socket {
+  /** @type {WebSocket | null} */
+  #socket = null;
+  #origin = '';
+  #timer = 0;
+  #isClosed = false;
+  #waitMs = REDIAL_MS.first;
+  #nodes;
+  #path;
+  #hello;
+  #handlers;
+  /** Whether a node has welcomed it. */
+  isOpen = false;
+
+  /**
+   * @param {import('./nodes.js').Nodes} nodes
+   * @param {string} path
+   * @param {{room: string, user: string}} hello
+   * @param {Handlers} handlers
+   */
+  constructor(nodes, path, hello, handlers) {
+    this.#nodes = nodes;
+    this.#path = path;
+    this.#hello = hello;
+    this.#handlers = handlers;
+    this.#dial();
+  }
+
+  /** Does nothing without a connection. @param {object} message */
+  send(message) {
+    if (this.isOpen) this.#socket?.send(JSON.stringify(message));
+  }
+
+  /** Gives this connection up, and dials again. @param {Failure} failure */
+  async redial(failure = UNANSWERED) {
+    this.#hangUp();
+    if (failure.outcome === 'refused' && !needsToken(failure)) return this.#handlers.refused(failure);
+    this.#handlers.lost();
+    await this.#nodes.recover(this.#origin, failure);
+    if (this.#isClosed) return;
+    // With jitter, so that the pages of a lost node don't all come to the next one at once.
+    this.#timer = setTimeout(() => this.#dial(), this.#waitMs * (0.5 + Math.random()));
+    this.#waitMs = Math.min(2 * this.#waitMs, REDIAL_MS.max);
+  }
+
+  /** For good. */
+  close() {
+    this.#isClosed = true;
+    this.#hangUp();
+  }
+
+  #hangUp() {
+    clearTimeout(this.#timer);
+    if (this.#socket) this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
+    this.#socket?.close();
+    [this.#socket, this.isOpen] = [null, false];
+  }
+
+  #dial() {
+    this.#origin = this.#nodes.origin;
+    try {
+      this.#socket = new WebSocket(this.#origin.replace(/^http/, 'ws') + this.#path);
+    } catch {
+      // The browser forbids this address, as it does plain HTTP to a page that came by HTTPS.
+      return void this.redial();
+    }
+    const socket = this.#socket;
+    socket.onopen = () => socket.send(JSON.stringify({ type: 'hello', version: VERSION, token: this.#nodes.token, ...this.#hello }));
+    socket.onclose = () => this.redial();
+    socket.onmessage = ({ data }) => this.#take(performance.now() * 1e6, data);
+    this.#expectMore();
+  }
+
+  /** @param {number} cameNs @param {string} text */
+  #take(cameNs, text) {
+    const message = JSON.parse(text);
+    if (message.type === 'bye') return void this.redial(message.error);
+    this.#expectMore();
+    if (message.type === 'welcome') {
+      this.isOpen = true;
+      this.#nodes.learn(message.origins);
+    } else {
+      this.#waitMs = REDIAL_MS.first;
+    }
+    this.#handlers.message(message, cameNs);
+  }
+
+  #expectMore() {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.redial(), SILENCE_TIMEOUT_MS);
+  }
+}

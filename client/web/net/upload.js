@@ -1,0 +1,36 @@
+// Sends a file to the cluster. Only XMLHttpRequest tells how far an upload has come.
+
+import { failureOf, needsToken } from './failure.js';
+
+/** The same bytes are the same song, so a repeat is harmless. */
+const TRIES = 3;
+/** A file's name may have 300 bytes, and a character has up to four. */
+const NAME_CHARS_MAX = 75;
+
+/**
+ * Resolves with the track when a majority of the nodes has it. Rejects with a failure.
+ * @param {import('./nodes.js').Nodes} nodes
+ * @param {File} file
+ * @param {(share: number) => void} progress From 0 to 1.
+ * @returns {Promise<{track: string, title: string}>}
+ */
+export async function upload(nodes, file, progress) {
+  for (let tries = 1; ; tries += 1) {
+    const { origin } = nodes;
+    const request = new XMLHttpRequest();
+    request.open('POST', `${origin}/web/songs`);
+    const name = encodeURIComponent([...file.name].slice(-NAME_CHARS_MAX).join(''));
+    for (const [key, value] of Object.entries({ ...nodes.headers(), 'jam-file-name': name })) {
+      request.setRequestHeader(key, value);
+    }
+    request.upload.onprogress = ({ loaded, total }) => progress(loaded / total);
+    await new Promise((resolve) => {
+      request.onloadend = resolve;
+      request.send(file);
+    });
+    if (request.status === 200) return JSON.parse(request.responseText);
+    const failure = failureOf(request.status, (name) => request.getResponseHeader(name), request.responseText);
+    if (tries === TRIES || (failure.outcome === 'refused' && !needsToken(failure))) throw failure;
+    await nodes.recover(origin, failure);
+  }
+}

@@ -1,0 +1,110 @@
+// The browser's audio output: plays buffers at whole frames, and knows when its frames sound.
+
+import { StampLine } from './stamps.js';
+
+/** Of the browser's own buffer, where it does not tell. */
+const UNTOLD_BUFFER_SECS = 0.02;
+/** From the decision to change a frame until its buffer is rendered. */
+const RENDER_SECS = 0.015;
+/** What Sendspin's page assumes of browsers that don't tell their output's latency. */
+const UNTOLD_LATENCY_SECS = 0.04;
+/** The time constant of a change of the volume. */
+const VOLUME_SECS = 0.01;
+
+export class Output {
+  #volume;
+  stamps = new StampLine();
+
+  /**
+   * Make it inside a tap, or it stays silent.
+   * @param {(context: AudioContext) => AudioNode} route Where the sound goes.
+   * @param {() => void} wake Called when a buffer has ended, or the output starts or stops. Timers may rest in the background.
+   */
+  constructor(route, wake) {
+    // Buffers of 10 to 20 ms. Chromium on Linux answers every other hint with 43 ms, and a skip takes a tenth of a second longer.
+    this.context = new AudioContext({ latencyHint: 'balanced' });
+    this.rate = this.context.sampleRate;
+    this.wake = wake;
+    this.#volume = this.context.createGain();
+    this.#volume.connect(route(this.context));
+    this.context.onstatechange = () => {
+      this.resume();
+      wake();
+    };
+    this.resume();
+  }
+
+  get runs() {
+    return this.context.state === 'running';
+  }
+
+  /** After a call, or when the browser has suspended the output. */
+  resume() {
+    // The browser may refuse outside a tap. Then `runs` stays false, and the page asks for one.
+    if (!this.runs && this.context.state !== 'closed') this.context.resume().catch(() => {});
+  }
+
+  close() {
+    return this.context.close();
+  }
+
+  /** @param {number} gain From 0 to 1. */
+  setVolume(gain) {
+    const isSilent = this.context.currentTime === 0;
+    if (isSilent) this.#volume.gain.value = gain;
+    else this.#volume.gain.setTargetAtTime(gain, this.context.currentTime, VOLUME_SECS);
+  }
+
+  /** Takes the output's newest time stamp. */
+  look() {
+    const { context } = this;
+    if (typeof context.getOutputTimestamp === 'function') {
+      const { contextTime, performanceTime } = context.getOutputTimestamp();
+      if (contextTime && performanceTime) this.stamps.add(contextTime * 1e9, performanceTime * 1e6);
+    } else if (context.currentTime > 0) {
+      const latencySecs = context.outputLatency || UNTOLD_LATENCY_SECS;
+      this.stamps.add(context.currentTime * 1e9, performance.now() * 1e6 + latencySecs * 1e9);
+    }
+  }
+
+  /** The first frame that can still be changed. */
+  earliest() {
+    return this.#unrendered(RENDER_SECS);
+  }
+
+  /**
+   * @param {number} frame
+   * @param {Float32Array[]} channels
+   * @returns {import('./scheduler.js').Playing | null} Null if it is too late: the browser would play it out of phase.
+   */
+  play(frame, channels) {
+    const { context, rate } = this;
+    const buffer = context.createBuffer(channels.length, channels[0].length, rate);
+    channels.forEach((samples, channel) => buffer.getChannelData(channel).set(samples));
+    const [source, ramp] = [new AudioBufferSourceNode(context, { buffer }), context.createGain()];
+    if (frame < this.#unrendered(0)) return null;
+    source.connect(ramp).connect(this.#volume);
+    source.onended = () => {
+      ramp.disconnect();
+      this.wake();
+    };
+    source.start(frame / rate);
+    let fadesFrom = Infinity;
+    return {
+      stop: () => source.stop(),
+      fadeOut(from, frames) {
+        if (from >= fadesFrom) return;
+        fadesFrom = from;
+        ramp.gain.cancelScheduledValues(from / rate).setValueAtTime(1, from / rate);
+        ramp.gain.linearRampToValueAtTime(0, (from + frames) / rate);
+        source.stop((from + frames) / rate);
+      },
+    };
+  }
+
+  /** The first frame that the browser will not have rendered in `secs`. It renders a whole buffer at once. @param {number} secs */
+  #unrendered(secs) {
+    const { currentTime, baseLatency } = this.context;
+    return Math.ceil((currentTime + (baseLatency || UNTOLD_BUFFER_SECS) + secs) * this.rate);
+  }
+}

@@ -1,0 +1,57 @@
+// What phones need so that a page keeps sounding with the mute switch on and the screen locked, and what the lock screen shows.
+// docs/web.md says which of this could be tried.
+
+const isIos = /iPhone|iPad|Macintosh/.test(navigator.userAgent) && navigator.maxTouchPoints > 1;
+export const isPhone = isIos || /Android/.test(navigator.userAgent);
+
+/** Phones give their lock screen, and time in the background, only to a page with a media element that plays. */
+const element = new Audio();
+
+/** Where an output's sound has to go. Call it inside the tap. @param {AudioContext} context @returns {AudioNode} */
+export function route(context) {
+  const { audioSession } = /** @type {{audioSession?: {type: string}}} */ (navigator);
+  if (audioSession) audioSession.type = 'playback';
+  if (!isPhone) return context.destination;
+  // Without an audio session, iOS mutes Web Audio with the ringer, and stops it when the screen locks.
+  const stream = isIos && !audioSession ? context.createMediaStreamDestination() : null;
+  if (stream) element.srcObject = stream.stream;
+  else element.src ||= URL.createObjectURL(nearSilence());
+  element.loop = true;
+  keepAwake();
+  return stream ?? context.destination;
+}
+
+/** Starts the media element again, as after a call. */
+export function keepAwake() {
+  // It is refused outside a tap; the next tap comes here again.
+  if (isPhone) element.play().catch(() => {});
+}
+
+/** The page sounds no more. */
+export function release() {
+  element.pause();
+}
+
+/**
+ * Fills the lock screen.
+ * @param {MediaMetadataInit} song
+ * @param {boolean} sounds
+ * @param {Partial<Record<MediaSessionAction, (() => void) | null>>} actions Null hides a button.
+ */
+export function showOnLockScreen(song, sounds, actions) {
+  if (!('mediaSession' in navigator)) return;
+  navigator.mediaSession.metadata = new MediaMetadata(song);
+  navigator.mediaSession.playbackState = sounds ? 'playing' : 'paused';
+  for (const [action, handler] of Object.entries(actions)) {
+    navigator.mediaSession.setActionHandler(/** @type {MediaSessionAction} */ (action), handler);
+  }
+}
+
+/** A WAV file of ten seconds, one step above silence. Android takes a shorter one for a sound effect. */
+function nearSilence() {
+  const [rate, frames] = [8_000, 80_000];
+  const words = (/** @type {number[]} */ ...numbers) => Uint32Array.from(numbers);
+  const format = [words(16), Uint16Array.of(1, 1), words(rate, 2 * rate), Uint16Array.of(2, 16)];
+  const sound = [words(2 * frames), new Int16Array(frames).fill(1)];
+  return new Blob(['RIFF', words(36 + 2 * frames), 'WAVEfmt ', ...format, 'data', ...sound], { type: 'audio/wav' });
+}

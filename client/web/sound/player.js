@@ -1,0 +1,209 @@
+// Plays a room: joins clock, output, songs and scheduler, and says how it goes.
+
+import { CLICK_SPANS, clicks } from './clicks.js';
+import { sharedAt } from './filter.js';
+import { Output } from './output.js';
+import { keepAwake, release, route } from './phone.js';
+import { Scheduler } from './scheduler.js';
+import { Songs } from './songs.js';
+import { lengthOf, positionAt, sounding, spanAt } from './timeline.js';
+
+/** @import {Span} from '../api.js' */
+
+/** In the background, the end of each buffer brings a turn as well. */
+const TURN_MS = { visible: 50, hidden: 150 };
+const PLAN_MS = 1_000;
+/** So much is scheduled ahead. In the background a browser may hold timers back. */
+const AHEAD_SECS = { visible: 0.75, hidden: 4 };
+/** A change counts for the need for so long. */
+const NEED_KEPT_MS = 3_000;
+/** What a change takes besides the way here: commit, decoding and rendering. */
+const WORK_NS = 15e6;
+
+export const localNs = () => performance.now() * 1e6;
+
+export class Player {
+  /** Null while this device is a remote only. @type {{output: Output, scheduler: Scheduler} | null} */
+  #sound = null;
+  /** @type {Span[]} */
+  #spans = [];
+  #clock;
+  #songs;
+  #timer = 0;
+  #plannedMs = -Infinity;
+  #gain = 1;
+  #trimNs = 0;
+  #trims = 0;
+  /** The stamp of a change whose sound is not ready yet. @type {number | null} */
+  #stampNs = null;
+  /** @type {{ns: number, atMs: number}[]} */
+  #needs = [];
+  #counts = { changes: 0, silences: 0, silent_ns: 0 };
+  /** The output's steps while it settled, before it first sounded. @type {number | null} */
+  #stepsBefore = null;
+  #lookedNs = 0;
+  /** @type {'remote' | 'blocked' | 'joining' | 'playing' | 'paused' | 'starved' | 'ended'} */
+  state = 'remote';
+  /** Whether it plays the clicks of `jam calibrate` in place of the room. */
+  clicks = false;
+
+  /** @param {import('./clock.js').Clock} clock @param {import('../net/nodes.js').Nodes} nodes */
+  constructor(clock, nodes) {
+    this.#clock = clock;
+    this.#songs = new Songs(nodes, () => this.turn());
+    document.addEventListener('visibilitychange', () => this.#sound?.output.resume());
+    this.turn();
+  }
+
+  /** Turns the sound on, or wakes it after a call. Call it inside a tap, before anything is awaited. */
+  listen() {
+    if (this.#sound) {
+      keepAwake();
+      this.#sound.output.resume();
+      return;
+    }
+    const output = new Output(route, () => this.turn());
+    output.setVolume(this.#gain);
+    this.#sound = { output, scheduler: new Scheduler(output) };
+    [this.state, this.#stepsBefore, this.#plannedMs] = ['joining', null, -Infinity];
+  }
+
+  /** Makes this device a remote only. */
+  stopListening() {
+    this.#sound?.output.close();
+    this.#sound = null;
+    this.#songs.follow([], 0);
+    release();
+    this.turn();
+  }
+
+  /** @param {Span[]} spans @param {number | null} stampNs Of the change that brought them, if one did just now. */
+  follow(spans, stampNs) {
+    [this.#spans, this.#stampNs, this.#plannedMs] = [spans, this.state === 'joining' ? null : stampNs, -Infinity];
+    this.turn();
+  }
+
+  /** @param {number} gain From 0 to 1. */
+  setVolume(gain) {
+    this.#gain = gain;
+    this.#sound?.output.setVolume(gain);
+  }
+
+  /** @param {number} ms How much later than it says this device sounds. */
+  setTrim(ms) {
+    this.#trimNs = ms * 1e6;
+    this.#trims += 1;
+  }
+
+  /** Shared time now. Null until it is known. */
+  nowNs() {
+    return this.#clock.map && sharedAt(this.#clock.map, localNs());
+  }
+
+  /** How far from the room's time this device may sound, but for delays that its browser does not know of. */
+  boundNs() {
+    const clockNs = this.#clock.boundNs(localNs());
+    if (clockNs === null || !this.#sound || this.state !== 'playing') return clockNs;
+    return clockNs + 3 * this.#sound.output.stamps.noiseNs + Math.min(Math.abs(this.#sound.scheduler.errorNs), 2e6);
+  }
+
+  /** Does what is due. It runs by itself; call it when there is news. */
+  turn() {
+    clearTimeout(this.#timer);
+    this.#clock.steer(localNs(), this.state === 'playing');
+    const hasMore = this.#play();
+    this.#timer = setTimeout(() => this.turn(), hasMore ? 0 : TURN_MS[document.visibilityState]);
+  }
+
+  /** What the leader is told each second. */
+  report() {
+    const [nowNs, line, sound] = [this.nowNs(), this.#line(), this.#sound];
+    this.#needs = this.#needs.filter((need) => performance.now() - need.atMs < NEED_KEPT_MS);
+    let need = null;
+    if (nowNs !== null && line && sound?.output.runs) {
+      const expectedNs = line.originNs + sound.output.earliest() * line.stepNs - nowNs + this.#clock.roundTripNs / 2 + WORK_NS;
+      need = Math.round(Math.max(expectedNs, ...this.#needs.map((need) => need.ns)));
+    }
+    const boundNs = this.boundNs();
+    return {
+      ...this.#counts,
+      silent_ns: Math.round(this.#counts.silent_ns),
+      state: this.state,
+      bound_ns: boundNs === null ? null : Math.ceil(boundNs),
+      need_ns: need,
+      buffer_ms: nowNs === null ? 0 : Math.floor(this.#heldNs(nowNs) / 1e6),
+      underruns: sound && this.#stepsBefore !== null ? sound.output.stamps.steps - this.#stepsBefore : 0,
+      kbps: this.state === 'playing' ? this.#songs.kbps : null,
+      receipt: sound ? this.#songs.receipt : '',
+    };
+  }
+
+  /** Returns whether there is more to do at once. */
+  #play() {
+    const nowNs = this.nowNs();
+    if (!this.#sound) {
+      this.state = 'remote';
+      return false;
+    }
+    const { output, scheduler } = this.#sound;
+    if (nowNs !== null && performance.now() - this.#plannedMs >= PLAN_MS) {
+      this.#plannedMs = performance.now();
+      this.#songs.follow(this.#spans, nowNs);
+    }
+    if (output.runs) output.look();
+    const line = this.#line();
+    if (!output.runs || !line || nowNs === null) {
+      scheduler.silence();
+      this.#setState(output.runs || this.#stepsBefore === null ? 'joining' : 'blocked', nowNs);
+      return false;
+    }
+    const [spans, source] = this.clicks ? [CLICK_SPANS, clicks] : [this.#spans, this.#songs];
+    const hasMore = scheduler.turn(spans, source, line, AHEAD_SECS[document.visibilityState]);
+    const earliest = output.earliest();
+    if (this.#stampNs !== null && !scheduler.waits) {
+      this.#needs.push({ ns: line.originNs + earliest * line.stepNs - this.#stampNs, atMs: performance.now() });
+      this.#counts.changes += 1;
+      this.#stampNs = null;
+    }
+    this.#judge(spanAt(spans, line.originNs + earliest * line.stepNs), scheduler.soundsAt(earliest), nowNs);
+    if (this.state === 'playing') this.#stepsBefore ??= output.stamps.steps;
+    return hasMore;
+  }
+
+  /** @param {Span | null} due @param {boolean} sounds @param {number} nowNs */
+  #judge(due, sounds, nowNs) {
+    const lacking = this.state === 'joining' ? 'joining' : 'starved';
+    if (sounding(due)) this.#setState(sounds ? 'playing' : lacking, nowNs);
+    else this.#setState(!due ? lacking : due.song ? 'paused' : 'ended', nowNs);
+  }
+
+  /** Counts each silence while a song is due. @param {Player['state']} state @param {number | null} nowNs */
+  #setState(state, nowNs) {
+    const isSilence = (/** @type {string} */ state) => state === 'starved' || state === 'blocked';
+    if (isSilence(state) && nowNs !== null && sounding(spanAt(this.#spans, nowNs))) {
+      if (isSilence(this.state)) this.#counts.silent_ns += localNs() - this.#lookedNs;
+      else this.#counts.silences += 1;
+    }
+    [this.state, this.#lookedNs] = [state, localNs()];
+  }
+
+  /** When the output's frames sound, in shared time. @returns {import('./scheduler.js').Line | null} */
+  #line() {
+    const [map, output] = [this.#clock.map, this.#sound?.output];
+    const firstNs = output?.stamps.localAt(0) ?? null;
+    if (!map || !output || firstNs === null) return null;
+    return {
+      originNs: sharedAt(map, firstNs + this.#trimNs),
+      stepNs: (1e9 / output.rate) * (1 + output.stamps.drift) * (1 + map.drift),
+      steps: output.stamps.steps + this.#clock.steps + this.#trims,
+    };
+  }
+
+  /** For how long the current song could play without a node. @param {number} nowNs */
+  #heldNs(nowNs) {
+    const span = spanAt(this.#spans, nowNs);
+    if (!span?.song) return 0;
+    const positionNs = positionAt(span, nowNs);
+    return Math.max(0, Math.min(lengthOf(span.song), this.#songs.heldUntil(span.song, positionNs)) - positionNs);
+  }
+}

@@ -1,0 +1,159 @@
+// Keeps the songs here that the room is about to play, and gives the scheduler their samples.
+
+import { decodesOpus } from './opus.js';
+import { choose, wants } from './plan.js';
+import { Rendition } from './rendition.js';
+
+/** @import {Song, Span} from '../api.js' */
+/** @import {Want} from './plan.js' */
+
+/** One quality must hold all of a buffer, so two qualities overlap by more than that. */
+const OVERLAP_NS = 400e6;
+/** A buffer may begin a little before the position that is wanted. */
+const BEFORE_NS = 20e6;
+/** What has been played stays for a seek back. */
+const BEHIND_NS = 60e9;
+const RETRY_MS = 250;
+
+export class Songs {
+  /** By track; the one that was read last comes first. @type {Map<string, Rendition[]>} */
+  #renditions = new Map();
+  /** @type {Want[]} */
+  #wants = [];
+  /** Paths that are being fetched. @type {Set<string>} */
+  #fetching = new Set();
+  /** Null until the browser was tried. @type {boolean | null} */
+  #decodesOpus = null;
+  #lineKbps = Infinity;
+  #nodes;
+  #wake;
+  /** Shows the leader that this page fetches sound, and is worth waiting for. */
+  receipt = '';
+  /** Kilobits a second of what was read last; 0 is the original. @type {number | null} */
+  kbps = null;
+
+  /** @param {import('../net/nodes.js').Nodes} nodes @param {() => void} wake Called when more can be read. */
+  constructor(nodes, wake) {
+    this.#nodes = nodes;
+    this.#wake = wake;
+    decodesOpus().then((decodes) => {
+      this.#decodesOpus = decodes;
+      this.#fetchMore();
+    });
+  }
+
+  /** Fetches what these spans need, and drops the rest. @param {Span[]} spans @param {number} nowNs */
+  follow(spans, nowNs) {
+    this.#wants = wants(spans, nowNs, (song) => this.#choose(song));
+    for (const [track, renditions] of this.#renditions) {
+      const kept = this.#wants.filter((want) => want.song.track === track);
+      if (kept.length === 0) this.#renditions.delete(track);
+      renditions.forEach((rendition) => dropUnwanted(rendition, kept));
+    }
+    this.#fetchMore();
+    // Where a song stands still or is about to begin, its first sound is decoded before a key asks for it.
+    for (const { song, fromNs } of this.#wants.filter((want) => want.isHead).slice(0, 2)) {
+      this.#holding(song, fromNs, fromNs)?.read(fromNs, fromNs);
+    }
+  }
+
+  /** Null while the samples are on their way. @param {Song} song @param {number} fromNs @param {number} toNs */
+  read(song, fromNs, toNs) {
+    const [all, rendition] = [this.#renditions.get(song.track), this.#holding(song, fromNs, toNs)];
+    if (!all || !rendition) return null;
+    all.unshift(...all.splice(all.indexOf(rendition), 1));
+    this.kbps = Number(rendition.path.split('/').at(-1)) || 0;
+    return rendition.read(fromNs, toNs);
+  }
+
+  /** The position up to which a song is here without a hole. @param {Song} song @param {number} ns */
+  heldUntil(song, ns) {
+    const renditions = this.#renditions.get(song.track) ?? [];
+    for (let fromNs = ns; ; ) {
+      const untilNs = Math.max(fromNs, ...renditions.map((rendition) => rendition.heldUntil(fromNs)));
+      if (untilNs === Infinity || untilNs - OVERLAP_NS <= fromNs) return untilNs;
+      fromNs = untilNs - OVERLAP_NS;
+    }
+  }
+
+  /** @param {Song} song @param {number} fromNs @param {number} toNs */
+  #holding(song, fromNs, toNs) {
+    return this.#renditions.get(song.track)?.find((rendition) => rendition.holds(fromNs, toNs));
+  }
+
+  /** @param {Song} song */
+  #choose(song) {
+    return choose(song, this.#decodesOpus === true, this.#lineKbps);
+  }
+
+  /** One fetch runs at a time, so that it has the whole line. What is urgent does not wait for it. */
+  #fetchMore() {
+    if (this.#decodesOpus === null) return;
+    for (const { song, fromNs, toNs, isUrgent } of this.#wants) {
+      if (this.#fetching.size >= (isUrgent ? 2 : 1)) continue;
+      const heldNs = this.heldUntil(song, fromNs - BEFORE_NS);
+      if (heldNs < toNs) this.#fetchAt(song, Math.max(fromNs - BEFORE_NS, heldNs - OVERLAP_NS));
+    }
+  }
+
+  /** @param {Song} song @param {number} ns */
+  #fetchAt(song, ns) {
+    const { quality, isPcm } = this.#choose(song);
+    const path = `/audio/${song.track}/${quality}`;
+    const all = this.#renditions.get(song.track) ?? [];
+    this.#renditions.set(song.track, all);
+    const rendition = all.find((rendition) => rendition.path === path && rendition.isPcm === isPcm);
+    if (!rendition) {
+      return this.#fetch(`${path}/manifest.json`, ({ bytes }) => {
+        const manifest = JSON.parse(new TextDecoder().decode(bytes));
+        all.push(new Rendition(path, manifest, isPcm, (succeeds) => (succeeds ? this.#wake() : this.#giveUpOpus())));
+      });
+    }
+    const [index, beganMs] = [rendition.firstMissing(ns), performance.now()];
+    this.#fetch(rendition.pathOf(index), ({ bytes, headers }) => {
+      rendition.held.set(index, bytes);
+      this.receipt = headers.get('jam-receipt') ?? this.receipt;
+      this.#measure((8 * bytes.byteLength) / Math.max(1, performance.now() - beganMs));
+    }).then((code) => {
+      // The node has made this rendition anew.
+      if (code === 'manifest_changed') this.#renditions.delete(song.track);
+    });
+  }
+
+  /**
+   * Returns the code of its failure, if it fails. It is tried again for as long as it is wanted.
+   * @param {string} path
+   * @param {(answer: {bytes: ArrayBuffer, headers: Headers}) => void} take
+   */
+  async #fetch(path, take) {
+    if (this.#fetching.has(path)) return null;
+    this.#fetching.add(path);
+    const failure = await this.#nodes.get(path).then(take, (failure) => failure);
+    if (failure) await new Promise((resolve) => setTimeout(resolve, failure.wait_ms ?? RETRY_MS));
+    this.#fetching.delete(path);
+    this.#wake();
+    this.#fetchMore();
+    return failure?.code;
+  }
+
+  /** A slower line counts at once, and a faster one bit by bit. @param {number} kbps */
+  #measure(kbps) {
+    this.#lineKbps = kbps < this.#lineKbps ? kbps : this.#lineKbps + (kbps - this.#lineKbps) / 4;
+  }
+
+  /** The browser's decoder has failed, so the node decodes from now on. */
+  #giveUpOpus() {
+    this.#decodesOpus = false;
+    this.#renditions.clear();
+    this.#fetchMore();
+  }
+}
+
+/** @param {Rendition} rendition @param {Want[]} kept */
+function dropUnwanted(rendition, kept) {
+  for (const index of rendition.held.keys()) {
+    const [startNs, endNs] = [rendition.startOf(index), rendition.startOf(index + 1)];
+    const isKept = kept.some((want) => endNs > want.fromNs - BEHIND_NS && startNs < want.toNs + BEHIND_NS);
+    if (!isKept) rendition.held.delete(index);
+  }
+}

@@ -1,0 +1,44 @@
+// What sounds at which instant of shared time: arithmetic on the spans that the node sends. Pure.
+
+/** @import {Song, Span} from '../api.js' */
+
+/** The node rounds each instant to a nanosecond, and JSON's numbers round large ones further. */
+const ROUNDING_NS = 1_000;
+
+/** The span that holds an instant. Null where the node has said nothing. @param {Span[]} spans @param {number} ns */
+export const spanAt = (spans, ns) => spans.find((span) => span.from_ns <= ns && ns < endOf(span)) ?? null;
+
+/** @param {Span} span */
+export const endOf = (span) => span.until_ns ?? Infinity;
+
+/** The position in the span's song. @param {Span} span @param {number} ns */
+export const positionAt = (span, ns) => span.position_ns + (span.playing && span.song ? ns - span.from_ns : 0);
+
+/** @param {Song} song */
+export const lengthOf = (song) => (song.frames * 1e9) / song.sample_rate;
+
+/** The song that a span plays. @param {Span | null} span */
+export const sounding = (span) => (span?.playing ? span.song : null);
+
+/** Whether a span ends because its song does, and not by a command. @param {Span} span */
+export const playsToEnd = (span) => !!span.song && positionAt(span, endOf(span)) >= lengthOf(span.song) - ROUNDING_NS;
+
+/**
+ * The first instant from `fromNs` on at which two lists of spans sound differently. Infinity if there is none.
+ * @param {Span[]} before
+ * @param {Span[]} after
+ * @param {number} fromNs
+ */
+export function firstDifference(before, after, fromNs) {
+  const edges = [...before, ...after].flatMap((span) => [span.from_ns, endOf(span)]);
+  const instants = [fromNs, ...edges.filter((ns) => ns > fromNs && ns < Infinity).sort((a, b) => a - b)];
+  return instants.find((ns) => !soundAlike(spanAt(before, ns), spanAt(after, ns), ns)) ?? Infinity;
+}
+
+/** @param {Span | null} one @param {Span | null} other @param {number} ns */
+function soundAlike(one, other, ns) {
+  const [song, otherSong] = [sounding(one), sounding(other)];
+  if (!one || !other || !song || !otherSong) return song === otherSong;
+  const isInPlace = Math.abs(positionAt(one, ns) - positionAt(other, ns)) <= ROUNDING_NS;
+  return song.track === otherSong.track && song.gain_mb === otherSong.gain_mb && isInPlace;
+}

@@ -1,0 +1,182 @@
+// All that the page says to people.
+
+/** @param {number} count @param {string} one @param {string} many */
+const counted = (count, one, many) => `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
+
+/** Of the elements in index.html, by their `data-text`, `data-label` and `data-title`. @type {Record<string, string>} */
+export const labels = {
+  name: 'Your name',
+  password: 'Password',
+  asRemote: 'Join without sound',
+  hasAccount: 'I have an account',
+  logOut: 'Log out',
+  rules: 'Rules of this room',
+  leave: 'Leave',
+  now: 'Now playing',
+  position: 'Position in the song',
+  back: 'Previous song',
+  skip: 'Next song',
+  mute: 'Mute this device',
+  volume: 'Volume of this device',
+  upNext: 'Up next',
+  addSongs: 'Add songs',
+  moveHelp: 'Drag the song, or press the up and down arrows.',
+  invite: 'Invite',
+  qr: 'QR code of the link to this room',
+  scanToJoin: 'Scan to listen and add songs',
+  chooseFiles: 'Choose songs from this device',
+  orDrop: 'or drop them anywhere on the page',
+  search: 'Search the songs of your rooms',
+  inviteAs: 'Whoever opens the link is a',
+  link: 'Link',
+  openScreen: 'Wall screen',
+  soundHere: 'Sound on this device',
+  remoteOnly: 'Remote only: no sound here',
+  trim: 'Delay of this device',
+  trimAbout:
+    'A phone or a Bluetooth speaker can sound later than its browser knows, by up to a third of a second. ' +
+    'Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.',
+  playClicks: 'Play clicks in place of the music',
+  members: 'Members',
+  close: 'Close',
+};
+
+export const door = {
+  invited: 'You are invited to a jam',
+  join: 'Join the jam',
+  about: 'Everybody here hears the same music at the same instant.',
+  again: (/** @type {string} */ name) => `You come in as ${name}.`,
+  needsLogin: 'Log in, or ask somebody in the room for a link.',
+  listen: 'Listen',
+  logIn: 'Log in',
+  showScreen: 'Show the wall screen',
+  home: 'Jam',
+  homeLogin: 'Log in to see your rooms. A guest needs no login: open the link that you were given.',
+  rooms: 'Choose a room.',
+  noRooms: 'You have no room yet. Open the link that you were given, or make a room with “jam create”.',
+  /** For a guest who types none. */
+  names: [
+    ['Merry', 'Mellow', 'Funky', 'Jazzy', 'Groovy', 'Dreamy', 'Lively', 'Swinging'],
+    ['Otter', 'Finch', 'Badger', 'Lynx', 'Heron', 'Gecko', 'Panda', 'Walrus'],
+  ],
+};
+
+export const now = {
+  nothing: 'Nothing is playing',
+  addFirst: 'Add a song, and everybody hears it.',
+  play: 'Play for everybody',
+  pause: 'Pause for everybody',
+  addedBy: (/** @type {string} */ name) => `added by ${name}`,
+  you: 'you',
+  vote: 'Vote to skip',
+  /** @param {number} votes @param {number} needed */
+  votes: (votes, needed) => `Vote to skip · ${votes} of ${needed}`,
+  /** @param {string} position @param {string} length */
+  positionOf: (position, length) => `${position} of ${length}`,
+};
+
+export const queue = {
+  empty: 'No songs are waiting.',
+  more: (/** @type {number} */ count) => `and ${counted(count, 'more song', 'more songs')}`,
+  move: (/** @type {string} */ title) => `Move ${title}`,
+  remove: (/** @type {string} */ title) => `Remove ${title}`,
+  removed: (/** @type {string} */ title) => `Removed ${title}`,
+  /** @param {string} title @param {number} place */
+  moved: (title, place) => `${title} is number ${place} now`,
+};
+
+export const adding = {
+  add: (/** @type {string} */ title) => `Add ${title}`,
+  added: (/** @type {string} */ title) => `Added ${title}`,
+  queued: 'in the queue',
+  found: (/** @type {number} */ count) => (count === 0 ? 'No song was found.' : counted(count, 'song', 'songs')),
+  waiting: 'Waiting',
+  sending: 'Sending',
+  checking: 'Checking and storing',
+  dismiss: 'Dismiss',
+};
+
+export const people = {
+  here: (/** @type {number} */ count) => `Here · ${count}`,
+  more: (/** @type {number} */ count) => `and ${counted(count, 'other', 'others')}`,
+  roles: /** @type {Record<string, string>} */ ({ listener: 'Listener', guest: 'Guest', dj: 'DJ', owner: 'Owner' }),
+  changes: /** @type {Record<string, string>} */ ({ kick: 'Kick', ban: 'Ban' }),
+  roleOf: (/** @type {string} */ name) => `Role of ${name}`,
+  /** @param {string} change @param {string} name */
+  confirm: (change, name) =>
+    change === 'owner' ? `Hand the room over to ${name}?` : `${people.changes[change]} ${name}?`,
+  /** By their names in `jam room`. @type {Record<string, string>} */
+  settings: {
+    'fair-turns': 'People take turns',
+    'guests-add': 'Guests add songs',
+    'guests-skip': 'Guests skip songs',
+    'guests-pause': 'Guests pause and play',
+    'guests-seek': 'Guests seek',
+    'guests-move': 'Guests reorder the queue',
+    'guests-remove': 'Guests remove the songs of others',
+    'listeners-vote': 'Listeners vote',
+  },
+};
+
+export const invite = {
+  share: 'Share',
+  copy: 'Copy the link',
+  copied: 'The link is copied.',
+  copyYourself: 'The link is selected: copy it.',
+  /** @param {number} uses @param {number} hours */
+  lasts: (uses, hours) => `It lets ${uses} people in during the next ${hours} hours.`,
+};
+
+export const sound = {
+  /** @type {Record<string, string>} */
+  states: {
+    remote: 'Remote only',
+    blocked: 'Sound is interrupted',
+    joining: 'Tuning in',
+    playing: 'Playing',
+    paused: 'Paused',
+    starved: 'Waiting for sound',
+    ended: 'Nothing to play',
+  },
+  inStep: (/** @type {number} */ ms) => `In step ±${ms} ms`,
+  /** @param {number} ms @param {number} underruns @param {number} silences */
+  honest: (ms, underruns, silences) =>
+    `By its browser's word, this device is within ${ms} ms of the room. Nobody can measure from here how late its speaker is. ` +
+    `So far: ${counted(underruns, 'break', 'breaks')} of the output, ${counted(silences, 'silence', 'silences')} for lack of sound.`,
+  listenHere: 'Listen on this device',
+  resume: 'Tap to hear the music again',
+  trim: (/** @type {number} */ ms) => `${ms} ms`,
+  trimBy: (/** @type {number} */ ms) => (ms < 0 ? `−${-ms}` : `+${ms}`),
+  devices: { phone: 'phone', other: 'browser' },
+};
+
+/** @type {Record<string, string>} */
+export const links = {
+  lost: 'No connection. The music goes on as far as it is loaded.',
+  stale: 'The servers have lost touch with each other. The music goes on, but nothing can be changed.',
+};
+
+/** By the error's code. Other errors are told in the node's words. @type {Record<string, string>} */
+const failures = {
+  unreachable: 'No server answers. Check your connection and try again.',
+  no_quorum: 'Too few servers are up, so nothing was changed.',
+  invite_void: 'This link has expired or is used up. Ask for a new one.',
+  name_taken: 'An account has this name. Choose another one, or log in.',
+  wrong_password: 'The name or the password is wrong.',
+  logged_out: 'Your login has ended. Open your link again, or log in.',
+  unauthenticated: 'You need a login or a link to come in.',
+  not_member: 'You are not in this room. Ask somebody in it for a link.',
+  room_closed: 'This room has been closed.',
+  room_unknown: 'There is no such room. Check the link.',
+  already_skipped: 'Somebody has skipped that song already.',
+  not_current: 'That song is over.',
+  entry_unknown: 'That song has left the queue.',
+  no_history: 'Nothing was played before.',
+};
+
+/** @param {import('./api.js').Failure} failure */
+export const explain = ({ code, message }) => failures[code] ?? `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
+
+/** Of a command, whose outcome may be unknown. @param {import('./api.js').Failure} failure */
+export const explainCommand = (failure) =>
+  failure.outcome === 'unknown' ? 'No answer came. The change may or may not have been made.' : explain(failure);
