@@ -12,10 +12,11 @@ pub(crate) mod forward;
 pub(crate) mod large;
 mod level;
 mod lost;
-mod origin;
+pub(crate) mod origin;
 mod patience;
 mod possession;
 pub(crate) mod reading;
+mod relayed;
 mod replace;
 pub(crate) mod rooms;
 mod session;
@@ -31,7 +32,7 @@ const DEADLINE_DEFAULT: Duration = Duration::from_secs(5);
 const DEADLINE_MAX: Duration = Duration::from_secs(30);
 
 /// Between nodes, a room's status holds its whole queue: 10,000 entries with all their tags. And who listens.
-const MESSAGE_BYTES_MAX: usize = jam_proto::limits::ROOM_MESSAGE_BYTES_MAX + (4 << 20);
+pub(crate) const MESSAGE_BYTES_MAX: usize = jam_proto::limits::ROOM_MESSAGE_BYTES_MAX + (4 << 20);
 
 /// The deadline of an edit, from a request's `deadline_ms`.
 fn deadline(deadline_ms: u32) -> Duration {

@@ -25,6 +25,7 @@ mod serve;
 mod slots;
 mod store;
 mod unfinished;
+mod unnamed;
 mod upload;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,14 +1,17 @@
-//! What keeps web pages out: any page may have a browser send requests to a node on loopback, or to one whose address
+//! What keeps foreign web pages out: any page may have a browser send requests to a node on loopback, or to one whose address
 //! its own name is made to mean (DNS rebinding).
 //!
 //! A page can't send gRPC's content type to another origin without asking first, nor leave out `Origin` where it writes,
-//! nor choose `Host`: each of these is checked, and nothing here is made for browsers yet.
+//! nor choose `Host`: each of these is checked. The cluster's own page may ask every node for what is made for it.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use axum::response::{IntoResponse, Response};
 use http::uri::Authority;
-use http::{HeaderMap, Method, Request, StatusCode, Version, header};
+use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Version, header};
+
+use crate::raft::status::Member;
 
 /// All services of gRPC have names that begin so.
 const RPC_PATHS: &str = "/jam.";
@@ -34,20 +37,90 @@ impl HostNames {
     }
 }
 
-/// Refuses a request that a web page may have made.
+/// Where browsers reach the nodes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct WebOrigins {
+    /// As the flags name them: `SCHEME://HOST[:PORT]`. Empty: the addresses that the members advertise.
+    pub named: Vec<String>,
+    /// Whether those speak TLS.
+    pub is_tls: bool,
+}
+
+impl WebOrigins {
+    /// Of a cluster with these members.
+    pub fn of(&self, members: &[Member]) -> Vec<String> {
+        let (scheme, usual_port) = if self.is_tls { ("https", ":443") } else { ("http", ":80") };
+        let advertised = members.iter().map(|member| {
+            let address = member.addresses.clients.to_ascii_lowercase();
+            format!("{scheme}://{}", address.strip_suffix(usual_port).unwrap_or(&address))
+        });
+        if self.named.is_empty() { advertised.collect() } else { self.named.clone() }
+    }
+}
+
+/// Whether the cluster's page may ask for a path.
+pub fn is_for_pages(path: &str) -> bool {
+    path.starts_with("/web/") || path.starts_with("/audio/")
+}
+
+/// Lets a page of `origin`, which has passed [`check`], read an answer.
+pub fn share(headers: &mut HeaderMap, origin: Option<HeaderValue>) {
+    headers.append(header::VARY, HeaderValue::from_static("origin"));
+    let Some(origin) = origin else { return };
+    let exposed = HeaderValue::from_static("jam-error, jam-receipt, jam-wait-ms");
+    headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+    headers.insert(header::ACCESS_CONTROL_ALLOW_CREDENTIALS, HeaderValue::from_static("true"));
+    headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
+}
+
+/// The answer to a browser that asks what it may send. It counts only with the headers of [`share`].
+pub fn preflight() -> Response {
+    let headers = [
+        (header::ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type, jam-file-name"),
+        (header::ACCESS_CONTROL_MAX_AGE, "7200"),
+    ];
+    (StatusCode::NO_CONTENT, headers).into_response()
+}
+
+/// Refuses a request that a foreign page may have made. `origins`: those of the cluster.
 ///
 /// # Errors
 /// The HTTP status and a sentence.
-pub fn check<B>(request: &Request<B>, names: &HostNames) -> Result<(), (StatusCode, String)> {
-    if request.headers().contains_key(header::ORIGIN) {
-        let sentence = "nothing here is made for web pages: a request with an Origin is refused";
-        return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
+pub fn check<B>(
+    request: &Request<B>,
+    names: &HostNames,
+    origins: impl FnOnce() -> Vec<String>,
+) -> Result<(), (StatusCode, String)> {
+    if let Some(origin) = request.headers().get(header::ORIGIN) {
+        if !is_for_pages(request.uri().path()) {
+            let sentence = "this is not made for web pages: a request with an Origin is refused";
+            return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
+        }
+        let origin = origin.to_str().unwrap_or_default();
+        if !is_same_origin(request, origin) && !is_among(origin, &origins()) {
+            let sentence = "the page that asks is not of this cluster; if it is, give its origin to jamd --web-origins";
+            return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
+        }
     }
     match request.uri().path() {
         path if path.starts_with(RPC_PATHS) => check_rpc(request),
         "/livez" | "/readyz" => Ok(()),
         _ => check_host(request, names),
     }
+}
+
+/// Whether the page came from the address that it asks. That address is checked afterwards.
+fn is_same_origin<B>(request: &Request<B>, origin: &str) -> bool {
+    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
+    let asked = request.uri().authority().map(Authority::as_str).or(host);
+    let page = origin.strip_prefix("https://").or(origin.strip_prefix("http://"));
+    page.is_some() && page == asked
+}
+
+/// People type `localhost` where nodes advertise 127.0.0.1.
+fn is_among(origin: &str, origins: &[String]) -> bool {
+    let by_address = origin.replacen("://localhost:", "://127.0.0.1:", 1);
+    origins.iter().any(|known| known == origin || *known == by_address)
 }
 
 fn check_rpc<B>(request: &Request<B>) -> Result<(), (StatusCode, String)> {
@@ -103,7 +176,8 @@ mod tests {
             request = request.header(*name, *value);
         }
         let request = request.body(()).expect("a request");
-        check(&request, &names()).map_or_else(|(status, _)| status.as_u16(), |()| 200)
+        let origins = || vec!["http://127.0.0.1:7702".to_owned()];
+        check(&request, &names(), origins).map_or_else(|(status, _)| status.as_u16(), |()| 200)
     }
 
     #[test]
@@ -147,9 +221,29 @@ mod tests {
     }
 
     #[test]
+    fn only_the_clusters_own_page_reaches_what_is_made_for_it() {
+        let ip = "127.0.0.1:7701";
+        for (path, host, origin, wanted) in [
+            ("/web/room", ip, "http://127.0.0.1:7701", 200),
+            ("/web/room", ip, "http://127.0.0.1:7702", 200),
+            ("/audio/ab/cover", ip, "http://localhost:7702", 200),
+            ("/web/session", "jam.example.net", "https://jam.example.net", 200),
+            ("/web/room", ip, "http://127.0.0.1:8080", 403),
+            ("/web/room", ip, "https://127.0.0.1:7702", 403),
+            ("/web/session", ip, "http://evil.example", 403),
+            ("/web/session", ip, "null", 403),
+            ("/web/room", "evil.example", "http://evil.example", 421),
+            ("/metrics", ip, "http://127.0.0.1:7701", 403),
+        ] {
+            let headers = [("host", host), ("origin", origin)];
+            assert_eq!(judged(Version::HTTP_11, path, &headers), wanted, "{path} {headers:?}");
+        }
+    }
+
+    #[test]
     fn a_service_takes_nothing_but_post() {
         let request = Request::get("/jam.v1.Cluster/Status").body(()).expect("a request");
-        let refused = check(&request, &names()).expect_err("a GET");
+        let refused = check(&request, &names(), Vec::new).expect_err("a GET");
         assert_eq!(refused.0, StatusCode::METHOD_NOT_ALLOWED);
     }
 

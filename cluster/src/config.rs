@@ -250,6 +250,7 @@ impl Args {
         let mut access = self.access.check(names, doors.into_iter().flatten())?;
         let listens = Listens { clients: listen, nodes: peer_listen, operators: admin_listen };
         access.tls = self.tls.check(listens, access.peer_tokens.is_some())?;
+        access.web_origins.is_tls = access.tls.clients.is_some();
         Ok(Config {
             place: self.id,
             data: self.data,

@@ -21,7 +21,7 @@ use crate::lines::Lines;
 use crate::metrics::{Metrics, Page};
 use crate::people::Directory;
 use crate::presence::Presence;
-use crate::segments::Segments;
+use crate::segments::{Receipt, Segments};
 use crate::shard::Group;
 use crate::time::clock::NodeClock;
 use crate::watch::WatchHub;
@@ -45,6 +45,8 @@ pub struct Pages {
     pub blobs: Arc<Blobs>,
     /// Songs in segments.
     pub segments: Arc<Segments>,
+    /// Goes with a segment.
+    pub receipt: Receipt,
     /// Where answers go.
     pub lines: Arc<Lines>,
     /// True once the node stops.
@@ -65,7 +67,9 @@ pub fn router(pages: Pages) -> Router {
         .route("/audio/{track}/cover", get(audio::cover))
         .route("/audio/{track}/waveform", get(audio::waveform))
         .route("/audio/{track}/{quality}/manifest", get(audio::manifest))
+        .route("/audio/{track}/{quality}/manifest.json", get(audio::manifest_json))
         .route("/audio/{track}/{quality}/{index}/{hash}", get(audio::segment))
+        .route("/audio/{track}/{quality}/{index}/{hash}/pcm", get(audio::pcm))
         .with_state(Arc::new(pages))
 }
 

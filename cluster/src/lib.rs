@@ -4,6 +4,7 @@
 //!  clients ─▶ server ─▶ api ─▶ forward ─▶ shard ─▶ raft ─▶ the log of every node
 //!                        │                             │
 //!                        │        watch ◀── each event as it is applied
+//!                        ├─▶ web         the page, and what it talks to
 //!                        ├─▶ time        shared time, as the leader has it
 //!                        └─▶ segments ◀─ blobs ◀─ media        songs: stored, checked, cut into pieces
 //! ```
@@ -54,6 +55,7 @@ mod forgetting;
 pub mod formation;
 pub mod forward;
 pub mod http;
+mod http_error;
 pub mod identity;
 mod idle_pause;
 mod leader_changes;
@@ -87,3 +89,4 @@ pub mod time;
 mod time_marks;
 pub mod unique;
 mod watch;
+pub mod web;

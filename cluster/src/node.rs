@@ -20,6 +20,7 @@ use tokio::task::{JoinError, JoinSet};
 
 use self::stamps::LeaderStamps;
 use crate::blobs::{Blobs, Mirror, Pace, StoreUrl};
+use crate::browsers::WebOrigins;
 use crate::certificates::Certificates;
 use crate::config::Config;
 use crate::credential::{Credential, PeerTokens};
@@ -207,6 +208,8 @@ struct Parts {
     forget_after: Duration,
     expiry: Expiry,
     makes_private_rooms: bool,
+    needs_login: bool,
+    web_origins: WebOrigins,
     songs_store: Option<StoreUrl>,
     certificates: Arc<Certificates>,
     people: people::Settings,
@@ -256,6 +259,8 @@ impl Parts {
             forget_after: config.forget_after,
             expiry: Expiry::after(config.expire_rooms_after),
             makes_private_rooms: config.access.requires_login,
+            needs_login: config.access.requires_login || config.access.token.is_some(),
+            web_origins: config.access.web_origins.clone(),
             songs_store: config.songs_store.clone(),
             certificates: Arc::default(),
             people: config.access.people.clone(),
@@ -340,7 +345,7 @@ impl Parts {
         // Set once: `run` calls this once.
         let _ = served.people.set(people.clone());
         let joined = Joined { group, forwarder, blobs, segments, people, cluster_id };
-        let _ = served.main.set(self.routes(&joined));
+        let _ = served.main.set(self.routes(&joined, tasks));
         (self.observer.started)(group, &self.clock);
         Ok(())
     }

@@ -6,6 +6,7 @@
 
 mod cache;
 mod cut;
+mod pcm;
 mod serve;
 
 use std::num::NonZeroUsize;
@@ -19,12 +20,13 @@ use jam_world::World;
 use lru::LruCache;
 use tokio::sync::Semaphore;
 
-pub use serve::service;
+pub use serve::{Receipt, service};
 
 use crate::blobs::{Blobs, SongError};
 use crate::metrics::Page;
 use crate::packs::{Pack, PackStore, Rendition, renditions};
 use cache::SegmentCache;
+use pcm::Decoded;
 
 /// What a node serves of songs in segments.
 pub struct Segments {
@@ -32,6 +34,7 @@ pub struct Segments {
     blobs: Arc<Blobs>,
     packs: Arc<PackStore>,
     cache: SegmentCache,
+    decoded: Arc<Decoded>,
     /// With the bytes that they are of.
     opened: Mutex<LruCache<Rendition, (ContentHash, Arc<Pack>)>>,
     /// Only one at a time makes a pack of a certain song.
@@ -58,6 +61,7 @@ impl Segments {
             blobs,
             packs,
             cache: SegmentCache::new(hot_bytes_max),
+            decoded: Arc::default(),
             opened: Mutex::new(LruCache::new(OPENED_MAX)),
             turns: std::array::from_fn(|_| tokio::sync::Mutex::default()),
             cutting: Semaphore::new(CUT_AT_ONCE),
@@ -178,6 +182,7 @@ impl Segments {
         page.gauge("jam_packs_bytes", "Bytes of these packs.", bytes as f64);
         let cache = self.cache.bytes() as f64;
         page.gauge("jam_hot_segments_bytes", "Bytes of segments in memory.", cache);
+        self.decoded.tell(page);
     }
 
     fn opened(&self, of: Rendition, blob: &ContentHash) -> Option<Arc<Pack>> {

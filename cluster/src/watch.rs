@@ -15,6 +15,7 @@ use bytes::Bytes;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::{Revision, RoomCode};
 use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
 use jam_proto::wire::v1;
 use jam_proto::wire::v1::watch_message::Kind;
 use tokio::sync::watch;
@@ -37,6 +38,8 @@ pub struct Batch {
     pub after: u64,
     /// And once all of it is folded.
     pub last: u64,
+    /// When the leader took the command of its last event.
+    pub stamp: SharedTime,
     /// Whether the room ends with it.
     pub closes: bool,
     /// As it is sent, encoded once for all who watch.
@@ -195,7 +198,7 @@ impl WatchHub {
 impl Inner {
     fn publish(&mut self, index: u64, room: &RoomCode, events: &[Event]) {
         let (Some(first), Some(last)) = (events.first(), events.last()) else { return };
-        let closes = last.kind == EventKind::Closed;
+        let (stamp, closes) = (last.stamp, last.kind == EventKind::Closed);
         let (after, last) = (first.revision.0 - 1, last.revision.0);
         if events.iter().any(|event| matches!(event.kind, EventKind::AuthorChanged { .. })) {
             // The events so far have the old name.
@@ -204,7 +207,7 @@ impl Inner {
         }
         let events = v1::Events { events: events.iter().map(Event::to_wire).collect(), index };
         let message = framed(&v1::WatchMessage { kind: Some(Kind::Events(events)) });
-        let batch = Arc::new(Batch { after, last, closes, message });
+        let batch = Arc::new(Batch { after, last, stamp, closes, message });
         let feed = self.feeds.entry(room.clone()).or_insert_with(|| RoomFeed::at(batch.after));
         // The events of a closed room go with it, and another room may get its code one day.
         if closes || after == 0 {

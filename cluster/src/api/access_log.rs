@@ -24,7 +24,7 @@ const SERVICES: [&str; 11] = [
     "jam.peer.v1.Clocks",
     "jam.peer.v1.Forward",
 ];
-const PAGES: [&str; 4] = ["livez", "readyz", "metrics", "audio"];
+const PAGES: [&str; 6] = ["livez", "readyz", "metrics", "audio", "j", "web"];
 
 /// Serves a request that may come in, under an id.
 pub(super) async fn serve<F: Future<Output = Response>>(
@@ -87,7 +87,7 @@ mod tests {
             ("/jam.v1.Rooms/Submit", "/jam.v1.Rooms/Submit"),
             ("/metrics", "/metrics"),
             ("/audio/0123456789abcdef/160/manifest", "/audio"),
-            ("/j/ABCDEFGHJK", "(no path of this node)"),
+            ("/j/ABCDEFGHJK", "/j"),
             ("/a-token", "(no path of this node)"),
             ("/jam.v1.Rooms/a-token", "(no path of this node)"),
             ("/jam.v1.Rooms/Submit/ABCDEFGHJK", "(no path of this node)"),

@@ -1,6 +1,7 @@
 //! Who may come in. One layer in front of all that a node serves, and pure functions that judge.
 
 mod client;
+mod entrance;
 mod rules;
 mod token;
 
@@ -10,24 +11,26 @@ use std::sync::{Arc, OnceLock};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use futures_util::FutureExt;
-use http::{HeaderMap, HeaderValue, StatusCode, header};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use jam_proto::people::Denial;
 use tokio::time::{Instant, sleep};
-use tonic::{Code, Status};
+use tonic::Status;
 use tower::service_fn;
 
 use self::client::Pass;
+pub(crate) use self::entrance::{Entered, Entrance};
 pub use self::rules::Serves;
 use self::rules::{Arrival, PeerRule, PeerToken, is_public, judge, need, price};
 use self::token::Token;
 use super::access_log::{self, shown};
 use super::patience;
 use crate::api_error::ApiError;
-use crate::browsers::{self, HostNames, has_grpc_content};
+use crate::browsers::{self, HostNames, WebOrigins, has_grpc_content};
 use crate::config::Access;
 use crate::credential::{CERTIFIED_PLACE_KEY, LogLimit, PEER_TOKEN_KEY, PeerTokens};
+use crate::http_error::HttpError;
 use crate::links::FORWARDED_KEY;
 use crate::people::Directory;
 use crate::request::RequestIds;
@@ -46,6 +49,7 @@ pub struct Admission {
     /// Hashes of the peer tokens, so that comparing takes the same time for all wrong ones.
     peer_tokens: Vec<blake3::Hash>,
     host_names: HostNames,
+    web_origins: WebOrigins,
     log_limit: LogLimit,
     requests: RequestIds,
 }
@@ -86,6 +90,7 @@ impl Admission {
             rule,
             peer_tokens: peer_tokens.iter().map(|token| blake3::hash(token.as_bytes())).collect(),
             host_names: access.host_names.clone(),
+            web_origins: access.web_origins.clone(),
             log_limit: LogLimit::default(),
             requests: RequestIds::default(),
         }
@@ -101,12 +106,12 @@ impl Admission {
     where
         F: Future<Output = Result<Response, Infallible>> + Send + 'static,
     {
-        let door = Arc::new((self, serve));
+        let door = Arc::new((Arc::new(self), serve));
         Router::new().fallback_service(service_fn(move |request| {
             let door = door.clone();
             async move {
                 let next = |request| door.1(request).map(|Ok(response)| response);
-                Ok(check(&door.0, request, next).await)
+                Ok(check_origin(&door.0, request, next).await)
             }
         }))
     }
@@ -161,14 +166,16 @@ impl Admission {
         if let Some(people) = self.people.get() {
             people.count(&refusal);
         }
-        let status = match refusal.code().grpc() {
-            _ if is_grpc => return Status::from(refusal).into_http(),
-            Code::Unauthenticated => StatusCode::UNAUTHORIZED,
-            Code::PermissionDenied => StatusCode::FORBIDDEN,
-            Code::NotFound => StatusCode::NOT_FOUND,
-            _ => StatusCode::SERVICE_UNAVAILABLE,
-        };
-        plain(status, &refusal.to_string())
+        match is_grpc {
+            true => Status::from(refusal).into_http(),
+            false => HttpError::from(refusal).into_response(),
+        }
+    }
+
+    /// The origins of all nodes.
+    fn origins(&self) -> Vec<String> {
+        let members = self.people.get().map(|people| people.group.status().members);
+        self.web_origins.of(&members.unwrap_or_default())
     }
 
     fn peer_token(&self, headers: &HeaderMap) -> PeerToken {
@@ -180,25 +187,46 @@ impl Admission {
     }
 }
 
-/// Turns away what a web page may have sent, and who has not the token for what it asks. Each request waits here for its turn
-/// among those of its connection.
+/// Lets a page of this cluster read the answer, also if another node has served that page.
+async fn check_origin<F: Future<Output = Response>>(
+    admission: &Arc<Admission>,
+    request: Request,
+    next: impl FnOnce(Request) -> F,
+) -> Response {
+    let verdict = browsers::check(&request, &admission.host_names, || admission.origins());
+    let origin = request.headers().get(header::ORIGIN).filter(|_| verdict.is_ok()).cloned();
+    let is_web = browsers::is_for_pages(request.uri().path());
+    let mut response = check(admission, verdict, request, next).await;
+    if is_web {
+        browsers::share(response.headers_mut(), origin);
+    }
+    response
+}
+
+/// Turns away what a foreign page may have sent, as `verdict` says, and who has not the token for what it asks. Each request waits
+/// here for its turn among those of its connection.
 async fn check<F: Future<Output = Response>>(
-    admission: &Admission,
+    admission: &Arc<Admission>,
+    verdict: Result<(), (StatusCode, String)>,
     mut request: Request,
     next: impl FnOnce(Request) -> F,
 ) -> Response {
     let caller = request.extensions_mut().remove::<Caller>();
     let from = caller.as_ref().map(|caller| RemoteAddress(caller.from));
     let wants_upgrade = request.headers().contains_key(header::UPGRADE);
-    let tasks = caller.as_ref().filter(|_| wants_upgrade).map(|caller| caller.tasks.clone());
+    let upgrading = caller.clone().filter(|_| wants_upgrade);
     let is_grpc = has_grpc_content(request.headers());
     // Nobody else may say what a certificate said.
     request.headers_mut().remove(CERTIFIED_PLACE_KEY);
     if let Some(node) = caller.as_ref().and_then(|caller| caller.node.as_ref()) {
         request.headers_mut().insert(CERTIFIED_PLACE_KEY, node.place.into());
     }
-    let (who, pass) = match browsers::check(&request, &admission.host_names) {
+    let (who, pass) = match verdict {
         Err((status, sentence)) => (Who::Stranger, Err(plain(status, &sentence))),
+        // A browser asks without its token whether it may send one.
+        Ok(()) if request.method() == Method::OPTIONS => {
+            (Who::Stranger, Err(browsers::preflight()))
+        }
         Ok(()) => match admission.judge(&request, caller.as_ref()) {
             Ok((who, pass)) => (who, Ok(pass)),
             Err(refusal) => (Who::Stranger, Err(admission.refuse(refusal, is_grpc))),
@@ -212,10 +240,7 @@ async fn check<F: Future<Output = Response>>(
             }
             Some(open)
         }
-        Some(Err(Full)) => {
-            let full = "this node has all the connections that it takes; try another one";
-            return admission.refuse(ApiError::Unavailable(full.to_owned()), is_grpc);
-        }
+        Some(Err(Full)) => return admission.refuse(full(), is_grpc),
     };
     let response = match pass {
         Err(refusal) => refusal,
@@ -225,8 +250,9 @@ async fn check<F: Future<Output = Response>>(
             if let Some(from) = from {
                 extensions.insert(from);
             }
-            if let Some(tasks) = tasks {
-                extensions.insert(tasks);
+            if let Some(caller) = upgrading {
+                extensions.insert(caller.tasks.clone());
+                extensions.insert(Entrance { admission: admission.clone(), caller });
             }
             let next = |request: Request| async move {
                 let path = request.uri().path();
@@ -244,6 +270,11 @@ async fn check<F: Future<Output = Response>>(
         Some(open) => response.map(|body| Answer::holding(body, open)),
         None => response,
     }
+}
+
+fn full() -> ApiError {
+    let full = "this node has all the connections that it takes; try another one";
+    ApiError::Unavailable(full.to_owned())
 }
 
 fn plain(status: StatusCode, sentence: &str) -> Response {

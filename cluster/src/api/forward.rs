@@ -8,7 +8,8 @@ use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::peer::v1::forward_server::Forward;
 use jam_proto::wire::peer::v1::{
-    BarrierReply, BarrierRequest, ProposeReply, ProposeRequest, RoomStatusReply, RoomStatusRequest,
+    BarrierReply, BarrierRequest, PagesReply, PagesRequest, ProposeReply, ProposeRequest,
+    RoomStatusReply, RoomStatusRequest,
 };
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
@@ -72,6 +73,12 @@ impl Forward for ForwardService {
         self.check(&request.cluster_id)?;
         let room = RoomCode::parse(&request.room).map_err(ApiError::from)?;
         Ok(Response::new(self.rooms.status_here(&room).await?))
+    }
+
+    async fn pages(&self, request: Request<PagesRequest>) -> Result<Response<PagesReply>, Status> {
+        let request = request.into_inner();
+        self.check(&request.cluster_id)?;
+        Ok(Response::new(self.rooms.hear_pages(&request)?))
     }
 }
 

@@ -204,7 +204,7 @@ impl Rooms for RoomsService {
 
 impl RoomsService {
     /// Checks a command, and has the log judge it.
-    pub(super) async fn apply(
+    pub(crate) async fn apply(
         &self,
         who: &Requester,
         mut request: SubmitRequest,
@@ -287,7 +287,7 @@ impl RoomsService {
         }
     }
 
-    fn subscribe_here(&self, code: &RoomCode) -> Option<Subscription> {
+    pub(crate) fn subscribe_here(&self, code: &RoomCode) -> Option<Subscription> {
         self.group
             .read(|shard| shard.room(code).map(|room| self.hub.subscribe(code, room.revision())))
     }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use futures_util::{Stream, stream};
-use jam_proto::ids::{RoomCode, check_text, check_user_name};
+use jam_proto::ids::{Origin, RoomCode, check_text, check_user_name};
 use jam_proto::limits::USER_NAME_BYTES_MAX;
 use jam_proto::wire::v1::time_server::Time;
 use jam_proto::wire::v1::{ListenerReport, TimeProbe, TimeReply};
@@ -58,24 +58,16 @@ impl Time for TimeService {
         request: Request<Streaming<TimeProbe>>,
     ) -> Result<Response<Self::SyncStream>, Status> {
         let origin = origin::of_stream(&request, &self.cluster_id);
-        let exchange = Exchange {
-            service: self.clone(),
-            who: Requester::of(request.extensions()),
+        let stream = ProbeStream {
+            exchange: Exchange::new(self.clone(), Requester::of(request.extensions()), origin),
             probes: request.into_inner(),
-            listener: Listening {
-                id: StreamId(self.next_stream.fetch_add(1, Relaxed)),
-                presence: Arc::clone(&self.presence),
-            },
-            last_sent_ns: None,
-            measured: Measured { origin, ..Measured::default() },
-            second: Instant::now(),
-            probes_in_second: 0,
+            id: StreamId(self.next_stream.fetch_add(1, Relaxed)),
         };
         // Polled by the connection itself: no task lies between a probe and its stamps.
-        let replies = stream::unfold(Some(exchange), |exchange| async {
-            let mut exchange = exchange?;
-            match exchange.reply().await {
-                Ok(Some(reply)) => Some((Ok(reply), Some(exchange))),
+        let replies = stream::unfold(Some(stream), |stream| async {
+            let mut stream = stream?;
+            match stream.reply().await {
+                Ok(Some(reply)) => Some((Ok(reply), Some(stream))),
                 Ok(None) => None,
                 Err(status) => Some((Err(status), None)),
             }
@@ -84,44 +76,72 @@ impl Time for TimeService {
     }
 }
 
-/// One client's stream.
-struct Exchange {
+/// One client's stream. Its listener leaves when it ends, however that comes.
+struct ProbeStream {
+    exchange: Exchange,
+    probes: Streaming<TimeProbe>,
+    id: StreamId,
+}
+
+impl ProbeStream {
+    async fn reply(&mut self) -> Result<Option<TimeReply>, Status> {
+        let exchange = &mut self.exchange;
+        let probe = tokio::select! {
+            biased;
+            probe = self.probes.message() => probe?,
+            _ = exchange.service.stopping.wait_for(|stopping| *stopping) => {
+                let stopping = "this node is stopping; another one will lead".to_owned();
+                return Err(ApiError::Unavailable(stopping).into());
+            }
+        };
+        let received_ns = exchange.service.clock.raw_ns();
+        let Some(probe) = probe else { return Ok(None) };
+        exchange.take(probe.immediate, received_ns)?;
+        if let Some(mut report) = probe.report
+            && let Some(room) = exchange.check(&mut report)?
+        {
+            let (presence, now) = (&exchange.service.presence, Instant::now());
+            presence.report(self.id, &room, &report, exchange.measured, now);
+        }
+        Ok(Some(exchange.stamped(probe.seq, received_ns)))
+    }
+}
+
+impl Drop for ProbeStream {
+    fn drop(&mut self) {
+        self.exchange.service.presence.end(self.id, Instant::now());
+    }
+}
+
+/// The probes and reports of one client, by gRPC or by a WebSocket.
+pub(crate) struct Exchange {
     service: TimeService,
     who: Requester,
-    probes: Streaming<TimeProbe>,
-    listener: Listening,
     last_sent_ns: Option<i64>,
-    measured: Measured,
+    /// What this node knows of the client, whatever its reports say.
+    pub measured: Measured,
     second: Instant,
     probes_in_second: u32,
 }
 
 impl Exchange {
-    async fn reply(&mut self) -> Result<Option<TimeReply>, Status> {
-        let probe = tokio::select! {
-            biased;
-            probe = self.probes.message() => probe?,
-            _ = self.service.stopping.wait_for(|stopping| *stopping) => {
-                let stopping = "this node is stopping; another one will lead".to_owned();
-                return Err(ApiError::Unavailable(stopping).into());
-            }
-        };
-        let received_ns = self.service.clock.raw_ns();
-        let Some(probe) = probe else { return Ok(None) };
-        self.limit_rate()?;
-        self.who.expect_logged_in()?;
-        if probe.immediate
-            && let Some(sent_ns) = self.last_sent_ns
-        {
-            self.round_trip((received_ns - sent_ns).clamp(0, RTT_NS_MAX));
-        }
-        if let Some(report) = probe.report {
-            self.report(report)?;
-        }
-        Ok(Some(self.stamped(probe.seq, received_ns)))
+    pub fn new(service: TimeService, who: Requester, origin: Option<Origin>) -> Self {
+        let (measured, second) = (Measured { origin, ..Measured::default() }, Instant::now());
+        Self { service, who, last_sent_ns: None, measured, second, probes_in_second: 0 }
     }
 
-    fn stamped(&mut self, seq: u64, received_ns: i64) -> TimeReply {
+    /// A message came at the raw instant `received_ns`. `is_immediate`: it was sent at once on the last reply.
+    pub fn take(&mut self, is_immediate: bool, received_ns: i64) -> Result<(), ApiError> {
+        self.limit_rate()?;
+        self.who.expect_logged_in()?;
+        if is_immediate && let Some(sent_ns) = self.last_sent_ns {
+            self.round_trip((received_ns - sent_ns).clamp(0, RTT_NS_MAX));
+        }
+        Ok(())
+    }
+
+    /// The reply to a probe.
+    pub fn stamped(&mut self, seq: u64, received_ns: i64) -> TimeReply {
         let service = &self.service;
         let status = service.group.status();
         let leader = status.leader.unwrap_or(0);
@@ -161,7 +181,8 @@ impl Exchange {
         };
     }
 
-    fn report(&mut self, mut report: ListenerReport) -> Result<(), ApiError> {
+    /// Puts the true name into a report. Returns its room, if the report counts.
+    pub fn check(&mut self, report: &mut ListenerReport) -> Result<Option<RoomCode>, ApiError> {
         let room = RoomCode::parse(&report.room)?;
         if let Some(author) = self.who.author()? {
             (report.user, self.measured.person) = (author.to_string(), author.id());
@@ -172,12 +193,8 @@ impl Exchange {
         let service = &self.service;
         self.measured.has_sound |= service.receipts.is_good(&report.receipt, service.clock.now());
         // A node that is behind may not know the room yet; the next report comes in a second.
-        if self.service.group.read(|shard| shard.room(&room).is_some()) && self.who.may_enter(&room)
-        {
-            let Listening { id, presence } = &self.listener;
-            presence.report(*id, &room, &report, self.measured, Instant::now());
-        }
-        Ok(())
+        let is_known = service.group.read(|shard| shard.room(&room).is_some());
+        Ok((is_known && self.who.may_enter(&room)).then_some(room))
     }
 
     fn limit_rate(&mut self) -> Result<(), ApiError> {
@@ -192,17 +209,5 @@ impl Exchange {
             )));
         }
         Ok(())
-    }
-}
-
-/// A stream's listener leaves when the stream ends, however that comes.
-struct Listening {
-    id: StreamId,
-    presence: Arc<Presence>,
-}
-
-impl Drop for Listening {
-    fn drop(&mut self) {
-        self.presence.end(self.id, Instant::now());
     }
 }

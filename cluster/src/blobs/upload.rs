@@ -28,7 +28,7 @@ const SLOWEST_SPAN: Duration = Duration::from_secs(20);
 /// 8 KiB/s: a song takes an hour so, and a slot meanwhile.
 const SLOWEST_BYTES: usize = 160 << 10;
 /// Waiting for another upload of the same song.
-const TURN_TIMEOUT: Duration = Duration::from_secs(60);
+pub(super) const TURN_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often a song is proposed before its client is told that too few nodes hold it.
 const COMMIT_TRIES: u32 = 4;
 /// Waiting for this node to apply a commit that the client has seen elsewhere.
@@ -59,7 +59,7 @@ pub struct Added {
 }
 
 impl Received {
-    fn check(&self) -> Result<(), SongError> {
+    pub(super) fn check(&self) -> Result<(), SongError> {
         if self.bytes > SONG_BYTES_MAX {
             return Err(SongError::TooLarge(self.bytes));
         }
@@ -78,14 +78,14 @@ impl Received {
 
 /// How quickly a client sends.
 #[derive(Debug, Default)]
-struct Pace {
+pub(super) struct Pace {
     waited: Duration,
     came: usize,
 }
 
 impl Pace {
     /// The next chunk, if it comes in time.
-    async fn next<E>(
+    pub(super) async fn next<E>(
         &mut self,
         data: &mut (impl Stream<Item = Result<Bytes, E>> + Unpin),
     ) -> Option<Result<Bytes, E>> {
@@ -114,7 +114,7 @@ impl Blobs {
     }
 
     /// The committed track, unless its bytes are lost: then it is taken like a new one.
-    fn kept(&self, id: &TrackId) -> Option<Track> {
+    pub(super) fn kept(&self, id: &TrackId) -> Option<Track> {
         self.cluster.track(id).filter(|_| !self.cluster.is_lost(id))
     }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use http::uri::{Scheme, Uri};
 
 use super::{ConfigError, TlsFiles};
-use crate::browsers::HostNames;
+use crate::browsers::{HostNames, WebOrigins};
 use crate::credential::PeerTokens;
 use crate::people::Settings;
 use crate::server::{Proxies, STRANGERS_MAX};
@@ -38,6 +38,10 @@ pub struct AccessFlags {
     /// A URL at which people reach this node, besides its addresses; may be given several times
     #[arg(long, value_name = "URL", value_delimiter = ',', value_parser = public_url)]
     pub public_url: Vec<Uri>,
+    /// The URLs at which browsers reach all nodes: a page goes on at the next one when it loses its node [default: --public-url, or else
+    /// the addresses that the nodes advertise]
+    #[arg(long, value_name = "URL,…", value_delimiter = ',', value_parser = public_url)]
+    pub web_origins: Vec<Uri>,
     /// Proxies in front of this node, as addresses or networks: they are believed when they say for whom they connect (X-Forwarded-For, or
     /// the PROXY protocol, version 2)
     #[arg(long, value_name = "CIDR,…", default_value = "", hide_default_value = true)]
@@ -77,6 +81,8 @@ pub struct Access {
     pub peer_token_optional: bool,
     /// The names that browsers and the like may ask for.
     pub host_names: HostNames,
+    /// Where browsers reach the nodes.
+    pub web_origins: WebOrigins,
     /// The proxies that are believed.
     pub proxies: Proxies,
     /// Connections of one address that have shown nothing yet. `None`: the default.
@@ -113,8 +119,8 @@ impl AccessFlags {
         }
         let metrics_token =
             self.metrics_token(requires_login, token.as_deref(), peer_tokens.as_ref())?;
-        let public = self.public_url.iter().chain(&self.cdn_url).filter_map(|url| url.authority());
-        let public = public.map(|authority| authority.as_str());
+        let named = || self.public_url.iter().chain(&self.web_origins);
+        let public = named().chain(&self.cdn_url).filter_map(|url| Some(url.authority()?.as_str()));
         let base = |url: &Uri| url.to_string().trim_end_matches('/').to_owned();
         Ok(Access {
             requires_login,
@@ -128,6 +134,7 @@ impl AccessFlags {
             peer_tokens,
             peer_token_optional: self.peer_token_optional,
             host_names: HostNames::of(names.into_iter().chain(public)),
+            web_origins: WebOrigins { named: named().map(origin).collect(), is_tls: false },
             proxies: self.trusted_proxies.clone(),
             strangers_per_address: self.strangers_per_address,
             tls: TlsFiles::default(),
@@ -216,6 +223,16 @@ fn public_url(text: &str) -> Result<Uri, String> {
         web.contains(&url.scheme()) && url.host().is_some_and(|host| !host.is_empty())
     });
     url.ok_or_else(|| format!("'{text}' must look like http://jam.example.net:7701"))
+}
+
+/// As a browser writes it: in lower case, without a path or the scheme's usual port.
+fn origin(url: &Uri) -> String {
+    let (scheme, host) = (url.scheme_str().unwrap_or_default(), url.host().unwrap_or_default());
+    let port = match (scheme, url.port_u16()) {
+        ("http", Some(80)) | ("https", Some(443)) | (_, None) => String::new(),
+        (_, Some(port)) => format!(":{port}"),
+    };
+    format!("{scheme}://{host}{port}").to_ascii_lowercase()
 }
 
 #[cfg(test)]
@@ -316,5 +333,7 @@ mod tests {
         let access = checked("127.0.0.1:7701", flags).expect("flags");
         let names = ["127.0.0.1:7701", "host1:7701", "jam.local:1", "jam.example.net"];
         assert_eq!(access.host_names, HostNames::of(names));
+        let access = checked("127.0.0.1:7701", "--web-origins https://A.net:443/,http://b.net:81");
+        assert_eq!(access.expect("flags").web_origins.named, ["https://a.net", "http://b.net:81"]);
     }
 }

@@ -1,16 +1,20 @@
 //! Audio over plain HTTP: originals and segments, under names that say what they hold. So they never change, and
 //! whatever caches HTTP may stand in front. `private`, since a token may be asked for: a cache that is meant to share says so itself.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::Response;
+use futures_util::stream;
 use http::{Extensions, HeaderMap, StatusCode, header};
-use jam_media::{picture_type, song_type};
+use jam_media::{SegmentInfo, picture_type, song_type};
+use jam_proto::error_code::METADATA_KEY;
 use jam_proto::ids::TrackId;
 use jam_proto::limits::CHUNK_BYTES_MAX;
 use jam_proto::quality::Quality;
+use serde_json::{Value, json};
 
 use super::{Pages, answer, insert};
 use crate::blobs::{Blobs, SongError};
@@ -19,6 +23,8 @@ use crate::server::RemoteAddress;
 
 /// The media type of what only Jam reads.
 const UNNAMED: &str = "application/octet-stream";
+/// What a segment takes in a manifest in JSON, at most.
+const SEGMENT_JSON_BYTES: usize = 160;
 
 /// A song's original bytes, whole or from a range. They never change under their name.
 pub(super) async fn original(
@@ -77,6 +83,34 @@ pub(super) async fn manifest(
     response
 }
 
+/// What a web page needs of a manifest, as JSON.
+pub(super) async fn manifest_json(
+    State(pages): State<Arc<Pages>>,
+    Path((name, quality)): Path<(String, String)>,
+    extensions: Extensions,
+) -> Response {
+    let Some(of) = parse_rendition(&name, &quality) else { return no_rendition() };
+    let pack = match pages.segments.pack(of).await {
+        Ok(pack) => pack,
+        Err(error) => return refused(error),
+    };
+    let (manifest, line) = (pack.manifest(), pages.lines.of(RemoteAddress::of(&extensions)));
+    let _source = line.source(manifest.segments().len() * SEGMENT_JSON_BYTES).await;
+    let segments = manifest.segments().iter().map(|segment| {
+        let SegmentInfo { hash, first_frame, frames, preroll_frames, .. } = segment;
+        let hash = hex::encode(hash);
+        json!({"hash": hash, "first_frame": first_frame, "frames": frames, "preroll_frames": preroll_frames})
+    });
+    let (sample_rate, frames) = (manifest.sample_rate(), manifest.frames());
+    let text =
+        json!({"sample_rate": sample_rate, "frames": frames, "segments": Value::from_iter(segments)})
+            .to_string();
+    let mut response = Response::new(Body::from(line.whole_sound(text.into()).await));
+    insert(&mut response, header::CONTENT_TYPE, "application/json");
+    insert(&mut response, header::CACHE_CONTROL, "private, no-cache");
+    response
+}
+
 /// A segment's bytes, whole or from a range.
 pub(super) async fn segment(
     State(pages): State<Arc<Pages>>,
@@ -99,10 +133,45 @@ pub(super) async fn segment(
     match Part::of(&headers, bytes.len() as u64) {
         Ok(part) => {
             let bytes = bytes.slice(part.first as usize..part.end as usize);
-            part.respond(Body::from(line.whole_sound(bytes).await), UNNAMED, &hash)
+            let body = Body::from(line.whole_sound(bytes).await);
+            with_receipt(&pages, part.respond(body, UNNAMED, &hash))
         }
         Err(refusal) => *refusal,
     }
+}
+
+/// The same segment, decoded: stereo, 16 bits, little-endian, at the manifest's rate and with exactly its frames.
+pub(super) async fn pcm(
+    State(pages): State<Arc<Pages>>,
+    Path((name, quality, index, hash)): Path<(String, String, usize, String)>,
+    extensions: Extensions,
+) -> Response {
+    let Some(of) = parse_rendition(&name, &quality) else { return no_rendition() };
+    let Some(wanted) = parse_hash(&hash) else { return no_rendition() };
+    let line = pages.lines.of(RemoteAddress::of(&extensions));
+    let found = async {
+        let source = line.source(pages.segments.pcm_length(of, index).await?).await;
+        Ok((pages.segments.pcm(of, index, wanted).await?, source))
+    };
+    let (bytes, source) = match found.await {
+        Ok(found) => found,
+        Err(error) => return refused(error),
+    };
+    let whole = Part::whole(bytes.len() as u64);
+    let chunks = (0..bytes.len()).step_by(CHUNK_BYTES_MAX).map(move |at| {
+        // All of it is in memory until the last chunk is taken.
+        let _held = &source;
+        Ok::<_, Infallible>(bytes.slice(at..bytes.len().min(at + CHUNK_BYTES_MAX)))
+    });
+    let body = Body::from_stream(line.sound(CHUNK_BYTES_MAX, stream::iter(chunks)));
+    with_receipt(&pages, whole.respond(body, UNNAMED, &format!("{hash}-pcm")))
+}
+
+/// A page's reports show by the receipt that it has fetched sound.
+fn with_receipt(pages: &Pages, mut response: Response) -> Response {
+    let receipt = hex::encode((pages.receipt)());
+    insert(&mut response, header::HeaderName::from_static("jam-receipt"), &receipt);
+    response
 }
 
 /// A song's cover: a JPEG, PNG, WebP or GIF, by its first bytes. Nothing else is called a picture.
@@ -147,7 +216,9 @@ fn refused(error: SongError) -> Response {
         SongError::Unsupported(_) => StatusCode::NOT_FOUND,
         _ => StatusCode::SERVICE_UNAVAILABLE,
     };
-    answer(status, format!("{error}\n"))
+    let mut response = answer(status, format!("{error}\n"));
+    insert(&mut response, header::HeaderName::from_static(METADATA_KEY), error.code().as_str());
+    response
 }
 
 /// What of something immutable is answered.

@@ -13,6 +13,7 @@ use jam_proto::wire::v1::cluster_server::ClusterServer;
 use jam_proto::wire::v1::commands_server::CommandsServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
 use jam_proto::wire::v1::time_server::TimeServer;
+use tokio::task::JoinSet;
 use tonic::service::Routes;
 
 use super::Parts;
@@ -32,8 +33,9 @@ use crate::forward::Forwarder;
 use crate::http::{Pages, router, unknown_path};
 use crate::people::Directory;
 use crate::receipts::Receipts;
-use crate::segments::{self, Segments};
+use crate::segments::{self, Receipt, Segments};
 use crate::shard::Group;
+use crate::web::{self, Web};
 
 /// The parts that only exist once this node belongs to a cluster.
 pub(super) struct Joined<'a> {
@@ -46,12 +48,12 @@ pub(super) struct Joined<'a> {
 }
 
 impl Parts {
-    /// Everything that is served to clients, and to nodes besides Raft.
-    pub(super) fn routes(&self, joined: &Joined) -> Router {
+    /// Everything that is served to clients, and to nodes besides Raft. What runs for it is added to `tasks`.
+    pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> Router {
         let Joined { group, forwarder, blobs, segments, people, cluster_id } = joined;
         let members = (*group).clone();
         let receipts = Receipts::new(self.peer_tokens.as_ref(), move || members.folders());
-        let receipt = {
+        let receipt: Receipt = {
             let (receipts, clock) = (receipts.clone(), self.clock.clone());
             Arc::new(move || receipts.issue(clock.now()))
         };
@@ -70,7 +72,12 @@ impl Parts {
             AccountsService { directory: people.clone(), encoder: rooms.encoder.clone() };
         let auth = AuthServer::new(AuthService(people.clone()));
         let limit = REQUEST_BYTES_MAX;
-        let time = TimeServer::new(self.time(joined, receipts)).max_decoding_message_size(limit);
+        let time = self.time(joined, receipts);
+        let (origins, needs_login) = (self.web_origins.clone(), self.needs_login);
+        let settings = web::Settings { origins, needs_login };
+        let web = Web::new(settings, rooms.clone(), time.clone(), people.clone(), blobs.clone());
+        tasks.spawn(web.clone().relay());
+        let time = TimeServer::new(time).max_decoding_message_size(limit);
         Routes::new(RoomsServer::new(rooms).max_decoding_message_size(limit))
             .add_service(CommandsServer::new(commands).max_decoding_message_size(limit))
             .add_service(time)
@@ -83,10 +90,11 @@ impl Parts {
             .add_service(ForwardServer::new(forward))
             .add_service(blobs::peer_service(blobs.clone()))
             .add_service(songs::service(blobs.clone(), self.lines.clone()))
-            .add_service(segments::service(segments.clone(), receipt, self.lines.clone()))
+            .add_service(segments::service(segments.clone(), receipt.clone(), self.lines.clone()))
             .into_axum_router()
             .layer(map_response(answers::put_in_place))
-            .merge(router(self.pages(joined)))
+            .merge(router(self.pages(joined, receipt)))
+            .merge(web.router())
             .fallback(unknown_path)
     }
 
@@ -121,7 +129,7 @@ impl Parts {
         }
     }
 
-    fn pages(&self, joined: &Joined) -> Pages {
+    fn pages(&self, joined: &Joined, receipt: Receipt) -> Pages {
         Pages {
             group: joined.group.clone(),
             clock: self.clock.clone(),
@@ -131,6 +139,7 @@ impl Parts {
             people: joined.people.clone(),
             blobs: joined.blobs.clone(),
             segments: joined.segments.clone(),
+            receipt,
             lines: self.lines.clone(),
             stopping: self.stopping.clone(),
             certificates: self.certificates.clone(),

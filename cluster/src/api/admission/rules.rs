@@ -116,6 +116,9 @@ pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival<'_>) -> Result<Who
         let elsewhere = if serves.clients { OTHER_DOOR } else { CLIENTS_DOOR };
         return Err(ApiError::Forbidden(elsewhere.to_owned()));
     }
+    if is_page(arrival.path) && !serves.clients {
+        return Err(ApiError::Forbidden(CLIENTS_DOOR.to_owned()));
+    }
     let is_client = arrival.has_token || arrival.has_login;
     if is_public(arrival.path) {
         return Ok(if is_client { Who::Client } else { Who::Stranger });
@@ -163,7 +166,11 @@ pub fn price(path: &str) -> u32 {
 /// What a client needs for a path. What is not known to only read counts as a change.
 pub fn need(path: &str) -> Need {
     let Some(call) = path.strip_prefix("/jam.v1.") else {
-        return if path == METRICS_PATH { Need::Monitor } else { Need::Read };
+        return match path.strip_prefix("/web/") {
+            _ if path == METRICS_PATH => Need::Monitor,
+            None | Some("rooms" | "search" | "qr") => Need::Read,
+            Some(_) => Need::Write,
+        };
     };
     match call.split_once('/') {
         Some(("Time" | "Segments", _) | ("Cluster", "Status") | ("Songs", "Fetch" | "Doubt")) => {
@@ -179,5 +186,12 @@ pub fn need(path: &str) -> Need {
 
 /// Whether strangers may ask for a path.
 pub fn is_public(path: &str) -> bool {
-    matches!(path, "/livez" | "/readyz") || path.starts_with(AUTH_PATHS)
+    matches!(path, "/livez" | "/readyz") || path.starts_with(AUTH_PATHS) || is_page(path)
+}
+
+/// The web page, what gives it a token, and its sockets, which ask for the token themselves.
+fn is_page(path: &str) -> bool {
+    matches!(path, "/" | "/web/session" | "/web/room" | "/web/time")
+        || path.starts_with("/j/")
+        || path.starts_with("/web/app/")
 }

@@ -10,7 +10,8 @@ use jam_proto::ids::{Origin, SessionId};
 use jam_proto::wire::log::v1::RoomCommand;
 use jam_proto::wire::peer::v1::forward_server::{Forward, ForwardServer};
 use jam_proto::wire::peer::v1::{
-    BarrierReply, BarrierRequest, ProposeReply, RoomStatusReply, RoomStatusRequest,
+    BarrierReply, BarrierRequest, PagesReply, PagesRequest, ProposeReply, RoomStatusReply,
+    RoomStatusRequest,
 };
 use jam_world::{Listener, Net, Stream, World};
 use tokio::io::{DuplexStream, duplex};
@@ -51,6 +52,10 @@ impl Forward for Leader {
         &self,
         _: Request<RoomStatusRequest>,
     ) -> Result<Response<RoomStatusReply>, Status> {
+        Err(Status::unimplemented("nobody asks"))
+    }
+
+    async fn pages(&self, _: Request<PagesRequest>) -> Result<Response<PagesReply>, Status> {
         Err(Status::unimplemented("nobody asks"))
     }
 }

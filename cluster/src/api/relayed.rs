@@ -1,0 +1,44 @@
+//! The leader hears of the web pages that listen at any node, so that they count as its own listeners do.
+
+use jam_proto::ids::{Origin, PersonId, RoomCode};
+use jam_proto::wire::peer::v1::{PageReport, PagesReply, PagesRequest, RoomListeners};
+use tokio::time::Instant;
+
+use super::rooms::RoomsService;
+use crate::api_error::ApiError;
+use crate::presence::{Measured, StreamId};
+
+/// So many listeners of a room are told to its pages.
+const LISTENERS_TOLD_MAX: usize = 50;
+
+impl RoomsService {
+    /// Takes the reports of a node's pages, and says who listens to their rooms.
+    pub(crate) fn hear_pages(&self, request: &PagesRequest) -> Result<PagesReply, ApiError> {
+        self.clock.leads_in().ok_or(ApiError::NotLeader)?;
+        let now = Instant::now();
+        for PageReport { page, report, origin, person, has_sound, rtt_ns } in &request.pages {
+            let Some(report) = report else { continue };
+            let measured = Measured {
+                origin: Origin::optional(origin)?,
+                person: PersonId::optional(person)?,
+                has_sound: *has_sound,
+                rtt_ns: *rtt_ns,
+            };
+            let room = RoomCode::parse(&report.room)?;
+            self.presence.report(stream_of(*page), &room, report, measured, now);
+        }
+        request.gone.iter().for_each(|page| self.presence.end(stream_of(*page), now));
+        let rooms = request.rooms.iter().map(|room| {
+            let mut listeners = self.presence.listeners(&RoomCode::parse(room)?);
+            let total = u32::try_from(listeners.len()).unwrap_or(u32::MAX);
+            listeners.truncate(LISTENERS_TOLD_MAX);
+            Ok(RoomListeners { total, listeners })
+        });
+        Ok(PagesReply { rooms: rooms.collect::<Result<_, ApiError>>()? })
+    }
+}
+
+/// The leader's own streams are counted from 0, and never come so far.
+fn stream_of(page: u64) -> StreamId {
+    StreamId(page | 1 << 63)
+}

@@ -1,0 +1,66 @@
+//! Uploads whose hash is not known beforehand, as those of a web page. They are received under a random name, hashed on the way,
+//! and then go on as an upload whose bytes are all here.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::{Stream, stream};
+use jam_proto::ids::TrackId;
+use tokio::time::timeout;
+
+use super::lock::BlobLock;
+use super::upload::{Added, Pace, Received, TURN_TIMEOUT};
+use super::{Blobs, LockKind, Origin, SongError};
+
+impl Blobs {
+    /// Takes a song of so many `bytes`, and returns once it is committed. What breaks off can't be gone on with.
+    pub async fn upload_unnamed<E>(
+        self: &Arc<Self>,
+        (bytes, file_name): (u64, String),
+        origin: Origin,
+        data: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<Added, SongError> {
+        let start =
+            Received { id: TrackId(rand::random()), bytes, offset: bytes, file_name, origin };
+        start.check()?;
+        let (unnamed, id) = self.receive_unnamed(&start, data).await?;
+        if let Some(track) = self.kept(&id) {
+            unnamed.discard()?;
+            return Ok(Added { track, missing_frames: 0 });
+        }
+        let named = timeout(TURN_TIMEOUT, self.store.lock_blob(id.into(), LockKind::Upload));
+        let named = named.await.map_err(|_| SongError::Busy)?;
+        let disk = self.world.disk.clone();
+        self.world.try_blocking(move || disk.rename(&unnamed.path(), &named.path())).await?;
+        self.upload(Received { id, ..start }, stream::empty()).await
+    }
+
+    /// Writes all bytes to the file of `start`. Returns its lock, and their hash.
+    async fn receive_unnamed<E>(
+        &self,
+        start: &Received,
+        mut data: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<(BlobLock, TrackId), SongError> {
+        let (store, id, origin, bytes) =
+            (self.store.clone(), start.id.into(), start.origin, start.bytes);
+        let permit = timeout(TURN_TIMEOUT, self.receiving.take(origin));
+        let _permit = permit.await.map_err(|_| SongError::Busy)?;
+        let lock = self.store.lock_blob(id, LockKind::Upload).await;
+        let promise = self.blocking(move || store.make_way(id, origin, bytes)).await?;
+        let (writer, mut hasher) = (lock.write_on(bytes, promise), blake3::Hasher::new());
+        let mut pace = Pace::default();
+        while hasher.count() < bytes {
+            let Some(Ok(chunk)) = pace.next(&mut data).await else { break };
+            hasher.update(&chunk);
+            if hasher.count() > bytes || !writer.write(chunk).await {
+                break;
+            }
+        }
+        let lock = writer.close().await?;
+        if hasher.count() != bytes {
+            lock.discard()?;
+            return Err(SongError::Incomplete { held: 0, bytes });
+        }
+        Ok((lock, TrackId(hasher.finalize().into())))
+    }
+}

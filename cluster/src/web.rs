@@ -1,0 +1,99 @@
+//! The web page, and the API that it talks to. `docs/web-api.md` describes the messages.
+//!
+//! This is a thin shell around the gRPC services: a command, a login or an invite of a page goes the same way as one of `jam`. What
+//! differs is that a page folds nothing. The node sends it the room as it is.
+
+mod calls;
+mod commands;
+mod feeds;
+mod files;
+mod library;
+mod messages;
+mod probes;
+mod relay;
+mod room;
+mod session;
+mod socket;
+mod view;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::DefaultBodyLimit;
+use axum::routing::{get, post};
+
+use self::feeds::Feeds;
+use self::relay::Relay;
+pub use self::view::Spans;
+use crate::api::accounts::AccountsService;
+use crate::api::rooms::RoomsService;
+use crate::api::time::TimeService;
+use crate::blobs::Blobs;
+use crate::browsers::WebOrigins;
+use crate::people::Directory;
+
+/// Of a request in JSON, and of a message on a socket.
+const MESSAGE_BYTES_MAX: usize = 4 << 10;
+
+/// What the flags say about pages.
+pub(crate) struct Settings {
+    pub origins: WebOrigins,
+    /// Nobody comes in by a name alone.
+    pub needs_login: bool,
+}
+
+/// All that serves pages.
+pub(crate) struct Web {
+    settings: Settings,
+    rooms: RoomsService,
+    time: TimeService,
+    accounts: AccountsService,
+    blobs: Arc<Blobs>,
+    feeds: Arc<Feeds>,
+    relay: Relay,
+}
+
+impl Web {
+    pub fn new(
+        settings: Settings,
+        rooms: RoomsService,
+        time: TimeService,
+        directory: Arc<Directory>,
+        blobs: Arc<Blobs>,
+    ) -> Arc<Self> {
+        let accounts = AccountsService { directory, encoder: rooms.encoder.clone() };
+        let feeds = Arc::new(Feeds::new(rooms.clone()));
+        Arc::new(Self { settings, rooms, time, accounts, blobs, feeds, relay: Relay::default() })
+    }
+
+    /// The admission lets strangers ask for the first seven paths only.
+    pub fn router(self: Arc<Self>) -> Router {
+        Router::new()
+            .route("/", get(files::page))
+            .route("/j/{code}", get(files::page))
+            .route("/j/{code}/screen", get(files::page))
+            .route("/web/app/{*name}", get(files::file))
+            .route("/web/session", post(session::session))
+            .route("/web/room", get(room::connect))
+            .route("/web/time", get(probes::connect))
+            .route("/web/logout", post(session::log_out))
+            .route("/web/accept", post(calls::accept))
+            .route("/web/invites", post(calls::invite))
+            .route("/web/qr", post(calls::qr))
+            .route("/web/rooms", post(library::rooms))
+            .route("/web/search", post(library::search))
+            .route("/web/songs", post(library::upload))
+            .layer(DefaultBodyLimit::max(MESSAGE_BYTES_MAX))
+            .with_state(self)
+    }
+
+    /// Tells the leader of this node's pages, for as long as the node runs.
+    pub async fn relay(self: Arc<Self>) {
+        self.relay.run(&self.rooms, &self.feeds).await;
+    }
+
+    /// Where browsers reach the nodes.
+    fn origins(&self) -> Vec<String> {
+        self.settings.origins.of(&self.rooms.group.status().members)
+    }
+}

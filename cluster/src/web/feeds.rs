@@ -1,0 +1,122 @@
+//! What the pages of a room are sent, encoded once for all of them.
+//!
+//! A feed holds only the newest state. So nothing is queued for a slow page: it skips what it has missed.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use jam_proto::ids::RoomCode;
+use jam_proto::wire::peer::v1::RoomListeners;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use super::messages::encode;
+use super::view::{Here, RoomView, Spans};
+use crate::api::rooms::RoomsService;
+use crate::watch::{Next, Subscription};
+
+/// Songs end, and renditions are made, without an event. A feed looks so often for that.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// Between two states, so that a flood of commands costs a bounded number of them.
+const REST: Duration = Duration::from_millis(20);
+
+/// The messages that all pages of a room get. Each is empty until it is known.
+#[derive(Clone, Default)]
+pub struct Feed {
+    pub room: Bytes,
+    pub here: Bytes,
+}
+
+/// The feeds of the rooms that have a page here.
+pub struct Feeds {
+    rooms: RoomsService,
+    feeds: Mutex<BTreeMap<RoomCode, watch::Sender<Feed>>>,
+}
+
+impl Feeds {
+    pub fn new(rooms: RoomsService) -> Self {
+        Self { rooms, feeds: Mutex::default() }
+    }
+
+    /// `None`: this node has no such room.
+    pub fn subscribe(self: &Arc<Self>, code: &RoomCode) -> Option<watch::Receiver<Feed>> {
+        let mut feeds = self.lock();
+        if let Some(feed) = feeds.get(code) {
+            return Some(feed.subscribe());
+        }
+        let events = self.rooms.subscribe_here(code)?;
+        let (feed, receiver) = watch::channel(Feed::default());
+        feeds.insert(code.clone(), feed.clone());
+        tokio::spawn(self.clone().run(code.clone(), events, feed));
+        Some(receiver)
+    }
+
+    pub fn rooms(&self) -> Vec<RoomCode> {
+        self.lock().keys().cloned().collect()
+    }
+
+    /// How many pages there are.
+    pub fn pages(&self) -> usize {
+        self.lock().values().map(watch::Sender::receiver_count).sum()
+    }
+
+    pub fn tell_listeners(&self, code: &RoomCode, listeners: &RoomListeners) {
+        let here = encode(&Here::of(listeners));
+        if let Some(feed) = self.lock().get(code) {
+            feed.send_if_modified(|feed| std::mem::replace(&mut feed.here, here.clone()) != here);
+        }
+    }
+
+    /// Keeps a feed up to date until its last page has left.
+    async fn run(
+        self: Arc<Self>,
+        code: RoomCode,
+        mut events: Subscription,
+        feed: watch::Sender<Feed>,
+    ) {
+        let (mut revision, mut spans) = (0, Spans::default());
+        while self.keeps(&code, &feed) {
+            let last = match events.next(revision, usize::MAX) {
+                Next::Batches(batches) => batches.last().map(|batch| (batch.last, batch.stamp)),
+                Next::UpToDate { .. } | Next::Ahead | Next::Missed => None,
+            };
+            let now = self.rooms.clock.now();
+            let view = self.rooms.group.read(|shard| {
+                let room = shard.room(&code)?;
+                let fresh = (room.revision().0, Spans::settled(shard, room, now));
+                let stamp = last.filter(|(last, _)| *last == fresh.0).map(|(_, stamp)| stamp);
+                let has_changed = fresh.0 != revision || fresh.1 != spans;
+                (revision, spans) = fresh;
+                Some(has_changed.then(|| RoomView::of(shard, room, now, stamp)))
+            });
+            match view {
+                Some(Some(view)) => {
+                    let room = encode(&view);
+                    feed.send_modify(|feed| feed.room = room);
+                    sleep(REST).await;
+                }
+                Some(None) => {}
+                // Each page finds out why it is gone.
+                None => feed.send_modify(|_| {}),
+            }
+            // Either way it is time to look.
+            let _ = timeout(LOOK_EVERY, events.changed()).await;
+        }
+    }
+
+    /// Whether a feed still has a page. If not, it is gone from now on.
+    fn keeps(&self, code: &RoomCode, feed: &watch::Sender<Feed>) -> bool {
+        let mut feeds = self.lock();
+        if feed.is_closed() {
+            feeds.remove(code);
+        }
+        !feed.is_closed()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<RoomCode, watch::Sender<Feed>>> {
+        // Nothing that holds it can panic half-way through a change.
+        self.feeds.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,131 @@
+//! What a page finds in the cluster, and brings to it: rooms, songs by their words, and uploads.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::response::Response;
+use bytes::Bytes;
+use http::{Extensions, HeaderMap, header};
+use jam_proto::ids::{PersonId, RoomCode, TrackId};
+use jam_proto::shard::Shard;
+use jam_proto::time::Flicks;
+use percent_encoding::percent_decode;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tonic::Status;
+
+use super::Web;
+use super::messages::{call, parse, respond};
+use crate::api::origin;
+use crate::api_error::ApiError;
+use crate::http_error::HttpError;
+use crate::people::Requester;
+
+const ROOMS_LISTED_MAX: usize = 100;
+const SONGS_FOUND_MAX: usize = 30;
+/// A search ends after so many entries and uploads, so that it takes a bounded time.
+const SONGS_SEARCHED_MAX: usize = 50_000;
+const WORDS_MAX: usize = 8;
+
+#[derive(Deserialize)]
+struct Search {
+    room: String,
+    words: String,
+}
+
+/// The caller's own rooms, and the listed ones.
+pub async fn rooms(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+) -> Result<Response, HttpError> {
+    look(&web, &Requester::of(&extensions), |shard, person| {
+        let rooms = shard.rooms_shown_to(person).take(ROOMS_LISTED_MAX);
+        let rooms =
+            rooms.map(|(code, room)| json!({"room": code.to_string(), "name": room.name()}));
+        json!({"rooms": Value::from_iter(rooms)})
+    })
+    .await
+}
+
+/// The songs that have all the words in their title, artist or album.
+pub async fn search(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let (Search { room, words }, who) = (parse(&body)?, Requester::of(&extensions));
+    let room = RoomCode::parse(&room).map_err(ApiError::from)?;
+    who.expect_enter(&room).await?;
+    look(&web, &who, move |shard, person| {
+        let words = words.to_lowercase();
+        let found = known_to(shard, person, &room).filter_map(|id| {
+            let track = shard.track(&id)?;
+            let text = format!("{} {} {}", track.title, track.artist, track.album).to_lowercase();
+            let length_ms = Flicks::from_frames(track.frames, track.sample_rate).as_nanos() / 1_000_000;
+            words.split_whitespace().take(WORDS_MAX).all(|word| text.contains(word)).then(|| {
+                json!({"track": id.to_string(), "title": track.title, "artist": track.artist, "length_ms": length_ms})
+            })
+        });
+        json!({"songs": Value::from_iter(found.take(SONGS_FOUND_MAX))})
+    })
+    .await
+}
+
+/// The tracks of a room, a person's uploads, and the tracks of their other rooms. They may hear those of every open room too, but
+/// only once they know its code.
+fn known_to<'a>(
+    shard: &'a Shard,
+    person: Option<PersonId>,
+    room: &RoomCode,
+) -> impl Iterator<Item = TrackId> + use<'a> {
+    let here =
+        shard.room(room).filter(|_| shard.may_enter(person, room).is_ok()).map(AsRef::as_ref);
+    let rooms = here.into_iter().chain(shard.rooms_shown_to(person).map(|(_, room)| room));
+    let queued = rooms.flat_map(|room| {
+        let played = room.history().rev().map(|entry| entry.track);
+        played.chain(room.queue_at(room.last_effective()).into_iter().map(|entry| entry.track))
+    });
+    let uploads =
+        person.and_then(|id| shard.people().get(id)).into_iter().flat_map(|it| it.uploads.iter());
+    let mut seen = BTreeSet::new();
+    uploads.copied().chain(queued).take(SONGS_SEARCHED_MAX).filter(move |track| seen.insert(*track))
+}
+
+/// Looks through all rooms, where that holds up nothing else.
+async fn look(
+    web: &Web,
+    who: &Requester,
+    look: impl FnOnce(&Shard, Option<PersonId>) -> Value + Send + 'static,
+) -> Result<Response, HttpError> {
+    let (person, state) = (who.person(), web.rooms.group.read(Shard::clone));
+    web.accounts.directory.limits.account.take(person)?;
+    let found = web.rooms.encoder.prepare(move || look(&state, person)).await;
+    Ok(respond(&found.map_err(|error| ApiError::Unavailable(error.to_string()))?))
+}
+
+/// Takes a file, and answers when a majority of the nodes has it. The page queues it by a command then.
+pub async fn upload(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response, HttpError> {
+    let bytes = headers.get(header::CONTENT_LENGTH).and_then(|it| it.to_str().ok()?.parse().ok());
+    let unknown_length = || ApiError::Invalid("an upload needs a Content-Length".to_owned());
+    let (bytes, who) = (bytes.ok_or_else(unknown_length)?, Requester::of(&extensions));
+    who.expect_upload(bytes).await?;
+    let name = headers
+        .get("jam-file-name")
+        .map(|name| percent_decode(name.as_bytes()).decode_utf8_lossy());
+    let (file, from) =
+        ((bytes, name.unwrap_or_default().into_owned()), origin::line(&call(&extensions, ())));
+    let added = web.blobs.upload_unnamed(file, from, body.into_data_stream()).await;
+    let track = added.map_err(Status::from)?.track;
+    let id = TrackId::from_wire(&track.id).map_err(ApiError::from)?;
+    if !who.may_hear(id) {
+        who.uploaded(id).await?;
+    }
+    Ok(respond(&json!({"track": id.to_string(), "title": track.title})))
+}

@@ -1,0 +1,114 @@
+//! `/web/room`: the room goes down whenever it changes, and commands come up.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use axum::response::Response;
+use futures_util::FutureExt;
+use futures_util::future::{Fuse, FusedFuture};
+use jam_proto::author::Author;
+use jam_proto::rules::{Role, Settings};
+use serde_json::json;
+use tokio::sync::watch;
+use tokio::time::{MissedTickBehavior, interval};
+
+use super::Web;
+use super::commands::Ask;
+use super::feeds::Feed;
+use super::messages::{encode, parse};
+use super::socket::{Conversation, End, Socket, Visitor, accept};
+use super::view::You;
+use crate::api_error::ApiError;
+
+/// As many as a node has watchers.
+const PAGES_MAX: usize = 10_000;
+const ALIVE_EVERY: Duration = Duration::from_secs(1);
+/// How long a node that is behind is given to hear of a room that the leader has.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+
+pub async fn connect(State(web): State<Arc<Web>>, request: Request) -> Response {
+    accept::<Told>(web, request)
+}
+
+/// What a page was last sent.
+#[derive(Default)]
+struct Told {
+    feed: Feed,
+    you: Option<(Author, Role, Settings)>,
+}
+
+impl Conversation for Told {
+    async fn hold(web: &Web, socket: &mut Socket, visitor: Visitor) -> Result<(), End> {
+        let (mut told, mut feed) = (Self::default(), subscribe(web, &visitor).await?);
+        feed.mark_changed();
+        let mut alive = interval(ALIVE_EVERY);
+        alive.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        // A session has one command in flight. Boxed, since most pages never send one.
+        let mut answering = Fuse::terminated();
+        loop {
+            tokio::select! {
+                Ok(()) = feed.changed() => {
+                    let newest = feed.borrow_and_update().clone();
+                    told.tell(web, socket, &visitor, newest).await?;
+                }
+                _ = alive.tick() => {
+                    visitor.entered.who.expect_logged_in()?;
+                    let stale_ms = web.rooms.group.contact().stale_ms();
+                    socket.send(encode(&json!({"type": "alive", "stale_ms": stale_ms}))).await?;
+                }
+                message = socket.receive(), if answering.is_terminated() => {
+                    let ask: Ask = parse(&message?)?;
+                    visitor.entered.may_write.clone()?;
+                    answering = ask.answer(&web.rooms, &visitor).boxed().fuse();
+                }
+                answer = &mut answering => socket.send(encode(&answer)).await?,
+            }
+        }
+    }
+}
+
+impl Told {
+    /// Sends what is new in `feed`. The right to it is judged after it was made, so nothing from after a kick goes out.
+    async fn tell(
+        &mut self,
+        web: &Web,
+        socket: &mut Socket,
+        visitor: &Visitor,
+        feed: Feed,
+    ) -> Result<(), End> {
+        visitor.entered.who.expect_enter(&visitor.room).await?;
+        let author = visitor.author()?;
+        let you = web.rooms.group.read(|shard| {
+            let unknown = || ApiError::RoomUnknown(visitor.room.clone());
+            let room = shard.room(&visitor.room).ok_or_else(unknown)?;
+            let role = shard.role(&author, room)?;
+            let you = Some((author.clone(), role, *room.settings()));
+            let has_changed = std::mem::replace(&mut self.you, you.clone()) != you;
+            Ok::<_, ApiError>(has_changed.then(|| You::of(&author, role, room)))
+        })?;
+        if let Some(you) = you {
+            socket.send(encode(&you)).await?;
+        }
+        for (newest, sent) in [(&feed.room, &self.feed.room), (&feed.here, &self.feed.here)] {
+            if newest != sent {
+                socket.send(newest.clone()).await?;
+            }
+        }
+        self.feed = feed;
+        Ok(())
+    }
+}
+
+/// A room that is not known here may have been created a moment ago, so the leader is asked before it is called unknown.
+async fn subscribe(web: &Web, visitor: &Visitor) -> Result<watch::Receiver<Feed>, ApiError> {
+    if web.feeds.pages() >= PAGES_MAX {
+        let full = format!("this node serves {PAGES_MAX} pages, its limit; try another node");
+        return Err(ApiError::Unavailable(full));
+    }
+    if let Some(feed) = web.feeds.subscribe(&visitor.room) {
+        return Ok(feed);
+    }
+    Box::pin(web.rooms.forwarder.catch_up(CATCH_UP_TIMEOUT)).await?;
+    web.feeds.subscribe(&visitor.room).ok_or_else(|| ApiError::RoomUnknown(visitor.room.clone()))
+}

@@ -1,0 +1,142 @@
+//! `/web/session`: how a page gets an access token. Its refresh token stays in a cookie that no script can read.
+//!
+//! `jam` draws its next refresh token and writes it down first, so that a repeat is harmless. A page can't, since it never sees the
+//! token. So it sends a random salt that it keeps, and the next token follows from the old one and the salt. A thief who has only
+//! the cookie comes to another token, and is found out as any thief is.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use http::{Extensions, HeaderMap, header};
+use jam_proto::error_code::ErrorCode;
+use jam_proto::limits::DEVICE_IDLE_SECS_MAX;
+use jam_proto::people::secrets::RefreshToken;
+use jam_proto::wire::v1::accounts_server::Accounts;
+use jam_proto::wire::v1::auth_server::Auth;
+use jam_proto::wire::v1::{Credentials, LogOutRequest, Login, RefreshRequest};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::Web;
+use super::messages::{Person, call, parse, respond};
+use crate::api::auth::AuthService;
+use crate::http_error::HttpError;
+
+/// What `jam devices` calls a browser.
+const DEVICE: &str = "browser";
+
+#[derive(Deserialize)]
+#[serde(tag = "action", rename_all = "snake_case")]
+enum Action {
+    Resume {
+        #[serde(with = "hex")]
+        salt: [u8; 32],
+    },
+    Enter {
+        name: String,
+        #[serde(with = "hex")]
+        invite: Vec<u8>,
+        #[serde(with = "hex")]
+        attempt: [u8; 32],
+    },
+    LogIn {
+        name: String,
+        password: String,
+        #[serde(with = "hex")]
+        attempt: [u8; 32],
+    },
+}
+
+pub async fn session(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let auth = AuthService(web.accounts.directory.clone());
+    let credentials = |name, token: RefreshToken| Credentials {
+        name,
+        device: DEVICE.to_owned(),
+        refresh_token: token.0.to_vec(),
+        ..Credentials::default()
+    };
+    let (login, token) = match parse(&body)? {
+        Action::Enter { name, invite, attempt } => {
+            let token = first_token(attempt);
+            let credentials = Credentials { invite, ..credentials(name, token) };
+            (auth.enter(call(&extensions, credentials)).await?, token)
+        }
+        Action::LogIn { name, password, attempt } => {
+            let token = first_token(attempt);
+            let credentials = Credentials { password, ..credentials(name, token) };
+            (auth.log_in(call(&extensions, credentials)).await?, token)
+        }
+        Action::Resume { salt } => {
+            let Some(old) = token_in(&web, &headers) else {
+                return Ok(answer(&web, &headers, None));
+            };
+            let token = old.successor(blake3::keyed_hash(&salt, &old.0).into());
+            let request = RefreshRequest { refresh_token: old.0.to_vec(), next: token.0.to_vec() };
+            match auth.refresh(call(&extensions, request)).await {
+                Err(ended) if ErrorCode::of(&ended) == Some(ErrorCode::LoggedOut) => {
+                    return Ok(answer(&web, &headers, None));
+                }
+                login => (login?, token),
+            }
+        }
+    };
+    Ok(answer(&web, &headers, Some((login.into_inner(), token))))
+}
+
+/// Ends this browser's login. A guest is forgotten then.
+pub async fn log_out(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    headers: HeaderMap,
+) -> Result<Response, HttpError> {
+    web.accounts.log_out(call(&extensions, LogOutRequest::default())).await?;
+    Ok(answer(&web, &headers, None))
+}
+
+/// The same attempt gives the same device, so a repeat uses no invite up.
+fn first_token(attempt: [u8; 32]) -> RefreshToken {
+    let mut token = RefreshToken([0; 48]);
+    let mut hasher = blake3::Hasher::new_derive_key("jam 2026-12-25 a page's first refresh token");
+    hasher.update(&attempt).finalize_xof().fill(&mut token.0);
+    token
+}
+
+/// Browsers send a host's cookies to all its ports, so each cluster has a name of its own.
+fn cookie_name(web: &Web) -> String {
+    format!("jam-{}", &blake3::hash(&web.rooms.cluster_id).to_hex()[..8])
+}
+
+fn token_in(web: &Web, headers: &HeaderMap) -> Option<RefreshToken> {
+    let start = format!("{}=", cookie_name(web));
+    let lines = headers.get_all(header::COOKIE).into_iter().filter_map(|line| line.to_str().ok());
+    let value =
+        lines.flat_map(|line| line.split(';')).find_map(|it| it.trim().strip_prefix(&start))?;
+    RefreshToken::from_wire(&hex::decode(value).ok()?).ok()
+}
+
+/// Without a login, the cookie goes.
+fn answer(web: &Web, asked: &HeaderMap, login: Option<(Login, RefreshToken)>) -> Response {
+    let (value, secs) = match &login {
+        Some((_, token)) => (hex::encode(token.0), DEVICE_IDLE_SECS_MAX),
+        None => (String::new(), 0),
+    };
+    // By the page's own word, which is also right behind a proxy.
+    let is_https = asked.get(header::ORIGIN).is_some_and(|it| it.as_bytes().starts_with(b"https:"));
+    let (name, secure) = (cookie_name(web), if is_https { "; Secure" } else { "" });
+    let cookie = format!(
+        "{name}={value}; Max-Age={secs}; Path=/web/session; HttpOnly; SameSite=Strict{secure}"
+    );
+    let login = login.map(|(Login { access_token, lifetime_secs, person, .. }, _)| {
+        let person = person.map(|it| Person { id: Some(hex::encode(it.id)), name: it.name });
+        json!({"access_token": access_token, "lifetime_secs": lifetime_secs, "person": person})
+    });
+    let message = json!({"login": login, "needs_login": web.settings.needs_login});
+    ([(header::SET_COOKIE, cookie)], respond(&message)).into_response()
+}

@@ -1,0 +1,221 @@
+//! What both WebSockets share: the upgrade, the hello with the token, bounds on what comes and goes, and the last word.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use futures_util::{SinkExt, StreamExt};
+use http::{Extensions, StatusCode};
+use hyper::upgrade::Upgraded;
+use hyper_util::rt::TokioIo;
+use jam_proto::author::Author;
+use jam_proto::ids::{RoomCode, check_user_name};
+use serde::Deserialize;
+use serde_json::json;
+use tokio::time::{Instant, timeout, timeout_at};
+use tokio_tungstenite::WebSocketStream;
+use tokio_tungstenite::tungstenite::handshake::server::create_response_with_body;
+use tokio_tungstenite::tungstenite::protocol::frame::Frame;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
+use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
+use tokio_tungstenite::tungstenite::{Error, Message};
+
+use super::messages::{Failure, VERSION, encode, parse};
+use super::{MESSAGE_BYTES_MAX, Web};
+use crate::api::admission::{Entered, Entrance};
+use crate::api_error::ApiError;
+use crate::http_error::HttpError;
+use crate::lines::Line;
+use crate::server::{RemoteAddress, Tasks};
+
+/// A page that takes nothing for so long is dropped, as a watcher is.
+const SLOW_TIMEOUT: Duration = Duration::from_secs(10);
+/// A page from which nothing comes for so long, not even a pong, is gone.
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
+const PING_EVERY: Duration = Duration::from_secs(10);
+/// A long message goes in fragments, so that no socket keeps a larger buffer.
+const FRAGMENT_BYTES: usize = 8 << 10;
+const READ_BUFFER_BYTES: usize = 512;
+
+/// Why a socket ends.
+pub enum End {
+    /// Nothing reaches the page any more.
+    Gone,
+    /// The page is told.
+    Refused(ApiError),
+}
+
+impl<E: Into<ApiError>> From<E> for End {
+    fn from(error: E) -> Self {
+        Self::Refused(error.into())
+    }
+}
+
+/// Who is at a socket, and for which room.
+pub struct Visitor {
+    pub entered: Entered,
+    /// Those of the request, with who has come in.
+    pub extensions: Extensions,
+    pub room: RoomCode,
+    /// What somebody without a login goes by.
+    pub user: String,
+}
+
+impl Visitor {
+    /// What the room calls them now.
+    pub fn author(&self) -> Result<Author, ApiError> {
+        Ok(self.entered.who.author()?.unwrap_or_else(|| self.user.as_str().into()))
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum First {
+    Hello {
+        version: u32,
+        #[serde(default)]
+        token: String,
+        room: String,
+        #[serde(default)]
+        user: String,
+    },
+}
+
+/// What runs on a socket once its page is welcomed.
+pub trait Conversation: 'static {
+    fn hold(
+        web: &Web,
+        socket: &mut Socket,
+        visitor: Visitor,
+    ) -> impl Future<Output = Result<(), End>> + Send;
+}
+
+/// Upgrades a connection, and holds a conversation on it until one side ends it or the node stops.
+pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response {
+    let response = create_response_with_body(&request, Body::empty);
+    let upgrading = hyper::upgrade::on(&mut request);
+    let mut extensions = request.into_parts().0.extensions;
+    let (Ok(response), Some(tasks), Some(entrance)) =
+        (response, extensions.remove::<Tasks>(), extensions.remove::<Entrance>())
+    else {
+        let sentence = "this is a WebSocket: ask for it by HTTP/1.1, with an upgrade\n";
+        return (StatusCode::UPGRADE_REQUIRED, sentence).into_response();
+    };
+    let line = web.rooms.lines.of(RemoteAddress::of(&extensions));
+    tokio::spawn(tasks.task(async move {
+        let Ok(upgraded) = upgrading.await else { return };
+        let (mut socket, mut stopping) = (Socket::new(upgraded, line).await, web.rooms.stopping.clone());
+        let talk = async {
+            let visitor = socket.welcome(&web, entrance, extensions).await?;
+            C::hold(&web, &mut socket, visitor).await
+        };
+        let ended = tokio::select! {
+            ended = talk => ended,
+            _ = stopping.wait_for(|stopping| *stopping) => {
+                Err(ApiError::Unavailable("this node is stopping; go on at another one".to_owned()).into())
+            }
+        };
+        if let Err(End::Refused(error)) = ended {
+            socket.say_bye(error).await;
+        }
+    }));
+    response
+}
+
+/// One WebSocket.
+pub struct Socket {
+    stream: WebSocketStream<TokioIo<Upgraded>>,
+    line: Arc<Line>,
+    heard: Instant,
+    pinged: Instant,
+}
+
+impl Socket {
+    async fn new(upgraded: Upgraded, line: Arc<Line>) -> Self {
+        let config = WebSocketConfig::default()
+            .read_buffer_size(READ_BUFFER_BYTES)
+            .write_buffer_size(0)
+            .max_write_buffer_size(2 * FRAGMENT_BYTES)
+            .max_message_size(Some(MESSAGE_BYTES_MAX))
+            .max_frame_size(Some(MESSAGE_BYTES_MAX));
+        let stream =
+            WebSocketStream::from_raw_socket(TokioIo::new(upgraded), Role::Server, Some(config));
+        Self { stream: stream.await, line, heard: Instant::now(), pinged: Instant::now() }
+    }
+
+    async fn welcome(
+        &mut self,
+        web: &Web,
+        entrance: Entrance,
+        mut extensions: Extensions,
+    ) -> Result<Visitor, End> {
+        let First::Hello { version, token, room, user } = parse(&self.receive().await?)?;
+        if version != VERSION {
+            let other =
+                format!("this node speaks version {VERSION} of the web API; load the page again");
+            return Err(ApiError::Invalid(other).into());
+        }
+        let (entered, room) = (entrance.enter(&token)?, RoomCode::parse(&room)?);
+        if entered.who.person().is_none() {
+            check_user_name(&user)?;
+        }
+        entered.who.expect_enter(&room).await?;
+        extensions.insert(entered.who.clone());
+        let (node, origins) = (web.rooms.group.status().id, web.origins());
+        let welcome =
+            json!({"type": "welcome", "version": VERSION, "node": node, "origins": origins});
+        self.send(encode(&welcome)).await?;
+        Ok(Visitor { entered, extensions, room, user })
+    }
+
+    /// The next message. Nothing is lost if this is cancelled.
+    pub async fn receive(&mut self) -> Result<Bytes, End> {
+        loop {
+            let invalid = |what: &str| Err(ApiError::Invalid(what.to_owned()).into());
+            match timeout_at(self.heard + SILENCE_TIMEOUT, self.stream.next()).await {
+                Ok(Some(Ok(Message::Text(text)))) => {
+                    self.heard = Instant::now();
+                    return Ok(text.into());
+                }
+                Ok(Some(Ok(Message::Binary(_)))) => return invalid("a message is text, in JSON"),
+                Ok(Some(Err(Error::Capacity(_)))) => return invalid("a message has 4 KiB at most"),
+                Ok(Some(Ok(_))) => self.heard = Instant::now(),
+                Ok(Some(Err(_)) | None) | Err(_) => return Err(End::Gone),
+            }
+        }
+    }
+
+    /// Sends a message in JSON. Until it is taken, a long one counts in the budgets of the connection and the node.
+    pub async fn send(&mut self, mut json: Bytes) -> Result<(), End> {
+        let sending = async {
+            let _share = match json.len() > FRAGMENT_BYTES {
+                true => Some(self.line.source(json.len()).await),
+                false => None,
+            };
+            let mut kind = Data::Text;
+            while !json.is_empty() {
+                let fragment = json.split_to(json.len().min(FRAGMENT_BYTES));
+                let frame = Frame::message(fragment, OpCode::Data(kind), json.is_empty());
+                self.stream.send(Message::Frame(frame)).await?;
+                kind = Data::Continue;
+            }
+            if self.pinged.elapsed() >= PING_EVERY && self.heard.elapsed() >= PING_EVERY {
+                self.pinged = Instant::now();
+                self.stream.send(Message::Ping(Bytes::new())).await?;
+            }
+            Ok::<_, Error>(())
+        };
+        timeout(SLOW_TIMEOUT, sending).await.ok().and_then(Result::ok).ok_or(End::Gone)
+    }
+
+    async fn say_bye(mut self, error: ApiError) {
+        let bye = json!({"type": "bye", "error": Failure::from(HttpError::from(error))});
+        if self.send(encode(&bye)).await.is_ok() {
+            // The connection ends either way.
+            let _ = timeout(SLOW_TIMEOUT, self.stream.close(None)).await;
+        }
+    }
+}
