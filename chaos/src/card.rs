@@ -12,20 +12,25 @@ use crate::alignment::Recording;
 pub enum Card {
     /// The virtual device of `jam`.
     Virtual,
-    /// An ALSA plugin of the type `rig`, by its library. It writes mono sound to `FILE.s16`, and a line `start NS RATE FRAME` to `FILE.idx`
+    /// An ALSA plugin of the type `rig`. It writes mono sound to `FILE.s16`, and a line `start NS RATE FRAME` to `FILE.idx`
     /// each time that it starts to play.
-    Alsa(PathBuf),
+    Alsa {
+        /// The plugin.
+        library: PathBuf,
+        /// By how much its clock is fast.
+        ppm: i32,
+    },
 }
 
 impl Card {
-    /// Has a `jam join` play on it, and record to files that are named after `wav`.
+    /// Has a `jam join`, or by ALSA any program, play on it, and record to files that are named after `wav`.
     pub fn plug_into(&self, join: &mut Command, wav: &Path) -> anyhow::Result<()> {
         match self {
             Self::Virtual => join.arg(format!("--output=virtual:wav={}", wav.display())),
-            Self::Alsa(library) => {
+            Self::Alsa { library, ppm } => {
                 let (library, file) = (library.canonicalize()?, wav.with_extension(""));
                 let settings = format!(
-                    "</usr/share/alsa/alsa.conf>\npcm_type.rig {{ lib {library:?} }}\npcm.!default {{ type rig file {file:?} }}\n"
+                    "</usr/share/alsa/alsa.conf>\npcm_type.rig {{ lib {library:?} }}\npcm.!default {{ type rig file {file:?} ppm {ppm} }}\n"
                 );
                 fs::write(wav.with_extension("conf"), settings)?;
                 join.env("ALSA_CONFIG_PATH", wav.with_extension("conf"))
@@ -39,11 +44,9 @@ impl Card {
         if matches!(self, Self::Virtual) {
             return Ok(Recording::open(wav)?);
         }
-        let index = fs::read_to_string(wav.with_extension("idx")).context("it played nothing")?;
         let bytes = fs::read(wav.with_extension("s16"))?;
         let frames = bytes.as_chunks().0;
-        let starts = index.lines().filter_map(|line| line.strip_prefix("start ")).map(Start::parse);
-        let starts = starts.collect::<anyhow::Result<Vec<_>>>()?;
+        let starts = starts(wav)?;
         let first = starts.first().context("it played nothing")?;
         let ends = starts.iter().skip(1).map(|next| next.frame).chain([frames.len()]);
         let mut samples = Vec::with_capacity(frames.len());
@@ -59,8 +62,20 @@ impl Card {
         let last = samples.len().max(1) as u64;
         let last_ns = first.at_ns + (last as f64 * 1e9 / first.rate) as u64;
         let index = vec![(0, first.at_ns), (last, last_ns)];
-        Ok(Recording::from_parts(first.rate.round() as u32, samples, index))
+        // What the card claims, whatever its clock does.
+        let nominal_rate = (first.rate / 100.0).round() as u32 * 100;
+        Ok(Recording::from_parts(nominal_rate, samples, index))
     }
+
+    /// When an ALSA plugin went on after it had run dry: nanoseconds of CLOCK_MONOTONIC.
+    pub fn underruns(wav: &Path) -> anyhow::Result<Vec<i64>> {
+        Ok(starts(wav)?.iter().skip(1).map(|start| start.at_ns as i64).collect())
+    }
+}
+
+fn starts(wav: &Path) -> anyhow::Result<Vec<Start>> {
+    let index = fs::read_to_string(wav.with_extension("idx")).context("it played nothing")?;
+    index.lines().filter_map(|line| line.strip_prefix("start ")).map(Start::parse).collect()
 }
 
 /// The plugin started to play.

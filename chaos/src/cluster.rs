@@ -58,7 +58,7 @@ impl LocalCluster {
         Self::start_with(dir, count, &[])
     }
 
-    /// The same, with more flags for each `jamd`.
+    /// The same, with more flags for each `jamd`. In them, `{origins}` stands for the URLs of all nodes.
     pub fn start_with(dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
         Self::start_on(Wires::OnePort, dir, count, flags)
     }
@@ -70,6 +70,17 @@ impl LocalCluster {
         count: usize,
         flags: &[&str],
     ) -> anyhow::Result<Self> {
+        let mut cluster = Self::spawn_on(wires, dir, count, flags)?;
+        cluster.wait_for_leader()?;
+        Ok(cluster)
+    }
+
+    /// As [`Self::start_with`], without the wait: nodes that require logins tell nobody who leads until `host` has one.
+    pub fn spawn(dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
+        Self::spawn_on(Wires::OnePort, dir, count, flags)
+    }
+
+    fn spawn_on(wires: Wires, dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
         let bin = binaries()?;
         let tls = (wires == Wires::Encrypted).then(|| Tls::create(dir, count as u64));
         let tls = tls.transpose()?;
@@ -92,7 +103,6 @@ impl LocalCluster {
         for node in 1..=count {
             cluster.start_node(node)?;
         }
-        cluster.wait_for_leader()?;
         Ok(cluster)
     }
 
@@ -107,6 +117,7 @@ impl LocalCluster {
             (1..=self.ports.len()).map(|n| format!("{n}={}", peer_address(n))).collect();
         let own_door = own_ports.then(|| ["--peer-listen".to_owned(), peer_address(node)]);
         let certificates = self.tls.as_ref().map(|tls| tls.node_flags(node as u64));
+        let origins: Vec<String> = (1..=self.ports.len()).map(|node| self.url(node)).collect();
         let log = File::options()
             .create(true)
             .append(true)
@@ -124,7 +135,7 @@ impl LocalCluster {
             .arg(self.dir.join(format!("node{node}")))
             .args(own_door.into_iter().flatten())
             .args(certificates.into_iter().flatten())
-            .args(&self.flags)
+            .args(self.flags.iter().map(|flag| flag.replace("{origins}", &origins.join(","))))
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(log)
@@ -162,6 +173,11 @@ impl LocalCluster {
     /// Where a node listens.
     pub fn address(&self, node: usize) -> String {
         format!("127.0.0.1:{}", self.ports[node - 1])
+    }
+
+    /// Where a browser reaches a node.
+    pub fn url(&self, node: usize) -> String {
+        format!("{}://{}", if self.tls.is_some() { "https" } else { "http" }, self.address(node))
     }
 
     /// Waits until every node answers and has applied what the leader has.

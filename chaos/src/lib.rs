@@ -3,6 +3,7 @@
 pub mod alignment;
 pub mod attack;
 pub mod bench;
+pub mod card;
 pub mod certificates;
 pub mod cli;
 pub mod clock_file;
@@ -19,6 +20,7 @@ pub mod seed;
 pub mod sim;
 pub mod stall_detector;
 pub mod tls;
+pub mod web_socket;
 pub mod workload;
 
 pub use jam_ear::coded_noise;

@@ -1,7 +1,5 @@
 //! From a key to the sound of it: pressed at the terminal of a `jam join`, and heard in what two listeners' sound cards were given.
 
-mod card;
-
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -10,12 +8,12 @@ use tokio::runtime::Runtime;
 
 use super::row;
 use crate::alignment::{Heard, Reference, Song, listen, read_song};
+use crate::card::Card;
 use crate::cluster::{JoinProcess, LocalCluster, at_terminal, monotonic_ns};
 use crate::coded_noise::{position_coded, wav};
 use crate::live::links::{Link, LinkCondition};
 use crate::output::Output;
 use crate::seed::Stream;
-use card::Card;
 
 /// Songs, and how long they are: longer than any of them plays.
 const SONGS: u64 = 3;
@@ -49,19 +47,25 @@ pub struct Keys {
 
 /// What a key does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Key {
+pub enum Key {
+    /// Ten seconds on.
     Seek,
+    /// The music stops.
     Pause,
+    /// It goes on.
     Play,
+    /// The next song.
     Skip,
     /// By the command line, whose process is started with the key.
     TypedSkip,
 }
 
 /// When something was pressed.
-struct Press {
-    key: Key,
-    at_ns: i64,
+pub struct Press {
+    /// What.
+    pub key: Key,
+    /// CLOCK_MONOTONIC.
+    pub at_ns: i64,
 }
 
 impl Keys {
@@ -90,7 +94,8 @@ impl Keys {
         fill_cache(&cluster, &room, "ann")?;
         fill_cache(&cluster, &room, "bob")?;
         cluster.jam(&["play", &room])?;
-        let card = self.card.clone().map_or(Card::Virtual, Card::Alsa);
+        let card =
+            self.card.clone().map_or(Card::Virtual, |library| Card::Alsa { library, ppm: 0 });
         let join = |user: &str| {
             let mut join = cluster.command(user);
             join.args(["--connect-to", &detours, "join", &room, "--trace"]);
@@ -220,7 +225,7 @@ fn judge(pressed: &[Press], ann: &Heard, bob: &Heard, output: Output) {
 }
 
 /// When a listener heard a key, before the next one was pressed.
-fn heard_at(heard: &Heard, press: &Press, until_ns: i64) -> Option<i64> {
+pub fn heard_at(heard: &Heard, press: &Press, until_ns: i64) -> Option<i64> {
     let is_due = |at_ns: &i64| (press.at_ns..until_ns).contains(at_ns);
     let pauses = heard.holes().map(|(from, to)| (heard.instant(from), heard.instant(to)));
     let mut pauses = pauses.filter(|(from_ns, to_ns)| to_ns - from_ns > PAUSE_NS);
