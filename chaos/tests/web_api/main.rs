@@ -1,0 +1,88 @@
+//! The web API of real nodes, without a browser: what a page does, and what somebody else might try.
+
+mod doors;
+mod site;
+mod songs;
+
+use anyhow::{Context, Result};
+use jam_chaos::cluster::wait_until;
+use serde_json::json;
+
+use self::site::{SONG, Site};
+
+const SESSION: &str = "00112233445566778899aabbccddeeff";
+
+#[test]
+fn a_command_that_is_repeated_at_another_node_is_applied_once() -> Result<()> {
+    let mut site = Site::start(3, &[])?;
+    let guest = site.enter("Sam", "guest")?;
+    let track = site.host("add", &[SONG])?["track"].clone();
+    let add = json!({"type": "command", "session": SESSION, "number": 1, "command": {"kind": "enqueue", "track": track}});
+    let leader = site.cluster.wait_for_leader()?;
+    let mut first = site.socket(leader, "/web/room", &guest.token)?;
+    assert_eq!(first.until("you")?["may"], json!(["add", "vote", "edit_own"]));
+    first.ask(&json!({"type": "open", "session": SESSION}))?;
+    let answer = first.ask(&add)?;
+    assert_eq!(answer["entry"], 2, "{answer}");
+
+    site.cluster.kill(leader)?;
+    let mut second = site.socket(leader % 3 + 1, "/web/room", &guest.token)?;
+    assert_eq!(second.ask(&add)?, answer);
+    let skip = json!({"type": "command", "session": SESSION, "number": 2, "command": {"kind": "skip", "entry": 1}});
+    let refusal = second.ask(&skip)?["error"].clone();
+    assert_eq!((&refusal["code"], &refusal["outcome"]), (&json!("not_allowed"), &json!("refused")));
+    let room = site.socket(leader % 3 + 1, "/web/room", &guest.token)?.until("room")?;
+    assert_eq!(
+        (&room["entries_total"], &room["entries"][1]["added_by"]["name"]),
+        (&json!(2), &json!("Sam"))
+    );
+    Ok(())
+}
+
+#[test]
+fn a_page_on_a_follower_keeps_its_room_playing() -> Result<()> {
+    keeps_playing(&["--pause-idle-ms=4000"], 12)
+}
+
+#[test]
+#[ignore = "takes six minutes: scripts/test --web"]
+fn a_page_on_a_follower_keeps_its_room_playing_for_five_minutes() -> Result<()> {
+    keeps_playing(&[], 300)
+}
+
+/// A room that only a page hears plays for `secs`, and pauses once the page has left.
+fn keeps_playing(flags: &[&str], secs: i64) -> Result<()> {
+    let mut site = Site::start(3, flags)?;
+    let guest = site.enter("Sam", "guest")?;
+    site.host("add", &[SONG])?;
+    site.host("repeat", &["all"])?;
+    site.host("play", &[])?;
+    let follower = site.cluster.wait_for_leader()? % 3 + 1;
+    let (mut room, mut time) = (
+        site.socket(follower, "/web/room", &guest.token)?,
+        site.socket(follower, "/web/time", &guest.token)?,
+    );
+    let (mut began_ns, mut here) = (None, json!(null));
+    loop {
+        time.send(
+            &json!({"type": "report", "device": "phone", "state": "playing", "bound_ns": 700_000}),
+        )?;
+        time.send(&json!({"type": "probe", "seq": 1}))?;
+        let now_ns = time.until("time")?["sent_ns"].as_i64().context("an instant")?;
+        if now_ns - *began_ns.get_or_insert(now_ns) > secs * 1_000_000_000 {
+            break;
+        }
+        // Something comes each second.
+        here = Some(room.next()?).filter(|message| message["type"] == "here").unwrap_or(here);
+    }
+    let status = site.host("status", &[])?;
+    assert_eq!(
+        (&status["playing"], &status["listeners"][0]["user"]),
+        (&json!(true), &json!("Sam")),
+        "{status}"
+    );
+    let sam = json!({"user": "Sam", "device": "phone", "state": "playing", "bound_ns": 1_000_000});
+    assert_eq!(here["listeners"], json!([sam]));
+    drop(time);
+    wait_until("the pause", || Ok((site.host("status", &[])?["playing"] == false).then_some(())))
+}

@@ -1,0 +1,85 @@
+// Drives the page's pure modules for the tests beside this file.
+
+import { Clock } from '../../../client/web/sound/clock.js';
+import { ClockFilter, sharedAt } from '../../../client/web/sound/filter.js';
+import { Scheduler } from '../../../client/web/sound/scheduler.js';
+import { StampLine } from '../../../client/web/sound/stamps.js';
+import { positionAt, spanAt } from '../../../client/web/sound/timeline.js';
+
+/** After each burst: shared time a second later, and its bound. */
+export function filter(bursts) {
+  const filter = new ClockFilter();
+  return bursts.map((burst) => {
+    filter.observe(burst);
+    const { map, boundNs } = filter.estimate(burst[0].sentNs + 1e9);
+    return [map.sharedNs, boundNs];
+  });
+}
+
+/** At each turn, while music plays: the time that is played by, its bound, and how often it has stepped. */
+export function clock(turns) {
+  const clock = new Clock(5_000);
+  return turns.map(({ localNs, burst, epoch, nodeBoundNs }) => {
+    if (burst) clock.observe(burst, epoch, nodeBoundNs);
+    clock.steer(localNs, true);
+    return [sharedAt(clock.map, localNs), clock.boundNs(localNs), clock.steps];
+  });
+}
+
+/** After each stamp: when the output's clock is half a second further. */
+export function stamps(stamps) {
+  const line = new StampLine();
+  return stamps.map(([outputNs, localNs]) => (line.add(outputNs, localNs), line.localAt(outputNs + 0.5e9)));
+}
+
+/** At each instant: the entry, and its frame. */
+export function frames({ spans, instants }) {
+  return instants.map((ns) => {
+    const span = spanAt(spans, ns);
+    return span?.song ? [span.song.entry, Math.floor((positionAt(span, ns) * span.song.sample_rate) / 1e9)] : null;
+  });
+}
+
+/** What a sound card gets. Each song is a sine of `hz`, and each turn says what the page knows by then. */
+export function play({ rate, length, hz, turns }) {
+  const buffers = [];
+  let earliest = 0;
+  const scheduler = new Scheduler({
+    rate,
+    earliest: () => earliest,
+    play(from, [samples]) {
+      if (from < earliest) throw new Error(`frame ${from} is past`);
+      const buffer = { from, samples, fadesFrom: Infinity, fade: 1 };
+      buffers.push(buffer);
+      return {
+        stop: () => buffers.splice(buffers.indexOf(buffer), 1),
+        fadeOut: (fadesFrom, fade) => fadesFrom < buffer.fadesFrom && Object.assign(buffer, { fadesFrom, fade }),
+      };
+    },
+  });
+  let spans = [];
+  for (const turn of turns) {
+    [earliest, spans] = [turn.earliest, turn.spans ?? spans];
+    while (scheduler.turn(spans, sines(hz, turn.version), turn.line, 0.75));
+  }
+  const sound = new Array(length).fill(0);
+  for (const { from, samples, fadesFrom, fade } of buffers) {
+    samples.forEach((sample, n) => {
+      if (from + n < length) sound[from + n] += sample * Math.max(0, Math.min(1, 1 - (from + n - fadesFrom) / fade));
+    });
+  }
+  return sound;
+}
+
+/** Without a version, nothing is here. */
+function sines(hz, version) {
+  return {
+    read({ sample_rate: sampleRate, frames }, fromNs, toNs) {
+      const first = Math.floor((fromNs * sampleRate) / 1e9) - 40;
+      const sine = (frame) => (frame >= 0 && frame < frames ? Math.cos((2 * Math.PI * hz * frame) / sampleRate) : 0);
+      const length = Math.ceil((toNs * sampleRate) / 1e9) + 40 - first;
+      const samples = Float32Array.from({ length }, (_, n) => sine(first + n));
+      return version ? { sampleRate, first, channels: [samples, samples], version } : null;
+    },
+  };
+}
