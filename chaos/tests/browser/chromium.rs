@@ -1,0 +1,142 @@
+//! A headless Chromium with one page, which plays on a sound card that records.
+
+use std::fs::{self, File};
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+use anyhow::{Context, Result};
+use chromiumoxide::{Browser, Page};
+use futures_util::StreamExt;
+use jam_chaos::alignment::Recording;
+use jam_chaos::card::Card;
+use jam_chaos::cluster::{monotonic_ns, wait_until};
+use rustix::process::{Pid, Signal, geteuid, kill_process_group};
+use serde_json::Value;
+use tokio::runtime::Runtime;
+
+/// A name of this machine on which a page is as insecure as on a LAN.
+pub const INSECURE_HOST: &str = "jam.example";
+
+const FLAGS: [&str; 12] = [
+    "--headless",
+    "--disable-gpu",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+    "--no-first-run",
+    "--password-store=basic",
+    "--remote-debugging-port=0",
+    "--window-size=500,900",
+    // The card is a plugin that writes files, which Chromium's sandbox for sound forbids.
+    "--disable-features=AudioServiceSandbox,AudioServiceOutOfProcess",
+    "--alsa-output-device=default",
+    // No other name is looked up.
+    "--host-resolver-rules=MAP jam.example 127.0.0.1,MAP * ~NOTFOUND,EXCLUDE 127.0.0.1",
+];
+
+/// A browser. It is killed when this is dropped.
+pub struct Chromium {
+    /// Its processes are one group.
+    pub process: Group,
+    pub runtime: Runtime,
+    pub page: Page,
+    card: Card,
+    wav: PathBuf,
+    browser: Browser,
+}
+
+pub struct Group(pub Child);
+
+impl Drop for Group {
+    fn drop(&mut self) {
+        // It may have ended by itself; either way it is gone.
+        let _ = kill_process_group(Pid::from_child(&self.0), Signal::KILL);
+        let _ = self.0.wait();
+    }
+}
+
+impl Chromium {
+    /// Starts one whose files lie in `dir`, and loads a link.
+    pub fn open(dir: &Path, name: &str, card: Card, link: &str) -> Result<Self> {
+        let (profile, wav) = (dir.join(format!("{name}-profile")), dir.join(format!("{name}.wav")));
+        let mut command = Command::new("chromium");
+        command.args(FLAGS).arg(format!("--user-data-dir={}", profile.display()));
+        command.args(geteuid().is_root().then_some("--no-sandbox")).arg("about:blank");
+        command
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(File::create(wav.with_extension("log"))?);
+        card.plug_into(&mut command, &wav)?;
+        let process = Group(command.process_group(0).spawn().context("can't start chromium")?);
+        let url = wait_until("Chromium's port", || {
+            let text = fs::read_to_string(profile.join("DevToolsActivePort")).unwrap_or_default();
+            Ok(text.split_once('\n').map(|(port, path)| format!("ws://127.0.0.1:{port}{path}")))
+        })?;
+        let runtime = Runtime::new()?;
+        let (browser, mut events) = runtime.block_on(Browser::connect(url))?;
+        runtime.spawn(async move { while events.next().await.is_some() {} });
+        let page = runtime.block_on(browser.new_page(link))?;
+        let chromium = Self { process, runtime, page, card, wav, browser };
+        chromium.wait_for_text("come-in", "Listen")?;
+        Ok(chromium)
+    }
+
+    /// Types a name and taps. Returns the instant of the tap, once the page plays.
+    pub fn come_in(&self, name: &str) -> Result<i64> {
+        self.run(&format!("document.getElementById('name').value = '{name}'"))?;
+        let tapped_ns = self.tap("come-in")?;
+        self.wait_for_text("step", "In step")?;
+        Ok(tapped_ns)
+    }
+
+    /// Clicks an element as a person does. Returns the instant that the browser has stamped on the click.
+    pub fn tap(&self, id: &str) -> Result<i64> {
+        self.run("addEventListener('click', (event) => (window.tappedMs = event.timeStamp), { once: true })")?;
+        self.runtime.block_on(async {
+            self.page.find_element(format!("#{id}")).await?.click().await.map(drop)
+        })?;
+        // The page reads its clock after this, so the instant comes out too early, if anything.
+        let read = |_| {
+            let now_ns = monotonic_ns();
+            let since_ms =
+                self.run("performance.now() - window.tappedMs")?.as_f64().context("a click")?;
+            Ok(now_ns - (since_ms * 1e6) as i64)
+        };
+        (0..3).map(read).try_fold(i64::MIN, |best, read: Result<i64>| Ok(best.max(read?)))
+    }
+
+    /// Puts another tab in front of the page while `meanwhile` runs.
+    pub fn hide<T>(&self, meanwhile: impl FnOnce() -> Result<T>) -> Result<T> {
+        let front = self.runtime.block_on(self.browser.new_page("about:blank"))?;
+        self.runtime.block_on(front.bring_to_front())?;
+        wait_until("the page to be hidden", || {
+            Ok((self.run("document.hidden")? == true).then_some(()))
+        })?;
+        let result = meanwhile()?;
+        self.runtime.block_on(self.page.bring_to_front())?;
+        Ok(result)
+    }
+
+    /// The value of an expression in the page.
+    pub fn run(&self, script: &str) -> Result<Value> {
+        let result = self.runtime.block_on(self.page.evaluate(script))?;
+        Ok(result.value().cloned().unwrap_or_default())
+    }
+
+    /// Waits until an element says something.
+    pub fn wait_for_text(&self, id: &str, text: &str) -> Result<()> {
+        let says = format!("document.getElementById('{id}')?.textContent.includes({text:?})");
+        // While it loads, a page answers with errors.
+        let waited = wait_until(&format!("#{id} to say {text}"), || {
+            Ok(self.run(&says).is_ok_and(|says| says == true).then_some(()))
+        });
+        waited.with_context(|| format!("the page says {:?}", self.run("document.body.innerText")))
+    }
+
+    /// Ends it. Returns what it played, and when its card had run dry.
+    pub fn close(self) -> Result<(Recording, Vec<i64>)> {
+        drop(self.process);
+        Ok((self.card.recording(&self.wav)?, Card::underruns(&self.wav)?))
+    }
+}

@@ -1,0 +1,183 @@
+//! The page in a real Chromium beside a `jam join`, judged by what both played.
+
+mod chromium;
+mod party;
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+use chromiumoxide::cdp::browser_protocol::dom::SetFileInputFilesParams;
+use jam_chaos::alignment::{Heard, Recording, listen};
+use jam_chaos::card::Card;
+use jam_chaos::cluster::{JoinProcess, monotonic_ns, wait_until};
+use jam_chaos::promises::sound::broken;
+use jam_chaos::stall_detector::{StallDetector, Stalls};
+use jam_ear::skew::{common_span, skew_where};
+
+use self::chromium::{Chromium, INSECURE_HOST};
+use self::party::Party;
+
+/// Builds are not optimised and the machine is shared, so this is what can't be heard. `scripts/bench web` has the figures.
+const SKEW_P50_MAX_NS: i64 = 1_000_000;
+/// A break of the page is a command's if `jam join` has one so near. On a busy machine a page hears a command late.
+const SAME_BREAK_NS: i64 = 500_000_000;
+/// From before a card runs dry until the page is in step again.
+const AROUND_UNDERRUN_NS: i64 = 700_000_000;
+/// While it finds the time, a page may step.
+const SETTLING_NS: i64 = 3_000_000_000;
+/// A millisecond.
+const BLEMISH_FRAMES: usize = 48;
+/// A title that would do something if it were taken for markup.
+const HOSTILE: &str = "<img src=x onerror=document.title=1>";
+
+#[test]
+fn two_phones_hear_what_jam_join_hears() -> Result<()> {
+    if Command::new("chromium").arg("--version").output().is_err() {
+        eprintln!("not run here: the page in a browser, which takes chromium");
+        return Ok(());
+    }
+    let mut dir = tempfile::tempdir()?;
+    dir.disable_cleanup(true);
+    println!("if this fails, the recordings stay in {}", dir.path().display());
+    let (library, mut party) = (build_card(dir.path())?, Party::start(dir.path())?);
+    for name in ["first", "second"] {
+        let song = party.compose(name, 100.0)?;
+        party.host("add", &[&song])?;
+    }
+    party.host("play", &[])?;
+    party.wait_for_renditions()?;
+    let leader = party.cluster.wait_for_leader()?;
+    let [own, third] = [leader % 3 + 1, (leader + 1) % 3 + 1];
+    let open = |name, ppm, link: &str| {
+        Chromium::open(dir.path(), name, Card::Alsa { library: library.clone(), ppm }, link)
+    };
+    let secure = open("secure", 80, &party.link(own, "guest")?)?;
+    let plain = open("plain", -80, &party.link(third, "dj")?.replace("127.0.0.1", INSECURE_HOST))?;
+
+    let stalls = StallDetector::start();
+    let mut ann = party.cluster.listen("ann", &party.room, 0)?;
+    secure.come_in("Sam")?;
+    plain.come_in("Pat")?;
+    secure.wait_for_text("listeners", "Pat")?;
+    ann.play_on(4.0)?;
+    assert_eq!((fetched(&secure, "/320/")?, fetched(&secure, "/pcm")?), (true, false));
+    assert_eq!((plain.run("isSecureContext")?, fetched(&plain, "/pcm")?), (false.into(), true));
+
+    secure.hide(|| lose_nodes(&mut party, &mut ann, [leader, own]))?;
+    command(&mut party, &mut ann, &secure, &plain)?;
+    let ended_ns = monotonic_ns();
+    ann.play_on(0.5)?;
+
+    let (pages, wav) = ([("Opus", secure.close()?), ("PCM", plain.close()?)], ann.wav.clone());
+    ann.leave()?;
+    let (stalls, reference) = (stalls.stop(), party.reference()?);
+    drop(party);
+    let ann = listen(&reference, Recording::open(&wav)?);
+    for (name, (recording, underruns)) in pages {
+        let mut heard = listen(&reference, recording);
+        // The ear takes the best that Opus does for the song itself, and then hears a moment that is a little worse.
+        heard.damage.retain(|wrong| name == "PCM" || wrong.frames > BLEMISH_FRAMES);
+        judge(&heard, &underruns, &ann, &stalls, ended_ns).context(name)?;
+    }
+    Ok(dir.close()?)
+}
+
+/// Kills one node after the other, and brings each back.
+fn lose_nodes(party: &mut Party, ann: &mut JoinProcess, nodes: [usize; 2]) -> Result<()> {
+    for node in nodes {
+        party.cluster.kill(node)?;
+        party.cluster.wait_for_leader()?;
+        ann.play_on(3.0)?;
+        party.cluster.start_node(node)?;
+        party.cluster.wait_for_all()?;
+    }
+    Ok(())
+}
+
+/// The DJ skips and pauses. The guest adds a file, and both vote so that it plays.
+fn command(
+    party: &mut Party,
+    ann: &mut JoinProcess,
+    guest: &Chromium,
+    dj: &Chromium,
+) -> Result<()> {
+    dj.tap("skip")?;
+    guest.wait_for_text("title", "second")?;
+    ann.play_on(2.0)?;
+    dj.tap("toggle")?;
+    guest.wait_for_text("step", "Paused")?;
+    dj.wait_for_text("step", "Paused")?;
+    dj.tap("toggle")?;
+    ann.play_on(2.0)?;
+
+    let file = party.compose(HOSTILE, 30.0)?;
+    guest.runtime.block_on(async {
+        let input = guest.page.find_element("#files").await?.backend_node_id;
+        let mut chosen = SetFileInputFilesParams::new(vec![file]);
+        chosen.backend_node_id = Some(input);
+        guest.page.execute(chosen).await
+    })?;
+    dj.wait_for_text("queue", HOSTILE)?;
+    assert_eq!(dj.run("document.querySelectorAll('#queue img').length")?, 0);
+    guest.tap("vote")?;
+    guest.wait_for_text("vote", "1 of")?;
+    // A new leader does not know yet how many listen, and skips nothing.
+    wait_until("the second vote to be enough", || {
+        party.cluster.command("ann").args(["vote", &party.room, "--entry=2"]).output()?;
+        Ok((party.host("status", &[])?["entry"] == 3).then_some(()))
+    })?;
+    guest.wait_for_text("title", HOSTILE)?;
+    ann.play_on(3.0)
+}
+
+/// A page heard all songs in step with `jam join`, and no break that `jam join` did not.
+fn judge(
+    page: &Heard,
+    underruns: &[i64],
+    ann: &Heard,
+    stalls: &Stalls,
+    until_ns: i64,
+) -> Result<()> {
+    let is_excused = |at_ns: i64| {
+        stalls.explain(at_ns)
+            || underruns.iter().any(|dry| (dry - at_ns).abs() < AROUND_UNDERRUN_NS)
+    };
+    let (from_ns, _) = common_span(&[page, ann]).context("they never played together")?;
+    let mut songs: Vec<usize> = page.sequence().iter().map(|place| place.song).collect();
+    songs.dedup();
+    ensure!(songs == [0, 1, 2], "it played the songs {songs:?}");
+
+    let Some(skew) = skew_where(page, ann, from_ns, until_ns, |at_ns| !is_excused(at_ns)) else {
+        eprintln!("not judged: this machine stood still, or its cards ran dry, all the time");
+        return Ok(());
+    };
+    println!("{skew:?}, {} underruns, {} stalls", underruns.len(), stalls.count());
+    ensure!(skew.p50_ns < SKEW_P50_MAX_NS, "{skew:?}");
+    let commands = broken(ann, 0);
+    let mut faults = broken(page, from_ns);
+    faults.retain(|fault| {
+        (from_ns + SETTLING_NS..until_ns).contains(&fault.at_ns)
+            && !is_excused(fault.at_ns)
+            && commands.iter().all(|command| (command.at_ns - fault.at_ns).abs() > SAME_BREAK_NS)
+    });
+    ensure!(faults.is_empty(), "{faults:#?}");
+    Ok(())
+}
+
+/// Whether a page has fetched something with this in its address.
+fn fetched(page: &Chromium, part: &str) -> Result<bool> {
+    let script = format!(
+        "performance.getEntriesByType('resource').some((it) => it.name.includes('{part}'))"
+    );
+    Ok(page.run(&script)? == true)
+}
+
+fn build_card(dir: &Path) -> Result<PathBuf> {
+    let (source, library) =
+        (concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/card.c"), dir.join("card.so"));
+    let mut cc = Command::new("cc");
+    cc.args(["-O2", "-shared", "-fPIC", "-DPIC", source, "-lasound", "-o"]).arg(&library);
+    ensure!(cc.status()?.success(), "the sound card does not compile");
+    Ok(library)
+}
