@@ -15,6 +15,7 @@ mod digest;
 mod heard;
 mod hex;
 mod login;
+mod page_room;
 mod read;
 mod show;
 mod words;
@@ -26,6 +27,7 @@ pub use attempt::Attempt;
 pub use digest::Digest;
 pub use heard::{ListenerSample, Sound, Stretch};
 pub use login::LoginStep;
+pub use page_room::{PageEntry, PageRoom, PageSpan};
 pub use read::{HistoryError, Reader};
 pub(crate) use show::reply_text;
 pub(crate) use words::{Voting, command_name};
@@ -329,6 +331,8 @@ pub enum Got {
         /// The node's last log index applied.
         applied: u64,
     },
+    /// The message `room` of a web page's socket.
+    Page(PageRoom),
 }
 
 /// What a node said of shared time. It was true somewhen between `asked_ns` and the record's time.

@@ -34,6 +34,7 @@ pub mod linearizable;
 pub mod logins;
 mod operations;
 pub mod order;
+mod page_rooms;
 pub mod progress;
 pub mod replay;
 pub mod rules;

@@ -238,6 +238,7 @@ impl fmt::Display for Got {
             Self::Progress { revision, applied } => {
                 write!(out, "a mark: revision {revision}, all up to log index {applied}")
             }
+            Self::Page(room) => write!(out, "the room for a page, at revision {}", room.revision),
         }
     }
 }

@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 use jam_proto::wire::v1::{Event, RoomSnapshot};
 use prost::Message;
 
+use super::page_rooms::Folded;
 use super::replay::{Replay, RoomReplay};
 use super::verdict::{Findings, Verdict};
-use crate::history::{Digest, Got, Hex, History, What};
+use crate::history::{Digest, Got, Hex, History, PageRoom, What};
 
 /// Judges a history; `replay` is of the same one.
 pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
@@ -28,6 +29,7 @@ pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
                     room: replay.room(room).unwrap_or(&unknown),
                     have: *after,
                     last: record,
+                    folded: Folded::default(),
                 };
                 let before = watchers.remove(watcher).map(|before| (before.have, before.last));
                 let (have, since) = before.or(left.remove(watcher)).unwrap_or((0, record));
@@ -68,6 +70,8 @@ struct Stream<'a> {
     have: u64,
     /// The record that led to it.
     last: usize,
+    /// Of a web page.
+    folded: Folded,
 }
 
 impl Stream<'_> {
@@ -77,6 +81,7 @@ impl Stream<'_> {
             Got::Snapshot(bytes) => self.snapshot(bytes, record, found),
             Got::Events(events) => self.events(events, record, found),
             Got::Progress { revision, applied } => self.mark(*revision, *applied, record, found),
+            Got::Page(room) => self.page(room, record, found),
         }
     }
 
@@ -105,6 +110,21 @@ impl Stream<'_> {
         {
             let what = format!("its snapshot is not what the room was at revision {revision}");
             self.broken(&what, record, found);
+        }
+        (self.have, self.last) = (revision, record);
+    }
+
+    /// A page may skip revisions, and gets one again when a song has ended.
+    fn page(&mut self, sent: &PageRoom, record: usize, found: &mut Findings) {
+        let revision = sent.revision;
+        if revision < self.have {
+            let what = format!("its room goes back to revision {revision} from {}", self.have);
+            return self.broken(&what, record, found);
+        }
+        if self.known(revision)
+            && let Some(fault) = self.folded.fault(self.room, sent)
+        {
+            self.broken(&format!("at revision {revision}, {fault}"), record, found);
         }
         (self.have, self.last) = (revision, record);
     }

@@ -122,7 +122,8 @@ fn populate(
         let (life, context, world) = (lives.get(), seen.clone(), watch.world());
         sim_hosts.start(WATCH, async move {
             let watcher = |number| Watcher::new(number, life, &world, context.clone()).run();
-            join_all((1..=WATCHERS).map(watcher)).await;
+            let page = Watcher::page(WATCHERS + 1, life, &world, context.clone()).run();
+            join(join_all((1..=WATCHERS).map(watcher)), page).await;
         })
     })?;
     for machine in guests {

@@ -13,6 +13,7 @@ use tonic::Streaming;
 use super::{Nodes, WorkloadContext};
 use crate::history::{Got, Hex, What};
 use crate::seed::Stream;
+use crate::web_socket::WebSocket;
 
 /// A node says something about each second.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -27,6 +28,8 @@ pub struct Watcher {
     /// Goes on where it was, or begins anew each time.
     resumes: bool,
     revision: u64,
+    /// Of one that watches as a web page does, and not by gRPC.
+    page: Option<World>,
 }
 
 impl Watcher {
@@ -35,7 +38,12 @@ impl Watcher {
         let mut draws = Stream::new(context.seed, &format!("watcher {id}, life {life}"));
         let nodes = Nodes::of(world, &context, &mut draws);
         let resumes = !draws.one_in(4);
-        Self { id, context, nodes, draws, resumes, revision: 0 }
+        Self { id, context, nodes, draws, resumes, revision: 0, page: None }
+    }
+
+    /// One that watches as a web page does.
+    pub fn page(id: u64, life: u32, world: &World, context: WorkloadContext) -> Self {
+        Self { resumes: false, page: Some(world.clone()), ..Self::new(id, life, world, context) }
     }
 
     /// Watches for ever.
@@ -46,13 +54,11 @@ impl Watcher {
             let (watcher, node) = (self.id, self.nodes.place());
             let code = room.as_str().to_owned();
             self.context.recorder.note(What::Watch { watcher, node, room: code.clone(), after });
-            let request =
-                wire::WatchRequest { cluster_id: Vec::new(), room: code, after_revision: after };
-            let mut rooms = RoomsClient::new(self.nodes.current());
-            let why = match timeout(FIRST_ANSWER_TIMEOUT, rooms.watch(request)).await {
-                Ok(Ok(stream)) => self.follow(stream.into_inner()).await,
-                Ok(Err(status)) => status.message().to_owned(),
-                Err(_) => "no answer".to_owned(),
+            let why = match self.page.clone() {
+                Some(world) => {
+                    self.follow_as_page(&world, &code).await.unwrap_or_else(|why| why.to_string())
+                }
+                None => self.watch(code, after).await,
             };
             self.context.recorder.note(What::WatchEnded { watcher, why });
             self.nodes.go_on();
@@ -60,12 +66,46 @@ impl Watcher {
         }
     }
 
+    /// Whether it still stays with its node. Some leave a healthy one, too, but not in the end: by then all must have everything.
+    fn stay(&mut self) -> impl Fn() -> bool + use<> {
+        let (context, wait_ms) = (self.context.clone(), self.draws.below(20_000) + 2_000);
+        let until_ns = context.recorder.now_ns() + wait_ms as i64 * 1_000_000;
+        move || !(until_ns..context.healed_ns).contains(&context.recorder.now_ns())
+    }
+
+    async fn follow_as_page(&mut self, world: &World, code: &str) -> anyhow::Result<String> {
+        let address = &self.context.addresses[self.nodes.place() as usize - 1];
+        let opening = async {
+            WebSocket::open(world, address, "/web/room").await?.hello(code, "", "page").await
+        };
+        let (mut socket, stays) = (timeout(FIRST_ANSWER_TIMEOUT, opening).await??, self.stay());
+        while stays() {
+            let message = timeout(SILENCE_TIMEOUT, socket.next()).await??;
+            match message["type"].as_str() {
+                Some("room") => {
+                    let got = Got::Page(serde_json::from_value(message)?);
+                    self.context.recorder.note(What::Watched { watcher: self.id, got });
+                }
+                Some("bye") => return Ok(message["error"]["message"].to_string()),
+                _ => {}
+            }
+        }
+        Ok("it had enough".to_owned())
+    }
+
+    async fn watch(&mut self, room: String, after_revision: u64) -> String {
+        let request = wire::WatchRequest { cluster_id: Vec::new(), room, after_revision };
+        let mut rooms = RoomsClient::new(self.nodes.current());
+        match timeout(FIRST_ANSWER_TIMEOUT, rooms.watch(request)).await {
+            Ok(Ok(stream)) => self.follow(stream.into_inner()).await,
+            Ok(Err(status)) => status.message().to_owned(),
+            Err(_) => "no answer".to_owned(),
+        }
+    }
+
     async fn follow(&mut self, mut stream: Streaming<wire::WatchMessage>) -> String {
-        let wait_ms = self.draws.below(20_000) + 2_000;
-        let until_ns = self.context.recorder.now_ns() + wait_ms as i64 * 1_000_000;
-        // Some leave a healthy node, too, but not in the end: by then all must have everything.
-        let stays = |now_ns: i64| now_ns < until_ns || now_ns >= self.context.healed_ns;
-        while stays(self.context.recorder.now_ns()) {
+        let stays = self.stay();
+        while stays() {
             let message = match timeout(SILENCE_TIMEOUT, stream.message()).await {
                 Ok(Ok(Some(message))) => message,
                 Ok(Ok(None)) => return "the node ended it".to_owned(),

@@ -217,6 +217,7 @@ fn revision(got: &Got) -> u64 {
             .and_then(|event| Event::decode(event.0.as_slice()).ok())
             .map_or(0, |event| event.revision),
         Got::Progress { revision, .. } => *revision,
+        Got::Page(room) => room.revision,
     }
 }
 

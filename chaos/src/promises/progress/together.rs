@@ -148,6 +148,7 @@ fn revision_of(got: &Got) -> u64 {
             last.map_or(0, |event| event.revision)
         }
         Got::Progress { revision, .. } => *revision,
+        Got::Page(room) => room.revision,
     }
 }
 

@@ -1,0 +1,49 @@
+//! What a history keeps of the room that a node sends to a web page.
+
+use jam_proto::room::Span;
+use serde::{Deserialize, Serialize};
+
+/// The parts of the message `room` that a page plays and shows by. It is read from that message.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PageRoom {
+    /// The room's.
+    pub revision: u64,
+    /// What sounds from a moment ago on.
+    pub spans: Vec<PageSpan>,
+    /// The head of the queue.
+    pub entries: Vec<PageEntry>,
+}
+
+/// As [`Span`], in nanoseconds.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PageSpan {
+    /// When it begins; 0: since ever.
+    pub from_ns: i64,
+    /// When it ends.
+    pub until_ns: Option<i64>,
+    /// Whether the clock runs.
+    pub playing: bool,
+    /// In the song, at its begin.
+    pub position_ns: i64,
+    /// What is current.
+    pub song: Option<PageEntry>,
+}
+
+/// An entry, by its id.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PageEntry {
+    /// The id.
+    pub entry: u64,
+}
+
+impl From<Span> for PageSpan {
+    fn from(span: Span) -> Self {
+        Self {
+            from_ns: span.from.as_nanos().max(0),
+            until_ns: span.until.map(|until| until.as_nanos()),
+            playing: span.playing,
+            position_ns: span.position.as_nanos(),
+            song: span.entry.map(|entry| PageEntry { entry: entry.id.0 }),
+        }
+    }
+}
