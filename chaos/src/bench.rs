@@ -4,8 +4,8 @@
 //! spread, and the command that repeats it stands beside it in `docs/benchmarks.md`. Load on a cluster, and other
 //! systems beside it, come from a harness of their own, which `scripts/bench` calls; what it needs from Jam is here.
 
-mod curves;
-mod keys;
+pub mod curves;
+pub mod keys;
 mod leader;
 mod listeners;
 mod prepare;

@@ -10,11 +10,11 @@ mod load;
 mod long;
 mod people;
 mod plot;
-mod spread;
+pub mod spread;
 mod stage;
 mod steady;
 mod tls;
-mod usage;
+pub mod usage;
 
 use crate::output::Output;
 
