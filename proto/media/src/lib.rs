@@ -69,6 +69,7 @@ pub use early::inspect_early;
 pub use filter::Filter;
 pub use inspect::{Limits, SongInfo, inspect};
 pub use loudness::Loudness;
+pub use picture::square_pixels;
 pub use refusal::Refusal;
 pub use render::{LADDER_KBPS, RENDITION_RATE, render, rendition_frames};
 pub use segments::{

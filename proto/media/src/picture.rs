@@ -1,4 +1,4 @@
-//! Makes a large picture small enough to be a cover.
+//! Makes a large picture small enough to be a cover, and a cover small enough for a terminal.
 
 use std::io::Cursor;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -22,12 +22,23 @@ const QUALITY: u8 = 85;
 /// The picture as a JPEG of at most `bytes_max`; none if it does not decode, or is too large for that. Of a moving
 /// picture it is the first frame. What is transparent becomes white.
 pub(crate) fn scaled(bytes: &[u8], bytes_max: usize) -> Option<Box<[u8]>> {
-    // Strangers send these bytes. A song with a picture that its decoder falls over is a song without one.
-    catch_unwind(AssertUnwindSafe(|| decoded(bytes).and_then(|image| fitting(image, bytes_max))))
-        .unwrap_or(None)
+    guarded(|| fitting(decoded(bytes, SIDE_MAX)?, bytes_max))
 }
 
-fn decoded(bytes: &[u8]) -> Option<RgbImage> {
+/// The picture as a square of `side` by `side` pixels: red, green and blue, row by row. `None` if it does not decode.
+pub fn square_pixels(bytes: &[u8], side: u32) -> Option<Vec<[u8; 3]>> {
+    guarded(|| {
+        let square = thumbnail(&decoded(bytes, side)?, side, side);
+        Some(square.pixels().map(|pixel| pixel.0).collect())
+    })
+}
+
+/// Strangers send pictures. A song with a picture that its decoder falls over is a song without one.
+fn guarded<T>(work: impl FnOnce() -> Option<T>) -> Option<T> {
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or(None)
+}
+
+fn decoded(bytes: &[u8], side_max: u32) -> Option<RgbImage> {
     let mut reader = ImageReader::new(Cursor::new(bytes)).with_guessed_format().ok()?;
     let mut limits = Limits::no_limits();
     limits.max_alloc = Some(DECODED_BYTES_MAX);
@@ -41,7 +52,7 @@ fn decoded(bytes: &[u8]) -> Option<RgbImage> {
     }
     let turned = decoder.orientation().ok()?;
     let image = DynamicImage::from_decoder(decoder).ok()?;
-    let mut small = image.thumbnail(SIDE_MAX.min(width), SIDE_MAX.min(height));
+    let mut small = image.thumbnail(side_max.min(width), side_max.min(height));
     small.apply_orientation(turned);
     let small = small.into_rgba8();
     let (width, height) = small.dimensions();
@@ -112,6 +123,17 @@ mod tests {
                 assert!(off.max() < Some(24), "{format:?}: {found:?} at {x}");
             }
         }
+    }
+
+    #[test]
+    fn any_shape_becomes_a_square() {
+        for (width, height) in [(64, 32), (2, 2)] {
+            let pixels = square_pixels(&picture(width, height, ImageFormat::Png), 8);
+            let pixels = pixels.expect("it decodes");
+            assert_eq!((pixels.len(), pixels[63]), (64, [255; 3]));
+            assert!(pixels[0][0] >= 240 && pixels[0][1] < 16, "{:?}", pixels[0]);
+        }
+        assert_eq!(square_pixels(b"GIF89a", 8), None);
     }
 
     #[test]
