@@ -13,7 +13,8 @@ impl Program {
         self.complaint_about(error, command, std::env::args_os())
     }
 
-    fn complaint_about(
+    /// The same for another command line, which begins with the program's name.
+    pub fn complaint_about(
         &self,
         error: &Error,
         command: &Command,
