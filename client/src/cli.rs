@@ -18,6 +18,7 @@ pub use awaited::Awaited;
 use clap::parser::ValueSource;
 use clap::{Args, CommandFactory, FromArgMatches, Parser};
 pub use complete::complete_entries_by;
+pub use config_file::{Keys, ScreenTables, at_home};
 pub use entries::Entries;
 use jam_cli::{Program, is_json_asked_for, time_span};
 use jam_proto::ids::check_user_name;

@@ -21,6 +21,7 @@ mod wait;
 
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
 use jam_proto::room::{Room, Sounding};
@@ -32,10 +33,19 @@ use tokio::time::timeout;
 
 use crate::cli::{Options, Verb};
 use crate::error::{Failure, malformed};
+use crate::join::Commands;
 use crate::output::Output;
 use crate::target::Target;
 use crate::text;
 use edit::Editor;
+
+fn for_join() -> Commands {
+    Commands {
+        keys: key::edits,
+        submit: key::submit,
+        run: |options, verb| run(options, verb, options.output()).boxed_local(),
+    }
+}
 
 /// Does what the command line says.
 pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), Failure> {
@@ -50,7 +60,7 @@ pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), 
         Verb::Rooms(args) => rooms::list(options, &args, output).await,
         Verb::Add(args) => add::add(options, &args, output).await,
         Verb::Remove { words } => remove::remove(options, &words, output).await,
-        Verb::Join(args) => crate::join::join(options, args, key::edits, output).await,
+        Verb::Join(args) => crate::join::join(options, args, for_join(), output).await,
         Verb::Outputs { host } => crate::join::outputs(options, host.as_deref(), output),
         Verb::Calibrate(args) => crate::calibrate::run(options, args, output).await,
         Verb::Cluster(verb) => cluster::run(options, verb, output).await,

@@ -1,59 +1,43 @@
 //! `jam join`: listen, in a terminal.
 //!
-//! A [`Listener`] does it; here are the line that shows how it goes, the keys, and the signals that end it.
+//! A [`Listener`] does it. It has one of two faces: the full screen ([`tui`]), or lines ([`plain`]).
 
 mod controls;
 mod expelled;
 mod followed;
 pub(crate) mod keys;
 mod line;
+mod listening;
 mod notices;
 mod outage;
+mod plain;
 mod presence;
 pub(crate) mod screen;
 mod summary;
 mod sync;
+mod tui;
 mod unheard;
+mod volume;
 
-use std::time::Duration;
-
-use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::wire::v1 as wire;
 use serde_json::json;
-use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::Instant;
 
 use crate::audio::{self, OutputSpec, PlayerConfig, Trims};
 use crate::cli::{JoinArgs, Options};
 use crate::error::Failure;
 use crate::listener::{Listener, ListenerConfig};
-use crate::news::{News, Unheard};
 use crate::output::Output;
-use crate::reaction::meant_by_skip;
-use crate::signals::EndSignals;
 use crate::songs::disk::DiskCache;
 use crate::target::Target;
 use crate::text;
-use controls::Controls;
-pub use controls::{Edit, Pressed, Seen};
-use keys::Key;
+pub use controls::{Commands, Edit, Pressed, Seen, Submit};
 pub use keys::RoomKey;
-use line::LineView;
-use notices::Notices;
+use listening::Listening;
 pub(crate) use notices::{event_json, event_text};
-use screen::Screen;
-use summary::Summary;
-use sync::Sync;
-
-/// How often the line is drawn.
-const DRAW_EVERY: Duration = Duration::from_millis(200);
-const VOLUME_STEP: u8 = 5;
-/// How long the end waits for the last key that changes the room.
-const LAST_EDIT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How often programs are told how well it is in time.
-const SYNC_EVERY: Duration = Duration::from_secs(1);
+use plain::Plain;
+use tui::Tui;
 
 /// Lists the devices that `--output` takes.
 pub fn outputs(options: &Options, host: Option<&str>, output: Output) -> Result<(), Failure> {
@@ -75,16 +59,18 @@ pub fn outputs(options: &Options, host: Option<&str>, output: Output) -> Result<
     Ok(())
 }
 
-/// Listens until the time is over, a key or a signal ends it. `edits` does what keys ask of the room.
+/// Listens until the time is over, a key or a signal ends it.
 pub async fn join(
     options: &Options,
     args: JoinArgs,
-    edits: fn(&Options, Target) -> Edit<'_>,
+    commands: Commands,
     output: Output,
 ) -> Result<(), Failure> {
     let spec = OutputSpec::parse(args.output.as_deref().unwrap_or("default"));
     let spec = spec.map_err(|error| Failure::Usage(error.to_string()))?;
     let user = options.author()?;
+    let is_full = !args.headless && !args.plain && screen::can_be_full(output);
+    let settings = is_full.then(|| tui::Settings::read(&args)).transpose()?;
     let leave_at = args.stay.map(|stay| Instant::now() + stay);
     let cache_dir = options.cache_dir()?.join("songs");
     let cannot = |error| {
@@ -108,33 +94,20 @@ pub async fn join(
     })?;
 
     let mut tasks = JoinSet::new();
-    let mut listening = Listening {
-        here: presence::watch(listener.nodes().clone(), room.clone(), &mut tasks),
-        listener,
-        user,
-        notices: Notices::new(output.is_json()),
-        summary: Summary::default(),
-        volume: args.volume,
-        muted: false,
-        in_detail: false,
-        with_keys: false,
-        controls: Controls::new(edits(
-            options,
-            Target::new(options, cluster.clone(), room.clone()),
-        )),
-        unheard: None,
-        is_json: output.is_json(),
-        synced_at: None,
-        screen: Screen::open(output, args.headless),
+    let here = presence::watch(listener.nodes().clone(), room.clone(), &mut tasks);
+    let mut listening = Listening::new(listener, user, here, output.is_json());
+    let edited = Target::new(options, cluster.clone(), room.clone());
+    let ended = match settings {
+        Some(settings) => {
+            let tui = Tui::open(options, &args, settings, commands, edited, &listening);
+            listening.attend(tui, leave_at).await
+        }
+        None => {
+            let plain = Plain::open(output, &args, (commands.keys)(options, edited));
+            listening.attend(plain, leave_at).await
+        }
     };
-    let ended = listening.run(leave_at).await;
-    while let Some(news) = listening.listener.last_news() {
-        listening.tell(&news);
-    }
-    if let Ok(Err(failure)) = timeout(LAST_EDIT_TIMEOUT, listening.controls.finish()).await {
-        listening.screen.tell(format!("! {failure}"));
-    }
-    let Listening { listener, mut screen, summary, .. } = listening;
+    let Listening { listener, summary, .. } = listening;
     if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::RoomClosed) {
         target.closed();
     } else if let Some(room) = listener.room() {
@@ -142,7 +115,6 @@ pub async fn join(
     }
     let status = listener.stop().await;
     tasks.shutdown().await;
-    screen.close();
     ended?;
     output.show_last(|| summary.to_json(&status), || summary.to_text(&status));
     Ok(())
@@ -159,144 +131,5 @@ fn player_config(output: OutputSpec, args: &JoinArgs, trims: Trims) -> PlayerCon
         trace: args.trace.clone(),
         sink: None,
         urgent: true,
-    }
-}
-
-struct Listening<'a> {
-    listener: Listener,
-    /// Who presses the keys.
-    user: Author,
-    controls: Controls<'a>,
-    here: watch::Receiver<Vec<wire::Listener>>,
-    screen: Screen,
-    notices: Notices,
-    summary: Summary,
-    volume: u8,
-    muted: bool,
-    in_detail: bool,
-    with_keys: bool,
-    /// Why no leader's clock is heard, while none is.
-    unheard: Option<Unheard>,
-    is_json: bool,
-    /// When programs were told last how well it is in time.
-    synced_at: Option<Instant>,
-}
-
-impl Listening<'_> {
-    async fn run(&mut self, leave_at: Option<Instant>) -> Result<(), Failure> {
-        let no_signals = |error| Failure::local("can't listen for signals", error);
-        let mut end = EndSignals::listen().map_err(no_signals)?;
-        let mut keys = keys::read(self.screen.may_be_live(), keys::meaning, || Key::Quit);
-        let over = async {
-            match leave_at {
-                Some(at) => sleep_until(at).await,
-                None => std::future::pending().await,
-            }
-        };
-        let mut over = std::pin::pin!(over);
-        loop {
-            let within =
-                if self.screen.is_live() { DRAW_EVERY } else { self.listener.look_every() };
-            tokio::select! {
-                happened = self.listener.next(within) => {
-                    if let Some(news) = happened? {
-                        self.tell(&news);
-                        expelled::check(&self.user, &news, self.listener.room().as_deref())?;
-                    }
-                    self.look();
-                }
-                Some(key) = keys.recv() => match key {
-                    Key::Quit => return Ok(()),
-                    Key::Suspend => self.screen.suspend().await,
-                    key => self.press(key),
-                },
-                edited = self.controls.next() => {
-                    // What was done is told as an event of the room.
-                    if let Err(failure) = edited {
-                        self.screen.tell(format!("! {failure}"));
-                    }
-                }
-                () = &mut over => return Ok(()),
-                () = end.recv() => return Ok(()),
-            }
-        }
-    }
-
-    fn tell(&mut self, news: &News) {
-        match news {
-            News::Unheard { why, .. } => self.unheard = Some(why.clone()),
-            News::Leader { .. } => self.unheard = None,
-            _ => {}
-        }
-        let lines = self.notices.of(news, self.listener.room().as_deref());
-        lines.into_iter().for_each(|line| self.screen.tell(line));
-    }
-
-    /// Shows how it goes.
-    fn look(&mut self) {
-        // In the background there is none, and a shell may have brought this process back.
-        let is_live = self.screen.come_alive();
-        self.notices.tell_all(!is_live || self.in_detail);
-        let look = self.listener.look();
-        let room = look.room.as_deref();
-        let bound_ns = look.clock.as_ref().map(|view| view.bound_ns);
-        self.summary.look(&look.status, bound_ns);
-        for line in self.notices.of_status(&look.status, look.song_here, room) {
-            self.screen.tell(line);
-        }
-        self.notices.overdue(look.raw_ns).into_iter().for_each(|line| self.screen.tell(line));
-        let sync = Sync { clock: look.clock.as_deref(), raw_ns: look.raw_ns, status: &look.status };
-        if self.is_json && self.synced_at.is_none_or(|at| at.elapsed() >= SYNC_EVERY) {
-            self.synced_at = Some(Instant::now());
-            let mut line = sync.to_json();
-            followed::put_into(&mut line, look.followed);
-            self.screen.tell(line.to_string());
-        }
-        if is_live {
-            let line = LineView {
-                room,
-                now: look.now,
-                followed: look.followed,
-                unheard: self.unheard.as_ref(),
-                sync,
-                in_detail: self.in_detail,
-                with_keys: self.with_keys,
-                status: &look.status,
-                song_here: look.song_here,
-                here: &self.here.borrow(),
-                volume: self.volume,
-                muted: self.muted,
-            };
-            self.screen.draw(line.lines(screen::width()));
-        }
-    }
-
-    /// Does what a key says, save for those that end or suspend it.
-    fn press(&mut self, key: Key) {
-        match key {
-            Key::Room(key) => {
-                let look = self.listener.look();
-                let seen = Seen::of(&look);
-                let meant = look.room.zip(look.now);
-                let meant = meant.and_then(|(room, now)| meant_by_skip(&room, &self.user, now));
-                let skips = meant.map(|entry| entry.id);
-                self.controls.press(Pressed { key, skips, seen });
-            }
-            Key::Louder => self.set_volume(self.volume.saturating_add(VOLUME_STEP).min(100)),
-            Key::Softer => self.set_volume(self.volume.saturating_sub(VOLUME_STEP)),
-            Key::Mute => {
-                self.muted = !self.muted;
-                self.listener.player().set_muted(self.muted);
-            }
-            Key::Detail => self.in_detail = !self.in_detail,
-            Key::Help => self.with_keys = !self.with_keys,
-            Key::Redraw | Key::Suspend | Key::Quit => {}
-        }
-        self.look();
-    }
-
-    fn set_volume(&mut self, volume: u8) {
-        self.volume = volume;
-        self.listener.player().set_volume(f32::from(volume) / 100.0);
     }
 }

@@ -195,21 +195,15 @@ impl Listener {
     pub async fn next(&mut self, within: Duration) -> Result<Option<News>, Failure> {
         tokio::select! {
             refused = &mut self.following => Err(refused),
-            Some(news) = self.news.recv() => {
-                match &news {
-                    News::Happened(event) => self.player.changed(event.stamp),
-                    // Most of them change what is to be played.
-                    _ => self.player.wake(),
-                }
-                Ok(Some(news))
-            }
+            Some(news) = self.news.recv() => Ok(Some(self.pass_on(news))),
             () = sleep(within) => Ok(None),
         }
     }
 
-    /// News that came before the end, and that nobody has taken.
-    pub fn last_news(&mut self) -> Option<News> {
-        self.news.try_recv().ok()
+    /// News that has come and that nobody has taken. Once there is none, every event of [`Listener::room`] was told.
+    pub fn waiting_news(&mut self) -> Option<News> {
+        let news = self.news.try_recv().ok()?;
+        Some(self.pass_on(news))
     }
 
     /// How long the parts do without another look.
@@ -262,6 +256,15 @@ impl Listener {
         self.clock.stop().await;
         self.tasks.shutdown().await;
         status
+    }
+
+    fn pass_on(&self, news: News) -> News {
+        match &news {
+            News::Happened(event) => self.player.changed(event.stamp),
+            // Most of them change what is to be played.
+            _ => self.player.wake(),
+        }
+        news
     }
 
     fn want(&self, room: &Room, now: SharedTime) {

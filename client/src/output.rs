@@ -1,5 +1,7 @@
 //! Where results go: text for people, or one JSON object per line.
 
+mod capture;
+
 use std::io::{self, Write};
 use std::os::fd::AsFd;
 use std::sync::OnceLock;
@@ -11,6 +13,7 @@ use serde_json::{Value, json};
 
 use crate::error::Failure;
 use crate::text::count;
+pub use capture::Capture;
 
 /// How results are shown.
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +50,9 @@ impl Output {
             return;
         }
         let line = if self.json { object().to_string() } else { text() };
-        if let Err(error) = write_line(io::stdout().lock(), &line) {
+        if let Some(capture) = Capture::current() {
+            capture.print(&line);
+        } else if let Err(error) = write_line(io::stdout().lock(), &line) {
             // The first error is the one to tell.
             let _ = UNWRITTEN.set(error);
         }
@@ -69,8 +74,10 @@ impl Output {
 
     /// A remark for people that is no result; programs don't get it.
     pub fn remark(self, text: &str) {
-        if !self.json && !self.quiet {
-            remark_to(&mut io::stderr().lock(), text);
+        match Capture::current() {
+            _ if self.json || self.quiet => {}
+            Some(capture) => capture.print(text),
+            None => remark_to(&mut io::stderr().lock(), text),
         }
     }
 

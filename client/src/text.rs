@@ -8,7 +8,9 @@ use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::EntryId;
 use jam_proto::room::{Action, LastAction};
 use jam_proto::time::Flicks;
-pub use rules::{configured, expiry, expiry_line, id, member_changed, noted, role, tally, turn};
+pub use rules::{
+    configured, expiry, expiry_line, id, member_changed, noted, role, tally, turn, whom_to_ask,
+};
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 /// `m:ss`, or `h:mm:ss` from an hour on.

@@ -1,11 +1,50 @@
 //! `config.toml`: what a user would otherwise type each time. The environment and the command line go before it.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Command;
+use serde::Deserialize;
 use toml::{Table, Value};
 
 use crate::error::Failure;
+
+/// The tables of the file, which are for the full screen of `jam join`. All else in it is a flag.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct ScreenTables {
+    /// The keys of actions, by the action's name.
+    pub keys: BTreeMap<String, Keys>,
+    /// Themes by their names. Each has colours, by what they are for.
+    pub themes: BTreeMap<String, BTreeMap<String, String>>,
+}
+
+/// The names of keys.
+#[derive(Debug, Deserialize)]
+#[serde(
+    untagged,
+    expecting = "keys must be a text or a list of texts, such as [\"n\", \"ctrl-n\"]"
+)]
+pub enum Keys {
+    /// A single key.
+    One(String),
+    /// Any number of keys.
+    Many(Vec<String>),
+}
+
+impl ScreenTables {
+    const NAMES: [&str; 2] = ["keys", "themes"];
+
+    /// Those of the user's file; none without a file.
+    ///
+    /// # Errors
+    /// If it can't be read, or a table has another form.
+    pub fn read() -> Result<Self, Failure> {
+        let Some((path, text)) = read()? else { return Ok(Self::default()) };
+        toml::from_str(&text)
+            .map_err(|error| Failure::Usage(format!("{}: {}", path.display(), error.message())))
+    }
+}
 
 /// Reads the file, if there is one, and makes each of its values the default of the flag of the same name. `~/` at the beginning of a
 /// value is the home folder, since no shell reads this file.
@@ -13,13 +52,17 @@ use crate::error::Failure;
 /// # Errors
 /// If it can't be read, or holds something that is no flag.
 pub(super) fn apply(command: Command) -> Result<Command, Failure> {
-    let Some(path) = path() else { return Ok(command) };
-    let text = match std::fs::read_to_string(&path) {
-        Ok(text) => text,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(command),
-        Err(error) => return Err(Failure::local(format!("can't read {}", path.display()), error)),
-    };
+    let Some((path, text)) = read()? else { return Ok(command) };
     with_defaults(command, &text, &path)
+}
+
+fn read() -> Result<Option<(PathBuf, String)>, Failure> {
+    let Some(path) = path() else { return Ok(None) };
+    match std::fs::read_to_string(&path) {
+        Ok(text) => Ok(Some((path, text))),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(Failure::local(format!("can't read {}", path.display()), error)),
+    }
 }
 
 /// `$XDG_CONFIG_HOME/jam/config.toml`, or the same below `~/.config`.
@@ -36,6 +79,7 @@ fn with_defaults(mut command: Command, text: &str, path: &Path) -> Result<Comman
         text.parse().map_err(|error: toml::de::Error| wrong(error.message().to_owned()))?;
     for (name, value) in table {
         let value = match value {
+            Value::Table(_) if ScreenTables::NAMES.contains(&name.as_str()) => continue,
             Value::String(text) => at_home(text),
             Value::Integer(number) => number.to_string(),
             Value::Float(number) => number.to_string(),
@@ -52,7 +96,8 @@ fn with_defaults(mut command: Command, text: &str, path: &Path) -> Result<Comman
     Ok(command)
 }
 
-fn at_home(text: String) -> String {
+/// Puts the home folder in the place of `~/` at the beginning.
+pub fn at_home(text: String) -> String {
     let home = std::env::var("HOME").ok().filter(|home| !home.is_empty());
     match (home, text.strip_prefix("~/")) {
         (Some(home), Some(below)) => format!("{home}/{below}"),
@@ -87,7 +132,7 @@ mod tests {
 
     #[test]
     fn a_value_is_the_default_of_its_flag() {
-        let text = "servers = 'a:1,b:2'\nuser = 'ann'\nvolume = 40\njson = true\ncache_mb = 7";
+        let text = "servers = 'a:1,b:2'\nuser = 'ann'\nvolume = 40\njson = true\ncache_mb = 7\n[keys]\nskip = 'x'";
         let cli = read(text, &["jam", "join", "--cache-mb", "9"]).expect("valid");
         assert_eq!(cli.options.user.as_deref(), Some("ann"));
         assert!(cli.options.json);

@@ -155,7 +155,7 @@ pub enum Verb {
     Wait(WaitArgs),
     /// Listen to a room
     #[command(
-        after_help = "Examples:\n  jam join\n  jam join 'https://jam.example.net/j/ABCD-EFGH-JKMN#…' --user Sam     as a guest\n  jam join ABCD-EFGH-JKMN --output wav:heard.wav --headless --for 20s\n\nKeys for everybody in the room: Space pauses, n skips, v votes to skip, b goes back, the arrows ← and → move by 10 s.\nKeys for you alone: + and - change the volume, m mutes, i shows details, ? shows all keys, q quits."
+        after_help = "Examples:\n  jam join\n  jam join 'https://jam.example.net/j/ABCD-EFGH-JKMN#…' --user Sam     as a guest\n  jam join ABCD-EFGH-JKMN --output wav:heard.wav --headless --for 20s\n\nIn a terminal it fills the screen: 1 to 5 choose a view, ? shows all keys, q quits.\nKeys for everybody in the room: Space pauses, n skips, v votes to skip, b goes back, the arrows ← and → move by 10 s.\nKeys for you alone: + and - change the volume, m mutes."
     )]
     Join(JoinArgs),
     /// List the audio devices for `jam join --output`

@@ -197,6 +197,21 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
+    /// Sends a command without a look at the room.
+    pub(super) async fn send(
+        &mut self,
+        intent: &str,
+        command: &Command,
+    ) -> Result<Settled, Failure> {
+        let mut session = claim(self.options, &self.target, intent)?;
+        let (cluster, room) = (&mut self.target.cluster, &self.target.room);
+        let sent = match session.resume(cluster, STEP).await.transpose() {
+            Some(earlier) => earlier,
+            None => session.submit(cluster, STEP, room, command.to_wire()).await,
+        };
+        finish(session, sent)
+    }
+
     /// Sends the edit that `to_edit` makes of the room as it is now. An earlier run of the same command line may have sent it
     /// already: that one was about the song of its moment, and `earlier` says what it did.
     async fn edit(

@@ -9,7 +9,7 @@ use tokio::sync::Mutex;
 use super::edit::Editor;
 use crate::cli::{Options, SeekTo};
 use crate::error::Failure;
-use crate::join::{Edit, Pressed, RoomKey};
+use crate::join::{Edit, Pressed, RoomKey, Submit};
 use crate::output::Output;
 use crate::target::Target;
 
@@ -19,6 +19,20 @@ pub(super) fn edits(options: &Options, target: Target) -> Edit<'_> {
     Box::new(move |pressed| {
         let editor = editor.clone();
         async move { press(&mut *editor.lock().await, pressed).await }.boxed_local()
+    })
+}
+
+/// The same for commands that are complete already.
+pub(super) fn submit(options: &Options, target: Target) -> Submit<'_> {
+    let editor = Rc::new(Mutex::new(Editor::of(options, target, Output::silent())));
+    Box::new(move |command, seen| {
+        let editor = editor.clone();
+        let submitting = async move {
+            let mut editor = editor.lock().await;
+            editor.go_on(seen).await;
+            Ok(editor.send(&format!("{command:?}"), &command).await?.reply)
+        };
+        submitting.boxed_local()
     })
 }
 

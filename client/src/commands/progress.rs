@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
+use crate::output::Capture;
 use crate::text;
 
 /// All fit into 80 columns.
@@ -26,8 +27,9 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// For these files, on standard error if that is a terminal.
+    /// For these files, on standard error if that is a terminal. Whoever captures the output draws the bars.
     pub fn new(files: &[PathBuf], is_shown: bool) -> Self {
+        let is_shown = is_shown && Capture::current().is_none();
         let target =
             if is_shown { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
         // A file that can't be read is told of when its turn comes.
@@ -55,6 +57,9 @@ impl Progress {
         // The whole stays below it.
         let bar = self.bars.insert(0, bar).with_prefix(format!("{place}{name}"));
         bar.enable_steady_tick(TICK);
+        if let Some(capture) = Capture::current() {
+            capture.show_bar(bar.clone());
+        }
         let whole = self.whole.clone();
         let before = whole.as_ref().map_or(0, ProgressBar::position);
         SongBar { bar, whole, before, bytes, sent: Arc::new(AtomicU64::new(u64::MAX)) }

@@ -1,9 +1,12 @@
 //! One connection to one node: the token on every request, and the services behind it.
 
+use std::future::poll_fn;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use http_body_util::{BodyExt, Limited};
 use jam_link::{Address, KeepAlive, NoAnswer, Options, connect};
 use jam_proto::wire::v1::accounts_client::AccountsClient;
 use jam_proto::wire::v1::auth_client::AuthClient;
@@ -13,6 +16,9 @@ use jam_proto::wire::v1::segments_client::SegmentsClient;
 use jam_proto::wire::v1::songs_client::SongsClient;
 use jam_proto::wire::v1::time_client::TimeClient;
 use jam_world::World;
+use tonic::body::Body;
+use tonic::codegen::Service;
+use tonic::codegen::http::Request;
 use tonic::transport::Channel;
 
 use super::signed::{Credential, Signed};
@@ -59,6 +65,15 @@ impl NodeClient {
     /// For operators.
     pub fn cluster(&self) -> ClusterClient<Signed> {
         ClusterClient::new(self.0.clone())
+    }
+
+    /// What the node serves at an HTTP path, such as a cover. `None`: it does not answer, refuses, or sends more than `bytes_max`.
+    pub async fn page(&self, path: &str, bytes_max: usize) -> Option<Bytes> {
+        let (mut signed, request) = (self.0.clone(), Request::get(path).body(Body::empty()).ok()?);
+        poll_fn(|context| signed.poll_ready(context)).await.ok()?;
+        let response = signed.call(request).await.ok().filter(|it| it.status().is_success())?;
+        let body = Limited::new(response.into_body(), bytes_max).collect().await.ok()?;
+        Some(body.to_bytes())
     }
 }
 

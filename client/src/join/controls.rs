@@ -5,19 +5,41 @@ use std::future::pending;
 use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
+use jam_proto::command::Command;
 use jam_proto::ids::EntryId;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
+use jam_proto::wire::v1::SubmitReply;
 
 use super::keys::RoomKey;
+use crate::cli::{Options, Verb};
 use crate::error::Failure;
 use crate::listener::ListenerSnapshot;
+use crate::target::Target;
 
 /// More keys than this are not waited for: somebody leans on the keyboard.
 const WAITING_MAX: usize = 8;
 
 /// Does what a key asks for.
 pub type Edit<'a> = Box<dyn Fn(Pressed) -> LocalBoxFuture<'a, Result<(), Failure>> + 'a>;
+
+/// Sends one command until it is settled. The next one may be sent after that.
+pub type Submit<'a> = Box<dyn Fn(Command, Option<Seen>) -> Submitting<'a> + 'a>;
+pub type Submitting<'a> = LocalBoxFuture<'a, Result<SubmitReply, Failure>>;
+
+/// Does what a command line says.
+pub type Run = fn(&Options, Verb) -> LocalBoxFuture<'_, Result<(), Failure>>;
+
+/// What a listener borrows from the commands of `jam`. They are handed in, since `jam join` is one of them.
+#[derive(Clone, Copy)]
+pub struct Commands {
+    /// For the keys of the live line.
+    pub keys: fn(&Options, Target) -> Edit<'_>,
+    /// For the edits of the full screen.
+    pub submit: fn(&Options, Target) -> Submit<'_>,
+    /// For its command line.
+    pub run: Run,
+}
 
 /// A key that was pressed.
 #[derive(Clone, Debug)]

@@ -10,7 +10,7 @@ use super::screen::is_in_foreground;
 /// How long one look at the keyboard takes at most, and so the thread's end.
 const LOOK: Duration = Duration::from_millis(250);
 /// How far an arrow moves within the song.
-const STEP_SECS: i64 = 10;
+pub(super) const STEP_SECS: i64 = 10;
 
 /// What a key means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

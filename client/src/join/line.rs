@@ -229,7 +229,7 @@ fn next(room: &Room, now: SharedTime, width: usize) -> String {
 }
 
 /// `━━━━╸───`, `width` columns.
-fn progress(position: Flicks, length: Flicks, width: usize) -> String {
+pub(super) fn progress(position: Flicks, length: Flicks, width: usize) -> String {
     let share = if length.0 > 0 { position.0 as f64 / length.0 as f64 } else { 0.0 };
     let halves = (share.clamp(0.0, 1.0) * 2.0 * width as f64) as usize;
     let (full, half) = (halves / 2, halves % 2);

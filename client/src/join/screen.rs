@@ -1,9 +1,10 @@
-//! What `jam join` prints: on a terminal, lines that scroll by and a live block below them that is drawn again and again;
-//! otherwise lines alone.
+//! Where `jam join` prints. A terminal shows the full screen, or lines that scroll by and a live block below them. Anything
+//! else gets lines alone.
 //!
 //! A thread of its own writes, and what it can't keep up with is dropped and counted: a terminal that is stopped (Ctrl-S), a
 //! pipe that nobody reads or a full disk must not hold up the music.
 
+mod frames;
 mod paint;
 
 use std::io::{self, IsTerminal, Write};
@@ -15,15 +16,19 @@ use std::time::{Duration, Instant};
 
 use crossterm::terminal;
 use jam_world::LogLines;
+use ratatui::layout::Rect;
 use rustix::process::{Signal, kill_current_process_group};
 use serde_json::json;
 
 use crate::output::Output;
 use crate::text;
+pub(super) use frames::Frame;
 use paint::{Paint, Painter};
 
 /// Lines and drawings that wait to be written.
 const WAITING_MAX: usize = 256;
+/// Frames that wait to be written. They are large, and each makes those before it useless.
+const FRAMES_MAX: usize = 1;
 /// How long the end waits for a terminal that does not take more.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A stop reaches all threads of the process within this time.
@@ -34,12 +39,16 @@ pub(crate) struct Screen {
     output: Output,
     /// There is a terminal, and it may have a live block while this process is in its foreground.
     may_be_live: bool,
+    /// It shows the full screen instead of a live block.
+    is_full: bool,
     place: Place,
 }
 
 enum Place {
-    /// A terminal with a live block.
-    Live(Terminal),
+    /// A terminal with a live block, and how many lines it did not take.
+    Live(Terminal<Paint>, Arc<AtomicUsize>),
+    /// A terminal with the full screen.
+    Full(Terminal<Frame>),
     /// Anything else that takes lines.
     Lines(LogLines),
     /// Nothing is written any more.
@@ -49,18 +58,25 @@ enum Place {
 impl Screen {
     /// Live if it can be: on a terminal, with a keyboard, and not in the background, where a terminal stops whoever changes its mode.
     pub fn open(output: Output, headless: bool) -> Self {
-        let terminals = io::stdin().is_terminal() && io::stdout().is_terminal();
-        let may_be_live = !headless && !output.is_json() && terminals;
-        let mut screen = Self { output, may_be_live, place: Place::Closed };
+        Self::begin(output, !headless && is_for_terminal(output), false)
+    }
+
+    /// The same for the full screen, where [`can_be_full`] allows it.
+    pub fn open_full(output: Output) -> Self {
+        Self::begin(output, true, true)
+    }
+
+    fn begin(output: Output, may_be_live: bool, is_full: bool) -> Self {
+        let mut screen = Self { output, may_be_live, is_full, place: Place::Closed };
         if !screen.come_alive() {
             screen.place = Place::Lines(lines(output));
         }
         screen
     }
 
-    /// Whether there is a live block.
+    /// Whether there is a live block, or the full screen.
     pub fn is_live(&self) -> bool {
-        matches!(self.place, Place::Live(_))
+        matches!(self.place, Place::Live(..) | Place::Full(_))
     }
 
     /// Whether there may be one, now or later.
@@ -73,11 +89,21 @@ impl Screen {
         if !self.is_live()
             && self.may_be_live
             && is_in_foreground()
-            && let Some(terminal) = Terminal::open()
+            && let Some(place) = self.take_terminal()
         {
-            self.place = Place::Live(terminal);
+            self.place = place;
         }
         self.is_live()
+    }
+
+    fn take_terminal(&self) -> Option<Place> {
+        if self.is_full {
+            return Terminal::open(FRAMES_MAX, frames::paint_all).map(Place::Full);
+        }
+        let lost = Arc::<AtomicUsize>::default();
+        let counted = lost.clone();
+        let terminal = Terminal::open(WAITING_MAX, move |queued| paint_all(queued, &counted))?;
+        Some(Place::Live(terminal, lost))
     }
 
     /// Leaves the terminal to the shell, which stops this process and lets it go on later: in the foreground with a live block
@@ -92,27 +118,50 @@ impl Screen {
         }
     }
 
-    /// Adds a line, above the block if there is one.
+    /// Adds a line, above the block if there is one. The full screen has no place for it.
     pub fn tell(&self, line: String) {
         match &self.place {
-            Place::Live(terminal) => terminal.tell(line),
+            Place::Live(terminal, lost) => {
+                let is_taken = terminal.paint(Paint::Line(line));
+                lost.fetch_add(usize::from(!is_taken), Ordering::Relaxed);
+            }
             Place::Lines(lines) => lines.say(&line),
-            Place::Closed => {}
+            Place::Full(_) | Place::Closed => {}
         }
     }
 
     /// Draws the block.
     pub fn draw(&self, block: Vec<String>) {
-        if let Place::Live(terminal) = &self.place {
+        if let Place::Live(terminal, _) = &self.place {
             // The next drawing shows more than one that does not fit.
             terminal.paint(Paint::Block(block));
         }
+    }
+
+    /// Draws the full screen. False: the terminal is still busy with the frames before.
+    pub(super) fn show(&self, frame: Frame) -> bool {
+        matches!(&self.place, Place::Full(terminal) if terminal.paint(frame))
     }
 
     /// Writes what waits, for about a second at most, and leaves the terminal as it was.
     pub fn close(&mut self) {
         self.place = Place::Closed;
     }
+}
+
+fn is_for_terminal(output: Output) -> bool {
+    !output.is_json() && io::stdin().is_terminal() && io::stdout().is_terminal()
+}
+
+/// Whether there is a terminal that tells its size, and whose cursor can go anywhere.
+pub(super) fn can_be_full(output: Output) -> bool {
+    let is_capable = std::env::var("TERM").is_ok_and(|name| !["", "dumb"].contains(&&*name));
+    is_for_terminal(output) && is_capable && !area().is_empty()
+}
+
+/// All cells of the terminal; none if it does not tell.
+pub(super) fn area() -> Rect {
+    terminal::window_size().map_or(Rect::ZERO, |size| Rect::new(0, 0, size.columns, size.rows))
 }
 
 fn lines(output: Output) -> LogLines {
@@ -133,26 +182,25 @@ fn lines_lost(count: usize) -> String {
 }
 
 /// A terminal in raw mode, and the thread that paints on it. It is as it was before once this is dropped.
-pub(crate) struct Terminal {
+struct Terminal<P> {
     /// None: it ends.
-    paints: Option<SyncSender<Paint>>,
-    /// Lines that did not fit.
-    lost: Arc<AtomicUsize>,
+    paints: Option<SyncSender<P>>,
     thread: std::thread::JoinHandle<()>,
 }
 
-impl Terminal {
-    fn open() -> Option<Self> {
+impl<P: Send + 'static> Terminal<P> {
+    fn open(
+        waiting_max: usize,
+        paint_all: impl FnOnce(&Receiver<P>) -> io::Result<()> + Send + 'static,
+    ) -> Option<Self> {
         terminal::enable_raw_mode().ok()?;
-        let (paints, queued) = sync_channel(WAITING_MAX);
-        let lost = Arc::<AtomicUsize>::default();
-        let lines_lost = lost.clone();
+        let (paints, queued) = sync_channel(waiting_max);
         let painting = std::thread::Builder::new().name("jam-screen".into()).spawn(move || {
             // An error means that nobody looks any more; the music goes on.
-            let _ = paint_all(&queued, &lines_lost);
+            let _ = paint_all(&queued);
         });
         match painting {
-            Ok(thread) => Some(Self { paints: Some(paints), lost, thread }),
+            Ok(thread) => Some(Self { paints: Some(paints), thread }),
             Err(_) => {
                 let _ = terminal::disable_raw_mode();
                 None
@@ -160,19 +208,13 @@ impl Terminal {
         }
     }
 
-    fn tell(&self, line: String) {
-        if !self.paint(Paint::Line(line)) {
-            self.lost.fetch_add(1, Ordering::Relaxed);
-        }
-    }
-
     /// False: too much waits already.
-    fn paint(&self, paint: Paint) -> bool {
+    fn paint(&self, paint: P) -> bool {
         self.paints.as_ref().is_some_and(|paints| paints.try_send(paint).is_ok())
     }
 }
 
-impl Drop for Terminal {
+impl<P> Drop for Terminal<P> {
     fn drop(&mut self) {
         drop(self.paints.take());
         let began = Instant::now();

@@ -1,10 +1,15 @@
 //! Words for the rules of a room.
 
 use jam_proto::author::Author;
-use jam_proto::room::Turn;
+use jam_proto::command::Command;
+use jam_proto::room::{Room, Turn, may};
 use jam_proto::rules::{MemberChange, Role, Setting};
+use jam_proto::time::SharedTime;
 
 use super::{clean, count};
+
+/// A refusal names so many of those who could do it.
+const NAMED_MAX: usize = 3;
 
 /// The id of a person who has logged in, in hex.
 pub fn id(person: &Author) -> Option<String> {
@@ -19,6 +24,16 @@ pub fn role(role: Role) -> &'static str {
         Role::Dj => "a DJ",
         Role::Owner => "the owner",
     }
+}
+
+/// `; ask ann or bob`: the end of a refusal, with members who may send the command. Empty if none may.
+pub fn whom_to_ask(room: &Room, command: &Command, at: SharedTime) -> String {
+    let could = room
+        .members()
+        .into_iter()
+        .filter(|(person, role)| may(person, *role, room.settings(), command, room, at).is_ok());
+    let names: Vec<String> = could.take(NAMED_MAX).map(|(person, _)| clean(person)).collect();
+    if names.is_empty() { String::new() } else { format!("; ask {}", names.join(" or ")) }
 }
 
 /// What somebody did to a person.

@@ -70,7 +70,7 @@ impl Drop for Terminal {
 
 const EVENING: &str = "stty cols 80 rows 24
 tty
-$jam join --output none --for 60s
+$jam join --plain --output none --for 60s
 echo \"left with $?, $(stty -a | grep -o '.icanon')\"
 fg
 echo \"ended with $?\"";

@@ -19,6 +19,18 @@ pub struct JoinArgs {
     /// Print a line for each thing that happens, not a live display
     #[arg(long)]
     pub headless: bool,
+    /// Show a few live lines below what happens, not the full screen
+    #[arg(long)]
+    pub plain: bool,
+    /// The colours of the full screen: calm, ember, mono, or a theme of config.toml
+    #[arg(long, default_value = "calm", value_name = "NAME")]
+    pub theme: String,
+    /// Show a notification on the desktop when a song begins
+    #[arg(long)]
+    pub notify: bool,
+    /// Don't let the desktop's media keys and widgets control the room
+    #[arg(long)]
+    pub no_media_keys: bool,
     /// Leave after this time, such as 90, 20s or 1h30m
     #[arg(long = "for", value_name = "TIME", value_parser = time_span)]
     pub stay: Option<Duration>,

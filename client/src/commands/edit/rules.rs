@@ -6,7 +6,6 @@ use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, check_user_name};
-use jam_proto::room::may;
 use jam_proto::rules::{Access, MemberChange, Setting};
 
 use super::{Edit, Editor, nothing_current, song_of};
@@ -14,8 +13,6 @@ use crate::commands::View;
 use crate::error::Failure;
 use crate::text;
 
-/// A refusal names so many of those who could do it.
-const NAMED_MAX: usize = 3;
 /// Fewer characters of an id could be somebody's name.
 const ID_CHARS_MIN: usize = 8;
 
@@ -88,13 +85,7 @@ impl Editor<'_> {
     /// `jam close`
     pub(in crate::commands) async fn close(&mut self) -> Result<(), Failure> {
         // An operator may close a room without being allowed to look at it.
-        let mut session = super::claim(self.options, &self.target, "close")?;
-        let (cluster, room) = (&mut self.target.cluster, &self.target.room);
-        let closed = match session.resume(cluster, super::STEP).await.transpose() {
-            Some(earlier) => earlier,
-            None => session.submit(cluster, super::STEP, room, Command::Close.to_wire()).await,
-        };
-        let settled = super::finish(session, closed)?;
+        let settled = self.send("close", &Command::Close).await?;
         self.target.closed();
         self.show(&settled, format!("closed the room {}", self.target.room));
         Ok(())
@@ -128,13 +119,7 @@ pub(super) fn with_advice(failure: Failure, view: &View, command: &Command) -> F
     if failure.code() != ErrorCode::NotAllowed {
         return failure;
     }
-    let room = &view.room;
-    let could = room.members().into_iter().filter(|(person, role)| {
-        may(person, *role, room.settings(), command, room, view.settled()).is_ok()
-    });
-    let names: Vec<String> = could.take(NAMED_MAX).map(|(person, _)| text::clean(person)).collect();
-    let ask =
-        if names.is_empty() { String::new() } else { format!("; ask {}", names.join(" or ")) };
+    let ask = text::whom_to_ask(&view.room, command, view.settled());
     let vote =
         if matches!(command, Command::Skip { .. }) { "; `jam vote` votes to skip" } else { "" };
     Failure::refused(failure.code(), format!("{failure}{ask}{vote}"))

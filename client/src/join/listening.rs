@@ -1,0 +1,102 @@
+//! What both faces of `jam join` share: the listener, its news in words, and what ends it.
+
+use std::future::pending;
+use std::time::Duration;
+
+use jam_proto::author::Author;
+use jam_proto::wire::v1 as wire;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until};
+
+use super::expelled;
+use super::notices::Notices;
+use super::summary::Summary;
+use crate::error::Failure;
+use crate::listener::{Listener, ListenerSnapshot};
+use crate::news::{News, Unheard};
+use crate::signals::EndSignals;
+
+/// How long the end waits for the last keys that change the room.
+pub(super) const LAST_EDIT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Shows a listener, and takes keys.
+pub(super) trait Face {
+    /// Returns when the user quits, or the room ends for them. May be called off at any time.
+    async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure>;
+
+    /// Sends the last edits, and leaves the terminal as it was.
+    async fn close(self, listening: &mut Listening);
+}
+
+/// Somebody who listens.
+pub(super) struct Listening {
+    pub listener: Listener,
+    /// Who presses the keys.
+    pub user: Author,
+    pub here: watch::Receiver<Vec<wire::Listener>>,
+    pub summary: Summary,
+    /// Why no leader's clock is heard, while none is.
+    pub unheard: Option<Unheard>,
+    notices: Notices,
+}
+
+impl Listening {
+    pub fn new(
+        listener: Listener,
+        user: Author,
+        here: watch::Receiver<Vec<wire::Listener>>,
+        is_json: bool,
+    ) -> Self {
+        let (summary, notices) = (Summary::default(), Notices::new(is_json));
+        Self { listener, user, here, summary, unheard: None, notices }
+    }
+
+    /// Runs a face until it ends, the time is over or a signal comes.
+    pub async fn attend(
+        &mut self,
+        mut face: impl Face,
+        leave_at: Option<Instant>,
+    ) -> Result<(), Failure> {
+        let no_signals = |error| Failure::local("can't listen for signals", error);
+        let mut end = EndSignals::listen().map_err(no_signals)?;
+        let over = async {
+            match leave_at {
+                Some(at) => sleep_until(at).await,
+                None => pending().await,
+            }
+        };
+        let ended = tokio::select! {
+            ended = face.run(self) => ended,
+            () = over => Ok(()),
+            () = end.recv() => Ok(()),
+        };
+        face.close(self).await;
+        ended
+    }
+
+    /// The lines for one piece of news.
+    pub fn hear(&mut self, news: &News) -> Vec<String> {
+        match news {
+            News::Unheard { why, .. } => self.unheard = Some(why.clone()),
+            News::Leader { .. } => self.unheard = None,
+            _ => {}
+        }
+        self.notices.of(news, self.listener.room().as_deref())
+    }
+
+    /// Fails if the news puts the user out of the room.
+    pub fn expect_welcome(&self, news: &News) -> Result<(), Failure> {
+        expelled::check(&self.user, news, self.listener.room().as_deref())
+    }
+
+    /// How it goes, and the lines for what has changed without news. To be called a few times a second. `tells_all`: short
+    /// outages are news too.
+    pub fn look(&mut self, tells_all: bool) -> (ListenerSnapshot, Vec<String>) {
+        self.notices.tell_all(tells_all);
+        let look = self.listener.look();
+        self.summary.look(&look.status, look.clock.as_ref().map(|view| view.bound_ns));
+        let mut lines = self.notices.of_status(&look.status, look.song_here, look.room.as_deref());
+        lines.extend(self.notices.overdue(look.raw_ns));
+        (look, lines)
+    }
+}

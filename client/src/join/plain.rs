@@ -1,0 +1,151 @@
+//! `jam join` in lines: one for each thing that happens, and on a terminal a live block below them.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout};
+
+use super::controls::{Controls, Edit, Pressed, Seen};
+use super::followed;
+use super::keys::{self, Key};
+use super::line::LineView;
+use super::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
+use super::screen::{self, Screen};
+use super::sync::Sync;
+use super::volume::Volume;
+use crate::cli::JoinArgs;
+use crate::error::Failure;
+use crate::output::Output;
+use crate::reaction::meant_by_skip;
+
+/// How often the line is drawn.
+const DRAW_EVERY: Duration = Duration::from_millis(200);
+/// How often programs are told how well it is in time.
+const SYNC_EVERY: Duration = Duration::from_secs(1);
+
+/// The lines, and the keys of the live block.
+pub(super) struct Plain<'a> {
+    controls: Controls<'a>,
+    screen: Screen,
+    volume: Volume,
+    in_detail: bool,
+    with_keys: bool,
+    is_json: bool,
+    /// When programs were told last how well it is in time.
+    synced_at: Option<Instant>,
+}
+
+impl Face for Plain<'_> {
+    async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure> {
+        let mut keys = keys::read(self.screen.may_be_live(), keys::meaning, || Key::Quit);
+        loop {
+            let within =
+                if self.screen.is_live() { DRAW_EVERY } else { listening.listener.look_every() };
+            tokio::select! {
+                happened = listening.listener.next(within) => {
+                    if let Some(news) = happened? {
+                        self.tell(listening.hear(&news));
+                        listening.expect_welcome(&news)?;
+                    }
+                    self.look(listening);
+                }
+                Some(key) = keys.recv() => match key {
+                    Key::Quit => return Ok(()),
+                    Key::Suspend => self.screen.suspend().await,
+                    key => self.press(key, listening),
+                },
+                edited = self.controls.next() => {
+                    // What was done is told as an event of the room.
+                    if let Err(failure) = edited {
+                        self.screen.tell(format!("! {failure}"));
+                    }
+                }
+            }
+        }
+    }
+
+    async fn close(mut self, listening: &mut Listening) {
+        while let Some(news) = listening.listener.waiting_news() {
+            self.tell(listening.hear(&news));
+        }
+        if let Ok(Err(failure)) = timeout(LAST_EDIT_TIMEOUT, self.controls.finish()).await {
+            self.screen.tell(format!("! {failure}"));
+        }
+    }
+}
+
+impl<'a> Plain<'a> {
+    /// `edit` does what keys ask of the room.
+    pub fn open(output: Output, args: &JoinArgs, edit: Edit<'a>) -> Self {
+        Self {
+            controls: Controls::new(edit),
+            screen: Screen::open(output, args.headless),
+            volume: Volume::new(args.volume),
+            in_detail: false,
+            with_keys: false,
+            is_json: output.is_json(),
+            synced_at: None,
+        }
+    }
+
+    fn tell(&self, lines: Vec<String>) {
+        lines.into_iter().for_each(|line| self.screen.tell(line));
+    }
+
+    /// Shows how it goes.
+    fn look(&mut self, listening: &mut Listening) {
+        // In the background there is none, and a shell may have brought this process back.
+        let is_live = self.screen.come_alive();
+        let (look, lines) = listening.look(!is_live || self.in_detail);
+        self.tell(lines);
+        let sync = Sync { clock: look.clock.as_deref(), raw_ns: look.raw_ns, status: &look.status };
+        if self.is_json && self.synced_at.is_none_or(|at| at.elapsed() >= SYNC_EVERY) {
+            self.synced_at = Some(Instant::now());
+            let mut line = sync.to_json();
+            followed::put_into(&mut line, look.followed);
+            self.screen.tell(line.to_string());
+        }
+        if is_live {
+            let line = LineView {
+                room: look.room.as_deref(),
+                now: look.now,
+                followed: look.followed,
+                unheard: listening.unheard.as_ref(),
+                sync,
+                in_detail: self.in_detail,
+                with_keys: self.with_keys,
+                status: &look.status,
+                song_here: look.song_here,
+                here: &listening.here.borrow(),
+                volume: self.volume.percent,
+                muted: self.volume.is_muted,
+            };
+            self.screen.draw(line.lines(screen::width()));
+        }
+    }
+
+    /// Does what a key says, save for those that end or suspend it.
+    fn press(&mut self, key: Key, listening: &mut Listening) {
+        let before = self.volume;
+        match key {
+            Key::Room(key) => {
+                let look = listening.listener.look();
+                let seen = Seen::of(&look);
+                let meant = look.room.zip(look.now);
+                let meant =
+                    meant.and_then(|(room, now)| meant_by_skip(&room, &listening.user, now));
+                let skips = meant.map(|entry| entry.id);
+                self.controls.press(Pressed { key, skips, seen });
+            }
+            Key::Louder => self.volume.raise(),
+            Key::Softer => self.volume.lower(),
+            Key::Mute => self.volume.toggle_mute(),
+            Key::Detail => self.in_detail = !self.in_detail,
+            Key::Help => self.with_keys = !self.with_keys,
+            Key::Redraw | Key::Suspend | Key::Quit => {}
+        }
+        if self.volume != before {
+            self.volume.apply_to(listening.listener.player());
+        }
+        self.look(listening);
+    }
+}

@@ -1,0 +1,283 @@
+//! `jam join` on the full screen.
+//!
+//! ```text
+//!  keys, mouse, desktop ─┐                ┌─▶ draw ─▶ frames, written by a thread of their own
+//!  the listener's state ─┼─▶ model ───────┼─▶ edits, sent one after the other
+//!  fetches, jobs        ─┘  (no I/O)      └─▶ effects: fetches, jobs, suspend, quit
+//! ```
+//!
+//! This file is the loop around the [`Model`]. It only reads what the listener publishes, so the player never waits for it.
+
+mod action;
+mod command_line;
+mod cursor;
+mod desktop;
+mod details;
+mod draw;
+mod edits;
+mod fetches;
+mod health;
+mod jobs;
+mod keymap;
+mod library;
+mod messages;
+mod model;
+mod people;
+mod queue;
+mod rights;
+#[cfg(test)]
+mod tests;
+mod theme;
+
+use std::ops::ControlFlow;
+use std::time::Duration;
+
+use crossterm::event::{Event, MouseEventKind};
+use futures_util::future::OptionFuture;
+use ratatui::buffer::Buffer;
+use tokio::time::{Instant, timeout};
+
+use super::controls::{Commands, Seen, Submit, Submitting};
+use super::keys;
+use super::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
+use super::screen::{self, Frame, Screen};
+use super::volume::Volume;
+use crate::cli::{JoinArgs, Options, ScreenTables};
+use crate::error::Failure;
+use crate::news::News;
+use crate::output::Output;
+use crate::target::Target;
+use action::View;
+use desktop::Desktop;
+use fetches::Fetches;
+use jobs::Jobs;
+use keymap::Keymap;
+use model::{Effect, Model};
+use theme::{Depth, Theme};
+
+/// The least time between two frames. It leaves each key of a keyboard that repeats at 60 Hz a frame of its own.
+const FRAME_GAP: Duration = Duration::from_millis(12);
+/// Between two looks while nothing happens. The listener needs them no more often, and the clock shows seconds.
+const TICK: Duration = Duration::from_millis(500);
+/// How long a terminal that is behind is left alone.
+const BUSY_PAUSE: Duration = Duration::from_millis(50);
+
+/// The keys and the colours that the user has chosen.
+pub(super) struct Settings {
+    keymap: Keymap,
+    theme: Theme,
+}
+
+impl Settings {
+    pub fn read(args: &JoinArgs) -> Result<Self, Failure> {
+        let tables = ScreenTables::read()?;
+        let wrong = |why| Failure::Usage(format!("config.toml: {why}"));
+        let depth = Depth::of(|name| std::env::var(name).unwrap_or_default());
+        Ok(Self {
+            keymap: Keymap::new(&tables.keys).map_err(wrong)?,
+            theme: Theme::named(&args.theme, &tables.themes, depth).map_err(Failure::Usage)?,
+        })
+    }
+}
+
+/// The full screen, and all that works for it.
+pub(super) struct Tui<'a> {
+    model: Model,
+    screen: Screen,
+    output: Output,
+    submit: Submit<'a>,
+    sending: Option<Submitting<'a>>,
+    fetches: Fetches,
+    jobs: Jobs,
+    desktop: Desktop,
+    /// As the player has it.
+    volume: Volume,
+    tick_at: Instant,
+    /// No frame is drawn before this.
+    draw_at: Instant,
+    /// The terminal may show something else than the last frame.
+    is_garbled: bool,
+}
+
+impl Face for Tui<'_> {
+    async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure> {
+        let mut events = keys::read(true, wanted, || None);
+        loop {
+            let wake_at = self.show(listening)?;
+            let within = wake_at.saturating_duration_since(Instant::now());
+            tokio::select! {
+                happened = listening.listener.next(within) => {
+                    if let Some(news) = happened? {
+                        self.hear(&news, listening)?;
+                    }
+                }
+                Some(event) = events.recv() => {
+                    // The terminal has gone.
+                    let Some(event) = event else { return Ok(()) };
+                    self.catch_up(listening)?;
+                    self.model.handle(&event);
+                }
+                Some(request) = self.desktop.next() => {
+                    self.catch_up(listening)?;
+                    self.model.grant(request);
+                }
+                Some(sent) = OptionFuture::from(self.sending.as_mut()) => {
+                    self.sending = None;
+                    self.model.settle(sent);
+                }
+                Some(fetched) = self.fetches.next() => self.model.take(fetched),
+                Some(ended) = self.jobs.next() => self.model.end_job(ended),
+            }
+            if self.carry_out(listening).await.is_break() {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn close(mut self, listening: &mut Listening) {
+        let finished = timeout(LAST_EDIT_TIMEOUT, self.finish_edits(listening)).await;
+        self.screen.close();
+        match finished {
+            Ok(Ok(())) => {}
+            Ok(Err(failure)) => self.output.remark(&format!("! {failure}")),
+            Err(_) => self.output.remark("! your last edits are not settled; see `jam queue`"),
+        }
+    }
+}
+
+impl<'a> Tui<'a> {
+    /// Takes the terminal. Edits go over the connection of `target`.
+    pub fn open(
+        options: &'a Options,
+        args: &JoinArgs,
+        settings: Settings,
+        commands: Commands,
+        target: Target,
+        listening: &Listening,
+    ) -> Self {
+        let Listening { listener, user, .. } = listening;
+        let (volume, output) = (Volume::new(args.volume), options.output());
+        let folder = std::env::current_dir().unwrap_or_else(|_| "/".into());
+        let covers = options.cache_dir().ok().filter(|_| !args.no_media_keys);
+        let Settings { keymap, theme } = settings;
+        Self {
+            model: Model::new(user.clone(), keymap, theme, volume, folder, listener.look()),
+            screen: Screen::open_full(output),
+            output,
+            jobs: Jobs::new(options, &target.room, commands.run),
+            submit: (commands.submit)(options, target),
+            sending: None,
+            fetches: Fetches::new(listener.nodes().clone(), covers.map(|it| it.join("covers"))),
+            desktop: Desktop::new(!args.no_media_keys, args.notify),
+            volume,
+            tick_at: Instant::now(),
+            draw_at: Instant::now(),
+            is_garbled: true,
+        }
+    }
+
+    fn hear(&mut self, news: &News, listening: &mut Listening) -> Result<(), Failure> {
+        let lines = listening.hear(news);
+        self.model.hear(news, &lines, listening.listener.room().as_deref());
+        lines.into_iter().for_each(|line| self.screen.tell(line));
+        listening.expect_welcome(news)
+    }
+
+    /// Brings the model up to date. It gets each event before the room that has it, so no pending edit shows twice.
+    fn catch_up(&mut self, listening: &mut Listening) -> Result<(), Failure> {
+        while let Some(news) = listening.listener.waiting_news() {
+            self.hear(&news, listening)?;
+        }
+        self.model.see(listening.listener.look());
+        Ok(())
+    }
+
+    /// Draws, unless the last frame is too young. Returns when to come back at the latest.
+    fn show(&mut self, listening: &mut Listening) -> Result<Instant, Failure> {
+        let now = Instant::now();
+        if now < self.draw_at {
+            return Ok(self.draw_at);
+        }
+        self.catch_up(listening)?;
+        if now >= self.tick_at {
+            self.tick(listening);
+            self.tick_at = now + self.model.until_tick(TICK);
+        }
+        self.model.uploads = self.jobs.uploads();
+        if let Some(entry) = self.model.sounding().entry {
+            self.fetches.details(entry.track);
+        }
+        self.fetches.watch_nodes(self.model.view == View::Health);
+        self.desktop.tell(self.model.playing());
+        // In the background there is no screen, and a shell may have brought this process back.
+        let is_behind = self.screen.come_alive() && !self.draw();
+        self.draw_at = now + if is_behind { BUSY_PAUSE } else { FRAME_GAP };
+        Ok(if is_behind { self.draw_at } else { self.tick_at })
+    }
+
+    fn tick(&mut self, listening: &mut Listening) {
+        let (_, lines) = listening.look(true);
+        if listening.here.has_changed().unwrap_or(false) {
+            self.model.here = listening.here.borrow_and_update().clone();
+        }
+        self.model.unheard = listening.unheard.clone();
+        self.model.tick(&lines);
+        lines.into_iter().for_each(|line| self.screen.tell(line));
+    }
+
+    /// False: the terminal does not take the frame yet.
+    fn draw(&mut self) -> bool {
+        let mut cells = Buffer::empty(screen::area());
+        let (cursor, targets) = draw::draw(&self.model, &mut cells);
+        self.model.targets = targets;
+        let (title, is_fresh) = (self.model.title(), self.is_garbled);
+        let is_taken = self.screen.show(Frame { cells, cursor, title, is_fresh });
+        self.is_garbled &= !is_taken;
+        is_taken
+    }
+
+    /// Does what the model asks for.
+    async fn carry_out(&mut self, listening: &Listening) -> ControlFlow<()> {
+        if self.volume != self.model.volume {
+            self.volume = self.model.volume;
+            self.volume.apply_to(listening.listener.player());
+        }
+        self.send_next(listening);
+        for effect in self.model.take_effects() {
+            match effect {
+                Effect::Quit => return ControlFlow::Break(()),
+                Effect::Suspend => self.screen.suspend().await,
+                Effect::Redraw => self.is_garbled = true,
+                Effect::Run(verb) => self.jobs.start(*verb),
+                Effect::ReadFolder(folder) => self.fetches.folder(folder),
+                Effect::ListSongs(room) => {
+                    self.fetches.songs(room, !self.model.library.songs.is_filled());
+                }
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn send_next(&mut self, listening: &Listening) {
+        if self.sending.is_none()
+            && let Some(command) = self.model.edits.send()
+        {
+            self.sending = Some((self.submit)(command, Seen::of(&listening.listener.look())));
+        }
+    }
+
+    /// Sends all that waits: whoever leaves wants the last key to count.
+    async fn finish_edits(&mut self, listening: &Listening) -> Result<(), Failure> {
+        loop {
+            self.send_next(listening);
+            let Some(sending) = self.sending.take() else { return Ok(()) };
+            self.model.edits.done(&sending.await?);
+        }
+    }
+}
+
+/// Every event but those of a mouse that only hovers.
+fn wanted(event: &Event) -> Option<Option<Event>> {
+    let hovers = matches!(event, Event::Mouse(mouse) if mouse.kind == MouseEventKind::Moved);
+    (!hovers).then(|| Some(event.clone()))
+}

@@ -1,0 +1,87 @@
+//! The line behind `:`. It takes the commands of `jam`, without that word.
+
+use std::ffi::OsString;
+
+use clap::{CommandFactory, FromArgMatches, Parser};
+
+use crate::cli::{self, ClusterVerb, PersonVerb, Verb};
+
+#[derive(Parser)]
+#[command(name = "jam")]
+struct Line {
+    #[command(subcommand)]
+    verb: Verb,
+}
+
+/// What a line asks for.
+#[derive(Debug)]
+pub(super) enum Asked {
+    Run(Box<Verb>),
+    /// To read this help.
+    Help(String),
+    Quit,
+}
+
+/// Reads a line as a shell would.
+///
+/// # Errors
+/// A sentence about what is wrong with it.
+pub(super) fn read(line: &str) -> Result<Asked, String> {
+    if ["q", "quit"].contains(&line.trim()) {
+        return Ok(Asked::Quit);
+    }
+    let words = shlex::split(line).ok_or("a quote is not closed; add the other one")?;
+    let words = ["jam".to_owned()].into_iter().chain(words).map(cli::at_home).map(OsString::from);
+    let mut command = Line::command();
+    let matches = command.try_get_matches_from_mut(words.clone());
+    match matches.and_then(|matches| Line::from_arg_matches(&matches)) {
+        Ok(Line { verb }) if is_for_screen(&verb) => Ok(Asked::Run(Box::new(verb))),
+        Ok(_) => Err("that command needs a shell; suspend jam, or open another terminal".into()),
+        Err(help) if jam_cli::is_help(&help) || !help.use_stderr() => {
+            Ok(Asked::Help(help.to_string()))
+        }
+        Err(error) => Err(cli::program(None).complaint_about(&error, &command, words)),
+    }
+}
+
+/// The others read the keyboard, never end, change who the user is, or are not about this room.
+fn is_for_screen(verb: &Verb) -> bool {
+    match verb {
+        Verb::Person(verb) => {
+            matches!(verb, PersonVerb::Invite(_) | PersonVerb::Invites { .. } | PersonVerb::Whoami)
+        }
+        Verb::Cluster(verb) => matches!(verb, ClusterVerb::Status | ClusterVerb::Nodes),
+        Verb::Create { .. }
+        | Verb::Use(_)
+        | Verb::Export(_)
+        | Verb::Wait(_)
+        | Verb::Join(_)
+        | Verb::Calibrate(_)
+        | Verb::Completions { .. }
+        | Verb::Man { .. } => false,
+        _ => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_takes_the_words_of_a_shell() {
+        let Ok(Asked::Run(verb)) = read("rename 'Late night'") else { panic!("it is a command") };
+        assert!(matches!(*verb, Verb::Rename { name, .. } if name == "Late night"));
+        assert!(
+            matches!(read("seek --help"), Ok(Asked::Help(help)) if help.contains("jam seek 1:30"))
+        );
+        assert!(matches!(read(" q"), Ok(Asked::Quit)));
+    }
+
+    #[test]
+    fn what_is_wrong_is_named() {
+        let why = |line| read(line).err().unwrap_or_default();
+        assert_eq!(why("seek"), "POSITION is missing; see `jam seek --help`");
+        assert!(why("rename 'Late").starts_with("a quote is not closed"));
+        assert!(why("login").starts_with("that command needs a shell"));
+    }
+}

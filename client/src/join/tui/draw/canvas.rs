@@ -1,0 +1,168 @@
+//! The cells of one frame, with the few ways in which views write to them and divide them.
+
+use std::borrow::Cow;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
+use ratatui::style::Style;
+use ratatui::text::Span;
+use ratatui::widgets::Widget;
+use unicode_width::UnicodeWidthStr;
+
+use crate::join::tui::messages::Log;
+use crate::join::tui::model::Target;
+use crate::join::tui::theme::Theme;
+use crate::text;
+
+/// Emoji that take joiners begin here, behind the alphabets that do.
+const FIRST_SYMBOL: char = '←';
+
+/// A frame that is being drawn. Areas may be empty, and nothing is drawn outside of one.
+pub(super) struct Canvas<'a> {
+    cells: &'a mut Buffer,
+    pub theme: Theme,
+    /// Where text is typed.
+    pub cursor: Option<Position>,
+    targets: Vec<(Rect, Target)>,
+}
+
+impl<'a> Canvas<'a> {
+    pub fn new(cells: &'a mut Buffer, theme: Theme) -> Self {
+        Self { cells, theme, cursor: None, targets: Vec::new() }
+    }
+
+    pub fn finish(self) -> (Option<Position>, Vec<(Rect, Target)>) {
+        (self.cursor, self.targets)
+    }
+
+    /// Writes into the first row, with an ellipsis where the text is cut.
+    pub fn text(&mut self, area: Rect, text: &str, style: Style) {
+        if !area.is_empty() {
+            let width = usize::from(area.width);
+            self.cells.set_stringn(area.x, area.y, text::fit(&apart(text), width), width, style);
+        }
+    }
+
+    /// Writes a row, and takes it off the top.
+    pub fn line(&mut self, area: &mut Rect, text: &str, style: Style) {
+        self.text(take_top(area, 1), text, style);
+    }
+
+    /// Writes as many rows as the text needs, and takes them off the top.
+    pub fn paragraph(&mut self, area: &mut Rect, text: &str, style: Style) {
+        for line in text::wrap(text, usize::from(area.width)) {
+            self.line(area, &line, style);
+        }
+    }
+
+    /// Writes at the left, and takes that off the area.
+    pub fn left(&mut self, area: &mut Rect, text: &str, style: Style) -> Rect {
+        let taken = take_left(area, columns(text));
+        self.text(taken, text, style);
+        taken
+    }
+
+    /// The same at the right.
+    pub fn right(&mut self, area: &mut Rect, text: &str, style: Style) -> Rect {
+        let taken = take_right(area, columns(text));
+        self.text(taken, text, style);
+        taken
+    }
+
+    /// A title with a rule behind it, off the top.
+    pub fn heading(&mut self, area: &mut Rect, title: &str) {
+        let mut row = take_top(area, 1);
+        self.left(&mut row, &format!("{title} "), self.theme.accent.bold());
+        self.text(row, &"─".repeat(usize::from(row.width)), self.theme.muted);
+    }
+
+    /// The newest lines of a log, each with its age.
+    pub fn log(&mut self, mut area: Rect, log: &Log, now_ns: i64) {
+        for (at_ns, line) in log.0.iter().take(usize::from(area.height)) {
+            let age = match (now_ns - at_ns) / 60_000_000_000 {
+                0 => "now".to_owned(),
+                minutes @ ..60 => format!("{minutes}m"),
+                minutes => format!("{}h", minutes / 60),
+            };
+            let mut rest = area;
+            self.left(&mut rest, &format!("{age:>3} "), self.theme.muted);
+            self.paragraph(&mut rest, line, Style::new());
+            (area.y, area.height) = (rest.y, rest.height);
+        }
+    }
+
+    pub fn style(&mut self, area: Rect, style: Style) {
+        self.cells.set_style(area, style);
+    }
+
+    pub fn cell(&mut self, at: Position, symbol: char, style: Style) {
+        if let Some(cell) = self.cells.cell_mut(at) {
+            cell.set_char(symbol).set_style(style);
+        }
+    }
+
+    pub fn widget(&mut self, area: Rect, widget: impl Widget) {
+        if !area.is_empty() {
+            widget.render(area, self.cells);
+        }
+    }
+
+    /// Says what the mouse finds in an area.
+    pub fn target(&mut self, area: Rect, target: Target) {
+        self.targets.push((area, target));
+    }
+}
+
+/// How many columns a text takes. Each letter has a cell, also where a font would join two.
+pub(super) fn columns(text: &str) -> u16 {
+    let span = Span::raw(apart(text));
+    let width: usize = span.styled_graphemes(Style::new()).map(|it| it.symbol.width()).sum();
+    u16::try_from(width).unwrap_or(u16::MAX)
+}
+
+/// The text without what makes one emoji of several characters: joiners, selectors and skin tones. Terminals disagree on the
+/// width of such an emoji, and what one draws beyond it would stay on the screen.
+fn apart(text: &str) -> Cow<'_, str> {
+    if text.is_ascii() {
+        return text.into();
+    }
+    let mut follows_symbol = false;
+    let is_kept = |character: &char| match character {
+        '\u{fe0f}' | '\u{1f3fb}'..='\u{1f3ff}' => false,
+        // Between letters it is spelling.
+        '\u{200d}' => !follows_symbol,
+        _ => {
+            follows_symbol = *character >= FIRST_SYMBOL;
+            true
+        }
+    };
+    text.chars().filter(is_kept).collect()
+}
+
+/// Those of the parts that are not empty, in one line.
+pub(super) fn joined(parts: impl IntoIterator<Item = String>) -> String {
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · ")
+}
+
+/// Cuts rows off the top of an area, as many as it has.
+pub(super) fn take_top(area: &mut Rect, rows: u16) -> Rect {
+    let taken = Rect { height: rows.min(area.height), ..*area };
+    (area.y, area.height) = (taken.bottom(), area.height - taken.height);
+    taken
+}
+
+pub(super) fn take_bottom(area: &mut Rect, rows: u16) -> Rect {
+    let kept = take_top(area, area.height.saturating_sub(rows));
+    std::mem::replace(area, kept)
+}
+
+pub(super) fn take_left(area: &mut Rect, columns: u16) -> Rect {
+    let taken = Rect { width: columns.min(area.width), ..*area };
+    (area.x, area.width) = (taken.right(), area.width - taken.width);
+    taken
+}
+
+pub(super) fn take_right(area: &mut Rect, columns: u16) -> Rect {
+    let kept = take_left(area, area.width.saturating_sub(columns));
+    std::mem::replace(area, kept)
+}

@@ -1,0 +1,175 @@
+//! The rows below every view: uploads, one message, the current song, and how well it is in step.
+
+use jam_proto::event::Repeat;
+use jam_proto::room::Sounding;
+use ratatui::layout::{Position, Rect};
+use ratatui::style::Style;
+
+use super::canvas::{Canvas, columns, joined, take_bottom, take_left, take_right};
+use crate::join::followed;
+use crate::join::line::progress;
+use crate::join::tui::action::{Action, Control, Shift, View};
+use crate::join::tui::jobs::Upload;
+use crate::join::tui::messages::Tone;
+use crate::join::tui::model::{Model, Prompt, Target};
+use crate::text;
+
+/// Rows for a message that says what went wrong, and for uploads.
+const ROWS_MAX: usize = 3;
+/// The least width of a row that has a bar.
+const WITH_BAR: u16 = 58;
+
+/// Takes its rows off the bottom.
+pub(super) fn draw(canvas: &mut Canvas, model: &Model, area: &mut Rect, is_roomy: bool) {
+    let last = take_bottom(area, 1);
+    match &model.prompt {
+        Some(prompt) => typed(canvas, prompt, last),
+        None => status(canvas, model, last),
+    }
+    player(canvas, model, take_bottom(area, 1));
+    let message = message(model, usize::from(area.width));
+    if message.is_some() || is_roomy {
+        let (lines, style) = message.unwrap_or_default();
+        let mut rows = take_bottom(area, lines.len().clamp(1, ROWS_MAX) as u16);
+        lines.iter().for_each(|line| canvas.line(&mut rows, line, style));
+    }
+    for one in model.uploads.iter().take(ROWS_MAX).rev() {
+        upload(canvas, one, take_bottom(area, 1));
+    }
+}
+
+/// The most urgent thing that there is to tell, in lines.
+fn message(model: &Model, width: usize) -> Option<(Vec<String>, Style)> {
+    let (theme, toast) = (model.theme, model.toasts.current(model.look.raw_ns));
+    let whole = |mark: &str, words: &str, style| {
+        Some((text::wrap(&format!("{mark} {words}"), width), style))
+    };
+    let mut unsettled = model.edits.unsettled();
+    match (toast.map(|toast| (toast.tone, &toast.text)), unsettled.next()) {
+        (Some((Tone::Refused, words)), _) => whole("✗", words, theme.bad),
+        (Some((Tone::Unknown, words)), _) => whole("?", words, theme.warning),
+        (_, Some(command)) => {
+            let more = match unsettled.count() {
+                0 => String::new(),
+                more => format!(", and {more} more"),
+            };
+            Some((vec![format!("◌ pending: {}{more}", model.doing(command))], theme.warning))
+        }
+        (Some((Tone::Done, words)), None) => Some((vec![format!("✓ {words}")], theme.good)),
+        (Some((Tone::News, words)), None) => Some((vec![format!("• {words}")], theme.accent)),
+        (None, None) => {
+            let unheard = model.unheard.as_ref().map(ToString::to_string);
+            let trouble = model.look.status.trouble.clone().or(unheard);
+            let trouble = trouble.or_else(|| followed::in_words(model.look.followed))?;
+            whole("!", &text::clean(&trouble), theme.bad)
+        }
+    }
+}
+
+fn typed(canvas: &mut Canvas, prompt: &Prompt, mut row: Rect) {
+    canvas.left(&mut row, if prompt.is_search { "/" } else { ":" }, canvas.theme.accent.bold());
+    let value = prompt.input.value();
+    let place = value.char_indices().nth(prompt.input.cursor()).map_or(value.len(), |(at, _)| at);
+    // The end of what stands before the cursor, as far as it fits.
+    let starts = value[..place].char_indices().rev().map(|(start, _)| start);
+    let start = starts.take_while(|start| columns(&value[*start..place]) < row.width).last();
+    canvas.left(&mut row, &value[start.unwrap_or(place)..place], Style::new());
+    canvas.cursor = Some(Position::new(row.x, row.y)).filter(|_| !row.is_empty());
+    canvas.text(row, &value[place..], Style::new());
+}
+
+/// The keys that matter in this view, as many as fit beside the state of this listener.
+fn status(canvas: &mut Canvas, model: &Model, mut row: Rect) {
+    let volume = match model.volume {
+        volume if volume.is_muted => "muted".to_owned(),
+        volume => format!("vol {}%", volume.percent),
+    };
+    let sync = model.sync().in_words().unwrap_or_else(|| "no clock yet".to_owned());
+    canvas.right(&mut row, &format!(" {}", joined([sync, volume])), canvas.theme.muted);
+    let undo = model.edits.can_undo().then_some((Action::Undo, "undo"));
+    for (action, what) in [(Action::Help, "keys")].iter().chain(&undo).chain(hints(model)) {
+        let Some(key) = model.keymap.keys(*action).next() else { continue };
+        if columns(key) + columns(what) + 2 > row.width {
+            break;
+        }
+        let key = canvas.left(&mut row, key, canvas.theme.accent);
+        let what = canvas.left(&mut row, &format!(" {what}"), canvas.theme.muted);
+        canvas.target(key.union(what), Target::Button(*action));
+        take_left(&mut row, 2);
+    }
+}
+
+fn hints(model: &Model) -> &'static [(Action, &'static str)] {
+    match model.view {
+        View::Now | View::Health => &[
+            (Action::Control(Control::Skip), "next"),
+            (Action::Control(Control::Vote), "vote"),
+            (Action::Add, "add"),
+            (Action::Command, "command"),
+            (Action::Quit, "quit"),
+        ],
+        View::Queue => &[
+            (Action::Remove, "remove"),
+            (Action::Shift(Shift::Down), "down"),
+            (Action::Shift(Shift::Up), "up"),
+            (Action::Mark, "mark"),
+            (Action::Choose, "play now"),
+            (Action::Search, "search"),
+        ],
+        View::People => &[
+            (Action::Invite, "invite"),
+            (Action::Control(Control::Vote), "vote"),
+            (Action::Choose, "give a role"),
+        ],
+        View::Library if model.library.shows_files => &[
+            (Action::Add, "add"),
+            (Action::Choose, "open"),
+            (Action::Parent, "up"),
+            (Action::Mark, "mark"),
+            (Action::Files, "cluster"),
+            (Action::Search, "search"),
+        ],
+        View::Library => &[
+            (Action::Add, "add"),
+            (Action::Search, "search"),
+            (Action::Files, "files"),
+            (Action::AddNext, "add next"),
+            (Action::Mark, "mark"),
+        ],
+    }
+}
+
+fn player(canvas: &mut Canvas, model: &Model, mut row: Rect) {
+    let Sounding { entry, position, playing, .. } = model.sounding();
+    let mark = canvas.left(&mut row, if playing { "▶ " } else { "⏸ " }, canvas.theme.accent);
+    canvas.target(mark, Target::Button(Action::Control(Control::Toggle)));
+    let Some(entry) = entry else { return canvas.text(row, "nothing", canvas.theme.muted) };
+    let repeat = match model.room().map(|room| room.repeat()) {
+        Some(Repeat::All) => " ↻all",
+        Some(Repeat::One) => " ↻one",
+        _ => "",
+    };
+    let (at, length) = (text::clock(position), text::clock(entry.length()));
+    let width = row.width;
+    canvas.right(&mut row, &format!(" {at} / {length}{repeat}"), Style::new());
+    if width + mark.width >= WITH_BAR {
+        let mut bar = take_right(&mut row, width / 3);
+        take_left(&mut bar, 1);
+        let drawn = progress(position, entry.length(), usize::from(bar.width));
+        let (played, rest) = drawn.split_at(drawn.find('─').unwrap_or(drawn.len()));
+        canvas.target(bar, Target::Timeline);
+        canvas.left(&mut bar, played, canvas.theme.accent);
+        canvas.left(&mut bar, rest, canvas.theme.muted);
+    }
+    canvas.text(row, &text::entry_song(&entry), Style::new().bold());
+}
+
+fn upload(canvas: &mut Canvas, upload: &Upload, mut row: Rect) {
+    let Upload { name, sent_bytes, bytes } = upload;
+    let state = match sent_bytes < bytes {
+        true => format!(" {}% of {}", 100 * sent_bytes / bytes, text::bytes(*bytes)),
+        false => " the nodes store it".to_owned(),
+    };
+    canvas.right(&mut row, &state, canvas.theme.warning);
+    canvas.text(row, &format!("↑ {name}"), canvas.theme.warning);
+}

@@ -1,0 +1,121 @@
+//! The Health view: the nodes, the clock and the output, a plot of the last minutes, and what the cluster did.
+
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::symbols::Marker;
+use ratatui::widgets::{Axis, Chart, Dataset, GraphType};
+
+use super::canvas::{Canvas, joined, take_bottom, take_top};
+use super::table::{Column, Table};
+use crate::join::tui::health::{Health, PLOTTED_NS};
+use crate::join::tui::model::Model;
+use crate::text;
+
+/// The least rows of a view with headings and the details of the clock.
+const IN_DETAIL: u16 = 14;
+/// A plot needs a heading, three labels and its axis.
+const PLOT_ROWS_MIN: u16 = 5;
+/// The plot reaches at least this far to each side: ns.
+const SCALE_MIN_NS: i64 = 10_000;
+
+/// Wider, the eye would lose the row between a node and its figures.
+const NODES_WIDTH_MAX: u16 = 100;
+const NODES: [Column; 6] = [
+    Column::fixed("node", 4),
+    Column::fixed("role", 9),
+    Column::shares("address", 1),
+    Column::fixed("", 16).from(76),
+    Column::fixed("applied", 9).right().from(60),
+    Column::fixed("round trip", 10).right(),
+];
+
+pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
+    let in_detail = area.height >= IN_DETAIL;
+    let status = &model.look.status;
+    let leader = model.look.clock.as_ref().map(|clock| match in_detail {
+        true => {
+            format!("node {} leads in term {}, epoch {}", clock.leader, clock.term, clock.epoch)
+        }
+        false => format!("node {} leads", clock.leader),
+    });
+    let buffer = format!("{} buffered", text::span(i64::from(status.buffer_ms) * 1_000_000));
+    let first = joined([leader.unwrap_or_else(|| "no leader is heard".to_owned()), buffer]);
+    canvas.line(&mut area, &first, Style::new().bold());
+    nodes(canvas, model, &mut area, in_detail);
+    if in_detail {
+        for line in model.sync().in_detail() {
+            canvas.paragraph(&mut area, line.trim_start(), Style::new());
+        }
+    } else {
+        let off = format!("{} off", text::signed(status.error_ns));
+        let drift = model.look.clock.as_ref().map(|clock| text::ppm(clock.map.drift * 1e6));
+        let underruns = text::count(status.underruns as usize, "underrun");
+        canvas.line(&mut area, &joined([off, drift.unwrap_or_default(), underruns]), Style::new());
+    }
+    let log_rows = match area.height.checked_sub(PLOT_ROWS_MIN + 3) {
+        Some(_) => (area.height / 3).max(3),
+        None => area.height,
+    };
+    let mut log = take_bottom(&mut area, log_rows);
+    plot(canvas, &model.health, model.look.raw_ns, area);
+    canvas.heading(&mut log, "As it was heard");
+    canvas.log(log, &model.health_log, model.look.raw_ns);
+}
+
+fn nodes(canvas: &mut Canvas, model: &Model, area: &mut Rect, has_headings: bool) {
+    let table = Table::new(NODES, area.width.min(NODES_WIDTH_MAX));
+    if has_headings {
+        table.headings(canvas, area);
+    }
+    for (node, round_trip) in &model.health.nodes {
+        let is_followed = model.look.followed.is_some_and(|followed| followed.node == node.id);
+        let cells = [
+            node.id.to_string(),
+            if node.alive { text::clean(&node.role) } else { "down".to_owned() },
+            text::clean(&node.address),
+            if is_followed { "sends the room" } else { "" }.to_owned(),
+            if node.alive { node.applied.to_string() } else { String::new() },
+            round_trip.map_or("no answer".to_owned(), |it| text::span(it.as_nanos() as i64)),
+        ];
+        let style = match (node.alive && round_trip.is_some(), &*node.role) {
+            (false, _) => model.theme.bad,
+            (true, "leader") => model.theme.good,
+            (true, _) => Style::new(),
+        };
+        table.row(canvas, area, &cells, style);
+    }
+}
+
+/// The output's error between the clock's bounds, with a line at each failover.
+fn plot(canvas: &mut Canvas, health: &Health, now_ns: i64, mut area: Rect) {
+    let (theme, samples) = (canvas.theme, &health.samples);
+    let mut legend = take_top(&mut area, 1);
+    canvas.left(&mut legend, "Error ", theme.accent.bold());
+    canvas.left(&mut legend, "between its ", theme.muted);
+    canvas.left(&mut legend, "bounds", theme.good);
+    canvas.left(&mut legend, ", and ", theme.muted);
+    canvas.left(&mut legend, "failovers", theme.warning);
+    canvas.right(&mut legend, &format!(" last {}", text::span(PLOTTED_NS)), theme.muted);
+    let reaches =
+        samples.iter().map(|it| it.bound_ns.max(it.error_ns.unwrap_or(0).saturating_abs()));
+    let scale_ns = reaches.max().unwrap_or(0).max(SCALE_MIN_NS);
+    let point = |raw_ns: i64, value_ns: i64| ((raw_ns - now_ns) as f64, value_ns as f64);
+    let bound = |sign: i64| samples.iter().map(|it| point(it.raw_ns, sign * it.bound_ns)).collect();
+    let errors = samples.iter().filter_map(|it| Some(point(it.raw_ns, it.error_ns?))).collect();
+    let failover =
+        |at_ns: &i64| (vec![point(*at_ns, -scale_ns), point(*at_ns, scale_ns)], theme.warning);
+    let mut lines = vec![(bound(1), theme.good), (bound(-1), theme.good), (errors, theme.accent)];
+    lines.extend(health.failovers_ns.iter().map(failover));
+    let datasets = lines.iter().map(|(points, style): &(Vec<_>, Style)| {
+        Dataset::default()
+            .data(points)
+            .marker(Marker::Braille)
+            .graph_type(GraphType::Line)
+            .style(*style)
+    });
+    let labels = [text::signed(-scale_ns), "0".to_owned(), text::signed(scale_ns)];
+    let values = Axis::default().bounds([-scale_ns as f64, scale_ns as f64]).labels(labels);
+    let time = Axis::default().bounds([-PLOTTED_NS as f64, 0.0]);
+    let chart = Chart::new(datasets.collect()).x_axis(time).y_axis(values.style(theme.muted));
+    canvas.widget(area, chart);
+}

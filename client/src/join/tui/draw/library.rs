@@ -1,0 +1,65 @@
+//! The Library view: songs that the cluster has, or files of this machine.
+
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+
+use super::canvas::{Canvas, joined, take_top};
+use super::table::{Column, Table};
+use crate::join::tui::action::Action;
+use crate::join::tui::library::{Content, Picker};
+use crate::join::tui::model::Model;
+use crate::text;
+
+const SONGS: [Column; 4] = [
+    Column::fixed("", 1),
+    Column::shares("song", 2),
+    Column::shares("album", 1).from(60),
+    Column::fixed("length", 8).right(),
+];
+const FILES: [Column; 4] = [
+    Column::fixed("", 1),
+    Column::shares("name", 1),
+    Column::fixed("", 0),
+    Column::fixed("size", 8).right(),
+];
+
+pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
+    let (library, picker) = (&model.library, model.library.picker());
+    let mut first = take_top(&mut area, 1);
+    let place = format!(" {} of {}", (picker.cursor.at() + 1).min(picker.len()), picker.len());
+    canvas.right(&mut first, &place, model.theme.muted);
+    let source = match library.shows_files {
+        true => text::clean(&library.folder.to_string_lossy()),
+        false => "songs of your rooms".to_owned(),
+    };
+    let parts = [
+        (!picker.query().is_empty()).then(|| format!("/{}", picker.query())),
+        (!picker.marked().is_empty()).then(|| format!("{} marked", picker.marked().len())),
+        Some(source),
+    ];
+    canvas.text(first, &joined(parts.into_iter().flatten()), Style::new());
+    if picker.len() == 0 {
+        return canvas.paragraph(&mut area, &why_empty(model, picker), model.theme.muted);
+    }
+    let table = Table::new(if library.shows_files { FILES } else { SONGS }, area.width);
+    table.list(canvas, area, &picker.cursor, picker.len(), |row| {
+        let item = picker.row(row)?;
+        let is_marked = picker.marked().contains(&item.content);
+        let is_folder = matches!(item.content, Content::Folder(_));
+        let style = if is_folder { model.theme.accent } else { Style::new() };
+        let cells = [if is_marked { "●" } else { "" }, &item.name, &item.album, &item.size];
+        Some((cells.map(str::to_owned), if is_marked { style.bold() } else { style }))
+    });
+}
+
+fn why_empty(model: &Model, picker: &Picker) -> String {
+    let (why, hint) = match model.library.shows_files {
+        _ if !picker.is_filled() => ("looking…", None),
+        _ if !picker.query().is_empty() => {
+            ("nothing is found", model.keymap.hint(Action::Cancel, "ends the search"))
+        }
+        true => ("this folder is empty", model.keymap.hint(Action::Parent, "goes up")),
+        false => ("no songs yet", model.keymap.hint(Action::Files, "shows your files")),
+    };
+    joined([why.to_owned()].into_iter().chain(hint))
+}

@@ -1,0 +1,179 @@
+//! The Now view: the current song with its cover and its waveform, what comes next, and what happened lately.
+
+use jam_proto::event::Entry;
+use jam_proto::room::{Room, Sounding};
+use ratatui::layout::{Position, Rect};
+use ratatui::style::Style;
+use ratatui::widgets::{Sparkline, SparklineBar};
+
+use super::canvas::{Canvas, joined, take_left, take_right, take_top};
+use super::cover;
+use super::table::{Column, Table};
+use crate::audio::PlayerState;
+use crate::join::tui::model::{Model, Target};
+use crate::text;
+
+/// The least size of a view that has a cover, and space between its parts.
+const WITH_COVER: (u16, u16) = (56, 14);
+/// Rows for all that is known of a song, and for the most important of it.
+const SONG_ROWS: u16 = 7;
+const SONG_ROWS_MIN: u16 = 3;
+const COVER_ROWS_MAX: u16 = 18;
+/// The least widths for a second list and a third one.
+const WITH_LATELY: u16 = 76;
+const WITH_PEOPLE: u16 = 140;
+const GAP: u16 = 3;
+
+const NEXT: [Column; 3] =
+    [Column::shares("", 1), Column::fixed("", 10).from(56), Column::fixed("", 7).right()];
+const HERE: [Column; 3] =
+    [Column::shares("", 1), Column::fixed("", 8), Column::fixed("", 11).right()];
+
+pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Rect) {
+    let sounding = model.sounding();
+    let is_roomy = area.width >= WITH_COVER.0 && area.height >= WITH_COVER.1;
+    let pixels = model.details().and_then(|details| details.cover.as_deref()).filter(|_| is_roomy);
+    let rows = match pixels {
+        Some(_) => (area.height * 2 / 5).clamp(SONG_ROWS, COVER_ROWS_MAX),
+        None if is_roomy => SONG_ROWS,
+        None => SONG_ROWS_MIN,
+    };
+    let waveform_rows = (area.height / 6).clamp(1, 8);
+    let mut top = take_top(&mut area, rows);
+    let silence = silence(model, room, &sounding);
+    match &sounding.entry {
+        None => canvas.paragraph(&mut top, &silence.unwrap_or_default(), model.theme.muted),
+        Some(entry) => {
+            if let Some(pixels) = pixels {
+                cover::draw(canvas, pixels, take_left(&mut top, 2 * rows));
+                take_left(&mut top, GAP);
+            }
+            song(canvas, model, room, entry, silence, top);
+            take_top(&mut area, u16::from(is_roomy));
+            let share = sounding.position.as_secs_f64() / entry.length().as_secs_f64();
+            let peaks = model.details().map_or(&[][..], |details| &details.waveform);
+            waveform(canvas, peaks, share, take_top(&mut area, waveform_rows));
+            take_top(&mut area, u16::from(is_roomy));
+        }
+    }
+    lists(canvas, model, room, area);
+}
+
+/// Why nothing sounds, if so.
+fn silence(model: &Model, room: &Room, sounding: &Sounding) -> Option<String> {
+    let own = match model.look.status.state {
+        _ if model.look.now.is_none() => Some("waiting for the leader's clock"),
+        PlayerState::Starved if !model.look.song_here => Some("the song is still on its way here"),
+        _ => None,
+    };
+    let of_room = text::silence(sounding.playing, sounding.entry.is_some(), room.stopped());
+    of_room.or(own.map(str::to_owned))
+}
+
+fn song(
+    canvas: &mut Canvas,
+    model: &Model,
+    room: &Room,
+    entry: &Entry,
+    silence: Option<String>,
+    mut area: Rect,
+) {
+    let (theme, votes) = (model.theme, room.votes(entry.id));
+    let tally = format!("{} to skip", text::tally(votes.voters.len(), votes.needed));
+    let state = joined(silence.into_iter().chain((!votes.voters.is_empty()).then_some(tally)));
+    let added = format!("added by {}", text::clean(&entry.added_by));
+    let note = room.note(entry.id).map(|note| format!("“{}”", text::clean(note)));
+    let (artist, album) = (text::clean(&entry.artist), text::clean(&entry.album));
+    let is_short = area.height < SONG_ROWS;
+    canvas.line(&mut area, &text::clean(&entry.title), theme.accent.bold());
+    if is_short {
+        canvas.line(&mut area, &joined([artist, album]), Style::new());
+        let style = if state.is_empty() { theme.muted } else { theme.warning };
+        return canvas.line(&mut area, &joined([state, added]), style);
+    }
+    canvas.line(&mut area, &artist, Style::new());
+    canvas.line(&mut area, &album, theme.muted);
+    canvas.line(&mut area, &state, theme.warning);
+    canvas.line(&mut area, &joined([added].into_iter().chain(note)), Style::new());
+    for line in sound(model, entry) {
+        canvas.line(&mut area, &line, theme.muted);
+    }
+}
+
+/// The format with the quality that sounds, and the loudness with the gain that evens it.
+fn sound(model: &Model, entry: &Entry) -> [String; 2] {
+    let track = model.details().map(|details| &details.track);
+    let decibels =
+        |hundredths: i32| format!("{:+.1}", f64::from(hundredths) / 100.0).replace('-', "−");
+    let format = [
+        track.map(|track| text::clean(&track.codec)),
+        Some(format!("{} kHz", f64::from(entry.sample_rate) / 1000.0)),
+        model.look.status.quality.map(|quality| format!("you hear {quality}")),
+    ];
+    let loudness = track.and_then(|track| track.loudness).map(|loudness| {
+        let (level, peak) = (decibels(loudness.integrated), decibels(loudness.true_peak));
+        format!("{level} LUFS · peak {peak} dBTP · gain {} dB", decibels(entry.gain.0))
+    });
+    [joined(format.into_iter().flatten()), loudness.unwrap_or_default()]
+}
+
+/// `share` of it was played.
+fn waveform(canvas: &mut Canvas, peaks: &[u8], share: f64, area: Rect) {
+    let (theme, width) = (canvas.theme, usize::from(area.width));
+    let playhead = ((share * width as f64) as usize).min(width.saturating_sub(1));
+    let bar = |column: usize| {
+        let from = column * peaks.len() / width;
+        let to = ((column + 1) * peaks.len() / width).max(from + 1);
+        let points = peaks.get(from..to).unwrap_or(&[0]);
+        // The highest peak of many would be near full scale all through a song.
+        points.iter().map(|peak| u64::from(*peak)).sum::<u64>() / points.len() as u64
+    };
+    let bars: Vec<u64> = (0..width).map(bar).collect();
+    let (highest, eighths) = (bars.iter().copied().max().unwrap_or(0), 8 * u64::from(area.height));
+    let bars = bars.iter().enumerate().map(|(column, bar)| {
+        let style = if column < playhead { theme.accent } else { theme.muted };
+        SparklineBar::from((bar * eighths / highest.max(1)).max(1)).style(style)
+    });
+    canvas.widget(area, Sparkline::default().data(bars).max(eighths));
+    for row in area.rows().filter(|row| !row.is_empty()) {
+        canvas.cell(Position::new(row.x + playhead as u16, row.y), '┃', Style::reset().bold());
+    }
+    canvas.target(area, Target::Timeline);
+}
+
+fn lists(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Rect) {
+    let width = area.width;
+    if width >= WITH_PEOPLE {
+        here(canvas, model, take_right(&mut area, width / 5));
+        take_right(&mut area, GAP);
+    }
+    if width >= WITH_LATELY {
+        let half = (area.width - GAP) / 2;
+        let mut lately = take_right(&mut area, half);
+        take_right(&mut area, GAP);
+        canvas.heading(&mut lately, "Lately");
+        canvas.log(lately, &model.room_log, model.look.raw_ns);
+    }
+    canvas.heading(&mut area, "Next");
+    let (table, next) =
+        (Table::new(NEXT, area.width), room.next_after(model.at(), area.height.into()));
+    if next.is_empty() {
+        canvas.text(area, "nothing yet", model.theme.muted);
+    }
+    for (_, entry) in next {
+        let cells =
+            [text::entry_song(&entry), text::clean(&entry.added_by), text::clock(entry.length())];
+        table.row(canvas, &mut area, &cells, Style::new());
+    }
+}
+
+fn here(canvas: &mut Canvas, model: &Model, mut area: Rect) {
+    canvas.heading(&mut area, "Here");
+    let table = Table::new(HERE, area.width);
+    for person in model.people().iter().take(area.height.into()) {
+        let Some(device) = person.device else { break };
+        let role = person.role.as_str().to_owned();
+        let cells = [text::clean(person.name), role, text::error(device.offset_error_ns)];
+        table.row(canvas, &mut area, &cells, Style::new());
+    }
+}

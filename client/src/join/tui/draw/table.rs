@@ -1,0 +1,99 @@
+//! Lists with columns. Only the rows in sight are made, so the length of a list costs nothing.
+
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+
+use super::canvas::{Canvas, take_left, take_top};
+use crate::join::tui::cursor::Cursor;
+use crate::join::tui::model::Target;
+
+/// A list with fewer rows than this needs them all for its content.
+const WITH_HEADINGS: u16 = 9;
+
+/// A column of a table.
+#[derive(Clone, Copy)]
+pub(super) struct Column {
+    heading: &'static str,
+    width: u16,
+    /// Its shares of the width that the other columns leave.
+    shares: u16,
+    /// The least width of a table that has it.
+    from: u16,
+    is_right: bool,
+}
+
+impl Column {
+    pub const fn fixed(heading: &'static str, width: u16) -> Self {
+        Self { heading, width, shares: 0, from: 0, is_right: false }
+    }
+
+    pub const fn shares(heading: &'static str, shares: u16) -> Self {
+        Self { shares, ..Self::fixed(heading, 0) }
+    }
+
+    pub const fn from(self, from: u16) -> Self {
+        Self { from, ..self }
+    }
+
+    pub const fn right(self) -> Self {
+        Self { is_right: true, ..self }
+    }
+}
+
+/// The columns that fit a width. Each cell begins at its own column, so a wide character moves no other cell.
+pub(super) struct Table<const N: usize>([Column; N]);
+
+impl<const N: usize> Table<N> {
+    pub fn new(mut columns: [Column; N], width: u16) -> Self {
+        for column in columns.iter_mut().filter(|column| column.from > width) {
+            (column.width, column.shares) = (0, 0);
+        }
+        let shown = columns.iter().filter(|column| column.width + column.shares > 0);
+        let taken: u16 = shown.map(|column| column.width + 1).sum();
+        let mut free = width.saturating_sub(taken.saturating_sub(1));
+        let mut shares: u16 = columns.iter().map(|column| column.shares).sum();
+        for column in columns.iter_mut().filter(|column| column.shares > 0) {
+            column.width = (u32::from(free) * u32::from(column.shares) / u32::from(shares)) as u16;
+            (free, shares) = (free - column.width, shares - column.shares);
+        }
+        Self(columns)
+    }
+
+    pub fn headings(&self, canvas: &mut Canvas, area: &mut Rect) {
+        self.row(canvas, area, &self.0.map(|it| it.heading.to_owned()), canvas.theme.muted);
+    }
+
+    /// Writes a row, and takes it off the top.
+    pub fn row(&self, canvas: &mut Canvas, area: &mut Rect, cells: &[String; N], style: Style) {
+        let mut row = take_top(area, 1);
+        canvas.style(row, style);
+        for (column, cell) in self.0.iter().zip(cells).filter(|(column, _)| column.width > 0) {
+            let mut place = take_left(&mut row, column.width);
+            match column.is_right {
+                true => canvas.right(&mut place, cell, style),
+                false => canvas.left(&mut place, cell, style),
+            };
+            take_left(&mut row, 1);
+        }
+    }
+
+    /// Fills an area with the rows around the cursor, of `len` in all.
+    pub fn list(
+        &self,
+        canvas: &mut Canvas,
+        mut area: Rect,
+        cursor: &Cursor,
+        len: usize,
+        row: impl Fn(usize) -> Option<([String; N], Style)>,
+    ) {
+        if area.height >= WITH_HEADINGS {
+            self.headings(canvas, &mut area);
+        }
+        let window = cursor.window(len, usize::from(area.height));
+        canvas.target(Rect { height: window.len() as u16, ..area }, Target::Rows(window.start));
+        for (number, (cells, style)) in window.filter_map(|number| Some((number, row(number)?))) {
+            let style = if number == cursor.at() { style.reversed() } else { style };
+            self.row(canvas, &mut area, &cells, style);
+        }
+    }
+}

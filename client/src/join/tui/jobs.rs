@@ -1,0 +1,97 @@
+//! Runs commands of `jam` beside the screen: what is typed behind `:`, uploads and invites.
+//!
+//! Each has a thread of its own, since a command may wait for a disk. Several run at a time.
+
+use std::sync::{Arc, Weak};
+
+use jam_proto::ids::RoomCode;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use crate::cli::{Options, PersonVerb, Verb};
+use crate::error::Failure;
+use crate::join::controls::Run;
+use crate::output::Capture;
+
+/// The commands that run. They are called off when this is dropped.
+pub(super) struct Jobs {
+    options: Options,
+    run: Run,
+    running: JoinSet<Option<Ended>>,
+    captures: Vec<Weak<Capture>>,
+    alive: watch::Sender<()>,
+}
+
+/// What a command was for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// Its only line is a link.
+    Invite,
+    /// The room's events tell what came of it.
+    Add,
+    Other,
+}
+
+/// How a command ended.
+pub(super) struct Ended {
+    pub purpose: Purpose,
+    pub lines: Vec<String>,
+    pub result: Result<(), Failure>,
+}
+
+/// How far the song is that a command sends.
+pub(super) struct Upload {
+    pub name: String,
+    pub sent_bytes: u64,
+    pub bytes: u64,
+}
+
+impl Jobs {
+    /// Commands that name no room are for this one.
+    pub fn new(options: &Options, room: &RoomCode, run: Run) -> Self {
+        let default_room = Some(room.to_string());
+        let options = Options { default_room, is_room_typed: false, ..options.clone() };
+        let (running, captures, alive) = Default::default();
+        Self { options, run, running, captures, alive }
+    }
+
+    pub fn start(&mut self, verb: Verb) {
+        let purpose = match &verb {
+            Verb::Person(PersonVerb::Invite(_)) => Purpose::Invite,
+            Verb::Add(args) if !args.dry_run => Purpose::Add,
+            _ => Purpose::Other,
+        };
+        let options = Options { quiet: purpose == Purpose::Invite, ..self.options.clone() };
+        let (run, mut alive, capture) =
+            (self.run, self.alive.subscribe(), Arc::<Capture>::default());
+        self.captures.retain(|capture| capture.strong_count() > 0);
+        self.captures.push(Arc::downgrade(&capture));
+        self.running.spawn_blocking(move || {
+            Handle::current().block_on(async {
+                tokio::select! {
+                    biased;
+                    _ = alive.changed() => None,
+                    result = capture.clone().of(run(&options, verb)) => {
+                        Some(Ended { purpose, lines: capture.take_lines(), result })
+                    }
+                }
+            })
+        });
+    }
+
+    /// Waits until a command ends. `None` at once if none runs. May be called off at any time.
+    pub async fn next(&mut self) -> Option<Ended> {
+        self.running.join_next().await?.ok()?
+    }
+
+    pub fn uploads(&self) -> Vec<Upload> {
+        let bars = self.captures.iter().filter_map(|capture| capture.upgrade()?.bar());
+        let upload = |bar: indicatif::ProgressBar| Upload {
+            name: bar.prefix().trim_end().to_owned(),
+            sent_bytes: bar.position(),
+            bytes: bar.length().unwrap_or(0),
+        };
+        bars.map(upload).collect()
+    }
+}

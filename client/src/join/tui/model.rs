@@ -1,0 +1,277 @@
+//! All that the screen knows, and what each input makes of it. It reads no clock and does no I/O: it asks for [`Effect`]s.
+
+mod actions;
+mod answers;
+mod controls;
+mod input;
+mod mouse;
+
+use std::cell::Cell;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_proto::author::Author;
+use jam_proto::event::{Event, EventKind};
+use jam_proto::ids::EntryId;
+use jam_proto::room::{Room, Sounding};
+use jam_proto::time::{Flicks, SharedTime};
+use jam_proto::wire::v1 as wire;
+use ratatui::layout::Rect;
+use tui_input::Input;
+
+use super::action::{Action, View};
+use super::cursor::Cursor;
+use super::details::Details;
+use super::edits::Edits;
+use super::health::Health;
+use super::jobs::Upload;
+use super::keymap::Keymap;
+use super::library::Library;
+use super::messages::{Log, Toasts, Tone};
+use super::people::{self, Person};
+use super::queue::QueueList;
+use super::theme::Theme;
+use crate::cli::Verb;
+use crate::join::notices::event_text;
+use crate::join::sync::Sync;
+use crate::join::volume::Volume;
+use crate::listener::ListenerSnapshot;
+use crate::news::{News, Unheard};
+use crate::text;
+
+/// What the model wants done.
+#[derive(Debug)]
+pub(super) enum Effect {
+    Run(Box<Verb>),
+    ListSongs(Arc<Room>),
+    ReadFolder(PathBuf),
+    Redraw,
+    Suspend,
+    Quit,
+}
+
+/// A line that is being typed.
+pub(super) struct Prompt {
+    /// False: it is a command.
+    pub is_search: bool,
+    pub input: Input,
+}
+
+/// What covers the view until a key closes it.
+pub(super) struct Overlay {
+    pub page: Page,
+    /// The first line in sight. Drawing keeps it within the page.
+    pub top: Cell<usize>,
+}
+
+pub(super) enum Page {
+    Help,
+    /// What a command has printed.
+    Text(Vec<String>),
+    /// The link of an invite.
+    Invite(String),
+}
+
+/// What the mouse finds at a place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Target {
+    /// A click does what a key does.
+    Button(Action),
+    /// The current song from its start to its end.
+    Timeline,
+    /// The rows of the view's list, from this one on.
+    Rows(usize),
+}
+
+/// The state of the screen.
+pub(super) struct Model {
+    pub user: Author,
+    pub keymap: Keymap,
+    pub theme: Theme,
+    pub look: ListenerSnapshot,
+    pub here: Vec<wire::Listener>,
+    pub unheard: Option<Unheard>,
+    pub volume: Volume,
+    pub edits: Edits,
+    pub uploads: Vec<Upload>,
+    pub view: View,
+    pub prompt: Option<Prompt>,
+    pub overlay: Option<Overlay>,
+    pub queue: QueueList,
+    pub library: Library,
+    pub people_cursor: Cursor,
+    pub health: Health,
+    pub toasts: Toasts,
+    /// What people did.
+    pub room_log: Log,
+    /// What the cluster and the player did.
+    pub health_log: Log,
+    /// Of the last frame.
+    pub targets: Vec<(Rect, Target)>,
+    details: Option<Box<Details>>,
+    /// The song that the mouse holds.
+    grabbed: Option<EntryId>,
+    /// The last key asked to quit, and was warned of uploads.
+    is_quitting: bool,
+    effects: Vec<Effect>,
+}
+
+impl Model {
+    /// `folder`: where the browser of files begins.
+    pub fn new(
+        user: Author,
+        keymap: Keymap,
+        theme: Theme,
+        volume: Volume,
+        folder: PathBuf,
+        look: ListenerSnapshot,
+    ) -> Self {
+        Self {
+            edits: Edits::new(user.clone()),
+            user,
+            keymap,
+            theme,
+            look,
+            here: Vec::new(),
+            unheard: None,
+            volume,
+            uploads: Vec::new(),
+            view: View::Now,
+            prompt: None,
+            overlay: None,
+            queue: QueueList::default(),
+            library: Library::new(folder),
+            people_cursor: Cursor::default(),
+            health: Health::default(),
+            toasts: Toasts::default(),
+            room_log: Log::default(),
+            health_log: Log::default(),
+            targets: Vec::new(),
+            details: None,
+            grabbed: None,
+            is_quitting: false,
+            effects: Vec::new(),
+        }
+    }
+
+    /// Takes how the listener does.
+    pub fn see(&mut self, look: ListenerSnapshot) {
+        let is_first = self.room().is_none();
+        self.look = look;
+        if let Some(room) = &self.look.room {
+            self.edits.follow(room);
+        }
+        self.refresh_queue();
+        if is_first && self.view == View::Library && !self.library.shows_files {
+            self.refresh_library();
+        }
+    }
+
+    /// Takes news with its lines. `room` has the news folded in.
+    pub fn hear(&mut self, news: &News, lines: &[String], room: Option<&Room>) {
+        match news {
+            News::Happened(event) => return self.hear_event(event, room),
+            News::Failover { .. } => self.health.failovers_ns.push(self.look.raw_ns),
+            _ => {}
+        }
+        for line in lines {
+            self.health_log.add(line.clone(), self.look.raw_ns);
+            if matches!(news, News::Failover { .. } | News::Trouble(_)) {
+                self.tell(Tone::News, line.clone());
+            }
+        }
+    }
+
+    /// Takes the lines for what has changed at the player. To be called a few times a second.
+    pub fn tick(&mut self, lines: &[String]) {
+        self.health.sample(&self.look);
+        lines.iter().for_each(|line| self.health_log.add(line.clone(), self.look.raw_ns));
+    }
+
+    /// How long until the position is a multiple of `every`, so that the seconds on the screen pass evenly.
+    pub fn until_tick(&self, every: Duration) -> Duration {
+        let Sounding { entry: Some(_), playing: true, position, .. } = self.sounding() else {
+            return every;
+        };
+        every - Duration::from_nanos(position.as_nanos().unsigned_abs() % every.as_nanos() as u64)
+    }
+
+    pub fn take_effects(&mut self) -> Vec<Effect> {
+        std::mem::take(&mut self.effects)
+    }
+
+    /// The room with the user's pending edits.
+    pub fn room(&self) -> Option<&Room> {
+        self.edits.shown().map(|shown| &*shown.room)
+    }
+
+    /// The instant that is shown: now, or the moment ahead at which the last edit takes effect.
+    pub fn at(&self) -> SharedTime {
+        let settled = self.room().map(Room::last_effective);
+        self.look.now.max(settled).unwrap_or(SharedTime(0))
+    }
+
+    pub fn sounding(&self) -> Sounding {
+        let silent = Sounding { entry: None, position: Flicks::ZERO, playing: false, until: None };
+        self.room().map_or(silent, |room| room.at(self.at()))
+    }
+
+    /// Those of the current song, once they have come.
+    pub fn details(&self) -> Option<&Details> {
+        let track = self.sounding().entry?.track;
+        self.details.as_deref().filter(|details| details.id == track)
+    }
+
+    pub fn people(&self) -> Vec<Person<'_>> {
+        self.room().map(|room| people::of(room, &self.here, self.at())).unwrap_or_default()
+    }
+
+    pub fn sync(&self) -> Sync<'_> {
+        Sync {
+            clock: self.look.clock.as_deref(),
+            raw_ns: self.look.raw_ns,
+            status: &self.look.status,
+        }
+    }
+
+    /// For the terminal's window.
+    pub fn title(&self) -> String {
+        let Sounding { entry, playing, .. } = self.sounding();
+        let mark = if playing { "▶" } else { "⏸" };
+        let song = entry.map(|entry| format!("{mark} {} · ", text::entry_song(&entry)));
+        let room = self.room().map(|room| format!("{} · ", text::clean(room.name())));
+        format!("{}{}jam", song.unwrap_or_default(), room.unwrap_or_default())
+    }
+
+    fn hear_event(&mut self, event: &Event, room: Option<&Room>) {
+        // Only the room before it knows what a song that was removed is called.
+        let is_gone = matches!(event.kind, EventKind::Removed { .. });
+        let words = event_text(event, if is_gone { self.look.room.as_deref() } else { room });
+        self.edits.hear(event);
+        self.room_log.add(words.clone(), self.look.raw_ns);
+        self.tell(if event.by == self.user { Tone::Done } else { Tone::News }, words);
+    }
+
+    fn refresh_queue(&mut self) {
+        let at = self.at();
+        if let Some(shown) = self.edits.shown() {
+            self.queue.follow(&shown.room, at);
+        }
+    }
+
+    fn refresh_library(&mut self) {
+        match self.library.shows_files {
+            true => self.effects.push(Effect::ReadFolder(self.library.folder.clone())),
+            false => self.effects.extend(self.look.room.clone().map(Effect::ListSongs)),
+        }
+    }
+
+    fn tell(&mut self, tone: Tone, words: impl AsRef<str>) {
+        self.toasts.show(tone, text::clean(words.as_ref()), self.look.raw_ns);
+    }
+
+    fn open(&mut self, page: Page) {
+        self.overlay = Some(Overlay { page, top: Cell::new(0) });
+    }
+}

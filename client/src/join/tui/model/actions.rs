@@ -1,0 +1,175 @@
+//! What each action does in each view.
+
+use std::path::Path;
+
+use jam_proto::command::Command;
+use jam_proto::ids::TrackId;
+
+use super::{Effect, Model, Page};
+use crate::cli::{AddArgs, Verb};
+use crate::join::tui::action::{Action, Motion, Shift, View};
+use crate::join::tui::cursor::moved;
+use crate::join::tui::edits::{Edit, PENDING_MAX};
+use crate::join::tui::library::Content;
+use crate::join::tui::messages::Tone;
+
+/// Lines that an overlay scrolls by a page.
+const PAGE_LINES: usize = 10;
+
+impl Model {
+    pub(super) fn act(&mut self, action: Action) {
+        match (action, self.view) {
+            (Action::Control(control), _) => self.control(control),
+            (Action::Undo, _) => {
+                let undone = self.edits.undo(self.at());
+                undone.unwrap_or_else(|why| self.tell(Tone::Refused, why));
+            }
+            (Action::Invite, _) => self.run("invite"),
+            (Action::Go(motion), _) => self.go(motion),
+            (Action::Show(view), _) => self.show(view),
+            (Action::NextView, view) => self.show(view.ahead(1)),
+            (Action::PreviousView, view) => self.show(view.ahead(View::ALL.len() - 1)),
+            (Action::Louder, _) => self.volume.raise(),
+            (Action::Softer, _) => self.volume.lower(),
+            (Action::Mute, _) => self.volume.toggle_mute(),
+            (Action::Command, _) => self.ask(false, ""),
+            (Action::Help, _) => self.open(Page::Help),
+            (Action::Redraw, _) => self.effects.push(Effect::Redraw),
+            (Action::Suspend, _) => self.effects.push(Effect::Suspend),
+            (Action::Quit, _) => self.quit(),
+            (Action::Search, View::Queue | View::Library) => self.ask(true, ""),
+            (Action::Files, view) => {
+                self.library.shows_files = view != View::Library || !self.library.shows_files;
+                self.show(View::Library);
+            }
+            (_, View::Library) => self.act_in_library(action),
+            (Action::Add | Action::AddNext, _) => self.show(View::Library),
+            (Action::Search, _) => {
+                self.show(View::Library);
+                self.ask(true, "");
+            }
+            (_, View::Queue) => self.act_in_queue(action),
+            (Action::Choose, View::People) => self.ask_for_role(),
+            _ => self.point_to_queue(action),
+        }
+    }
+
+    /// Moves in the overlay, or else in the list of the view.
+    pub(super) fn go(&mut self, motion: Motion) {
+        if let Some(overlay) = &self.overlay {
+            return overlay.top.set(moved(overlay.top.get(), motion, PAGE_LINES));
+        }
+        let len = match self.view {
+            View::Queue => self.queue.len(),
+            View::Library => self.library.picker().len(),
+            View::People => self.people().len(),
+            View::Now | View::Health => return,
+        };
+        match self.view {
+            View::Queue => self.queue.cursor.go(motion, len),
+            View::Library => self.library.picker_mut().cursor.go(motion, len),
+            _ => self.people_cursor.go(motion, len),
+        }
+    }
+
+    fn show(&mut self, view: View) {
+        self.view = view;
+        if view == View::Library {
+            self.refresh_library();
+        }
+    }
+
+    fn quit(&mut self) {
+        if self.uploads.is_empty() || std::mem::replace(&mut self.is_quitting, true) {
+            return self.effects.push(Effect::Quit);
+        }
+        self.tell(Tone::Refused, "songs are still being sent; press the key again to quit anyway");
+    }
+
+    fn act_in_queue(&mut self, action: Action) {
+        let is_edit = matches!(action, Action::Remove | Action::Shift(_));
+        match action {
+            _ if is_edit && self.queue.marked.len() > PENDING_MAX => {
+                self.tell(Tone::Refused, format!("mark {PENDING_MAX} songs at most"));
+            }
+            Action::Remove => self.submit(self.queue.removals()),
+            Action::Shift(Shift::Up | Shift::Down) if !self.queue.query().is_empty() => {
+                self.tell(
+                    Tone::Refused,
+                    "a search hides the neighbours of this song; end it first",
+                );
+            }
+            Action::Shift(shift) => self.submit(self.queue.moves(shift)),
+            Action::Choose => self.jump(),
+            Action::Mark => self.queue.mark(),
+            Action::Cancel => {
+                self.queue.marked.clear();
+                self.queue.search("");
+            }
+            _ => {}
+        }
+    }
+
+    fn jump(&mut self) {
+        let Some(entry) = self.queue.selected().map(|entry| entry.id) else { return };
+        let jump = Edit::new(Command::Jump { entry });
+        let is_current = self.sounding().entry.is_some_and(|current| current.id == entry);
+        let back = Edit::new(Command::Back { entry: Some(entry) });
+        self.submit(vec![if is_current { jump } else { jump.undone_by(back) }]);
+    }
+
+    fn act_in_library(&mut self, action: Action) {
+        let picker = self.library.picker_mut();
+        match (action, picker.selected().cloned()) {
+            (Action::Choose, Some(Content::Folder(folder))) => {
+                self.effects.push(Effect::ReadFolder(folder));
+            }
+            (Action::Add | Action::Choose, _) => self.add(false),
+            (Action::AddNext, _) => self.add(true),
+            (Action::Mark, _) => picker.mark(),
+            (Action::Cancel, _) => picker.cancel(),
+            (Action::Parent, _) => {
+                let parent = self.library.folder.parent().filter(|_| self.library.shows_files);
+                self.effects.extend(parent.map(Path::to_owned).map(Effect::ReadFolder));
+            }
+            _ => self.point_to_queue(action),
+        }
+    }
+
+    fn add(&mut self, next: bool) {
+        // Whoever may not add shall hear it before an album is uploaded.
+        let any = Command::Enqueue { track: TrackId([0; 32]), next, title: String::new() };
+        if let Err(why) = self.edits.expect_right(&any, self.at()) {
+            return self.tell(Tone::Refused, why);
+        }
+        let (mut edits, mut words) = (Vec::new(), Vec::new());
+        for content in self.library.picker_mut().take_chosen() {
+            match content {
+                Content::Song(song) => edits.push(Edit::add(&song, next)),
+                Content::File(path) | Content::Folder(path) => words.push(path),
+            }
+        }
+        if !words.is_empty() {
+            let add = Verb::Add(AddArgs { words, next, dry_run: false });
+            return self.effects.push(Effect::Run(Box::new(add)));
+        }
+        if next {
+            // Each goes right behind the current song.
+            edits.reverse();
+        }
+        self.submit(edits);
+    }
+
+    fn ask_for_role(&mut self) {
+        let name = self.people().get(self.people_cursor.at()).map(|it| it.name.to_owned());
+        if let Some(Ok(word)) = name.as_deref().map(shlex::try_quote) {
+            self.ask(false, &format!("role {word} "));
+        }
+    }
+
+    fn point_to_queue(&mut self, action: Action) {
+        if matches!(action, Action::Remove | Action::Shift(_)) {
+            self.tell(Tone::Refused, "this key edits the selected song of the Queue view");
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! What the model makes of answers: to its edits, to its commands, and to what it has asked for.
+
+use jam_proto::command::Command;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::SubmitReply;
+
+use super::{Model, Page};
+use crate::error::Failure;
+use crate::join::tui::fetches::Fetched;
+use crate::join::tui::jobs::{Ended, Purpose};
+use crate::join::tui::messages::Tone;
+use crate::text;
+
+impl Model {
+    /// Takes the outcome of the edit that was sent. Its event tells the user that it is done.
+    pub fn settle(&mut self, outcome: Result<SubmitReply, Failure>) {
+        let failure = match outcome {
+            Ok(reply) => return self.edits.done(&reply),
+            Err(failure) => failure,
+        };
+        let doing = self.edits.failed().map(|command| self.doing(&command)).unwrap_or_default();
+        // Somebody else was quicker with one song. Any other failure would meet the edits behind it too.
+        let dropped = match failure.code() {
+            ErrorCode::EntryUnknown => 0,
+            _ => self.edits.give_up(),
+        };
+        let rest = match dropped {
+            0 => String::new(),
+            _ => format!(" ({} behind it not sent)", text::count(dropped, "edit")),
+        };
+        let words = match tone_of(&failure) {
+            Tone::Unknown => {
+                format!(
+                    "{doing} has no known outcome{rest}; if it is applied, the screen will show it"
+                )
+            }
+            _ => format!("{doing} was refused{rest}: {failure}"),
+        };
+        self.tell(tone_of(&failure), words);
+    }
+
+    /// What an edit does, such as `removing Slow Tide`.
+    pub fn doing(&self, command: &Command) -> String {
+        let song = |id| {
+            let entry = self.look.room.as_ref().and_then(|room| room.entry(id));
+            entry.map_or_else(|| "a song".to_owned(), |entry| text::entry_song(&entry))
+        };
+        match *command {
+            Command::Enqueue { .. } => "adding a song".to_owned(),
+            Command::Remove { entry } => format!("removing {}", song(entry)),
+            Command::Move { entry, .. } => format!("moving {}", song(entry)),
+            Command::Skip { entry } => format!("skipping {}", song(entry)),
+            Command::Jump { entry } => format!("going on with {}", song(entry)),
+            Command::Seek { position, .. } => format!("moving to {}", text::clock(position)),
+            Command::Play { .. } => "starting the music".to_owned(),
+            Command::Pause { .. } => "pausing".to_owned(),
+            Command::Back { .. } => "going back".to_owned(),
+            Command::Vote { .. } => "voting".to_owned(),
+            Command::Shuffle { .. } => "shuffling".to_owned(),
+            _ => "changing the room".to_owned(),
+        }
+    }
+
+    /// Shows what a command has printed: one line as a toast, more on a page.
+    pub fn end_job(&mut self, Ended { purpose, mut lines, result }: Ended) {
+        match (result, purpose) {
+            (Ok(()), Purpose::Invite) => self.open(Page::Invite(lines.concat())),
+            (Ok(()), Purpose::Add) => {}
+            (Ok(()), Purpose::Other) if lines.len() > 1 => self.open(Page::Text(lines)),
+            (Ok(()), Purpose::Other) => lines.iter().for_each(|line| self.tell(Tone::Done, line)),
+            (Err(failure), _) if lines.is_empty() => {
+                self.tell(tone_of(&failure), failure.to_string())
+            }
+            (Err(failure), _) => {
+                lines.push(failure.to_string());
+                self.open(Page::Text(lines));
+            }
+        }
+    }
+
+    pub fn take(&mut self, fetched: Fetched) {
+        match fetched {
+            Fetched::Details(details) => self.details = Some(details),
+            Fetched::Songs(items) => self.library.songs.fill(items),
+            Fetched::Folder(folder, Ok(items)) => self.library.enter(folder, items),
+            Fetched::Folder(folder, Err(error)) => {
+                self.tell(Tone::Refused, format!("can't read {}: {error}", folder.display()));
+            }
+            Fetched::Nodes(nodes) => self.health.nodes = nodes,
+        }
+    }
+}
+
+fn tone_of(failure: &Failure) -> Tone {
+    match failure {
+        Failure::Unknown { .. } | Failure::Forgotten { .. } => Tone::Unknown,
+        _ => Tone::Refused,
+    }
+}

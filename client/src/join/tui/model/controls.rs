@@ -1,0 +1,133 @@
+//! Edits of what sounds, by keys and by the desktop. Each names the song that the screen shows.
+
+use jam_proto::command::Command;
+use jam_proto::event::Repeat;
+use jam_proto::ids::EntryId;
+use jam_proto::room::{Room, Sounding};
+use jam_proto::time::Flicks;
+
+use super::Model;
+use crate::cli::SeekTo;
+use crate::join::keys::STEP_SECS;
+use crate::join::tui::action::{Action, Control};
+use crate::join::tui::desktop::{Playing, Request};
+use crate::join::tui::edits::Edit;
+use crate::join::tui::messages::Tone;
+use crate::join::tui::rights::{self, ANOTHERS};
+use crate::join::volume::Volume;
+use crate::reaction::meant_by_skip;
+
+const DRY: &str = "no song is current; add one first";
+
+impl Model {
+    /// Does what the desktop asks for.
+    pub fn grant(&mut self, request: Request) {
+        match request {
+            Request::Control(control) => self.control(control),
+            Request::Play => self.set_playing(true),
+            Request::Pause => self.set_playing(false),
+            Request::Seek(to) => self.seek(to),
+            Request::Volume(percent) => self.volume = Volume::new(percent),
+        }
+    }
+
+    /// What the desktop is told.
+    pub fn playing(&self) -> Playing {
+        let Sounding { entry, position, playing, .. } = self.sounding();
+        let id = entry.as_ref().map(|entry| entry.id);
+        let may = |command| {
+            self.room()
+                .is_some_and(|room| rights::check(&self.user, room, &command, self.at()).is_ok())
+        };
+        Playing {
+            cover: self.details().and_then(|it| Some(it.cover_file.as_ref()?.0.clone())),
+            is_playing: playing,
+            position,
+            volume_percent: if self.volume.is_muted { 0 } else { self.volume.percent },
+            may_skip: id.is_some_and(|entry| may(Command::Skip { entry })),
+            may_go_back: may(Command::Back { entry: id }),
+            may_pause: may(Command::Pause { entry: id }),
+            may_seek: id.is_some() && may(Command::Seek { entry: ANOTHERS, position }),
+            entry,
+        }
+    }
+
+    pub(super) fn control(&mut self, control: Control) {
+        match control {
+            Control::Toggle => self.set_playing(!self.sounding().playing),
+            Control::Skip => self.skip(),
+            Control::Back => self.submit(vec![Edit::new(Command::Back { entry: self.current() })]),
+            Control::Vote => match self.meant() {
+                Some(entry) => self.submit(vec![Edit::new(Command::Vote { entry, present: 0 })]),
+                None => self.tell(Tone::Refused, DRY),
+            },
+            Control::Rewind => self.seek(SeekTo::By(Flicks::from_secs(-STEP_SECS))),
+            Control::Forward => self.seek(SeekTo::By(Flicks::from_secs(STEP_SECS))),
+            Control::Shuffle => {
+                // Any number will do that differs from one key to the next.
+                self.submit(vec![Edit::new(Command::Shuffle { seed: self.look.raw_ns as u64 })]);
+            }
+            Control::Repeat => {
+                let before = self.room().map_or(Repeat::Off, Room::repeat);
+                let repeat = match before {
+                    Repeat::Off => Repeat::All,
+                    Repeat::All => Repeat::One,
+                    Repeat::One => Repeat::Off,
+                };
+                self.submit_with_undo(
+                    Command::Repeat { repeat },
+                    Command::Repeat { repeat: before },
+                );
+            }
+        }
+    }
+
+    pub(super) fn seek(&mut self, to: SeekTo) {
+        let Sounding { entry: Some(current), position, .. } = self.sounding() else {
+            return self.tell(Tone::Refused, DRY);
+        };
+        let seek = |position| Command::Seek { entry: current.id, position };
+        self.submit_with_undo(seek(to.from(position, current.length())), seek(position));
+    }
+
+    /// Shows edits at once and has them sent, or says why not.
+    pub(super) fn submit(&mut self, edits: Vec<Edit>) {
+        let submitted = self.edits.submit(edits, self.at());
+        submitted.unwrap_or_else(|why| self.tell(Tone::Refused, why));
+    }
+
+    fn submit_with_undo(&mut self, command: Command, undo: Command) {
+        self.submit(vec![Edit::new(command).undone_by(Edit::new(undo))]);
+    }
+
+    fn set_playing(&mut self, plays: bool) {
+        let entry = self.current();
+        match plays {
+            _ if plays == self.sounding().playing => {}
+            true => self.submit_with_undo(Command::Play { entry }, Command::Pause { entry }),
+            false => self.submit_with_undo(Command::Pause { entry }, Command::Play { entry }),
+        }
+    }
+
+    fn skip(&mut self) {
+        let Some(entry) = self.meant() else { return self.tell(Tone::Refused, DRY) };
+        let (skip, at) = (Command::Skip { entry }, self.at());
+        if let Err(why) = self.edits.expect_right(&skip, at) {
+            let may_vote =
+                self.edits.expect_right(&Command::Vote { entry, present: 0 }, at).is_ok();
+            let vote = self.keymap.hint(Action::Control(Control::Vote), "votes to skip");
+            let parts = [why].into_iter().chain(vote.filter(|_| may_vote));
+            return self.tell(Tone::Refused, parts.collect::<Vec<_>>().join("; "));
+        }
+        let next = self.queue.entries().get(1).map(|next| next.id);
+        self.submit_with_undo(skip, Command::Back { entry: next });
+    }
+
+    fn current(&self) -> Option<EntryId> {
+        self.sounding().entry.map(|entry| entry.id)
+    }
+
+    fn meant(&self) -> Option<EntryId> {
+        Some(meant_by_skip(self.room()?, &self.user, self.at())?.id)
+    }
+}

@@ -1,0 +1,134 @@
+//! Where an event of the terminal goes: into the prompt, to an overlay, or to the action of its key.
+
+use crossterm::event::{Event, KeyCode, KeyEvent, KeyEventKind};
+use tui_input::Input;
+use tui_input::backend::crossterm::EventHandler;
+
+use super::{Effect, Model, Page, Prompt};
+use crate::join::tui::action::{Action, Motion, View};
+use crate::join::tui::command_line::{self, Asked};
+use crate::join::tui::keymap::{self, INTERRUPT};
+use crate::join::tui::messages::Tone;
+use crate::text;
+
+/// Characters of a command: enough for the paths of an album.
+const COMMAND_CHARS_MAX: usize = 16_384;
+/// Characters of a search. Each of its words is looked for in each row.
+const SEARCH_CHARS_MAX: usize = 100;
+
+impl Model {
+    /// Takes an event of the terminal.
+    pub fn handle(&mut self, event: &Event) {
+        match event {
+            Event::Key(key) if key.kind != KeyEventKind::Release => self.press(key),
+            Event::Paste(pasted) => self.paste(pasted),
+            Event::Mouse(mouse) => self.point(mouse),
+            Event::Resize(..) => self.effects.push(Effect::Redraw),
+            _ => {}
+        }
+        self.refresh_queue();
+    }
+
+    fn press(&mut self, key: &KeyEvent) {
+        self.let_go();
+        self.toasts.acknowledge();
+        let name = keymap::name(key);
+        let action = self.keymap.action(&name);
+        self.is_quitting &= action == Some(Action::Quit);
+        let is_text = name.chars().count() == 1 || name == "space";
+        match action {
+            _ if name == INTERRUPT => self.effects.push(Effect::Quit),
+            Some(action @ (Action::Suspend | Action::Redraw)) if !is_text => self.act(action),
+            Some(Action::Go(motion)) if self.overlay.is_some() => self.go(motion),
+            _ if self.overlay.is_some() => self.overlay = None,
+            _ if self.prompt.is_some() => self.type_key(key),
+            Some(action) => self.act(action),
+            None => {}
+        }
+    }
+
+    /// What is pasted is text, and never keys. A terminal pastes the paths of files that are dropped on it.
+    fn paste(&mut self, pasted: &str) {
+        self.toasts.acknowledge();
+        if self.prompt.is_none() && pasted.trim_start_matches(['\'', '"']).starts_with('/') {
+            self.ask(false, "add ");
+        }
+        let Some(prompt) = &mut self.prompt else {
+            return self
+                .tell(Tone::Refused, "nothing was pasted; begin a search or a command first");
+        };
+        let (typed, place) = (prompt.input.value(), prompt.input.cursor());
+        let pasted = text::clean(pasted);
+        let (count, most) = (pasted.chars().count(), chars_max(prompt));
+        if typed.chars().count() + count > most {
+            let why = format!("nothing was pasted; this line takes {most} characters at most");
+            return self.tell(Tone::Refused, why);
+        }
+        let whole =
+            typed.chars().take(place).chain(pasted.chars()).chain(typed.chars().skip(place));
+        prompt.input = Input::new(whole.collect()).with_cursor(place + count);
+        self.search_as_typed();
+    }
+
+    /// Opens the prompt, with the beginning of a line.
+    pub(super) fn ask(&mut self, is_search: bool, begun: &str) {
+        self.overlay = None;
+        self.prompt = Some(Prompt { is_search, input: Input::from(begun) });
+        self.search_as_typed();
+    }
+
+    fn type_key(&mut self, key: &KeyEvent) {
+        let Some(prompt) = &mut self.prompt else { return };
+        match key.code {
+            KeyCode::Enter => {
+                if let Some(prompt) = self.prompt.take().filter(|prompt| !prompt.is_search) {
+                    self.run(prompt.input.value());
+                }
+            }
+            KeyCode::Up => self.go(Motion::Up),
+            KeyCode::Down => self.go(Motion::Down),
+            KeyCode::Esc => {
+                prompt.input.reset();
+                self.search_as_typed();
+                self.prompt = None;
+            }
+            KeyCode::Backspace if prompt.input.value().is_empty() => self.prompt = None,
+            _ => {
+                let before = prompt.input.clone();
+                let change = prompt.input.handle_event(&Event::Key(*key));
+                if prompt.input.value().chars().count() > chars_max(prompt) {
+                    prompt.input = before;
+                } else if change.is_some_and(|change| change.value) {
+                    self.search_as_typed();
+                }
+            }
+        }
+    }
+
+    fn search_as_typed(&mut self) {
+        let Some(Prompt { is_search: true, input }) = &self.prompt else { return };
+        match self.view {
+            View::Queue => self.queue.search(input.value()),
+            _ => self.library.picker_mut().search(input.value()),
+        }
+    }
+
+    /// Does what a command line says.
+    pub(super) fn run(&mut self, line: &str) {
+        if line.trim().is_empty() {
+            return;
+        }
+        match command_line::read(line) {
+            Ok(Asked::Run(verb)) => self.effects.push(Effect::Run(verb)),
+            Ok(Asked::Help(help)) => {
+                self.open(Page::Text(help.lines().map(str::to_owned).collect()))
+            }
+            Ok(Asked::Quit) => self.effects.push(Effect::Quit),
+            Err(why) => self.tell(Tone::Refused, why),
+        }
+    }
+}
+
+fn chars_max(prompt: &Prompt) -> usize {
+    if prompt.is_search { SEARCH_CHARS_MAX } else { COMMAND_CHARS_MAX }
+}
