@@ -28,7 +28,7 @@ commit() {
 
 # Debian packages that building needs, and those that the tests need besides.
 build_packages=(gcc pkg-config libasound2-dev libopus-dev)
-test_packages=(ffmpeg lame nginx-light)
+test_packages=(dbus-bin dbus-daemon ffmpeg lame nginx-light)
 
 # install PACKAGE...: what of these Debian packages is missing.
 install() {

@@ -4,6 +4,7 @@
 //! cluster is dropped is killed.
 
 mod join_process;
+mod terminal;
 
 use std::ffi::OsStr;
 use std::fs::{self, File};
@@ -19,6 +20,7 @@ use serde_json::Value;
 
 use crate::tls::Tls;
 pub use join_process::{JoinProcess, at_terminal};
+pub use terminal::Terminal;
 
 /// How long anything may take before it counts as never going to happen. Far longer than it ever takes:
 /// machines that run tests are busy.

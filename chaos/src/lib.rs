@@ -19,6 +19,7 @@ mod reach;
 pub mod seed;
 pub mod sim;
 pub mod stall_detector;
+pub mod tagged;
 pub mod tls;
 pub mod web_socket;
 pub mod workload;

@@ -10,6 +10,7 @@ mod load;
 mod long;
 mod people;
 mod plot;
+mod screen;
 pub mod spread;
 mod stage;
 mod steady;
@@ -39,6 +40,9 @@ pub enum Curve {
     /// Count changes of the leader while other processes keep the cores busy
     #[command(after_help = "Example:\n  jam-chaos bench busy --loops 2 --secs 20")]
     Busy(steady::Busy),
+    /// Measure what the full screen of `jam join` costs, and whether scrolling it can be heard
+    #[command(after_help = "Example:\n  jam-chaos bench screen --secs 20")]
+    Screen(screen::Screen),
 }
 
 /// Measures, and prints what came of it.
@@ -53,6 +57,7 @@ pub fn run(curve: &Curve, output: Output) -> anyhow::Result<()> {
             Curve::People(args) => people::run(args, output).await,
             Curve::Idle(args) => steady::idle(args, output).await,
             Curve::Busy(args) => steady::busy(args, output).await,
+            Curve::Screen(args) => screen::run(args, output).await,
         }
     })
 }

@@ -1,5 +1,6 @@
 //! A real listener: a `jam join` in a process of its own.
 
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -100,13 +101,28 @@ impl Drop for JoinProcess {
 
 /// The same command at a terminal, which util-linux's `script` makes. Its standard input is the keyboard.
 pub fn at_terminal(command: &Command) -> Command {
+    in_shell(command, |line| format!("stty cols 80 rows 24; exec {line}"))
+}
+
+/// The same, where a shell runs what `around` makes of the command's line.
+pub(super) fn in_shell(command: &Command, around: impl Fn(&str) -> String) -> Command {
     let words = std::iter::once(command.get_program()).chain(command.get_args());
-    let quoted: Vec<String> =
-        words.map(|word| format!("'{}'", word.to_string_lossy().replace('\'', r"'\''"))).collect();
-    let line = format!("stty cols 80 rows 24; exec {}", quoted.join(" "));
+    let line = around(&words.map(quoted).collect::<Vec<_>>().join(" "));
     let mut terminal = program("script");
     terminal.args(["--quiet", "--return", "--command", &line, "/dev/null"]).stdin(Stdio::piped());
-    terminal.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
-    terminal.env("SHELL", "/bin/sh").env("TERM", "xterm");
+    // The terminal is not the user's, and their desktop and their keys are not its own.
     terminal
+        .env("SHELL", "/bin/bash")
+        .env("TERM", "xterm")
+        .env_remove("COLORTERM")
+        .env_remove("NO_COLOR");
+    terminal.env("DBUS_SESSION_BUS_ADDRESS", "disabled:").env("XDG_CONFIG_HOME", "/nonexistent");
+    terminal.current_dir(command.get_current_dir().unwrap_or(Path::new(".")));
+    terminal.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    terminal
+}
+
+/// A word for a shell.
+pub(super) fn quoted(word: &OsStr) -> String {
+    format!("'{}'", word.to_string_lossy().replace('\'', r"'\''"))
 }

@@ -126,10 +126,11 @@ pub async fn busy(busy: &Busy, output: Output) -> anyhow::Result<()> {
 }
 
 /// A process that takes all of a core that it can get. Dropping it ends it.
-struct BusyLoop(Child);
+pub struct BusyLoop(Child);
 
 impl BusyLoop {
-    fn start() -> anyhow::Result<Self> {
+    /// Starts one.
+    pub fn start() -> anyhow::Result<Self> {
         let mut shell = Command::new("sh");
         shell.args(["-c", "while :; do :; done"]).stdin(Stdio::null()).stdout(Stdio::null());
         Ok(Self(shell.spawn().context("can't start a busy loop")?))
