@@ -144,7 +144,6 @@ const SYNONYMS: jam_cli::Synonyms = &[
     ("playlist", &["queue"]),
     ("random", &["shuffle"]),
     ("resume", &["play"]),
-    ("room", &["rooms", "use"]),
     ("share", &["invite"]),
     ("show", &["status", "queue"]),
     ("signin", &["login"]),
