@@ -96,8 +96,8 @@ pub fn check<B>(
             let sentence = "this is not made for web pages: a request with an Origin is refused";
             return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
         }
-        let origin = origin.to_str().unwrap_or_default();
-        if !is_same_origin(request, origin) && !is_among(origin, &origins()) {
+        let (origin, origins) = (origin.to_str().unwrap_or_default(), origins());
+        if !is_among(origin, &origins) && !is_same_origin(request, origin, &origins) {
             let sentence = "the page that asks is not of this cluster; if it is, give its origin to jamd --web-origins";
             return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
         }
@@ -110,11 +110,23 @@ pub fn check<B>(
 }
 
 /// Whether the page came from the address that it asks. That address is checked afterwards.
-fn is_same_origin<B>(request: &Request<B>, origin: &str) -> bool {
+///
+/// Behind a proxy the node can't see the scheme. But whoever sits on the way can answer `http://` with a page of their own, so that
+/// is another origin where the cluster's are `https://`.
+fn is_same_origin<B>(request: &Request<B>, origin: &str, origins: &[String]) -> bool {
     let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
-    let asked = request.uri().authority().map(Authority::as_str).or(host);
-    let page = origin.strip_prefix("https://").or(origin.strip_prefix("http://"));
-    page.is_some() && page == asked
+    let Some(asked) = request.uri().authority().map(Authority::as_str).or(host) else {
+        return false;
+    };
+    let secure = format!("https://{asked}");
+    let is_local = asked
+        .parse::<Authority>()
+        .is_ok_and(|asked| matches!(asked.host(), "localhost" | "127.0.0.1" | "[::1]"));
+    let takes_plain = is_local || origins.iter().any(|known| known.starts_with("http://"));
+    origin == secure
+        || origin.strip_prefix("http://") == Some(asked)
+            && takes_plain
+            && !origins.contains(&secure)
 }
 
 /// People type `localhost` where nodes advertise 127.0.0.1.
@@ -237,6 +249,24 @@ mod tests {
         ] {
             let headers = [("host", host), ("origin", origin)];
             assert_eq!(judged(Version::HTTP_11, path, &headers), wanted, "{path} {headers:?}");
+        }
+    }
+
+    #[test]
+    fn a_plain_page_is_not_the_encrypted_one_of_the_same_name() {
+        let secure = || vec!["https://jam.example.net".to_owned()];
+        let mixed = || [secure(), vec!["http://10.0.0.1:7701".to_owned()]].concat();
+        for (host, origins, is_allowed) in [
+            ("jam.example.net", secure(), false),
+            ("jam.example.net", mixed(), false),
+            ("node1:7701", secure(), false),
+            ("node1:7701", mixed(), true),
+            ("localhost:7701", secure(), true),
+        ] {
+            let request = Request::post("/web/session").header("host", host);
+            let request =
+                request.header("origin", format!("http://{host}")).body(()).expect("a request");
+            assert_eq!(check(&request, &names(), || origins).is_ok(), is_allowed, "{host}");
         }
     }
 
