@@ -10,17 +10,21 @@ use bytes::Bytes;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::peer::v1::RoomListeners;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::messages::encode;
 use super::view::{Here, RoomView, Spans};
 use crate::api::rooms::RoomsService;
+use crate::server::bucket::Bucket;
 use crate::watch::{Next, Subscription};
 
 /// Songs end, and renditions are made, without an event. A feed looks so often for that.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Between two states, so that a flood of commands costs a bounded number of them.
 const REST: Duration = Duration::from_millis(20);
+/// A page is sent 100 kB a second at most, and ten times as much at once: a flood must leave its line to the sound.
+const BYTE_EVERY: Duration = Duration::from_micros(10);
+const BYTES_BURST: u32 = 1_000_000;
 
 /// The messages that all pages of a room get. Each is empty until it is known.
 #[derive(Clone, Default)]
@@ -77,6 +81,7 @@ impl Feeds {
         feed: watch::Sender<Feed>,
     ) {
         let (mut revision, mut spans) = (0, Spans::default());
+        let mut budget = Bucket::new(BYTES_BURST, BYTE_EVERY, Instant::now());
         while self.keeps(&code, &feed) {
             let last = match events.next(revision, usize::MAX) {
                 Next::Batches(batches) => batches.last().map(|batch| (batch.last, batch.stamp)),
@@ -94,8 +99,9 @@ impl Feeds {
             match view {
                 Some(Some(view)) => {
                     let room = encode(&view);
+                    let wait = budget.reserve(room.len() as u32, Instant::now());
                     feed.send_modify(|feed| feed.room = room);
-                    sleep(REST).await;
+                    sleep(wait.max(REST)).await;
                 }
                 Some(None) => {}
                 // Each page finds out why it is gone.
@@ -109,10 +115,11 @@ impl Feeds {
     /// Whether a feed still has a page. If not, it is gone from now on.
     fn keeps(&self, code: &RoomCode, feed: &watch::Sender<Feed>) -> bool {
         let mut feeds = self.lock();
-        if feed.is_closed() {
+        let is_closed = feed.is_closed();
+        if is_closed {
             feeds.remove(code);
         }
-        !feed.is_closed()
+        !is_closed
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<RoomCode, watch::Sender<Feed>>> {
