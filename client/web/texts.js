@@ -153,6 +153,7 @@ export const sound = {
 /** @type {Record<string, string>} */
 export const links = {
   lost: 'No connection. The music goes on as far as it is loaded.',
+  expired: 'The server that you came in by is gone, and your login with it. Open your link again at another one.',
   stale: 'The servers have lost touch with each other. The music goes on, but nothing can be changed.',
 };
 

@@ -27,6 +27,8 @@ export class Nodes {
   /** Null without a login. @type {Person | null} */
   person = null;
   needsLogin = true;
+  /** Nodes refuse the token, and no new one has come. Only the page's own host has the cookie for that. */
+  isExpired = false;
 
   /** @param {string[]} origins */
   learn(origins) {
@@ -60,6 +62,7 @@ export class Nodes {
     await this.post('/web/logout', {}, location.origin);
     clearTimeout(this.#timer);
     [this.token, this.person] = ['', null];
+    keep('name', '');
   }
 
   /** Rejects with a failure. @param {string} path */
@@ -96,9 +99,13 @@ export class Nodes {
 
   /** Draws the consequence of a failure at a node. @param {string} origin @param {Failure} failure */
   async recover(origin, failure) {
-    // A failure to renew shows at the next request.
-    if (needsToken(failure)) await this.renew().catch(() => {});
-    else if (failure.outcome !== 'refused' && failure.wait_ms === null) this.leave(origin);
+    if (needsToken(failure)) {
+      this.isExpired = true;
+      // If that fails, `isExpired` tells.
+      await this.renew().catch(() => {});
+    } else if (failure.outcome !== 'refused' && failure.wait_ms === null) {
+      this.leave(origin);
+    }
   }
 
   /** The cookie is of the page's own host, so that is asked first. @param {object} request */
@@ -109,7 +116,7 @@ export class Nodes {
       const { login, needs_login: needsLogin } = await this.post('/web/session', request, location.origin);
       this.needsLogin = needsLogin;
       if (!login) return;
-      [this.token, this.person] = [login.access_token, login.person];
+      [this.token, this.person, this.isExpired] = [login.access_token, login.person, false];
       renewMs = login.lifetime_secs * 500;
     } finally {
       if (this.token) this.#timer = setTimeout(() => this.renew().catch(() => {}), renewMs);

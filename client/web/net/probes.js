@@ -52,6 +52,11 @@ export class Probes {
     });
   }
 
+  /** Goes on at the node that is asked now. */
+  redial() {
+    if (this.#socket.isOpen) this.#socket.redial();
+  }
+
   close() {
     clearTimeout(this.#timer);
     this.#socket.close();

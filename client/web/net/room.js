@@ -11,10 +11,12 @@ const COMMAND_TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
 /** A node that has heard no leader for so long may be cut off, so another one is tried. */
 const STALE_MS = 3_000;
+/** Refusals that may be about one attempt alone, and say nothing of earlier ones. */
+const BEFORE_THE_LOG = ['logged_out', 'not_member', 'level_needed', 'limit'];
 /** @type {Failure} */
 const UNSENT = { ...UNANSWERED, outcome: 'later' };
 
-/** Sends the events `change`, and at last `end`. */
+/** Sends the events `change`, `stale` when it leaves a node that hears no leader, and at last `end`. */
 export class Room extends EventTarget {
   /** @type {RoomState | null} */
   state = null;
@@ -117,7 +119,7 @@ export class Room extends EventTarget {
       const isExpired = error.code === 'session_expired';
       mayBeApplied ||= error.outcome === 'unknown' && !isExpired;
       if (isExpired) throw { ...error, outcome: mayBeApplied ? 'unknown' : 'refused' };
-      if (error.outcome === 'refused') throw error;
+      if (error.outcome === 'refused') throw mayBeApplied && BEFORE_THE_LOG.includes(error.code) ? { ...error, outcome: 'unknown' } : error;
       // Without a majority an edit is refused at once.
       const isHopeless = (error.code === 'no_quorum' && !mayBeApplied) || this.failure;
       if (isHopeless || performance.now() >= untilMs) throw { ...error, outcome: mayBeApplied ? 'unknown' : 'later' };
@@ -135,7 +137,10 @@ export class Room extends EventTarget {
         return this.#answer?.(message);
       case 'alive':
         this.#setLink(message.stale_ms === null ? 'live' : 'stale');
-        if (message.stale_ms > STALE_MS && performance.now() - this.#welcomedMs > STALE_MS) this.#socket.redial();
+        if (message.stale_ms > STALE_MS && performance.now() - this.#welcomedMs > STALE_MS) {
+          this.#socket.redial();
+          this.dispatchEvent(new Event('stale'));
+        }
         return;
       case 'room':
         // Another node may be behind the one that was lost.

@@ -4,6 +4,8 @@ import { failureOf, needsToken } from './failure.js';
 
 /** The same bytes are the same song, so a repeat is harmless. */
 const TRIES = 3;
+/** Without progress. A node may let an upload wait a minute for its turn, and decodes all of a song before it answers. */
+const TIMEOUT_MS = { sending: 70_000, checking: 180_000 };
 /** A file's name may have 300 bytes, and a character has up to four. */
 const NAME_CHARS_MAX = 75;
 
@@ -23,11 +25,17 @@ export async function upload(nodes, file, progress) {
     for (const [key, value] of Object.entries({ ...nodes.headers(), 'jam-file-name': name })) {
       request.setRequestHeader(key, value);
     }
-    request.upload.onprogress = ({ loaded, total }) => progress(loaded / total);
+    let timer = setTimeout(() => request.abort(), TIMEOUT_MS.sending);
+    request.upload.onprogress = ({ loaded, total }) => {
+      clearTimeout(timer);
+      timer = setTimeout(() => request.abort(), TIMEOUT_MS[loaded < total ? 'sending' : 'checking']);
+      progress(loaded / total);
+    };
     await new Promise((resolve) => {
       request.onloadend = resolve;
       request.send(file);
     });
+    clearTimeout(timer);
     if (request.status === 200) return JSON.parse(request.responseText);
     const failure = failureOf(request.status, (name) => request.getResponseHeader(name), request.responseText);
     if (tries === TRIES || (failure.outcome === 'refused' && !needsToken(failure))) throw failure;

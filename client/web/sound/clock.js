@@ -45,7 +45,7 @@ export class Clock {
       const boundsNs = known.boundNs + this.#nodeBoundNs;
       const offNs = Math.abs(sharedNs - known.map.sharedNs);
       if (epoch > this.#epoch || offNs > BREAK_NS + boundsNs + nodeBoundNs + roundTrip(best) / 2) {
-        [this.#filter, this.map, this.bursts] = [new ClockFilter(), null, 0];
+        this.forget();
       } else if (nodeBoundNs > boundsNs) {
         return;
       }
@@ -53,6 +53,11 @@ export class Clock {
     this.#filter.observe(burst);
     [this.#epoch, this.#nodeBoundNs] = [epoch, nodeBoundNs];
     this.bursts += 1;
+  }
+
+  /** Nothing that was measured holds any more. */
+  forget() {
+    [this.#filter, this.map, this.bursts] = [new ClockFilter(), null, 0];
   }
 
   /**

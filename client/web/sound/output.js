@@ -4,8 +4,10 @@ import { StampLine } from './stamps.js';
 
 /** Of the browser's own buffer, where it does not tell. */
 const UNTOLD_BUFFER_SECS = 0.02;
-/** From the decision to change a frame until its buffer is rendered. */
-const RENDER_SECS = 0.015;
+/** From the decision to change a frame until its buffer is rendered. A device that was too slow once takes twice as long. */
+const RENDER_SECS = { min: 0.015, max: 0.25 };
+/** With each buffer that is in time, it takes so much of that again: half after a quarter of a minute. */
+const RENDER_DECAY = 0.99;
 /** What Sendspin's page assumes of browsers that don't tell their output's latency. */
 const UNTOLD_LATENCY_SECS = 0.04;
 /** The time constant of a change of the volume. */
@@ -13,6 +15,7 @@ const VOLUME_SECS = 0.01;
 
 export class Output {
   #volume;
+  #renderSecs = RENDER_SECS.min;
   stamps = new StampLine();
 
   /**
@@ -28,6 +31,8 @@ export class Output {
     this.#volume = this.context.createGain();
     this.#volume.connect(route(this.context));
     this.context.onstatechange = () => {
+      // The output's clock has stood still, so what was known of it is wrong now.
+      this.stamps.clear();
       this.resume();
       wake();
     };
@@ -58,10 +63,12 @@ export class Output {
   /** Takes the output's newest time stamp. */
   look() {
     const { context } = this;
-    if (typeof context.getOutputTimestamp === 'function') {
-      const { contextTime, performanceTime } = context.getOutputTimestamp();
-      if (contextTime && performanceTime) this.stamps.add(contextTime * 1e9, performanceTime * 1e6);
-    } else if (context.currentTime > 0) {
+    const { contextTime, performanceTime } = context.getOutputTimestamp?.() ?? {};
+    if (contextTime === 0 || performanceTime === 0 || context.currentTime === 0) return;
+    // Until 2024 Safari divided its `contextTime` by the sample rate (WebKit bug 264247).
+    if (contextTime && performanceTime && contextTime > context.currentTime / 1_000) {
+      this.stamps.add(contextTime * 1e9, performanceTime * 1e6);
+    } else {
       const latencySecs = context.outputLatency || UNTOLD_LATENCY_SECS;
       this.stamps.add(context.currentTime * 1e9, performance.now() * 1e6 + latencySecs * 1e9);
     }
@@ -69,7 +76,7 @@ export class Output {
 
   /** The first frame that can still be changed. */
   earliest() {
-    return this.#unrendered(RENDER_SECS);
+    return this.#unrendered(this.#renderSecs);
   }
 
   /**
@@ -82,7 +89,9 @@ export class Output {
     const buffer = context.createBuffer(channels.length, channels[0].length, rate);
     channels.forEach((samples, channel) => buffer.getChannelData(channel).set(samples));
     const [source, ramp] = [new AudioBufferSourceNode(context, { buffer }), context.createGain()];
-    if (frame < this.#unrendered(0)) return null;
+    const isLate = frame < this.#unrendered(0);
+    this.#renderSecs = Math.max(RENDER_SECS.min, Math.min(RENDER_SECS.max, this.#renderSecs * (isLate ? 2 : RENDER_DECAY)));
+    if (isLate) return null;
     source.connect(ramp).connect(this.#volume);
     source.onended = () => {
       ramp.disconnect();

@@ -19,8 +19,12 @@ const AHEAD_SECS = { visible: 0.75, hidden: 4 };
 const NEED_KEPT_MS = 3_000;
 /** What a change takes besides the way here: commit, decoding and rendering. */
 const WORK_NS = 15e6;
+/** A wall clock that gains so much in one turn has been set, or this device has slept. To be safe, both count as a sleep. */
+const SLEEP_MS = 1_000;
+/** An output that has not run for so long waits for a tap. */
+const BLOCKED_MS = 1_000;
 
-export const localNs = () => performance.now() * 1e6;
+const localNs = () => performance.now() * 1e6;
 
 export class Player {
   /** Null while this device is a remote only. @type {{output: Output, scheduler: Scheduler} | null} */
@@ -42,6 +46,8 @@ export class Player {
   /** The output's steps while it settled, before it first sounded. @type {number | null} */
   #stepsBefore = null;
   #lookedNs = 0;
+  #turned = { wallMs: Date.now(), pageMs: performance.now() };
+  #ranMs = 0;
   /** @type {'remote' | 'blocked' | 'joining' | 'playing' | 'paused' | 'starved' | 'ended'} */
   state = 'remote';
   /** Whether it plays the clicks of `jam calibrate` in place of the room. */
@@ -65,7 +71,7 @@ export class Player {
     const output = new Output(route, () => this.turn());
     output.setVolume(this.#gain);
     this.#sound = { output, scheduler: new Scheduler(output) };
-    [this.state, this.#stepsBefore, this.#plannedMs] = ['joining', null, -Infinity];
+    [this.state, this.#stepsBefore, this.#plannedMs, this.#ranMs] = ['joining', null, -Infinity, performance.now()];
   }
 
   /** Makes this device a remote only. */
@@ -110,6 +116,7 @@ export class Player {
   /** Does what is due. It runs by itself; call it when there is news. */
   turn() {
     clearTimeout(this.#timer);
+    this.#noticeSleep();
     this.#clock.steer(localNs(), this.state === 'playing');
     const hasMore = this.#play();
     this.#timer = setTimeout(() => this.turn(), hasMore ? 0 : TURN_MS[document.visibilityState]);
@@ -138,6 +145,14 @@ export class Player {
     };
   }
 
+  /** On phones the page's clock stands still during a sleep, and the wall clock does not. */
+  #noticeSleep() {
+    const [wallMs, pageMs] = [Date.now(), performance.now()];
+    const { wallMs: wallBeforeMs, pageMs: pageBeforeMs } = this.#turned;
+    if (wallMs - wallBeforeMs - (pageMs - pageBeforeMs) > SLEEP_MS) this.#clock.forget();
+    this.#turned = { wallMs, pageMs };
+  }
+
   /** Returns whether there is more to do at once. */
   #play() {
     const nowNs = this.nowNs();
@@ -150,11 +165,15 @@ export class Player {
       this.#plannedMs = performance.now();
       this.#songs.follow(this.#spans, nowNs);
     }
-    if (output.runs) output.look();
+    if (output.runs) {
+      this.#ranMs = performance.now();
+      output.look();
+    }
     const line = this.#line();
     if (!output.runs || !line || nowNs === null) {
       scheduler.silence();
-      this.#setState(output.runs || this.#stepsBefore === null ? 'joining' : 'blocked', nowNs);
+      const isBlocked = !output.runs && (this.#stepsBefore !== null || performance.now() - this.#ranMs > BLOCKED_MS);
+      this.#setState(isBlocked ? 'blocked' : 'joining', nowNs);
       return false;
     }
     const [spans, source] = this.clicks ? [CLICK_SPANS, clicks] : [this.#spans, this.#songs];

@@ -13,7 +13,9 @@ const OVERLAP_NS = 400e6;
 const BEFORE_NS = 20e6;
 /** What has been played stays for a seek back. */
 const BEHIND_NS = 60e9;
-const RETRY_MS = 250;
+const RETRY_MS = { lost: 250, refused: 2_000 };
+/** A smaller answer measures the round trip, and not the line. */
+const MEASURED_BYTES_MIN = 14_000;
 
 export class Songs {
   /** By track; the one that was read last comes first. @type {Map<string, Rendition[]>} */
@@ -22,6 +24,8 @@ export class Songs {
   #wants = [];
   /** Paths that are being fetched. @type {Set<string>} */
   #fetching = new Set();
+  /** Paths that have just failed. Others go first meanwhile. @type {Set<string>} */
+  #resting = new Set();
   /** Null until the browser was tried. @type {boolean | null} */
   #decodesOpus = null;
   #lineKbps = Infinity;
@@ -113,6 +117,8 @@ export class Songs {
     this.#fetch(rendition.pathOf(index), ({ bytes, headers }) => {
       rendition.held.set(index, bytes);
       this.receipt = headers.get('jam-receipt') ?? this.receipt;
+      const isLast = index === rendition.manifest.segments.length - 1;
+      if (isLast || bytes.byteLength < MEASURED_BYTES_MIN) return;
       this.#measure((8 * bytes.byteLength) / Math.max(1, performance.now() - beganMs));
     }).then((code) => {
       // The node has made this rendition anew.
@@ -126,11 +132,15 @@ export class Songs {
    * @param {(answer: {bytes: ArrayBuffer, headers: Headers}) => void} take
    */
   async #fetch(path, take) {
-    if (this.#fetching.has(path)) return null;
+    if (this.#fetching.has(path) || this.#resting.has(path)) return null;
     this.#fetching.add(path);
-    const failure = await this.#nodes.get(path).then(take, (failure) => failure);
-    if (failure) await new Promise((resolve) => setTimeout(resolve, failure.wait_ms ?? RETRY_MS));
+    const failure = await this.#nodes.get(path).then(take).catch((failure) => failure);
     this.#fetching.delete(path);
+    if (failure) {
+      this.#resting.add(path);
+      const rest = () => this.#resting.delete(path) && this.#fetchMore();
+      setTimeout(rest, failure.wait_ms ?? RETRY_MS[failure.outcome === 'refused' ? 'refused' : 'lost']);
+    }
     this.#wake();
     this.#fetchMore();
     return failure?.code;

@@ -56,6 +56,12 @@ export class StampLine {
     }
   }
 
+  /** The output has stopped or started: only its rate is still known. */
+  clear() {
+    this.steps += this.#centre ? 1 : 0;
+    [this.#stamps, this.#doubted, this.#centre, this.#knownDrift] = [[], [], null, this.drift];
+  }
+
   /** When a place on the output's clock sounds. Null before the first stamp. @param {number} outputNs */
   localAt(outputNs) {
     const centre = this.#centre;

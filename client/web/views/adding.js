@@ -49,7 +49,7 @@ function takeDrops(add) {
 /** Uploads a file and queues it. Its row stays if that fails. @param {Room} room @param {Nodes} nodes @param {File} file @param {HTMLElement} row */
 async function send(room, nodes, file, row) {
   const fail = (/** @type {string} */ why) => {
-    const said = make('p', { className: 'problem grow', role: 'alert' }, make('bdi', {}, file.name), `: ${why}`);
+    const said = make('p', { className: 'problem grow', role: 'alert' }, make('bdi', {}, file.name), why);
     row.replaceChildren(said, iconButton('close', texts.dismiss, () => row.remove()));
   };
   const progress = (/** @type {number} */ share) => {

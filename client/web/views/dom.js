@@ -1,6 +1,6 @@
 // What all views do with the document. Text from outside only ever becomes a text node.
 
-import { explainCommand, labels } from '../texts.js';
+import { explainCommand, labels, now } from '../texts.js';
 
 const TOAST_MS = 4_000;
 let toastTimer = 0;
@@ -53,7 +53,13 @@ export function setIcon(button, icon) {
 /** Two lines of a row: a name, and quieter words. @param {string} name @param {...(string | null)} words */
 export function lines(name, ...words) {
   const parts = words.filter(Boolean).flatMap((word) => [' · ', make('bdi', {}, word)]);
-  return make('div', { className: 'grow' }, make('b', { dir: 'auto' }, name), make('span', { className: 'quiet' }, ...parts.slice(1)));
+  return make('div', { className: 'grow' }, make('b', { dir: 'auto' }, name), make('span', { className: 'quiet', title: words.filter(Boolean).join(' · ') }, ...parts.slice(1)));
+}
+
+/** On a wall nobody is "you". @param {import('../net/room.js').Room} room @param {import('../api.js').Entry} entry */
+export function addedBy(room, { added_by: person }) {
+  const isYou = room.isYou(person) && !document.documentElement.classList.contains('screen');
+  return now.addedBy(isYou ? now.you : person.name);
 }
 
 /** Gives an element a colour that follows from a text. @param {HTMLElement} element @param {string} text */
@@ -110,6 +116,9 @@ export function prepareDocument() {
     const close = () => dialog(element.id).close();
     element.setAttribute('aria-label', text);
     element.prepend(make('div', { className: 'heading' }, make('h2', { className: 'grow' }, text), iconButton('close', labels.close, close)));
-    element.onclick = ({ target, clientY }) => target === element && clientY < element.offsetTop && close();
+    element.addEventListener('click', ({ target, clientY }) => {
+      const isOutside = target === element && clientY < element.getBoundingClientRect().top;
+      if (isOutside) close();
+    });
   });
 }

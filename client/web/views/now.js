@@ -3,7 +3,7 @@
 import { showOnLockScreen } from '../sound/phone.js';
 import { positionAt, spanAt } from '../sound/timeline.js';
 import { now as texts } from '../texts.js';
-import { changes, command, find, input, minutes, setIcon, show, tint, write } from './dom.js';
+import { addedBy, changes, command, find, input, minutes, setIcon, show, tint, write } from './dom.js';
 
 /** @import {Entry, RoomState} from '../api.js' */
 
@@ -62,7 +62,7 @@ export class NowView {
     write('title', entry?.title ?? texts.nothing);
     write('artist', entry ? entry.artist : this.#room.may('add') ? texts.addFirst : '');
     write('note', entry?.note ?? '');
-    write('added-by', entry ? texts.addedBy(this.#room.isYou(entry.added_by) ? texts.you : entry.added_by.name) : '');
+    write('added-by', entry ? addedBy(this.#room, entry) : '');
     write('length', entry ? minutes(entry.length_ms) : '');
     this.#drawControls(entry, state);
     const span = nowNs === null ? null : spanAt(state.spans, nowNs);

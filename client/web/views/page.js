@@ -32,6 +32,8 @@ export async function visit({ code, user, secret, isScreen }, nodes, clock, play
   const draw = drawing(room, nodes, player);
   // The sound of a change is rendered first, and drawn afterwards.
   room.addEventListener('change', () => setTimeout(draw));
+  // A node that is cut off still answers probes, but can't tell the leader that this page is here.
+  room.addEventListener('stale', () => probes.redial());
   const timer = setInterval(draw, DRAW_EVERY_MS);
   if (isScreen) showWallInvite(room, nodes, secret);
 
@@ -60,8 +62,9 @@ function drawing(room, nodes, player) {
   let liveMs = performance.now();
   return () => {
     const { state } = room;
-    if (room.link === 'live') liveMs = performance.now();
-    const trouble = performance.now() - liveMs > TROUBLE_AFTER_MS ? (links[room.link] ?? '') : '';
+    const link = nodes.isExpired ? 'expired' : room.link;
+    if (link === 'live') liveMs = performance.now();
+    const trouble = performance.now() - liveMs > TROUBLE_AFTER_MS ? (links[link] ?? '') : '';
     if (!state) return write('door-problem', trouble);
     if (room.failure) return;
     if (find('room').hidden) {

@@ -1,7 +1,7 @@
 // The songs that wait. One drags a song by its grip to move it, and sideways to remove it. Keys and buttons do the same.
 
-import { now, queue as texts } from '../texts.js';
-import { changes, command, find, iconButton, lines, make, minutes, tint, toast, write } from './dom.js';
+import { queue as texts } from '../texts.js';
+import { addedBy, changes, command, find, iconButton, lines, make, minutes, tint, toast, write } from './dom.js';
 
 /** @import {Entry} from '../api.js' */
 
@@ -39,21 +39,21 @@ export class QueueView {
       'li',
       {},
       tint(make('span', { className: 'tile' }), entry.track),
-      lines(entry.title, entry.artist, now.addedBy(isOwn ? now.you : entry.added_by.name), entry.note),
+      lines(entry.title, entry.artist, addedBy(this.#room, entry), entry.note),
       make('span', { className: 'quiet' }, minutes(entry.length_ms)),
     );
     if (this.#room.may('remove') || (isOwn && this.#room.may('edit_own'))) {
       const button = iconButton('close', texts.remove(entry.title), () => this.#remove(entry));
       row.append(Object.assign(button, { id: `remove-${entry.entry}` }));
       row.onpointerdown = (event) => {
-        if (!(/** @type {Element} */ (event.target).closest('button'))) this.#swipe(event, row, entry);
+        if (event.button === 0 && !(/** @type {Element} */ (event.target).closest('button'))) this.#swipe(event, row, entry);
       };
     }
     if (this.#room.may('move')) {
       const grip = Object.assign(iconButton('grip', texts.move(entry.title)), { id: `move-${entry.entry}` });
       grip.classList.add('grip');
       grip.setAttribute('aria-describedby', 'move-help');
-      grip.onpointerdown = (event) => this.#drag(event, row, index);
+      grip.onpointerdown = (event) => event.button === 0 && this.#drag(event, row, index);
       grip.onkeydown = (event) => {
         const by = { ArrowUp: -1, ArrowDown: 1 }[event.key];
         if (!by) return;
