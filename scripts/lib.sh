@@ -28,7 +28,7 @@ commit() {
 
 # Debian packages that building needs, and those that the tests need besides.
 build_packages=(gcc pkg-config libasound2-dev libopus-dev)
-test_packages=(dbus-bin dbus-daemon ffmpeg lame nginx-light)
+test_packages=(chromium dbus-bin dbus-daemon ffmpeg lame nginx-light)
 
 # install PACKAGE...: what of these Debian packages is missing.
 install() {
@@ -42,6 +42,16 @@ install() {
     note "installing ${missing[*]}"
     { apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends "${missing[@]}"; } >&2 ||
         die "could not install ${missing[*]}"
+}
+
+# node_packages NAME@VERSION...: has npm put these into target/node, unless they are there.
+node_packages() {
+    local package
+    node_modules=$(mkdir -p "${CARGO_TARGET_DIR:-target}/node" && cd "${CARGO_TARGET_DIR:-target}/node" && pwd)/node_modules
+    for package in "$@"; do
+        grep -qs "\"version\": \"${package##*@}\"" "$node_modules/${package%@*}/package.json" ||
+            npm install --prefix "${node_modules%/*}" --save-exact --ignore-scripts --silent "$package" >&2 || return
+    done
 }
 
 need_rust() {

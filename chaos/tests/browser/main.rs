@@ -33,8 +33,7 @@ const HOSTILE: &str = "<img src=x onerror=document.title=1>";
 
 #[test]
 fn two_phones_hear_what_jam_join_hears() -> Result<()> {
-    if Command::new("chromium").arg("--version").output().is_err() {
-        eprintln!("not run here: the page in a browser, which takes chromium");
+    if !has_chromium() {
         return Ok(());
     }
     let mut dir = tempfile::tempdir()?;
@@ -81,6 +80,67 @@ fn two_phones_hear_what_jam_join_hears() -> Result<()> {
         judge(&heard, &underruns, &ann, &stalls, ended_ns).context(name)?;
     }
     Ok(dir.close()?)
+}
+
+#[test]
+#[ignore = "a second session with a browser: scripts/test --web"]
+fn a_song_plays_to_its_end_without_any_node() -> Result<()> {
+    const SECS: f64 = 40.0;
+    if !has_chromium() {
+        return Ok(());
+    }
+    let dir = tempfile::tempdir()?;
+    let (library, mut party) = (build_card(dir.path())?, Party::start(dir.path())?);
+    let song = party.compose("only", SECS)?;
+    party.host("add", &[&song])?;
+    party.host("play", &[])?;
+    party.wait_for_renditions()?;
+    let page = Chromium::open(
+        dir.path(),
+        "page",
+        Card::Alsa { library, ppm: 80 },
+        &party.link(1, "guest")?,
+    )?;
+    party.host("seek", &["0"])?;
+    page.come_in("Sam")?;
+    wait_until("the page to hold all of the song", || {
+        let status = party.host("status", &[])?;
+        let at_ms = status["frame"]
+            .as_f64()
+            .zip(status["sample_rate"].as_f64())
+            .map(|(frame, rate)| 1e3 * frame / rate);
+        let held_ms =
+            at_ms.zip(status["listeners"][0]["buffer_ms"].as_f64()).map(|(at, ahead)| at + ahead);
+        Ok(held_ms.filter(|ms| *ms >= 1e3 * SECS))
+    })?;
+    let (stalls, lost_ns) = (StallDetector::start(), monotonic_ns());
+    (1..=3).try_for_each(|node| party.cluster.kill(node))?;
+    page.wait_for_text("trouble", "No connection")?;
+    page.wait_for_text("title", "Nothing is playing")?;
+
+    let ((recording, underruns), stalls) = (page.close()?, stalls.stop());
+    let mut heard = listen(&party.reference()?, recording);
+    heard.damage.retain(|wrong| wrong.frames > BLEMISH_FRAMES);
+    let mut faults = broken(&heard, lost_ns);
+    faults.retain(|fault| fault.at_ns > lost_ns && !is_excused(fault.at_ns, &underruns, &stalls));
+    ensure!(faults.is_empty(), "{faults:#?}");
+    let (_, until_ns) = heard.span_ns().context("it played nothing")?;
+    let last = (1..20).find_map(|tenths| heard.position_at(until_ns - tenths * 100_000_000));
+    ensure!(last.is_some_and(|(_, secs)| secs > SECS - 1.0), "it ended at {last:?}");
+    Ok(())
+}
+
+fn has_chromium() -> bool {
+    let has = Command::new("chromium").arg("--version").output().is_ok();
+    if !has {
+        eprintln!("not run here: the page in a browser, which takes chromium");
+    }
+    has
+}
+
+/// Whether the machine stood still then, or a card had run dry.
+fn is_excused(at_ns: i64, underruns: &[i64], stalls: &Stalls) -> bool {
+    stalls.explain(at_ns) || underruns.iter().any(|dry| (dry - at_ns).abs() < AROUND_UNDERRUN_NS)
 }
 
 /// Kills one node after the other, and brings each back.
@@ -139,10 +199,7 @@ fn judge(
     stalls: &Stalls,
     until_ns: i64,
 ) -> Result<()> {
-    let is_excused = |at_ns: i64| {
-        stalls.explain(at_ns)
-            || underruns.iter().any(|dry| (dry - at_ns).abs() < AROUND_UNDERRUN_NS)
-    };
+    let is_excused = |at_ns| is_excused(at_ns, underruns, stalls);
     let (from_ns, _) = common_span(&[page, ann]).context("they never played together")?;
     let mut songs: Vec<usize> = page.sequence().iter().map(|place| place.song).collect();
     songs.dedup();
