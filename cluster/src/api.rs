@@ -9,6 +9,7 @@ pub(crate) mod cluster;
 pub(crate) mod commands;
 pub(crate) mod encodings;
 pub(crate) mod forward;
+mod inspect;
 pub(crate) mod large;
 mod level;
 mod lost;
@@ -21,6 +22,7 @@ mod replace;
 pub(crate) mod rooms;
 mod session;
 pub mod songs;
+mod status;
 pub(crate) mod time;
 pub(crate) mod watching;
 

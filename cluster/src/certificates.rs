@@ -125,16 +125,25 @@ impl Certificates {
         }
     }
 
-    /// Writes how long they hold.
-    pub fn tell(&self, page: &mut Page) {
+    /// Seconds until the first of them ends; `None`: there are none.
+    pub fn first_end_secs(&self) -> Option<i64> {
+        self.left().map(|(_, secs)| secs).min()
+    }
+
+    fn left(&self) -> impl Iterator<Item = (&'static str, i64)> {
         let doors = [
             self.clients.as_ref().map(|door| &door.files),
             self.nodes.as_ref().map(|door| &door.files),
         ];
+        doors.into_iter().flatten().flat_map(Files::left)
+    }
+
+    /// Writes how long they hold.
+    pub fn tell(&self, page: &mut Page) {
         let help = "Seconds until a certificate of this node ends; negative: since then.";
         let left = GaugeVec::new(Opts::new("jam_tls_certificate_expires_seconds", help), &["kind"]);
         let left = left.expect("the name and the label are valid");
-        for (kind, secs) in doors.into_iter().flatten().flat_map(Files::left) {
+        for (kind, secs) in self.left() {
             left.with_label_values(&[kind]).set(secs as f64);
         }
         page.add(&left);

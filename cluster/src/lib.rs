@@ -76,6 +76,7 @@ mod rates;
 mod receipts;
 pub mod record;
 mod rendering;
+mod report;
 mod request;
 mod routing;
 pub mod segments;

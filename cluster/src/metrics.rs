@@ -93,6 +93,11 @@ impl Metrics {
         (self.recent_commit_ns.load(Relaxed) as f64 * fades) as i64
     }
 
+    /// How long this node has run.
+    pub fn uptime(&self) -> Duration {
+        self.began.elapsed()
+    }
+
     fn now_ms(&self) -> i64 {
         i64::try_from(self.began.elapsed().as_millis()).unwrap_or(i64::MAX)
     }

@@ -213,6 +213,8 @@ error_codes! {
     NoSongs = "no_songs", Refused;
     /// `jam`: some of several files were not added.
     SomeFailed = "some_failed", Refused;
+    /// `jam`: the check of the cluster found errors.
+    Unhealthy = "unhealthy", Refused;
     /// `jam`: the sound card or its driver failed.
     Audio = "audio", Refused;
     /// `jam`: a file or the like on this machine failed.

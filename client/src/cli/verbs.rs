@@ -214,10 +214,7 @@ impl Verb {
             Self::Person(verb) => verb.changes_something(),
             Self::Rule(RuleVerb::Room { words }) => words.len() > 1,
             Self::Add(args) => !args.dry_run,
-            Self::Cluster(verb) => !matches!(
-                verb,
-                ClusterVerb::Status | ClusterVerb::Nodes | ClusterVerb::Songs { lost: None }
-            ),
+            Self::Cluster(verb) => verb.changes_something(),
             _ => true,
         }
     }

@@ -1,5 +1,9 @@
 //! For operators.
 
+mod check;
+mod status;
+mod survey;
+
 use jam_proto::ids::TrackId;
 use jam_proto::wire::v1 as wire;
 use serde_json::{Value, json};
@@ -20,58 +24,17 @@ pub(super) async fn run(
     // Begins when it is waited for.
     let cluster = options.find_for_operator();
     match verb {
-        ClusterVerb::Status => status(&options.find().await?, output),
-        ClusterVerb::Nodes => nodes(&options.find().await?, output),
+        ClusterVerb::Status => status::status(&mut cluster.await?, output).await,
+        ClusterVerb::Members => cluster.await.map(|cluster| status::members(&cluster, output)),
+        ClusterVerb::Check => check::check(&mut cluster.await?, output).await,
         ClusterVerb::Transfer { to } => {
-            return transfer(&mut cluster.await?, to.unwrap_or(0), output).await;
+            transfer(&mut cluster.await?, to.unwrap_or(0), output).await
         }
-        ClusterVerb::Replace { node } => return replace(&mut cluster.await?, node, output).await,
-        ClusterVerb::Raise { force } => return raise(&mut cluster.await?, force, output).await,
-        ClusterVerb::Songs { lost } => return songs(&mut cluster.await?, lost, output).await,
-        ClusterVerb::Snapshot => return snapshot(&mut cluster.await?, output).await,
-        ClusterVerb::Certs(args) => return certs::run(&args, output),
-    }
-    Ok(())
-}
-
-fn status(cluster: &ClusterConnection, output: Output) {
-    let status = cluster.status();
-    output.show(
-        || {
-            let nodes: Vec<Value> = status.nodes.iter().map(node_json).collect();
-            json!({
-                "leader": some_node(status.leader),
-                "term": status.term,
-                "epoch": status.epoch,
-                "level": status.level,
-                "answered_by": status.answered_by,
-                "nodes": nodes,
-            })
-        },
-        || {
-            let leader = match some_node(status.leader) {
-                Some(leader) => format!(
-                    "node {leader} leads in term {}, clock epoch {}, feature level {}",
-                    status.term, status.epoch, status.level
-                ),
-                None => format!(
-                    "no leader is known to node {}: edits are refused until a majority runs",
-                    status.answered_by
-                ),
-            };
-            format!("{leader}\n{}", node_table(status))
-        },
-    );
-}
-
-fn nodes(cluster: &ClusterConnection, output: Output) {
-    let status = cluster.status();
-    if output.is_json() {
-        for node in &status.nodes {
-            output.show(|| node_json(node), String::new);
-        }
-    } else {
-        output.show(|| Value::Null, || node_table(status));
+        ClusterVerb::Replace { node } => replace(&mut cluster.await?, node, output).await,
+        ClusterVerb::Raise { force } => raise(&mut cluster.await?, force, output).await,
+        ClusterVerb::Songs { lost } => songs(&mut cluster.await?, lost, output).await,
+        ClusterVerb::Snapshot => snapshot(&mut cluster.await?, output).await,
+        ClusterVerb::Certs(args) => certs::run(&args, output),
     }
 }
 
@@ -166,21 +129,6 @@ async fn snapshot(cluster: &mut ClusterConnection, output: Output) -> Result<(),
     Ok(())
 }
 
-fn some_node(id: u64) -> Option<u64> {
-    (id != 0).then_some(id)
-}
-
-fn node_json(node: &wire::NodeStatus) -> Value {
-    json!({
-        "id": node.id,
-        "address": node.address,
-        "role": node.role,
-        "applied": node.applied,
-        "alive": node.alive,
-        "place": node.place,
-    })
-}
-
 fn song_json(song: &wire::LostSong) -> Value {
     json!({
         "id": song_id(song),
@@ -208,21 +156,4 @@ fn song_table(songs: &[wire::LostSong]) -> String {
 
 fn song_id(song: &wire::LostSong) -> String {
     TrackId::from_wire(&song.id).map_or_else(|_| "?".to_owned(), |id| id.to_string())
-}
-
-fn node_table(status: &wire::ClusterStatusReply) -> String {
-    let rows: Vec<Vec<String>> = status
-        .nodes
-        .iter()
-        .map(|node| {
-            vec![
-                format!("  node {}", node.id),
-                text::clean(&node.address),
-                text::clean(&node.role),
-                format!("applied {}", node.applied),
-                if node.alive { "alive" } else { "not answering" }.to_owned(),
-            ]
-        })
-        .collect();
-    text::table(&rows)
 }

@@ -33,6 +33,7 @@ use crate::forward::Forwarder;
 use crate::http::{Pages, router, unknown_path};
 use crate::people::Directory;
 use crate::receipts::Receipts;
+use crate::report::Reporter;
 use crate::segments::{self, Receipt, Segments};
 use crate::shard::Group;
 use crate::web::{self, Web};
@@ -66,6 +67,7 @@ impl Parts {
             forwarder: forwarder.clone(),
             blobs: blobs.clone(),
             moves: self.moves.clone(),
+            reporter: Arc::new(self.reporter(joined)),
             cluster_id: cluster_id.clone(),
         };
         let accounts =
@@ -96,6 +98,19 @@ impl Parts {
             .merge(router(self.pages(joined, receipt)))
             .merge(web.router())
             .fallback(unknown_path)
+    }
+
+    fn reporter(&self, joined: &Joined) -> Reporter {
+        Reporter {
+            world: self.world.clone(),
+            data: self.data.clone(),
+            group: joined.group.clone(),
+            clock: self.clock.clone(),
+            blobs: joined.blobs.clone(),
+            certificates: self.certificates.clone(),
+            metrics: self.metrics.clone(),
+            looking: Arc::default(),
+        }
     }
 
     fn rooms(&self, joined: &Joined) -> RoomsService {

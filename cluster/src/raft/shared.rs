@@ -30,6 +30,8 @@ pub struct Shared {
     pub memory: Mutex<Memory>,
     /// sled knows every entry of the log below this index.
     pub written: Arc<AtomicU64>,
+    /// The size of the current snapshot.
+    pub snapshot_bytes: AtomicU64,
     /// The first error, for ever.
     pub fault: Arc<StoreFault>,
 }

@@ -5,6 +5,7 @@
 //! never waits for a save: applying waits for a load.
 
 use std::io;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
@@ -63,7 +64,7 @@ impl Snapshots {
             return Ok(());
         }
         let this = self.clone();
-        let covers = meta.clone();
+        let (covers, size) = (meta.clone(), body.len() as u64);
         let (bytes, current) = self
             .blocking(move || {
                 let bytes =
@@ -88,6 +89,7 @@ impl Snapshots {
         let pointer = Pointer { generation, chunks, crc: crc32fast::hash(&bytes) };
         self.put(vec![(layout::SNAPSHOT.to_vec(), Some(encode(&pointer)?))]).await?;
         *self.lock_current() = Some(covers);
+        self.shared.snapshot_bytes.store(size, Ordering::Relaxed);
         self.sweep(Some(generation)).await
     }
 
@@ -95,9 +97,12 @@ impl Snapshots {
     pub async fn load(&self) -> io::Result<Option<(SnapshotMeta, Bytes)>> {
         let this = self.clone();
         let loaded = self.blocking(move || this.shared.with_db(load_from)).await?;
-        if let Some((meta, _)) = &loaded {
+        if let Some((meta, body)) = &loaded {
             // A save that ended meanwhile knows better.
-            self.lock_current().get_or_insert_with(|| meta.clone());
+            self.lock_current().get_or_insert_with(|| {
+                self.shared.snapshot_bytes.store(body.len() as u64, Ordering::Relaxed);
+                meta.clone()
+            });
         }
         Ok(loaded)
     }

@@ -41,3 +41,16 @@ pub struct Member {
     /// On the leader: answered within the last second.
     pub alive: Option<bool>,
 }
+
+/// How far a node's log goes, and how much it holds.
+#[derive(Clone, Copy, Debug)]
+pub struct LogExtent {
+    /// The term of its last entry.
+    pub last_term: u64,
+    /// The index of its last entry.
+    pub last_index: u64,
+    /// Entries that were not purged.
+    pub entries: u64,
+    /// The size of the current snapshot; 0: there is none.
+    pub snapshot_bytes: u64,
+}

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use arc_swap::ArcSwapOption;
@@ -10,6 +10,7 @@ use jam_world::World;
 use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::{oneshot, watch};
 
+use super::bounds::term_of;
 use super::checkpoint::Checkpointer;
 use super::fault::StoreFault;
 use super::log::Log;
@@ -17,6 +18,7 @@ use super::memory::lock;
 use super::recover::Opened;
 use super::shared::{Shared, stopped};
 use super::snapshots::Snapshots;
+use super::status::LogExtent;
 pub use super::store_error::StoreError;
 use super::types::after;
 use super::writer::{Op, Untold, Writer};
@@ -55,6 +57,7 @@ impl Store {
             jobs: jobs.clone(),
             memory: Mutex::new(memory),
             written: written.clone(),
+            snapshot_bytes: AtomicU64::default(),
             fault: fault.clone(),
         };
         let writer = Writer {
@@ -81,6 +84,17 @@ impl Store {
     pub fn is_pristine(&self) -> bool {
         let memory = lock(&self.shared.memory);
         memory.vote.is_none() && memory.last.is_none()
+    }
+
+    /// How far the log goes, and how much it holds.
+    pub(crate) fn extent(&self) -> LogExtent {
+        let memory = lock(&self.shared.memory);
+        LogExtent {
+            last_term: memory.last.map_or(0, term_of),
+            last_index: memory.last.map_or(0, |last| last.index),
+            entries: after(memory.last).saturating_sub(after(memory.purged)),
+            snapshot_bytes: self.shared.snapshot_bytes.load(Ordering::Relaxed),
+        }
     }
 
     /// The log.

@@ -9,11 +9,19 @@ use super::certs::CertsArgs;
 #[derive(Subcommand, Debug, Clone)]
 pub enum ClusterVerb {
     /// Show which node leads, and the state of each node
+    ///
+    /// It works without a quorum. LOG is the size of a node's Raft store, FREE the space on its disk, MISSING the files of songs that
+    /// it lacks, CLOCK how far it may be from the leader's time, and RTT the round trip from the node that was asked.
     #[command(after_help = "Example:\n  jam cluster status --json")]
     Status,
     /// List the nodes, one a line
-    #[command(after_help = "Example:\n  jam cluster nodes")]
-    Nodes,
+    #[command(alias = "nodes", after_help = "Example:\n  jam cluster members")]
+    Members,
+    /// Say what is wrong with the cluster and what to do about it, the most urgent first
+    ///
+    /// It ends with 1 if it finds an error, and with 0 if it finds only warnings.
+    #[command(after_help = "Example:\n  jam cluster check")]
+    Check,
     /// Make another node the leader
     #[command(after_help = "Examples:\n  jam cluster transfer\n  jam cluster transfer 2")]
     Transfer {
@@ -56,6 +64,12 @@ pub enum ClusterVerb {
         after_help = "Examples:\n  jam cluster certs --out certs --cluster-name home --nodes 1=host1,2=host2,3=host3\n  jam cluster certs --out certs --nodes 4=host4,4=10.0.0.4\n  jam cluster certs --out certs --renew"
     )]
     Certs(CertsArgs),
+}
+
+impl ClusterVerb {
+    pub(super) fn changes_something(&self) -> bool {
+        !matches!(self, Self::Status | Self::Members | Self::Check | Self::Songs { lost: None })
+    }
 }
 
 /// A song's id, as `jam cluster songs` shows it.

@@ -6,6 +6,11 @@ use wire::cluster_server::Cluster;
 
 use super::{CLUSTER_ID, FakeNode, Fault};
 
+/// What a node of an older build answers.
+fn older() -> Status {
+    Status::unimplemented("")
+}
+
 #[tonic::async_trait]
 impl Cluster for FakeNode {
     async fn status(
@@ -43,6 +48,13 @@ impl Cluster for FakeNode {
             nodes,
         };
         Ok(Response::new(reply))
+    }
+
+    async fn inspect(
+        &self,
+        _: Request<wire::InspectRequest>,
+    ) -> Result<Response<wire::InspectReply>, Status> {
+        Err(older())
     }
 
     async fn transfer(

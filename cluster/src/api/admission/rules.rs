@@ -179,6 +179,7 @@ pub fn need(path: &str) -> Need {
         Some(("Rooms", "Watch" | "Status" | "StaleStatus" | "ListRooms" | "StaleRooms")) => {
             Need::Read
         }
+        Some(("Cluster", "Inspect")) => Need::Monitor,
         Some(("Cluster", _)) => Need::Operate,
         _ => Need::Write,
     }

@@ -1,0 +1,343 @@
+//! `jam cluster check`: what is wrong with a cluster and what to do about it, the most urgent first.
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::people::rights::LEEWAY_SECS;
+use jam_proto::wire::v1::NodeReport;
+use serde_json::json;
+
+use super::status::roughly;
+use super::survey::{Member, Survey};
+use crate::connection::ClusterConnection;
+use crate::error::Failure;
+use crate::output::Output;
+use crate::text;
+
+/// Room for a few albums more.
+const DISK_LOW_BYTES: u64 = 1_000_000_000;
+/// As long before the end as a node's log warns.
+const CERTIFICATE_SOON_SECS: i64 = 14 * 24 * 3600;
+/// Reports are not taken at one instant, so a busy node seems some entries behind.
+const LAG_ENTRIES_MAX: u64 = 1000;
+/// A node that is further off can't continue shared time as the leader (decision 6).
+const CLOCK_ERROR_NS_MAX: i64 = 10_000_000;
+
+/// The kinds of findings, in the order in which to see to them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Kind {
+    NoQuorum,
+    NoLeader,
+    NodeRefuses,
+    NodeDown,
+    NodeCutOff,
+    CertificateExpired,
+    DiskFull,
+    DiskSilent,
+    SongsLost,
+    SongsMissing,
+    NodeBehind,
+    NodeLearns,
+    DiskLow,
+    CertificateExpires,
+    ClockOff,
+    WallClockOff,
+    BuildsDiffer,
+    LevelHeld,
+}
+
+impl Kind {
+    /// An error stops service now, or leaves the cluster one failure closer to that. The rest are warnings.
+    fn is_error(self) -> bool {
+        self <= Self::DiskFull
+    }
+}
+
+#[derive(Debug)]
+struct Finding {
+    kind: Kind,
+    /// The `--id` of the node that it is about.
+    node: Option<u64>,
+    what: String,
+    advice: String,
+}
+
+/// Collects the findings about the cluster, or about one node.
+struct Findings {
+    node: Option<u64>,
+    all: Vec<Finding>,
+}
+
+impl Findings {
+    fn add(&mut self, kind: Kind, what: impl AsRef<str>, advice: impl Into<String>) {
+        let subject = self.node.map(|node| format!("Node {node} ")).unwrap_or_default();
+        let what = subject + what.as_ref();
+        self.all.push(Finding { kind, node: self.node, what, advice: advice.into() });
+    }
+}
+
+pub(super) async fn check(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
+    let survey = Survey::take(cluster).await?;
+    let findings = judge(&survey);
+    for (Finding { kind, node, what, advice }, number) in findings.iter().zip(1..) {
+        let severity = if kind.is_error() { "error" } else { "warning" };
+        output.show(
+            || json!({"severity": severity, "kind": kind, "node": node, "what": what, "advice": advice}),
+            || format!("{number}. {severity}: {what}\n   {advice}"),
+        );
+    }
+    if findings.is_empty() && !output.is_json() {
+        let nodes = text::count(survey.status.nodes.len(), "node");
+        output.line(format!("nothing is wrong with {nodes}"));
+    }
+    match findings.iter().filter(|finding| finding.kind.is_error()).count() {
+        0 => Ok(()),
+        errors => Err(Failure::refused(
+            ErrorCode::Unhealthy,
+            format!("the check found {}; begin with the first", text::count(errors, "error")),
+        )),
+    }
+}
+
+fn judge(survey: &Survey) -> Vec<Finding> {
+    let mut found = Findings { node: None, all: Vec::new() };
+    judge_quorum(survey, &mut found);
+    judge_cluster(survey, &mut found);
+    for member in survey.members() {
+        found.node = Some(member.node.place);
+        judge_presence(survey, &member, &mut found);
+        if let Some(report) = member.report {
+            judge_storage(report, &mut found);
+            judge_time(survey, report, &mut found);
+        }
+    }
+    found.all.sort_by_key(|finding| (finding.kind, finding.node));
+    found.all
+}
+
+fn judge_quorum(survey: &Survey, found: &mut Findings) {
+    let (answering, voters) = survey.voters();
+    if survey.status.leader != 0 {
+        return;
+    }
+    if 2 * answering > voters {
+        found.add(
+            Kind::NoLeader,
+            "A majority answers and has no leader, so edits are refused.",
+            "Check again in a moment. If it lasts, mend the network between the nodes or raise their --election-ms.",
+        );
+        return;
+    }
+    let asked = survey.place_of(survey.status.answered_by);
+    found.add(
+        Kind::NoQuorum,
+        format!("Node {asked} reaches {answering} of {voters} voters, so edits are refused. Listening goes on."),
+        "Start the other nodes, or mend the network.",
+    );
+}
+
+fn judge_cluster(survey: &Survey, found: &mut Findings) {
+    let reports = || survey.reports.iter();
+    let lost = reports().max_by_key(|report| report.applied).map_or(0, |report| report.songs_lost);
+    if lost > 0 {
+        found.add(
+            Kind::SongsLost,
+            format!("Every node has lost {}.", text::count(lost as usize, "song")),
+            "Add the files again. `jam cluster songs` lists them.",
+        );
+    }
+    let mut builds = reports().map(|report| (&report.version, report.level_known));
+    let first = builds.next();
+    let has_older = survey.members().iter().any(|it| it.node.alive && it.report.is_none());
+    if builds.any(|build| Some(build) != first) || has_older {
+        found.add(
+            Kind::BuildsDiffer,
+            "The nodes run different builds, or one of them gives no report.",
+            "Finish the upgrade, one node after the other.",
+        );
+    }
+    let level = survey.status.level;
+    let is_possible = reports().all(|report| report.level_known > level);
+    if is_possible && reports().any(|report| report.level_allowed <= level) {
+        found.add(
+            Kind::LevelHeld,
+            format!("--level-max holds the feature level at {level}, so newer features are off."),
+            "Restart the nodes without that flag once you don't want to go back.",
+        );
+    }
+}
+
+fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
+    let place = member.node.place;
+    let has_leader = survey.status.leader != 0;
+    match member.report {
+        None if member.refuses => found.add(
+            Kind::NodeRefuses,
+            "runs, and refuses the calls of the node that was asked.",
+            "Give all nodes the same --peer-token-file.",
+        ),
+        None if !member.node.alive => found.add(
+            Kind::NodeDown,
+            format!("does not answer at {}.", text::clean(&member.node.address)),
+            format!("Start it. If its disk is lost, run `jam cluster replace {place}` first."),
+        ),
+        Some(report) if has_leader && !report.hears_leader => found.add(
+            Kind::NodeCutOff,
+            "does not hear the leader.",
+            "Mend the network between the two. Its log says whether calls are refused.",
+        ),
+        Some(report)
+            if has_leader && (!report.has_caught_up || member.lag > Some(LAG_ENTRIES_MAX)) =>
+        {
+            found.add(
+                Kind::NodeBehind,
+                format!("is {} log entries behind.", member.lag.unwrap_or(0)),
+                "Wait before you stop another node. If the lag grows, its disk or its line is too slow.",
+            );
+        }
+        _ if !member.votes() => found.add(
+            Kind::NodeLearns,
+            "does not vote yet.",
+            "Wait: it votes once it has the log and all songs.",
+        ),
+        _ => {}
+    }
+}
+
+fn judge_storage(report: &NodeReport, found: &mut Findings) {
+    let advice = "Free some space there, or move its --data to a larger disk.";
+    match report.disk {
+        None => found.add(
+            Kind::DiskSilent,
+            "could not look at its disk in time.",
+            "Check again. If it lasts, the disk is overloaded or fails: read the kernel's log.",
+        ),
+        Some(disk) if disk.is_full => {
+            found.add(Kind::DiskFull, "has a full disk, and takes no more songs.", advice);
+        }
+        Some(disk) if disk.free_bytes < DISK_LOW_BYTES => {
+            let what = format!("has only {} free.", text::bytes(disk.free_bytes));
+            found.add(Kind::DiskLow, what, advice);
+        }
+        Some(_) => {}
+    }
+    if report.songs_missing > 0 {
+        found.add(
+            Kind::SongsMissing,
+            format!("lacks {} of songs.", text::count(report.songs_missing as usize, "file")),
+            "Wait: it fetches them. If the number stays, run `jam cluster songs`.",
+        );
+    }
+}
+
+fn judge_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
+    let renew = "Renew it (`jam cluster certs --renew`) and copy the files there. The node needs no restart.";
+    match report.certificate_expires_secs {
+        Some(..=0) => found.add(Kind::CertificateExpired, "has an expired certificate.", renew),
+        Some(left @ ..=CERTIFICATE_SOON_SECS) => {
+            let what = format!("has a certificate that ends in {}.", roughly(left.unsigned_abs()));
+            found.add(Kind::CertificateExpires, what, renew);
+        }
+        _ => {}
+    }
+    let is_off = report.clock_error_ns.is_none_or(|error| error > CLOCK_ERROR_NS_MAX);
+    if report.hears_leader && is_off {
+        found.add(
+            Kind::ClockOff,
+            format!("knows shared time poorly ({}).", text::error(report.clock_error_ns)),
+            "Check again in a moment. If it lasts, its line to the leader is slow or overloaded.",
+        );
+    }
+    let Some(asked) = survey.report_of(survey.status.answered_by) else { return };
+    let apart = report.now_unix.abs_diff(asked.now_unix);
+    if apart > LEEWAY_SECS.unsigned_abs() {
+        let other = survey.place_of(asked.id);
+        found.add(
+            Kind::WallClockOff,
+            format!("and node {other} differ by {} in the time of day.", roughly(apart)),
+            "Run NTP on both machines. Logins and certificates depend on the time of day.",
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::wire::v1::{ClusterStatusReply, DiskReport, NodeStatus};
+
+    use super::*;
+
+    /// Three nodes that are well. Node 1 leads and was asked.
+    fn well() -> Survey {
+        let node = |id| NodeStatus { id, place: id, alive: true, ..NodeStatus::default() };
+        let report = |id| NodeReport {
+            id,
+            hears_leader: true,
+            has_caught_up: true,
+            clock_error_ns: Some(0),
+            disk: Some(DiskReport { free_bytes: DISK_LOW_BYTES, ..DiskReport::default() }),
+            ..NodeReport::default()
+        };
+        let nodes = (1..=3).map(node).collect();
+        let status = ClusterStatusReply { leader: 1, answered_by: 1, nodes, ..Default::default() };
+        Survey { status, reports: (1..=3).map(report).collect(), refusing: Vec::new() }
+    }
+
+    fn found(change: impl FnOnce(&mut Survey)) -> Vec<(Kind, Option<u64>)> {
+        let mut survey = well();
+        change(&mut survey);
+        judge(&survey).into_iter().map(|finding| (finding.kind, finding.node)).collect()
+    }
+
+    fn stop(survey: &mut Survey, id: u64) {
+        survey.reports.retain(|report| report.id != id);
+        survey.status.nodes[id as usize - 1].alive = false;
+    }
+
+    #[test]
+    fn each_trouble_of_a_node_is_found_and_nothing_else() {
+        assert_eq!(found(|_| ()), []);
+        type Trouble = fn(&mut NodeReport);
+        let troubles: [(Kind, Trouble); 10] = [
+            (Kind::NodeCutOff, |node| node.hears_leader = false),
+            (Kind::NodeBehind, |node| node.has_caught_up = false),
+            (Kind::DiskSilent, |node| node.disk = None),
+            (Kind::DiskLow, |node| node.disk = Some(DiskReport::default())),
+            (Kind::DiskFull, |node| node.disk.get_or_insert_default().is_full = true),
+            (Kind::SongsMissing, |node| node.songs_missing = 1),
+            (Kind::CertificateExpired, |node| node.certificate_expires_secs = Some(-5)),
+            (Kind::CertificateExpires, |node| node.certificate_expires_secs = Some(5)),
+            (Kind::ClockOff, |node| node.clock_error_ns = None),
+            (Kind::WallClockOff, |node| node.now_unix = 61),
+        ];
+        for (kind, trouble) in troubles {
+            assert_eq!(found(|survey| trouble(&mut survey.reports[1])), [(kind, Some(2))]);
+        }
+    }
+
+    #[test]
+    fn the_lost_quorum_comes_first_and_explains_who_hears_no_leader() {
+        let found = found(|survey| {
+            survey.status.leader = 0;
+            survey.reports[0].hears_leader = false;
+            survey.reports[0].songs_missing = 2;
+            stop(survey, 2);
+            stop(survey, 3);
+            survey.refusing = vec![3];
+        });
+        let in_order = [
+            (Kind::NoQuorum, None),
+            (Kind::NodeRefuses, Some(3)),
+            (Kind::NodeDown, Some(2)),
+            (Kind::SongsMissing, Some(1)),
+        ];
+        assert_eq!(found, in_order);
+    }
+
+    #[test]
+    fn a_replaced_node_keeps_its_name() {
+        let found = found(|survey| {
+            stop(survey, 3);
+            survey.status.nodes[2].id = 100;
+        });
+        assert_eq!(found, [(Kind::NodeDown, Some(3))]);
+    }
+}

@@ -1,0 +1,151 @@
+//! `jam cluster status` and `jam cluster members`. What a node did not say is shown as unknown, never as zero.
+
+use jam_proto::wire::v1::{NodeReport, NodeStatus};
+use serde_json::{Value, json};
+
+use super::survey::{Member, Survey};
+use crate::connection::ClusterConnection;
+use crate::error::Failure;
+use crate::output::Output;
+use crate::text;
+
+const UNKNOWN: &str = "-";
+
+type Cell = fn(&NodeReport, &Member) -> Option<String>;
+
+/// The columns that a report fills.
+const COLUMNS: [(&str, Cell); 11] = [
+    ("VERSION", |report, _| Some(text::clean(&report.version))),
+    ("TERM", |report, _| Some(report.term.to_string())),
+    ("APPLIED", |report, _| Some(report.applied.to_string())),
+    ("LAG", |_, member| member.lag.map(|lag| lag.to_string())),
+    ("LOG", |report, _| report.disk.map(|disk| text::bytes(disk.log_bytes))),
+    ("SNAPSHOT", |report, _| Some(text::bytes(report.snapshot_bytes))),
+    ("FREE", |report, _| report.disk.map(|disk| text::bytes(disk.free_bytes))),
+    ("MISSING", |report, _| Some(report.songs_missing.to_string())),
+    ("CLOCK", |report, _| report.clock_error_ns.map(text::error_bound)),
+    ("RTT", |report, _| report.round_trip_ns.map(text::span)),
+    ("UP", |report, _| Some(roughly(report.uptime_secs))),
+];
+
+pub(super) async fn status(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
+    let survey = match Survey::take(cluster).await {
+        Ok(survey) => survey,
+        Err(failure) if Survey::is_withheld(&failure) => {
+            output.remark(&format!("the details of the nodes are left out: {failure}"));
+            Survey::of_status(cluster.status())
+        }
+        Err(failure) => return Err(failure),
+    };
+    output.show(|| status_json(&survey), || format!("{}\n{}", headline(&survey), table(&survey)));
+    Ok(())
+}
+
+pub(super) fn members(cluster: &ClusterConnection, output: Output) {
+    let survey = Survey::of_status(cluster.status());
+    if output.is_json() {
+        for node in &survey.status.nodes {
+            output.show(|| node_json(node), String::new);
+        }
+    } else {
+        output.show(|| Value::Null, || table(&survey));
+    }
+}
+
+/// A time span in one unit, such as `40 s` or `3 days`.
+pub(super) fn roughly(secs: u64) -> String {
+    let units = [(86_400, "days"), (3600, "h"), (60, "min")];
+    let (unit, name) = units.into_iter().find(|(unit, _)| secs >= 2 * unit).unwrap_or((1, "s"));
+    format!("{} {name}", secs / unit)
+}
+
+fn headline(survey: &Survey) -> String {
+    let status = &survey.status;
+    if status.leader != 0 {
+        return format!(
+            "node {} leads in term {}, clock epoch {}, feature level {}",
+            survey.place_of(status.leader),
+            status.term,
+            status.epoch,
+            status.level
+        );
+    }
+    let (answering, voters) = survey.voters();
+    format!(
+        "no leader is known to node {}, and {answering} of {voters} voters answer it: edits are refused until a majority \
+         has elected one",
+        survey.place_of(status.answered_by)
+    )
+}
+
+fn table(survey: &Survey) -> String {
+    let columns = if survey.reports.is_empty() { &[][..] } else { &COLUMNS };
+    let headings = ["NODE", "ADDRESS", "ROLE", "STATE"].into_iter();
+    let headings = headings.chain(columns.iter().map(|(heading, _)| *heading));
+    let mut rows = vec![headings.map(str::to_owned).collect::<Vec<_>>()];
+    for member in survey.members() {
+        let node = member.node;
+        let well = if member.report.is_some() { "ready" } else { "alive" };
+        let state = member.fault().unwrap_or(well).to_owned();
+        let mut row = vec![
+            node.place.to_string(),
+            text::clean(&node.address),
+            text::clean(&node.role),
+            state,
+        ];
+        row.extend(columns.iter().map(|(_, cell)| {
+            let cell = member.report.and_then(|report| cell(report, &member));
+            cell.unwrap_or_else(|| UNKNOWN.to_owned())
+        }));
+        rows.push(row);
+    }
+    text::table(&rows)
+}
+
+fn status_json(survey: &Survey) -> Value {
+    let (status, members) = (&survey.status, survey.members());
+    // In the order of node ids, as scripts know it.
+    let listed = status.nodes.iter().filter_map(|node| members.iter().find(|it| it.node == node));
+    json!({
+        "cluster": hex::encode(&status.cluster_id),
+        "leader": (status.leader != 0).then_some(status.leader),
+        "term": status.term,
+        "epoch": status.epoch,
+        "level": status.level,
+        "answered_by": status.answered_by,
+        "nodes": listed.map(member_json).collect::<Vec<_>>(),
+    })
+}
+
+fn node_json(node: &NodeStatus) -> Value {
+    json!({
+        "id": node.id,
+        "address": node.address,
+        "role": node.role,
+        "applied": node.applied,
+        "alive": node.alive,
+        "place": node.place,
+    })
+}
+
+fn member_json(member: &Member) -> Value {
+    let (mut json, report) = (node_json(member.node), member.report);
+    let disk = report.and_then(|report| report.disk);
+    for (name, value) in [
+        ("ready", json!(report.map(|_| member.fault().is_none()))),
+        ("version", json!(report.map(|report| &report.version))),
+        ("node_term", json!(report.map(|report| report.term))),
+        ("lag", json!(member.lag)),
+        ("log_entries", json!(report.map(|report| report.log_entries))),
+        ("log_bytes", json!(disk.map(|disk| disk.log_bytes))),
+        ("snapshot_bytes", json!(report.map(|report| report.snapshot_bytes))),
+        ("disk_free_bytes", json!(disk.map(|disk| disk.free_bytes))),
+        ("songs_missing", json!(report.map(|report| report.songs_missing))),
+        ("clock_error_ns", json!(report.and_then(|report| report.clock_error_ns))),
+        ("round_trip_ns", json!(report.and_then(|report| report.round_trip_ns))),
+        ("uptime_secs", json!(report.map(|report| report.uptime_secs))),
+    ] {
+        json[name] = value;
+    }
+    json
+}

@@ -1,0 +1,100 @@
+//! The cluster as one node sees it: its members, and what each of them says of itself.
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::{
+    ClusterStatusReply, InspectReply, InspectRequest, NodeReport, NodeStatus,
+};
+
+use crate::connection::ClusterConnection;
+use crate::error::{Failure, malformed};
+
+/// What `jam cluster status` shows, and what `jam cluster check` judges.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Survey {
+    pub status: ClusterStatusReply,
+    pub reports: Vec<NodeReport>,
+    /// The ids of members that run, and refuse the calls of the node that was asked.
+    pub refusing: Vec<u64>,
+}
+
+/// One member.
+#[derive(Clone, Copy)]
+pub(super) struct Member<'a> {
+    pub node: &'a NodeStatus,
+    /// A node that is down gives none, nor does an older build.
+    pub report: Option<&'a NodeReport>,
+    /// Committed entries that it has not applied.
+    pub lag: Option<u64>,
+    pub refuses: bool,
+}
+
+impl Survey {
+    /// Asks the node in use. Only who may read metrics gets an answer.
+    pub async fn take(cluster: &mut ClusterConnection) -> Result<Self, Failure> {
+        let asked = cluster.ask("the state of the nodes", async |door, _| {
+            door.cluster().inspect(InspectRequest {}).await
+        });
+        let InspectReply { status, reports, refusing } = asked.await?;
+        let status = status.ok_or_else(|| malformed("reports without a status"))?;
+        Ok(Self { status, reports, refusing })
+    }
+
+    /// What every listener may know: the members, without their reports.
+    pub fn of_status(status: &ClusterStatusReply) -> Self {
+        Self { status: status.clone(), ..Self::default() }
+    }
+
+    /// Whether a failure of [`Self::take`] leaves [`Self::of_status`] true.
+    pub fn is_withheld(failure: &Failure) -> bool {
+        matches!(failure.code(), ErrorCode::Forbidden | ErrorCode::Unimplemented)
+    }
+
+    /// All members, by their `--id`.
+    pub fn members(&self) -> Vec<Member<'_>> {
+        let committed = self.reports.iter().map(|report| report.committed).max().unwrap_or(0);
+        let members = self.status.nodes.iter().map(|node| {
+            let report = self.report_of(node.id);
+            let lag = report.map(|report| committed.saturating_sub(report.applied));
+            Member { node, report, lag, refuses: self.refusing.contains(&node.id) }
+        });
+        let mut members: Vec<_> = members.collect();
+        members.sort_by_key(|member| (member.node.place, member.node.id));
+        members
+    }
+
+    pub fn report_of(&self, id: u64) -> Option<&NodeReport> {
+        self.reports.iter().find(|report| report.id == id)
+    }
+
+    /// What operators call the node of an id: the `--id` of its jamd.
+    pub fn place_of(&self, id: u64) -> u64 {
+        self.status.nodes.iter().find(|node| node.id == id).map_or(id, |node| node.place)
+    }
+
+    /// How many voters answer, and how many there are.
+    pub fn voters(&self) -> (usize, usize) {
+        let voters: Vec<_> = self.members().into_iter().filter(Member::votes).collect();
+        (voters.iter().filter(|voter| voter.answers()).count(), voters.len())
+    }
+}
+
+impl Member<'_> {
+    pub fn votes(&self) -> bool {
+        self.node.role != "learner"
+    }
+
+    pub fn answers(&self) -> bool {
+        self.node.alive || self.report.is_some()
+    }
+
+    /// Why it can't take edits or serve current state; `None`: it can, or it does not say.
+    pub fn fault(&self) -> Option<&'static str> {
+        match self.report {
+            None if self.refuses => Some("refuses calls"),
+            None => (!self.node.alive).then_some("not answering"),
+            Some(report) if !report.hears_leader => Some("hears no leader"),
+            Some(report) if !report.has_caught_up => Some("catching up"),
+            Some(report) => report.clock_error_ns.is_none().then_some("no shared time"),
+        }
+    }
+}

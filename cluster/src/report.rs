@@ -1,0 +1,111 @@
+//! What a node says of itself to operators: in `jam cluster status`, and in its metrics.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_proto::level::FeatureLevel;
+use jam_proto::wire::v1::{DiskReport, NodeReport};
+use jam_world::{Disk, World};
+use tokio::sync::Mutex;
+use tokio::time::timeout;
+
+use crate::blobs::Blobs;
+use crate::certificates::Certificates;
+use crate::disk_room::FLOOR_BYTES;
+use crate::identity::RAFT;
+use crate::metrics::Metrics;
+use crate::shard::Group;
+use crate::time::clock::NodeClock;
+
+/// A report leaves out a disk that takes longer. The rest is needed most when the disk hangs.
+const DISK_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The parts of a node that a report looks at.
+pub struct Reporter {
+    /// The machine.
+    pub world: World,
+    /// The data folder.
+    pub data: PathBuf,
+    /// The group.
+    pub group: Group,
+    /// Shared time.
+    pub clock: Arc<NodeClock>,
+    /// The songs on this node.
+    pub blobs: Arc<Blobs>,
+    /// Its certificates.
+    pub certificates: Arc<Certificates>,
+    /// Knows when the node started.
+    pub metrics: Arc<Metrics>,
+    /// Held during a look at the disk, so that a disk that hangs holds only one thread.
+    pub looking: Arc<Mutex<()>>,
+}
+
+impl Reporter {
+    /// The state of this node now. It asks no other node.
+    pub async fn report(&self) -> NodeReport {
+        let disk = self.disk().await;
+        let (status, log) = (self.group.status(), self.group.log_extent());
+        let (epoch, songs_lost) =
+            self.group.read(|shard| (shard.epoch().epoch, shard.lost().count()));
+        let has_time = epoch > 0 && self.clock.epoch() == epoch;
+        NodeReport {
+            id: status.id,
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            level_known: FeatureLevel::CURRENT.0,
+            level_allowed: self.group.level_allowed().0,
+            uptime_secs: self.metrics.uptime().as_secs(),
+            now_unix: self.world.clock.unix_secs(),
+            term: status.term,
+            hears_leader: self.group.contact().is_live(),
+            has_caught_up: self.group.has_caught_up(),
+            committed: status.committed,
+            applied: status.applied,
+            last_term: log.last_term,
+            last_index: log.last_index,
+            log_entries: log.entries,
+            snapshot_index: status.snapshot,
+            snapshot_bytes: log.snapshot_bytes,
+            disk,
+            songs_missing: self.blobs.missing().len() as u64,
+            songs_lost: songs_lost as u64,
+            clock_error_ns: Some(self.clock.error_bound_ns())
+                .filter(|bound| has_time && *bound < i64::MAX),
+            certificate_expires_secs: self.certificates.first_end_secs(),
+            round_trip_ns: None,
+        }
+    }
+
+    async fn disk(&self) -> Option<DiskReport> {
+        let look = async {
+            let turn = self.looking.clone().lock_owned().await;
+            let (disk, data) = (self.world.disk.clone(), self.data.clone());
+            let look = move || {
+                let _turn = turn;
+                look_at(disk.as_ref(), &data)
+            };
+            self.world.try_blocking(look).await
+        };
+        let looked = timeout(DISK_TIMEOUT, look).await.ok()?;
+        looked.inspect_err(|error| tracing::debug!(%error, "could not look at the disk")).ok()
+    }
+}
+
+/// Blocks.
+fn look_at(disk: &dyn Disk, data: &Path) -> io::Result<DiskReport> {
+    let free_bytes = disk.free_bytes(data)?;
+    Ok(DiskReport {
+        free_bytes,
+        is_full: free_bytes < FLOOR_BYTES,
+        log_bytes: bytes_below(disk, &data.join(RAFT))?,
+    })
+}
+
+fn bytes_below(disk: &dyn Disk, folder: &Path) -> io::Result<u64> {
+    let files = disk.list(folder)?.into_iter().map(|(name, meta)| match meta.is_folder {
+        true => bytes_below(disk, &folder.join(name)),
+        false => Ok(meta.len),
+    });
+    files.sum()
+}

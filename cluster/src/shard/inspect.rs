@@ -1,0 +1,18 @@
+//! What operators want to know of a group's Raft, beyond its status.
+
+use jam_proto::level::FeatureLevel;
+
+use super::Group;
+use crate::raft::status::LogExtent;
+
+impl Group {
+    /// How far this node's log goes, and how much it holds.
+    pub fn log_extent(&self) -> LogExtent {
+        self.inner.handle.store.extent()
+    }
+
+    /// The highest feature level that this node lets the cluster rise to.
+    pub fn level_allowed(&self) -> FeatureLevel {
+        self.inner.handle.levels.allowed
+    }
+}
