@@ -1,6 +1,7 @@
-//! What `jamd` is started with: flags, or `JAM_<FLAG>` from the environment.
+//! What `jamd` is started with: flags, `JAM_<FLAG>` from the environment, or keys of a file.
 
 mod access;
+mod file;
 mod tls;
 mod values;
 
@@ -18,6 +19,7 @@ use crate::blobs::StoreUrl;
 use crate::raft::handle::Timing;
 use access::Door;
 pub use access::{Access, AccessFlags};
+pub use file::FileFlags;
 use tls::Listens;
 pub use tls::{NodeTlsFiles, PairFiles, PeerTls, TlsFiles, TlsFlags};
 pub use values::{ElectionMs, Ladder, Peers};
@@ -25,7 +27,7 @@ use values::{address, admin_address, grace, ladder, resolve};
 
 /// A Jam node: it keeps rooms and songs together with its peers.
 ///
-/// Every flag can also be set in the environment, as in JAM_DATA for --data.
+/// Every flag can also be set in the environment, as in JAM_DATA for --data, or in the file of --config.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "jamd", version, max_term_width = 100, after_help = EXAMPLE)]
 pub struct Args {
@@ -61,6 +63,9 @@ pub struct Args {
         value_name = "HOST:PORT=HOST:PORT,…"
     )]
     pub connect_to: Detours,
+    /// Where further settings are
+    #[command(flatten)]
+    pub file: FileFlags,
     /// Who may come in
     #[command(flatten)]
     pub access: AccessFlags,

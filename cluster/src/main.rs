@@ -1,12 +1,15 @@
-//! `jamd`: reads its flags, runs one node, and says in one sentence why it could not.
+//! `jamd`: reads its settings, runs one node, and says in one sentence why it could not.
 
 mod allocator;
+mod settings;
 mod tools;
 
 use std::io::Write;
+use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
+use anyhow::Context;
 use jam_cli::Program;
 use jam_cluster::config::{Args, ConfigError, LogFormat};
 use jam_cluster::observer::NodeObserver;
@@ -41,55 +44,65 @@ fn main() -> ExitCode {
     if tools::is_asked_for() {
         return tools::run(&JAMD);
     }
-    let args = match JAMD.read::<Args>() {
+    let args = match settings::read(&JAMD) {
         Ok(args) => args,
         Err(code) => return code,
     };
-    let log = LogLines::to_stderr("jamd");
-    let format = args.log_format;
-    let fail = |code, sentence: &str| fail(&log, format, code, sentence);
-    if let Err(error) = start_logging(&log, args.log_format, &args.log) {
-        return fail(WRONG_USAGE, &error);
+    let (log, format) = (LogLines::to_stderr("jamd"), args.log_format);
+    match run(args, &log) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err((code, sentence)) => fail(&log, format, code, &sentence),
     }
+}
+
+/// Runs the node, or only checks its settings. An error is the exit code and the sentence for it.
+fn run(args: Args, log: &LogLines) -> Result<(), (u8, String)> {
+    let failed = |error: anyhow::Error| (FAILURE, format!("{error:#}"));
+    start_logging(log, args.log_format, &args.log).map_err(|error| (WRONG_USAGE, error))?;
     let world = args.connect_to.clone().apply_to(World::real());
-    let mut observer = match &args.record {
+    let (record, only_checks) = (args.record.clone(), args.file.check_config);
+    let config = args.check().map_err(|error| match error {
+        ConfigError::Usage(sentence) => (WRONG_USAGE, sentence),
+        ConfigError::File(sentence) => (FAILURE, sentence),
+    })?;
+    if only_checks {
+        node::check(&config, &world).map_err(failed)?;
+        println!("The settings of node {} are in order.", config.place);
+        return Ok(());
+    }
+    let observer = observer(&world, record.as_deref()).map_err(failed)?;
+    make_store_private(&config.data);
+    let runtime = runtime(config.workers).context("can't start").map_err(failed)?;
+    let running =
+        node::run(config, world, observer, Some(log.lost()), Box::pin(node::terminated()));
+    let ended = runtime.block_on(running);
+    // What still runs (a song being decoded, a peer that does not answer) must not hold the exit up.
+    runtime.shutdown_background();
+    ended.map_err(failed)
+}
+
+fn observer(world: &World, record: Option<&Path>) -> anyhow::Result<NodeObserver> {
+    let mut observer = match record {
         None => NodeObserver::default(),
-        Some(path) => match Recorder::open(&world, path) {
-            Ok(recorder) => recorder.observer(),
-            Err(error) => {
-                return fail(FAILURE, &format!("--record {}: {error}", path.display()));
-            }
-        },
+        Some(path) => Recorder::open(world, path)
+            .with_context(|| format!("--record {}", path.display()))?
+            .observer(),
     };
     // Not into the log, which holds no secrets. If nobody reads this, the data folder has the claim.
     observer.claim =
         Arc::new(|secret| drop(writeln!(std::io::stdout(), "{}", claim::advice(secret))));
-    // An earlier release made it readable for all. A new folder is not there yet.
-    let raft = args.data.join(identity::RAFT);
+    Ok(observer)
+}
+
+/// An earlier release made it readable for all. A new folder is not there yet.
+fn make_store_private(data: &Path) {
+    let raft = data.join(identity::RAFT);
     match rustix::fs::chmod(&raft, Mode::RWXU) {
         Ok(()) | Err(Errno::NOENT | Errno::NOTDIR) => {}
         Err(error) => tracing::warn!(
             "can't make {} private: {error}; it holds password hashes, so give it mode 700",
             raft.display()
         ),
-    }
-    let config = match args.check() {
-        Ok(config) => config,
-        Err(error @ ConfigError::Usage(_)) => return fail(WRONG_USAGE, &error.to_string()),
-        Err(error @ ConfigError::File(_)) => return fail(FAILURE, &error.to_string()),
-    };
-    let runtime = match runtime(config.workers) {
-        Ok(runtime) => runtime,
-        Err(error) => return fail(FAILURE, &format!("can't start: {error}")),
-    };
-    let running =
-        node::run(config, world, observer, Some(log.lost()), Box::pin(node::terminated()));
-    let ended = runtime.block_on(running);
-    // What still runs (a song being decoded, a peer that does not answer) must not hold the exit up.
-    runtime.shutdown_background();
-    match ended {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => fail(FAILURE, &format!("{error:#}")),
     }
 }
 

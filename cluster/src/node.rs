@@ -145,6 +145,12 @@ async fn run_until(
     ended
 }
 
+/// Reads the credential and the certificates as a start would, and changes nothing.
+pub fn check(config: &Config, world: &World) -> anyhow::Result<()> {
+    credential(config)?;
+    Certificates::open(world, config).map(drop)
+}
+
 fn log_start(config: &Config) {
     tracing::info!(
         version = env!("CARGO_PKG_VERSION"),

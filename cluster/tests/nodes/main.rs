@@ -20,6 +20,7 @@ mod operators;
 mod people;
 mod proxy;
 mod rooms;
+mod settings;
 mod status;
 mod streams;
 mod surviving;

@@ -12,6 +12,7 @@ mod colour;
 mod complaint;
 mod values;
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::builder::{FalseyValueParser, Resettable};
@@ -49,11 +50,22 @@ impl Program {
     /// If there is nothing to do: help or the version was asked for, or the usage is wrong. That is answered already, and this is
     /// the exit code.
     pub fn read<T: Parser>(&self) -> Result<T, ExitCode> {
+        self.read_line(std::env::args_os())
+    }
+
+    /// As [`Self::read`], for a command line to which the program has added flags.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn read_line<T: Parser>(
+        &self,
+        line: impl IntoIterator<Item = OsString>,
+    ) -> Result<T, ExitCode> {
         let factory = || self.prepare(T::command());
         // A shell that completes a word runs the program with a variable of its own.
         CompleteEnv::with_factory(factory).complete();
         let mut command = factory();
-        let read = command.try_get_matches_from_mut(std::env::args_os());
+        let read = command.try_get_matches_from_mut(line);
         let read = read.and_then(|mut matches| {
             T::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
         });
