@@ -12,6 +12,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .codec_path("crate::codec::Lean")
         .build_client(rpc)
         .build_server(rpc)
+        .bytes(".jam.v1.BackupPiece.data")
         .bytes(".jam.v1.FetchChunk.data")
         .bytes(".jam.v1.UploadChunk.data")
         .bytes(".jam.v1.SegmentChunk")

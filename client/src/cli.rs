@@ -28,8 +28,8 @@ pub use verbs::people::{
     DeviceArgs, DevicesVerb, InviteArgs, InvitesVerb, MeVerb, PeopleVerb, PersonVerb, RegisterArgs,
 };
 pub use verbs::{
-    AddArgs, CalibrateArgs, CertsArgs, ClusterVerb, HistoryArgs, JoinArgs, LookArgs, MoveArgs,
-    QueueArgs, RoomArg, RoomsArgs, RuleVerb, Shell, StatusArgs, Verb, WaitArgs,
+    AddArgs, BackupArgs, BackupVerb, CalibrateArgs, CertsArgs, ClusterVerb, HistoryArgs, JoinArgs,
+    LookArgs, MoveArgs, QueueArgs, RoomArg, RoomsArgs, RuleVerb, Shell, StatusArgs, Verb, WaitArgs,
 };
 
 use jam_link::{Address, Bearer, Detours};

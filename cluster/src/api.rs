@@ -4,6 +4,7 @@ pub(crate) mod access_log;
 pub(crate) mod accounts;
 pub(crate) mod admission;
 pub(crate) mod auth;
+mod backup;
 pub(crate) mod clocks;
 pub(crate) mod cluster;
 pub(crate) mod commands;

@@ -9,8 +9,10 @@
 //! one, once an operator has said so (`jam cluster replace`).
 
 mod contradicts;
+mod found;
 mod join;
 mod moved;
+mod restore;
 mod seek;
 mod service;
 
@@ -18,21 +20,20 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
 use jam_proto::wire::peer::v1::peer_server::PeerServer;
-use jam_proto::wire::peer::v1::{AdoptRequest, HelloReply, HelloRequest, Stage as WireStage};
+use jam_proto::wire::peer::v1::{HelloReply, HelloRequest, Stage as WireStage};
 use jam_world::World;
-use tonic::{Code, Status};
+use tonic::Status;
 
 use crate::identity::{Folder, FolderError, Id, Identity, Stage, Step};
-use crate::raft::addresses::Addresses;
 pub use crate::raft::config::GroupConfig;
 use crate::raft::handle::Handle;
 use crate::raft::incoming_snapshot::IncomingSnapshots;
 use crate::raft::link::{MESSAGE_BYTES_MAX, RaftChannels, Traffic};
 use crate::raft::observer::ApplyObserver;
 use crate::raft::store::{Store, StoreError};
-use crate::raft::types::PeerNode;
 use crate::raft::unfinished::finish_changes;
 use crate::shard::{Group, Stamper, raise_when_allowed};
 use crate::unique::evidence::Unfit;
@@ -108,6 +109,8 @@ pub struct Local {
     links: RaftChannels,
     running: Arc<OnceLock<Arc<Handle>>>,
     unique: Arc<Unique>,
+    /// The folder holds a backup to found the cluster with.
+    has_seed: bool,
 }
 
 impl Local {
@@ -117,9 +120,10 @@ impl Local {
             return Err(StartError::Usage(format!("--peers does not name node {}", config.place)));
         }
         let links = RaftChannels::new(world, config.credential.clone());
+        let has_seed = restore::has_seed(world, &config)?;
         let folder = Arc::new(Folder::open(world, &config.data, config.place)?);
         let (running, unique) = (Arc::default(), Arc::new(Unique::begin()));
-        Ok(Self { world: world.clone(), config, folder, links, running, unique })
+        Ok(Self { world: world.clone(), config, folder, links, running, unique, has_seed })
     }
 
     /// Whether this node founds the cluster, if there is none yet.
@@ -147,13 +151,14 @@ impl Local {
         observer: Arc<dyn ApplyObserver>,
         holds_songs: HoldsSongs,
     ) -> Result<Group, StartError> {
+        let seed = self.read_seed().await?;
         if self.folder.identity().stage == Stage::Empty {
             self.discover().await?;
         }
         let own = self.folder.identity();
         let asker = self.asker(&own);
         asker.ask_first().await?;
-        let (handle, is_new) = self.start_raft(&own, observer).await?;
+        let (handle, is_new) = self.start_raft(&own, seed, observer).await?;
         if self.running.set(handle.clone()).is_err() {
             return Err(StartError::Raft("this node was started twice".to_owned()));
         }
@@ -186,11 +191,15 @@ impl Local {
     async fn start_raft(
         &self,
         own: &Identity,
+        seed: Option<Bytes>,
         observer: Arc<dyn ApplyObserver>,
     ) -> Result<(Arc<Handle>, bool), StartError> {
         let GroupConfig { timing, levels, .. } = self.config;
         let raft = self.folder.raft_path();
         let store = Store::open(&self.world, &raft, own.place, timing.journal_bytes).await?;
+        if let Some(state) = seed {
+            self.found_from(state, own, &store).await?;
+        }
         let is_new = store.is_pristine();
         if own.stage == Stage::Member && is_new {
             let why = "its log was there before and is not now".to_owned();
@@ -233,6 +242,9 @@ impl Local {
             let answers = self.ask_all().await;
             if self.folder.identity().stage != Stage::Empty {
                 return Ok(());
+            }
+            if self.has_seed {
+                restore::expect_empty(&answers)?;
             }
             // A peer that lags may name an id that was given before the latest one.
             let waiting = answers.values().flatten().filter_map(waiting_id);
@@ -316,70 +328,6 @@ impl Local {
                 .await;
         let asked = asked.map_err(|_| Status::deadline_exceeded("no answer"))?;
         Ok(asked.inspect_err(|status| self.links.log_refusal(address, status))?.into_inner())
-    }
-
-    /// Adopts the peers, all of them, and begins the log.
-    async fn found(&self, own: &Identity, handle: &Handle) -> Result<(), StartError> {
-        let mut members = BTreeMap::new();
-        let own_addresses = self.config.addresses.clone();
-        members.insert(own.place, (Some(own_addresses), own.incarnation));
-        for (place, address) in self.others() {
-            let (incarnation, clients) = self.adopt(own, place, address).await?;
-            // A build that has one door does not say where clients reach it.
-            let addresses = (!clients.is_empty()).then(|| Addresses::told(&clients, address));
-            members.insert(place, (addresses, incarnation));
-        }
-        // Nor does it know the record of two.
-        let all_know_it = members.values().all(|(addresses, _)| addresses.is_some());
-        let members = members.into_iter().map(|(place, (addresses, incarnation))| {
-            let addresses = addresses.filter(|_| all_know_it);
-            let addresses =
-                addresses.unwrap_or_else(|| Addresses::one(self.config.peers[&place].clone()));
-            (place, PeerNode { addresses, place, incarnation: incarnation.0 })
-        });
-        let members = members.collect();
-        handle.found(members).await.map_err(StartError::Raft)?;
-        tracing::info!(cluster = ?own.cluster.map(String::from), "formed a new cluster");
-        Ok(())
-    }
-
-    /// Answers its incarnation, and where clients reach it.
-    async fn adopt(
-        &self,
-        own: &Identity,
-        place: u64,
-        address: &str,
-    ) -> Result<(Id, String), StartError> {
-        let cluster = own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default();
-        let request = AdoptRequest { cluster, place, founder: own.place };
-        loop {
-            let attempt = async {
-                let mut client = self.links.client(address, Traffic::Quick)?;
-                client.adopt(self.links.request(request.clone(), ASK_TIMEOUT)).await
-            };
-            match tokio::time::timeout(ASK_TIMEOUT, attempt).await {
-                Ok(Ok(reply)) => {
-                    let reply = reply.into_inner();
-                    let incarnation = Id::from_wire(&reply.incarnation).ok_or_else(|| {
-                        StartError::CantForm(format!("node {place} has no incarnation"))
-                    })?;
-                    return Ok((incarnation, reply.client_address));
-                }
-                Ok(Err(status)) if status.code() == Code::FailedPrecondition => {
-                    return Err(StartError::CantForm(format!(
-                        "node {place} refuses: {}",
-                        status.message()
-                    )));
-                }
-                Ok(Err(status)) => tracing::info!(
-                    place,
-                    reason = status.message(),
-                    "waiting for a peer, to form a cluster"
-                ),
-                Err(_) => tracing::info!(place, "waiting for a peer, to form a cluster"),
-            }
-            tokio::time::sleep(ROUND_EVERY).await;
-        }
     }
 
     fn others(&self) -> impl Iterator<Item = (u64, &str)> {

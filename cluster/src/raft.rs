@@ -28,6 +28,7 @@ pub(crate) mod reach;
 pub mod read;
 mod readdress;
 pub mod recover;
+pub(crate) mod seed;
 pub(crate) mod shared;
 pub mod snapshots;
 pub(crate) mod status;

@@ -15,6 +15,7 @@ use crate::blobs::Blobs;
 use crate::certificates::Certificates;
 use crate::disk_room::FLOOR_BYTES;
 use crate::identity::RAFT;
+use crate::last_backup;
 use crate::metrics::Metrics;
 use crate::shard::Group;
 use crate::time::clock::NodeClock;
@@ -99,6 +100,7 @@ fn look_at(disk: &dyn Disk, data: &Path) -> io::Result<DiskReport> {
         free_bytes,
         is_full: free_bytes < FLOOR_BYTES,
         log_bytes: bytes_below(disk, &data.join(RAFT))?,
+        last_backup_unix: last_backup::read(disk, data),
     })
 }
 

@@ -6,6 +6,7 @@ mod propose;
 mod raise;
 mod reads;
 mod transfer;
+mod whole_log;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -215,6 +215,10 @@ error_codes! {
     SomeFailed = "some_failed", Refused;
     /// `jam`: the check of the cluster found errors.
     Unhealthy = "unhealthy", Refused;
+    /// `jam`: the backup is damaged, cut off, or of a newer build. The message says where.
+    BackupUnusable = "backup_unusable", Refused;
+    /// `jam`: the command may lose data, and needs `--yes`. The message says what may be lost.
+    NotConfirmed = "not_confirmed", Refused;
     /// `jam`: the sound card or its driver failed.
     Audio = "audio", Refused;
     /// `jam`: a file or the like on this machine failed.

@@ -12,6 +12,7 @@ mod nodes;
 mod opening;
 mod people;
 mod quotas;
+mod refound;
 mod rights;
 mod sessions;
 mod stamps;

@@ -1,5 +1,6 @@
 //! The commands and their own arguments.
 
+mod backup;
 mod certs;
 mod cluster;
 mod listen;
@@ -10,6 +11,7 @@ mod rules;
 
 use std::path::PathBuf;
 
+pub use backup::{BackupArgs, BackupVerb};
 pub use certs::CertsArgs;
 use clap::{Args, Subcommand};
 pub use cluster::ClusterVerb;

@@ -1,6 +1,9 @@
 //! For operators.
 
+mod backup;
 mod check;
+mod download;
+mod recover;
 mod status;
 mod survey;
 
@@ -34,6 +37,9 @@ pub(super) async fn run(
         ClusterVerb::Raise { force } => raise(&mut cluster.await?, force, output).await,
         ClusterVerb::Songs { lost } => songs(&mut cluster.await?, lost, output).await,
         ClusterVerb::Snapshot => snapshot(&mut cluster.await?, output).await,
+        ClusterVerb::Backup(args) => backup::run(options, args, output).await,
+        ClusterVerb::Restore { backup, data } => backup::restore(&backup, &data, output),
+        ClusterVerb::Recover { data, yes } => recover::recover(options, &data, yes, output).await,
         ClusterVerb::Certs(args) => certs::run(&args, output),
     }
 }

@@ -10,20 +10,23 @@ use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{
-    ClusterStatusReply, ClusterStatusRequest, InspectReply, InspectRequest, LostSongsReply,
-    LostSongsRequest, RaiseLevelReply, RaiseLevelRequest, ReplaceReply, ReplaceRequest,
-    SnapshotReply, SnapshotRequest, TransferReply, TransferRequest,
+    BackupSongsRequest, BackupStateRequest, ClusterStatusReply, ClusterStatusRequest, InspectReply,
+    InspectRequest, LostSongsReply, LostSongsRequest, NoteBackupReply, NoteBackupRequest,
+    RaiseLevelReply, RaiseLevelRequest, ReplaceReply, ReplaceRequest, SnapshotReply,
+    SnapshotRequest, TransferReply, TransferRequest,
 };
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 use tracing::field::display;
 
+use super::backup::Pieces;
 use super::replace;
 use crate::api_error::ApiError;
 use crate::blobs::Blobs;
 use crate::forward::{Forwarder, Leader, LeaderEndpoint, RequestKind};
 use crate::leader_changes::LeaderChanges;
 use crate::links::{is_forwarded, judge};
+use crate::people::Requester;
 use crate::report::Reporter;
 use crate::request;
 use crate::shard::{Group, Member, TransferError};
@@ -50,6 +53,9 @@ pub struct ClusterService {
 
 #[tonic::async_trait]
 impl Cluster for ClusterService {
+    type BackupStateStream = Pieces;
+    type BackupSongsStream = Pieces;
+
     async fn status(
         &self,
         request: Request<ClusterStatusRequest>,
@@ -154,6 +160,34 @@ impl Cluster for ClusterService {
     ) -> Result<Response<SnapshotReply>, Status> {
         let index = self.group.snapshot().await.map_err(ApiError::from)?;
         Ok(Response::new(SnapshotReply { index }))
+    }
+
+    async fn backup_state(
+        &self,
+        request: Request<BackupStateRequest>,
+    ) -> Result<Response<Pieces>, Status> {
+        self.expect_trusted(&Requester::of(request.extensions()))?;
+        Ok(Response::new(match request.get_ref().whole_log {
+            true => self.last_state().await?,
+            false => self.current_state().await?,
+        }))
+    }
+
+    async fn backup_songs(
+        &self,
+        request: Request<BackupSongsRequest>,
+    ) -> Result<Response<Pieces>, Status> {
+        self.expect_trusted(&Requester::of(request.extensions()))?;
+        Ok(Response::new(self.songs(&request.get_ref().songs)?))
+    }
+
+    async fn note_backup(
+        &self,
+        request: Request<NoteBackupRequest>,
+    ) -> Result<Response<NoteBackupReply>, Status> {
+        self.expect_trusted(&Requester::of(request.extensions()))?;
+        self.note_success().await?;
+        Ok(Response::new(NoteBackupReply {}))
     }
 }
 

@@ -283,11 +283,25 @@ impl Blobs {
     /// them. `length` 0: to the end.
     pub async fn read(self: &Arc<Self>, request: &FetchRequest) -> Result<ChunkStream, SongError> {
         let id = TrackId::from_wire(&request.id)?;
-        let (hash, track) = (id.into(), self.committed(&id).await?);
+        self.read_anywhere(id.into(), self.committed(&id).await?.bytes, request).await
+    }
+
+    /// The length of bytes that are committed, or that lie here.
+    pub(crate) fn length(&self, hash: &ContentHash) -> Option<u64> {
+        self.cluster.blob(hash).or_else(|| self.store.held(hash))
+    }
+
+    /// What `request` asks for of the `bytes` that have this hash: from here, or else from another node.
+    pub(crate) async fn read_anywhere(
+        self: &Arc<Self>,
+        hash: ContentHash,
+        bytes: u64,
+        request: &FetchRequest,
+    ) -> Result<ChunkStream, SongError> {
         if let Some(song) = self.song(&hash).await {
             return song.chunks(request.offset, request.length);
         }
-        self.want(&hash, track.bytes);
+        self.want(&hash, bytes);
         let own = self.cluster.own_id();
         for node in self.cluster.members().into_iter().filter(|node| node.id != own) {
             if let Ok(chunks) = self.read_from(&node, request.clone()).await {

@@ -169,7 +169,14 @@ pub fn check(
         .ok_or_else(|| Status::invalid_argument("a call between nodes must say who calls whom"))?;
     let refuse = |message: String| Err(Status::failed_precondition(message));
     if own.cluster.is_none() || Id::from_wire(&header.cluster) != own.cluster {
-        return refuse("this node belongs to another cluster, or to none".to_owned());
+        let name = |id: Option<Id>| id.map_or("none".to_owned(), String::from);
+        return refuse(format!(
+            "this node belongs to another cluster ({}) than node {} ({}): one of them has a data folder from before a restore, \
+             or a wrong one; stop that node",
+            name(own.cluster),
+            header.from,
+            name(Id::from_wire(&header.cluster)),
+        ));
     }
     if own.node != Some(header.to) || Id::from_wire(&header.to_incarnation) != Some(own.incarnation)
     {

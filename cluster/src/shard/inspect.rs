@@ -6,6 +6,11 @@ use super::Group;
 use crate::raft::status::LogExtent;
 
 impl Group {
+    /// The `--id` of this node.
+    pub fn place(&self) -> u64 {
+        self.inner.handle.own.place
+    }
+
     /// How far this node's log goes, and how much it holds.
     pub fn log_extent(&self) -> LogExtent {
         self.inner.handle.store.extent()

@@ -1,8 +1,11 @@
 //! The commands of operators.
 
+use std::path::PathBuf;
+
 use clap::Subcommand;
 use jam_proto::ids::TrackId;
 
+use super::backup::BackupArgs;
 use super::certs::CertsArgs;
 
 /// `jam cluster`
@@ -56,6 +59,41 @@ pub enum ClusterVerb {
     /// Make a node write a snapshot of its state now
     #[command(after_help = "Example:\n  jam cluster snapshot")]
     Snapshot,
+    /// Write a backup of the rooms, the people and the list of songs, while the cluster works
+    ///
+    /// It has all that was acknowledged before the command. If it breaks off, the same command goes on from there. It holds hashes
+    /// of passwords, so keep it private.
+    #[command(
+        after_help = "Examples:\n  jam cluster backup monday.jam\n  jam cluster backup /mnt/backup/jam/ --songs\n  jam cluster backup check monday.jam"
+    )]
+    Backup(BackupArgs),
+    /// Make a data folder from a backup; the first node founds a new cluster on it
+    ///
+    /// Run it on that node's machine, as the user that runs jamd. The new cluster has the rooms, songs and accounts of the backup.
+    /// It has no logins, invites or guests, and takes no node of the old cluster.
+    #[command(after_help = "Example:\n  jam cluster restore monday.jam --data /var/lib/jam")]
+    Restore {
+        /// The backup
+        #[arg(value_name = "FILE|DIR")]
+        backup: PathBuf,
+        /// The new data folder; it must be empty
+        #[arg(long, value_name = "DIR")]
+        data: PathBuf,
+    },
+    /// Make such a data folder from a node that still runs, after the majority is gone for good
+    ///
+    /// It says what may be lost, and writes nothing without --yes. It changes nothing at that node.
+    #[command(
+        after_help = "Example, on the machine of that node:\n  jam cluster recover --servers 127.0.0.1:7701 --token-file /var/lib/jam/admin-token --data /var/lib/jam-new"
+    )]
+    Recover {
+        /// The new data folder; it must be empty
+        #[arg(long, value_name = "DIR")]
+        data: PathBuf,
+        /// Accept what may be lost
+        #[arg(long)]
+        yes: bool,
+    },
     /// Make the certificates by which nodes know each other, and which clients trust with --ca
     ///
     /// A new folder gets a CA, which is valid for ten years, and a certificate and a key for each node. In a folder that
@@ -68,7 +106,11 @@ pub enum ClusterVerb {
 
 impl ClusterVerb {
     pub(super) fn changes_something(&self) -> bool {
-        !matches!(self, Self::Status | Self::Members | Self::Check | Self::Songs { lost: None })
+        match self {
+            Self::Status | Self::Members | Self::Check | Self::Songs { lost: None } => false,
+            Self::Backup(args) => args.verb.is_none(),
+            _ => true,
+        }
     }
 }
 

@@ -21,6 +21,9 @@ const LAG_ENTRIES_MAX: u64 = 1000;
 /// A node that is further off can't continue shared time as the leader (decision 6).
 const CLOCK_ERROR_NS_MAX: i64 = 10_000_000;
 
+/// A daily backup may fail once.
+const BACKUP_AGE_SECS_MAX: u64 = 2 * 24 * 3600;
+
 /// The kinds of findings, in the order in which to see to them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -43,6 +46,7 @@ enum Kind {
     WallClockOff,
     BuildsDiffer,
     LevelHeld,
+    BackupOld,
 }
 
 impl Kind {
@@ -102,6 +106,7 @@ fn judge(survey: &Survey) -> Vec<Finding> {
     let mut found = Findings { node: None, all: Vec::new() };
     judge_quorum(survey, &mut found);
     judge_cluster(survey, &mut found);
+    judge_backups(survey, &mut found);
     for member in survey.members() {
         found.node = Some(member.node.place);
         judge_presence(survey, &member, &mut found);
@@ -131,7 +136,7 @@ fn judge_quorum(survey: &Survey, found: &mut Findings) {
     found.add(
         Kind::NoQuorum,
         format!("Node {asked} reaches {answering} of {voters} voters, so edits are refused. Listening goes on."),
-        "Start the other nodes, or mend the network.",
+        "Start the other nodes, or mend the network. If their disks are gone for good, see `jam cluster recover --help`.",
     );
 }
 
@@ -164,6 +169,25 @@ fn judge_cluster(survey: &Survey, found: &mut Findings) {
             "Restart the nodes without that flag once you don't want to go back.",
         );
     }
+}
+
+fn judge_backups(survey: &Survey, found: &mut Findings) {
+    let ages = survey
+        .reports
+        .iter()
+        .filter_map(|report| Some(report.now_unix.abs_diff(report.disk?.last_backup_unix?)));
+    let what = match ages.min() {
+        None => "No node that answers knows of a backup.".to_owned(),
+        Some(age) if age > BACKUP_AGE_SECS_MAX => {
+            format!("The last backup that these nodes know of is {} old.", roughly(age))
+        }
+        Some(_) => return,
+    };
+    found.add(
+        Kind::BackupOld,
+        what,
+        "Run `jam cluster backup DIR/ --songs`, and have a timer repeat it.",
+    );
 }
 
 fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
@@ -273,7 +297,11 @@ mod tests {
             hears_leader: true,
             has_caught_up: true,
             clock_error_ns: Some(0),
-            disk: Some(DiskReport { free_bytes: DISK_LOW_BYTES, ..DiskReport::default() }),
+            disk: Some(DiskReport {
+                free_bytes: DISK_LOW_BYTES,
+                last_backup_unix: Some(0),
+                ..DiskReport::default()
+            }),
             ..NodeReport::default()
         };
         let nodes = (1..=3).map(node).collect();
@@ -295,6 +323,9 @@ mod tests {
     #[test]
     fn each_trouble_of_a_node_is_found_and_nothing_else() {
         assert_eq!(found(|_| ()), []);
+        let later =
+            |survey: &mut Survey| survey.reports.iter_mut().for_each(|it| it.now_unix = 1 << 20);
+        assert_eq!(found(later), [(Kind::BackupOld, None)]);
         type Trouble = fn(&mut NodeReport);
         let troubles: [(Kind, Trouble); 10] = [
             (Kind::NodeCutOff, |node| node.hears_leader = false),

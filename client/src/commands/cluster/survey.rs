@@ -36,6 +36,11 @@ impl Survey {
         });
         let InspectReply { status, reports, refusing } = asked.await?;
         let status = status.ok_or_else(|| malformed("reports without a status"))?;
+        if status.nodes.is_empty() {
+            let message =
+                "the node has not heard from its cluster yet; try again, or ask another one";
+            return Err(Failure::refused(ErrorCode::NoLeader, message));
+        }
         Ok(Self { status, reports, refusing })
     }
 

@@ -6,6 +6,8 @@ use wire::cluster_server::Cluster;
 
 use super::{CLUSTER_ID, FakeNode, Fault};
 
+type NoPieces = tokio_stream::Empty<Result<wire::BackupPiece, Status>>;
+
 /// What a node of an older build answers.
 fn older() -> Status {
     Status::unimplemented("")
@@ -13,6 +15,9 @@ fn older() -> Status {
 
 #[tonic::async_trait]
 impl Cluster for FakeNode {
+    type BackupStateStream = NoPieces;
+    type BackupSongsStream = NoPieces;
+
     async fn status(
         &self,
         _: Request<wire::ClusterStatusRequest>,
@@ -97,5 +102,26 @@ impl Cluster for FakeNode {
         _: Request<wire::SnapshotRequest>,
     ) -> Result<Response<wire::SnapshotReply>, Status> {
         Ok(Response::new(wire::SnapshotReply { index: 7 }))
+    }
+
+    async fn backup_state(
+        &self,
+        _: Request<wire::BackupStateRequest>,
+    ) -> Result<Response<NoPieces>, Status> {
+        Err(older())
+    }
+
+    async fn backup_songs(
+        &self,
+        _: Request<wire::BackupSongsRequest>,
+    ) -> Result<Response<NoPieces>, Status> {
+        Err(older())
+    }
+
+    async fn note_backup(
+        &self,
+        _: Request<wire::NoteBackupRequest>,
+    ) -> Result<Response<wire::NoteBackupReply>, Status> {
+        Err(older())
     }
 }

@@ -104,7 +104,7 @@ async fn operate<F: Future<Output = Response>>(
     people: &Directory,
     principal: Principal,
     who: Requester,
-    request: Request,
+    mut request: Request,
     next: impl FnOnce(Request) -> F,
 ) -> Result<Response, ApiError> {
     if principal != Principal::Admin && request.uri().path() != SNAPSHOT_PATH {
@@ -113,6 +113,7 @@ async fn operate<F: Future<Output = Response>>(
     }
     let record = people.record(who.actor(), shown(request.uri().path()));
     people.audit.write(&record, "asked").await;
+    request.extensions_mut().insert(who);
     let response = next(request).await;
     let headers = response.headers();
     let error = headers.get(METADATA_KEY).or(headers.get("grpc-status"));

@@ -1,0 +1,98 @@
+//! Fetches the state and the songs of a backup from a node. One piece of a song is in memory at a time.
+
+use std::time::Duration;
+
+use jam_backup::{BackupError, Flaw, State, StateReader, Writer};
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::{BackupPiece, BackupSongsRequest, BackupStateRequest};
+use tokio::time::timeout;
+use tonic::Streaming;
+
+use crate::call_error::CallError;
+use crate::cli::Options;
+use crate::connection::ClusterConnection;
+use crate::error::{Failure, malformed};
+use crate::text;
+
+/// Their hashes take half of what a request may have.
+const SONGS_PER_CALL: usize = 1000;
+/// A busy node may take this long to encode a large state.
+const PIECE_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// `whole_log`: see [`BackupStateRequest`].
+pub(super) async fn state(
+    cluster: &mut ClusterConnection,
+    whole_log: bool,
+) -> Result<State, Failure> {
+    let asked = cluster.ask("the cluster's state", async |door, _| {
+        door.cluster().backup_state(BackupStateRequest { whole_log }).await
+    });
+    let (mut pieces, mut reader) = (asked.await?, StateReader::default());
+    while let Some(piece) = next(&mut pieces).await? {
+        if let Some(state) = reader.add(piece).map_err(malformed)? {
+            return Ok(state);
+        }
+    }
+    Err(malformed("a state without its end"))
+}
+
+/// Gives `writer` the songs of a state that it lacks. Answers how many files the node could not give.
+pub(super) async fn songs(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    state: &State,
+    writer: &mut Writer,
+) -> Result<usize, Failure> {
+    let lacking = writer.lacking(state);
+    if !lacking.is_empty() {
+        let bytes = text::bytes(lacking.iter().map(|(_, bytes)| bytes).sum());
+        let files = text::count(lacking.len(), "file");
+        options.output().remark(&format!("fetching {files} of songs, {bytes}"));
+    }
+    for batch in lacking.chunks(SONGS_PER_CALL) {
+        let request =
+            BackupSongsRequest { songs: batch.iter().map(|(id, _)| id.to_wire()).collect() };
+        cluster.extend(options.deadline);
+        let asked = cluster
+            .ask("the songs", async |door, _| door.cluster().backup_songs(request.clone()).await);
+        let mut pieces = asked.await?;
+        while let Some(piece) = next(&mut pieces).await? {
+            writer.add(&piece).map_err(|error| match error {
+                BackupError::File { flaw: Flaw::WrongSong(song), .. } => damaged_at_node(&song),
+                error => error.into(),
+            })?;
+        }
+    }
+    cluster.extend(options.deadline);
+    Ok(writer.lacking(state).len())
+}
+
+async fn next(pieces: &mut Streaming<BackupPiece>) -> Result<Option<BackupPiece>, Failure> {
+    let why = match timeout(PIECE_TIMEOUT, pieces.message()).await {
+        Ok(Ok(piece)) => return Ok(piece),
+        Ok(Err(status)) => CallError::of(&status).message,
+        Err(_) => "the node sends nothing".to_owned(),
+    };
+    let message = format!("the download broke off ({why}); the same command goes on from there");
+    Err(Failure::refused(ErrorCode::Unavailable, message))
+}
+
+fn damaged_at_node(song: &str) -> Failure {
+    let message = format!(
+        "the node's copy of song {song} is damaged; run the same command with another node in --servers"
+    );
+    Failure::refused(ErrorCode::HashMismatch, message)
+}
+
+impl From<BackupError> for Failure {
+    fn from(error: BackupError) -> Self {
+        let code = match &error {
+            BackupError::File { flaw: Flaw::Io(_), .. }
+            | BackupError::InTheWay(_)
+            | BackupError::InUse(_)
+            | BackupError::NotEmpty(_) => ErrorCode::Local,
+            BackupError::File { .. } => ErrorCode::BackupUnusable,
+        };
+        Self::refused(code, error.to_string())
+    }
+}

@@ -1,0 +1,86 @@
+//! `jam cluster recover`: a restore from what one node has, after the majority is gone for good.
+//!
+//! It only reads from that node. So nothing is decided until the operator starts the new cluster.
+
+use std::path::Path;
+
+use jam_backup::State;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::NodeReport;
+
+use super::survey::Survey;
+use super::{backup, download};
+use crate::cli::Options;
+use crate::error::Failure;
+use crate::output::Output;
+use crate::text::count;
+
+pub(super) async fn recover(
+    options: &Options,
+    data: &Path,
+    is_sure: bool,
+    output: Output,
+) -> Result<(), Failure> {
+    jam_backup::expect_empty(data)?;
+    let mut cluster = options.find_for_operator().await?;
+    let survey = Survey::take(&mut cluster).await?;
+    let state = download::state(&mut cluster, true).await.map_err(with_way_in)?;
+    let asked = survey.members().into_iter().find(|it| it.node.place == state.head.place);
+    let own = asked.and_then(|member| member.report).cloned().unwrap_or_default();
+    expect_best(&survey, &own)?;
+    let losses = losses(&state, &own);
+    if !is_sure {
+        let message = format!(
+            "{losses} Nothing was written; if the other nodes are gone for good, add --yes"
+        );
+        return Err(Failure::refused(ErrorCode::NotConfirmed, message));
+    }
+    output.remark(&losses);
+    let mut writer = jam_backup::seed_writer(data)?;
+    download::songs(options, &mut cluster, &state, &mut writer).await?;
+    backup::show_restored(&writer.finish(state)?, data, output);
+    Ok(())
+}
+
+/// Without a quorum a node can't know who is an operator by now.
+fn with_way_in(failure: Failure) -> Failure {
+    match failure.code() {
+        ErrorCode::NoQuorum | ErrorCode::NoLeader | ErrorCode::Forbidden => Failure::refused(
+            ErrorCode::Forbidden,
+            "to recover, run this on the node's machine, with only that node in --servers and with the file `admin-token` of \
+             its data folder as --token-file",
+        ),
+        _ => failure,
+    }
+}
+
+/// Of the nodes that are left, the one with the latest log has every committed entry that any of them has.
+fn expect_best(survey: &Survey, own: &NodeReport) -> Result<(), Failure> {
+    let end = |report: &NodeReport| (report.last_term, report.last_index);
+    match survey.reports.iter().max_by_key(|report| end(report)) {
+        Some(best) if end(best) > end(own) => Err(Failure::refused(
+            ErrorCode::Behind,
+            format!("node {} has a later log; recover from that node", survey.place_of(best.id)),
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn losses(state: &State, own: &NodeReport) -> String {
+    let head = &state.head;
+    let mut losses = format!(
+        "Node {} has the log up to entry {}. Whatever the other nodes acknowledged after that is lost, and this node can't know \
+         how much that is.",
+        head.place, head.index
+    );
+    if head.unconfirmed > 0 {
+        losses += &format!(
+            " It does not know whether the last {} of these entries were committed; they are kept.",
+            head.unconfirmed
+        );
+    }
+    if own.songs_missing > 0 {
+        losses += &format!(" It lacks {} of songs.", count(own.songs_missing as usize, "file"));
+    }
+    losses + " All logins, invites and guests end."
+}

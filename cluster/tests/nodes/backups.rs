@@ -1,0 +1,183 @@
+//! Backups, and new clusters that go on from one or from the last node of an old one.
+
+use std::fs;
+use std::path::Path;
+
+use jam_proto::command::{Command as Edit, Rejection};
+use rustix::process::Signal;
+use serde_json::Value;
+
+use crate::cluster::{Cluster, Session, create, wait};
+use crate::jam::Jam;
+
+const SONG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/tunes/slow-tide.opus");
+const FLAGS: &[&str] = &["--renditions=none"];
+
+fn text(path: &Path) -> &str {
+    path.to_str().expect("UTF-8")
+}
+
+fn field<'a>(json: &'a Value, name: &str) -> &'a str {
+    json[name].as_str().unwrap_or_else(|| panic!("{json} has no {name}"))
+}
+
+/// Makes a room that plays a song. Answers its code and the song's id.
+async fn party(jam: &Jam) -> (String, String) {
+    let room = field(&jam.done(&["create", "Friday"]).await, "room").to_owned();
+    let track = field(&jam.done(&["add", &room, SONG]).await, "track").to_owned();
+    jam.done(&["play", &room]).await;
+    (room, track)
+}
+
+fn expect_song(cluster: &Cluster, node: usize, track: &str) {
+    let kept = fs::read(cluster.data(node).join("songs").join(&track[..2]).join(track));
+    assert!(kept.ok() == fs::read(SONG).ok(), "node {node} has the song");
+}
+
+#[tokio::test]
+async fn a_backup_founds_a_new_cluster_that_refuses_the_old_nodes() {
+    let mut old = Cluster::start(3, FLAGS).await;
+    let follower = old.leader().await.0 % 3 + 1;
+    let jam = Jam::at(&old, &[follower]);
+    let (room, track) = party(&jam).await;
+    let mut session = Session::open(&old, follower, 1).await;
+    let last_room = create(&old, &mut session, 7).await;
+    let written = jam.done(&["cluster", "backup", "monday.jam", "--songs"]).await;
+    assert_eq!((&written["rooms"], &written["files_lacking"]), (&2.into(), &0.into()));
+    assert_eq!(jam.done(&["cluster", "backup", "check", "monday.jam"]).await, written);
+    let before = jam.all_ready().await;
+    (1..=3).for_each(|node| old.kill(node));
+
+    let mut new = Cluster::of_nodes(3, FLAGS);
+    jam.done(&["cluster", "restore", "monday.jam", "--data", text(&new.data(1))]).await;
+    (1..=3).for_each(|node| new.run(node));
+    let jam = Jam::at(&new, &[1, 2, 3]);
+    let after = jam.all_ready().await;
+    assert_ne!(after["cluster"], before["cluster"]);
+    assert!(after["epoch"].as_u64() > before["epoch"].as_u64(), "{before} {after}");
+    (1..=3).for_each(|node| expect_song(&new, node, &track));
+    let stale = session.surely(&new, &last_room, Edit::Clear).await;
+    assert_eq!(stale.rejection, Some(Rejection::SessionExpired));
+
+    // The others have it all, and an old node in the founder's place gets no say.
+    new.kill(1);
+    fs::rename(new.data(1), new.data(1).with_extension("away")).expect("moved away");
+    fs::rename(old.data(1), new.data(1)).expect("moved here");
+    let jam = Jam::at(&new, &[2, 3]);
+    assert_eq!(jam.done(&["status", &room]).await["track"], track);
+    new.run(1);
+    let named = format!("another cluster ({}) than node", field(&before, "cluster"));
+    wait("a refusal", async || new.log(1).contains(&named).then_some(())).await;
+    jam.done(&["rename", &room, "Saturday"]).await;
+}
+
+#[tokio::test]
+async fn accounts_are_restored_and_logins_invites_and_guests_are_not() {
+    let mut cluster = Cluster::start(1, FLAGS).await;
+    let (olga, guest, stranger) =
+        (Jam::at(&cluster, &[1]), Jam::at(&cluster, &[1]), Jam::at(&cluster, &[1]));
+    fs::write(olga.path("password"), "correct horse").expect("a file");
+    let claim = cluster.data(1).join("claim");
+    let claim = wait("a claim", async || fs::read_to_string(&claim).ok()).await;
+    olga.done(&["register", "olga", "--invite", claim.trim(), "--password-file", "password"]).await;
+    let (room, track) = party(&olga).await;
+    let invite = olga.done(&["invite", &room]).await;
+    let listen =
+        ["join", field(&invite, "link"), "--user", "gus", "--headless", "--output", "none"];
+    guest.done(&[&listen[..], &["--for", "0.1"]].concat()).await;
+    assert_eq!(olga.lines(&["people"]).len(), 2);
+    for who in [&guest, &stranger] {
+        assert_eq!(who.refusal(&["cluster", "backup", "stolen.jam"]).0, "forbidden");
+    }
+    olga.done(&["cluster", "backup", "kept/", "--songs"]).await;
+    let (code, _) = olga.refusal(&["cluster", "restore", "kept", "--data", text(&cluster.data(1))]);
+    assert_eq!(code, "local", "a folder that is in use stays");
+
+    cluster.kill(1);
+    fs::remove_dir_all(cluster.data(1)).expect("the disk is lost");
+    olga.done(&["cluster", "restore", "kept", "--data", text(&cluster.data(1))]).await;
+    // Twice: the second start goes by the log, and no longer by the backup.
+    for _ in 0..2 {
+        cluster.kill(1);
+        cluster.run(1);
+        cluster.leader().await;
+    }
+    assert_eq!(olga.refusal(&["whoami"]).0, "logged_out");
+    olga.done(&["login", "olga", "--password-file", "password"]).await;
+    assert_eq!(olga.done(&["status", &room]).await["track"], track);
+    assert_eq!(olga.lines(&["people"]).len(), 1);
+    assert_eq!(olga.lines(&["devices"]).len(), 1);
+    assert_eq!(stranger.refusal(&listen).0, "invite_void");
+    expect_song(&cluster, 1, &track);
+}
+
+#[tokio::test]
+async fn without_an_operator_a_listener_gets_no_password_hashes() {
+    let cluster = Cluster::start(1, &["--open-registration"]).await;
+    let (ann, stranger) = (Jam::at(&cluster, &[1]), Jam::at(&cluster, &[1]));
+    stranger.done(&["cluster", "backup", "empty.jam"]).await;
+    wait("accounts", async || (cluster.status(1).await.ok()?.level > 0).then_some(())).await;
+    fs::write(ann.path("password"), "correct horse").expect("a file");
+    ann.done(&["register", "ann", "--password-file", "password"]).await;
+    assert_eq!(stranger.refusal(&["cluster", "backup", "stolen.jam"]).0, "forbidden");
+}
+
+#[tokio::test]
+async fn a_restored_folder_founds_a_cluster_or_says_why_not() {
+    let mut cluster = Cluster::start(3, FLAGS).await;
+    let jam = Jam::at(&cluster, &[1]);
+    jam.done(&["cluster", "backup", "monday.jam"]).await;
+    for (node, why) in
+        [(2, "only the first node of --peers"), (1, "node 3 still belongs to an old one")]
+    {
+        cluster.kill(node);
+        fs::remove_dir_all(cluster.data(node)).expect("the disk is lost");
+        jam.done(&["cluster", "restore", "monday.jam", "--data", text(&cluster.data(node))]).await;
+        cluster.run(node);
+        wait(why, async || cluster.log(node).contains(why).then_some(())).await;
+        assert!(cluster.data(node).join("restore.jam").exists());
+    }
+}
+
+#[tokio::test]
+async fn the_last_node_of_three_gives_all_that_it_has() {
+    let mut old = Cluster::start(3, FLAGS).await;
+    let (_, track) = party(&Jam::at(&old, &[1])).await;
+    Jam::at(&old, &[1]).all_ready().await;
+    let mut new = Cluster::of_nodes(1, FLAGS);
+    let (last, _) = old.leader().await;
+    let term = old.status(last).await.expect("a status").term;
+    let (jam, data, token) =
+        (Jam::at(&old, &[last]), new.data(1), old.data(last).join("admin-token"));
+    let recover = ["cluster", "recover", "--data", text(&data), "--token-file", text(&token)];
+    assert!(jam.refusal(&recover).1.contains("reaches a majority"));
+
+    // An entry that this node has, and does not know as committed.
+    let mut session = Session::open(&old, last, 1).await;
+    let room = create(&old, &mut session, 7).await;
+    let others = [last % 3 + 1, (last + 1) % 3 + 1];
+    others.iter().for_each(|node| old.signal(*node, Signal::STOP));
+    session.advance();
+    let rename = Edit::Rename { name: "the last word".to_owned() };
+    let unsure = session.within(&old, last, &room, rename, 1000).await.expect_err("no majority");
+    others.iter().for_each(|node| old.kill(*node));
+    // On a busy machine another node may have led by then, or this one may have noticed its loss first.
+    let has_led = old.status(last).await.expect("a status").term == term;
+    let is_in_log = has_led && unsure.code() == tonic::Code::DeadlineExceeded;
+
+    let warning = wait("a warning", async || {
+        let (code, message) = jam.refusal(&recover);
+        (code == "not_confirmed").then_some(message)
+    });
+    assert!(warning.await.contains("is lost") && !data.exists());
+    assert!(jam.refusal(&recover[..4]).1.contains("admin-token"));
+    let recovered = jam.done(&[&recover[..], &["--yes"]].concat()).await;
+    old.kill(last);
+    new.run(1);
+    new.leader().await;
+    expect_song(&new, 1, &track);
+    let rooms = Jam::at(&new, &[1]).lines(&["rooms"]);
+    assert_eq!(rooms.len(), 2, "{rooms:?}");
+    let has_last_word = rooms.iter().any(|room| room["name"] == "the last word");
+    assert!(has_last_word || !is_in_log, "{unsure:?} {recovered}");
+}

@@ -1,0 +1,123 @@
+//! The format of a backup file.
+//!
+//! ```text
+//! file  = "jam backup\n", format (u8), frame …
+//! frame = length (u32, big-endian), an encoded jam.v1.BackupPiece, checksum (16 bytes)
+//! ```
+//!
+//! A checksum is the beginning of the BLAKE3 hash of the checksum before it and the piece. So a frame fits only in its own place.
+
+use std::io::{self, Read, Write};
+
+use bytes::Bytes;
+use jam_proto::limits::CHUNK_BYTES_MAX;
+use jam_proto::wire::v1::BackupPiece;
+use prost::Message;
+
+use crate::error::Flaw;
+
+const MAGIC: &[u8; 11] = b"jam backup\n";
+/// Whoever changes the framing, or what an older reader must not ignore, raises this number.
+const FORMAT: u8 = 1;
+/// A length has no checksum of its own, so no more memory than this is taken on its word.
+const PIECE_BYTES_MAX: usize = 2 * CHUNK_BYTES_MAX;
+const LENGTH_BYTES: usize = 4;
+const CHECKSUM_BYTES: usize = 16;
+
+/// The place between two frames.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Position {
+    pub offset: u64,
+    checksum: [u8; CHECKSUM_BYTES],
+}
+
+impl Position {
+    /// Before the first frame.
+    pub const FIRST: Self = Self { offset: MAGIC.len() as u64 + 1, checksum: [0; CHECKSUM_BYTES] };
+
+    fn behind(self, piece: &[u8]) -> Self {
+        let mut checksum = [0; CHECKSUM_BYTES];
+        blake3::Hasher::new()
+            .update(&self.checksum)
+            .update(piece)
+            .finalize_xof()
+            .fill(&mut checksum);
+        let offset = self.offset + (LENGTH_BYTES + piece.len() + CHECKSUM_BYTES) as u64;
+        Self { offset, checksum }
+    }
+}
+
+/// Writes what stands before [`Position::FIRST`].
+pub(crate) fn begin(to: &mut impl Write) -> io::Result<()> {
+    to.write_all(&[&MAGIC[..], &[FORMAT]].concat())
+}
+
+/// Writes a frame at `position`, and moves that behind it.
+pub(crate) fn write(
+    to: &mut impl Write,
+    position: &mut Position,
+    piece: &BackupPiece,
+) -> io::Result<()> {
+    let piece = piece.encode_to_vec();
+    if piece.len() > PIECE_BYTES_MAX {
+        return Err(io::Error::other(format!("a piece of {} bytes is too large", piece.len())));
+    }
+    *position = position.behind(&piece);
+    to.write_all(&(piece.len() as u32).to_be_bytes())?;
+    to.write_all(&piece)?;
+    to.write_all(&position.checksum)
+}
+
+/// Reads frames.
+pub(crate) struct Frames<R> {
+    source: R,
+    /// Behind the last frame that was read.
+    pub position: Position,
+}
+
+impl<R: Read> Frames<R> {
+    pub fn open(mut source: R) -> Result<Self, Flaw> {
+        let begin = up_to(&mut source, MAGIC.len() + 1)?;
+        match begin.strip_prefix(MAGIC) {
+            Some([FORMAT]) => Ok(Self { source, position: Position::FIRST }),
+            Some([format]) if *format > FORMAT => Err(Flaw::Newer(format!("format {format}"))),
+            _ if MAGIC.starts_with(&begin) => Err(Flaw::Torn(begin.len() as u64)),
+            _ => Err(Flaw::Foreign),
+        }
+    }
+
+    pub fn next(&mut self) -> Result<BackupPiece, Flaw> {
+        let at = self.position.offset;
+        let length = up_to(&mut self.source, LENGTH_BYTES)?;
+        let torn = Flaw::Torn(at + length.len() as u64);
+        let length = u32::from_be_bytes(length.try_into().map_err(|_| torn)?) as usize;
+        if length > PIECE_BYTES_MAX {
+            return Err(Flaw::Damaged(at));
+        }
+        let mut piece = up_to(&mut self.source, length + CHECKSUM_BYTES)?;
+        if piece.len() < length + CHECKSUM_BYTES {
+            return Err(Flaw::Torn(at + (LENGTH_BYTES + piece.len()) as u64));
+        }
+        let checksum = piece.split_off(length);
+        self.position = self.position.behind(&piece);
+        if checksum != self.position.checksum {
+            return Err(Flaw::Damaged(at));
+        }
+        BackupPiece::decode(Bytes::from(piece)).map_err(|_| Flaw::Damaged(at))
+    }
+
+    /// Checks that nothing follows.
+    pub fn end(mut self) -> Result<(), Flaw> {
+        match up_to(&mut self.source, 1)?.is_empty() {
+            true => Ok(()),
+            false => Err(Flaw::Damaged(self.position.offset)),
+        }
+    }
+}
+
+/// So many bytes; fewer only at the end.
+pub(crate) fn up_to(source: &mut impl Read, count: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(count);
+    source.take(count as u64).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}

@@ -1,0 +1,27 @@
+//! Backups of a cluster: its state at one log index and, if wanted, its songs.
+//!
+//! A backup is one file, or a folder. A file holds the songs and then the state, in [`frames`] with checksums. A folder holds
+//! the state as such a file, `state.jam`, and each song as `songs/ab/<hash>`, as a node does. The state is written last and gets
+//! its name by a rename. So a backup that has its name is whole, and one that broke off can be continued.
+//!
+//! `jam` writes backups with a [`Writer`], and has [`check`] and [`restore`] read them. A restored data folder holds the songs and
+//! the file [`SEED`]. The node that founds a cluster on that folder reads it with [`read_state`].
+//!
+//! Everything in here blocks.
+
+mod error;
+pub mod frames;
+mod read;
+mod restore;
+mod songs;
+mod state;
+mod write;
+
+pub use error::{BackupError, Flaw};
+pub use read::{Contents, check, read_state};
+pub use restore::{SEED, UNFINISHED_SEED, expect_empty, restore, seed_writer};
+pub use state::{State, StateReader, state_pieces};
+pub use write::Writer;
+
+/// The file with the state, in a backup that is a folder.
+const STATE_FILE: &str = "state.jam";

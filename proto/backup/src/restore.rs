@@ -1,0 +1,54 @@
+//! Turns a backup into a data folder on which a node founds a new cluster.
+
+use std::io;
+use std::path::Path;
+
+use crate::error::{At, BackupError};
+use crate::read::{Contents, read};
+use crate::songs;
+use crate::write::Writer;
+
+/// In a data folder: the state that its node founds a cluster with.
+pub const SEED: &str = "restore.jam";
+/// The same file until a restore has ended.
+pub const UNFINISHED_SEED: &str = "restore.jam.part";
+
+/// Checks a backup, and copies it into a data folder that is empty.
+///
+/// # Errors
+/// If the folder is in use, or the backup is not whole. Then the folder has no [`SEED`].
+pub fn restore(backup: &Path, data: &Path) -> Result<Contents, BackupError> {
+    // A name that was mistyped makes no folder.
+    backup.metadata().at(backup)?;
+    let mut writer = seed_writer(data)?;
+    let contents = read(backup, |piece| writer.add(piece))?;
+    writer.finish(contents.state)
+}
+
+/// Writes songs and a state into a data folder that is empty.
+///
+/// # Errors
+/// If the folder is in use, or can't be written.
+pub fn seed_writer(data: &Path) -> Result<Writer, BackupError> {
+    expect_empty(data)?;
+    Writer::in_folder(data, SEED)
+}
+
+/// Checks that a data folder holds nothing but what an earlier attempt left, or what a new file system has.
+///
+/// # Errors
+/// If it holds more.
+pub fn expect_empty(data: &Path) -> Result<(), BackupError> {
+    let entries = match data.read_dir() {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        listed => listed.at(data)?,
+    };
+    let harmless = [songs::FOLDER, UNFINISHED_SEED, "lost+found"];
+    for entry in entries {
+        let name = entry.at(data)?.file_name();
+        if harmless.iter().all(|harmless| name != *harmless) {
+            return Err(BackupError::NotEmpty(data.to_owned()));
+        }
+    }
+    Ok(())
+}

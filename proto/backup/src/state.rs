@@ -1,0 +1,72 @@
+//! The state in a backup: rooms, people and the list of songs, at one log index.
+
+use std::collections::BTreeMap;
+
+use bytes::{Bytes, BytesMut};
+use jam_proto::ids::ContentHash;
+use jam_proto::level::{self, FeatureLevel};
+use jam_proto::limits::CHUNK_BYTES_MAX;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::ShardSnapshot;
+use jam_proto::wire::v1::{BackupHead, BackupPiece};
+use prost::Message;
+
+use crate::error::Flaw;
+
+/// A state that was found whole, and that this build can read.
+#[derive(Debug)]
+pub struct State {
+    /// Where and when it was taken.
+    pub head: BackupHead,
+    /// What it holds.
+    pub shard: Shard,
+    /// As the node encoded it.
+    pub(crate) bytes: Bytes,
+}
+
+impl State {
+    /// The songs that it needs, and what was made of them: their hashes and lengths.
+    pub fn songs(&self) -> BTreeMap<ContentHash, u64> {
+        self.shard.needed().filter_map(|hash| Some((hash, self.shard.blob(&hash)?))).collect()
+    }
+}
+
+/// Cuts an encoded state into pieces.
+pub fn state_pieces(head: BackupHead, mut bytes: Bytes) -> impl Iterator<Item = BackupPiece> {
+    let mut head = Some(BackupHead { state_bytes: bytes.len() as u64, ..head });
+    std::iter::from_fn(move || {
+        let data = bytes.split_to(bytes.len().min(CHUNK_BYTES_MAX));
+        let is_due = head.is_some() || !data.is_empty();
+        is_due.then(|| BackupPiece { head: head.take(), data, ..BackupPiece::default() })
+    })
+}
+
+/// Puts a state together from its pieces.
+#[derive(Debug, Default)]
+pub struct StateReader {
+    head: Option<BackupHead>,
+    bytes: BytesMut,
+}
+
+impl StateReader {
+    /// Takes the next piece. Answers the state once it is whole.
+    ///
+    /// # Errors
+    /// If the pieces make no state, or one of a feature level that this build does not know.
+    pub fn add(&mut self, piece: BackupPiece) -> Result<Option<State>, Flaw> {
+        let senseless = |why: &dyn std::fmt::Display| Flaw::Senseless(why.to_string());
+        let head = self.head.take().xor(piece.head);
+        let head = head.ok_or_else(|| senseless(&"its state does not begin with one head"))?;
+        self.bytes.extend_from_slice(&piece.data);
+        if (self.bytes.len() as u64) < head.state_bytes {
+            self.head = Some(head);
+            return Ok(None);
+        }
+        let bytes = self.bytes.split().freeze();
+        let wire = ShardSnapshot::decode(bytes.clone()).map_err(|error| senseless(&error))?;
+        level::check_snapshot(&wire, FeatureLevel::CURRENT)
+            .map_err(|newer| Flaw::Newer(format!("feature level {}", newer.needed)))?;
+        let shard = Shard::from_wire(&wire).map_err(|error| senseless(&error))?;
+        Ok(Some(State { head, shard, bytes }))
+    }
+}

@@ -1,0 +1,186 @@
+//! Writes a backup: first the songs, then the state. It goes on where an earlier attempt broke off.
+
+use std::collections::BTreeSet;
+use std::fs::{self, DirBuilder, File, TryLockError};
+use std::io::{self, Seek, SeekFrom, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use jam_proto::ids::ContentHash;
+use jam_proto::wire::v1::BackupPiece;
+
+use crate::STATE_FILE;
+use crate::error::{At, BackupError, Flaw};
+use crate::frames::{self, Frames, Position};
+use crate::read::Contents;
+use crate::songs::{self, SongHasher};
+use crate::state::{State, state_pieces};
+
+/// A backup that is being written. What was there under its name stays until [`Writer::finish`].
+#[derive(Debug)]
+pub struct Writer {
+    /// The name that the file gets when it is whole.
+    path: PathBuf,
+    /// The file until then. It is locked.
+    unfinished: File,
+    position: Position,
+    /// Where songs are kept as files of their own; `None`: they go into the one file.
+    folder: Option<PathBuf>,
+    /// The file of the song that is on its way into that folder.
+    song: Option<File>,
+    hasher: SongHasher,
+    has: BTreeSet<ContentHash>,
+}
+
+impl Writer {
+    /// Begins a backup. It is a folder if `path` is one or ends with a slash, and a file otherwise.
+    ///
+    /// # Errors
+    /// If it can't be written there, or would overwrite what is no backup.
+    pub fn open(path: &Path) -> Result<Self, BackupError> {
+        match path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/") {
+            true => Self::in_folder(path, STATE_FILE),
+            false => Self::at(path.to_owned(), None),
+        }
+    }
+
+    pub(crate) fn in_folder(folder: &Path, state_file: &str) -> Result<Self, BackupError> {
+        make_folder(folder).at(folder)?;
+        Self::at(folder.join(state_file), Some(folder.to_owned()))
+    }
+
+    fn at(path: PathBuf, folder: Option<PathBuf>) -> Result<Self, BackupError> {
+        let part = unfinished_name(&path);
+        for name in [&path, &part] {
+            if let Ok(Err(Flaw::Foreign)) = File::open(name).map(Frames::open) {
+                return Err(BackupError::InTheWay(name.clone()));
+            }
+        }
+        let mut unfinished = private_file(&part).at(&part)?;
+        match unfinished.try_lock() {
+            Err(TryLockError::WouldBlock) => return Err(BackupError::InUse(path)),
+            locked => locked.map_err(io::Error::from).at(&part)?,
+        }
+        let (position, has) = resume(&mut unfinished).at(&part)?;
+        let hasher = SongHasher::default();
+        Ok(Self { path, unfinished, position, folder, song: None, hasher, has })
+    }
+
+    /// The songs of a state that are not here yet. It reads those that are: one that is damaged counts as not here.
+    pub fn lacking(&mut self, state: &State) -> Vec<(ContentHash, u64)> {
+        let mut lacking = Vec::new();
+        for song @ (id, _) in state.songs() {
+            let is_whole = |folder| matches!(songs::read(folder, song, &mut |_| Ok(())), Ok(true));
+            if self.has.contains(&id) || self.folder.as_deref().is_some_and(is_whole) {
+                self.has.insert(id);
+            } else {
+                lacking.push(song);
+            }
+        }
+        lacking
+    }
+
+    /// Takes the next piece of a song. The song counts once it is whole and has its hash.
+    ///
+    /// # Errors
+    /// If the song does not have its hash, or can't be written.
+    pub fn add(&mut self, piece: &BackupPiece) -> Result<(), BackupError> {
+        let whole = self.hasher.add(piece).at(&self.path)?;
+        match self.folder.clone() {
+            None => frames::write(&mut self.unfinished, &mut self.position, piece).at(&self.path)?,
+            Some(folder) => self.add_to_folder(&folder, piece, whole).at(&folder)?,
+        }
+        self.has.extend(whole);
+        Ok(())
+    }
+
+    fn add_to_folder(
+        &mut self,
+        folder: &Path,
+        piece: &BackupPiece,
+        whole: Option<ContentHash>,
+    ) -> io::Result<()> {
+        let part = folder.join(songs::FOLDER).join("next.part");
+        let file = match &mut self.song {
+            Some(file) => file,
+            None => {
+                make_folder(&folder.join(songs::FOLDER))?;
+                let file = private_file(&part)?;
+                file.set_len(0)?;
+                self.song.insert(file)
+            }
+        };
+        file.write_all(&piece.data)?;
+        let Some(id) = whole else { return Ok(()) };
+        file.sync_all()?;
+        self.song = None;
+        let path = songs::path(folder, &id);
+        make_folder(parent(&path))?;
+        rename(&part, &path)
+    }
+
+    /// Writes the state, and makes the backup durable under its name.
+    ///
+    /// # Errors
+    /// If it can't be written.
+    pub fn finish(mut self, state: State) -> Result<Contents, BackupError> {
+        let mut contents = Contents::of(state, &self.has);
+        contents.state.head.has_songs = contents.lacking == 0;
+        for piece in state_pieces(contents.state.head.clone(), contents.state.bytes.clone()) {
+            frames::write(&mut self.unfinished, &mut self.position, &piece).at(&self.path)?;
+        }
+        self.unfinished.sync_all().at(&self.path)?;
+        rename(&unfinished_name(&self.path), &self.path).at(&self.path)?;
+        Ok(contents)
+    }
+}
+
+/// Cuts an unfinished file behind its last whole song. Answers where that is, and which songs it has.
+fn resume(file: &mut File) -> io::Result<(Position, BTreeSet<ContentHash>)> {
+    let (mut position, mut has) = (Position::FIRST, BTreeSet::new());
+    if let Ok(mut frames) = Frames::open(&*file) {
+        let mut hasher = SongHasher::default();
+        // Whatever ends this, all before it was checked, and all behind it is written anew.
+        while let Ok(whole) = frames.next().and_then(|piece| hasher.add(&piece)) {
+            if let Some(id) = whole {
+                has.insert(id);
+                position = frames.position;
+            }
+        }
+    }
+    file.rewind()?;
+    frames::begin(file)?;
+    file.set_len(position.offset)?;
+    file.seek(SeekFrom::Start(position.offset))?;
+    Ok((position, has))
+}
+
+fn unfinished_name(path: &Path) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(".part");
+    name.into()
+}
+
+/// A backup holds hashes of passwords, so only its owner may read it.
+fn private_file(path: &Path) -> io::Result<File> {
+    File::options().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)
+}
+
+/// Makes a folder whose name survives a power cut.
+fn make_folder(folder: &Path) -> io::Result<()> {
+    if folder.is_dir() {
+        return Ok(());
+    }
+    make_folder(parent(folder))?;
+    DirBuilder::new().mode(0o700).create(folder)?;
+    File::open(parent(folder))?.sync_all()
+}
+
+fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    fs::rename(from, to)?;
+    File::open(parent(to))?.sync_all()
+}
+
+fn parent(path: &Path) -> &Path {
+    path.parent().filter(|above| !above.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}

@@ -1,0 +1,156 @@
+//! Backups as files and folders: whole ones are read, all others are refused, and one that broke off is continued.
+#![allow(missing_docs)]
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use bytes::Bytes;
+use jam_backup::{
+    BackupError, Flaw, SEED, State, StateReader, Writer, check, restore, state_pieces,
+};
+use jam_proto::ids::ContentHash;
+use jam_proto::wire::log::v1::ShardSnapshot;
+use jam_proto::wire::v1::{BackupHead, BackupPiece, Track};
+use prost::Message;
+
+type Test = Result<(), Box<dyn std::error::Error>>;
+
+const SONGS: [&[u8]; 2] = [b"the first song", b"and the second one"];
+
+fn hash(song: &[u8]) -> ContentHash {
+    ContentHash(*blake3::hash(song).as_bytes())
+}
+
+fn state_at(level: u32) -> Result<State, Flaw> {
+    let track = |song: &[u8]| {
+        let (id, bytes) = (hash(song).to_wire(), song.len() as u64);
+        Track { id, bytes, frames: 1, sample_rate: 48_000, ..Track::default() }
+    };
+    let snapshot = ShardSnapshot { tracks: SONGS.map(track).into(), level, ..Default::default() };
+    let head = BackupHead { index: 7, ..BackupHead::default() };
+    let piece = state_pieces(head, snapshot.encode_to_vec().into()).next().expect("a piece");
+    Ok(StateReader::default().add(piece)?.expect("it is small"))
+}
+
+fn pieces(song: &'static [u8]) -> impl Iterator<Item = BackupPiece> {
+    let (id, song_bytes) = (hash(song).to_wire(), song.len() as u64);
+    let piece = move |data| BackupPiece { head: None, song: id.clone(), song_bytes, data };
+    song.chunks(10).map(Bytes::from_static).map(piece)
+}
+
+/// Makes a backup with all songs. Answers how many of them it had to write.
+fn back_up(path: &Path) -> Result<usize, Box<dyn std::error::Error>> {
+    let (mut writer, state) = (Writer::open(path)?, state_at(0)?);
+    let lacking = writer.lacking(&state);
+    let wanted = SONGS.into_iter().filter(|song| lacking.iter().any(|(id, _)| *id == hash(song)));
+    wanted.flat_map(pieces).try_for_each(|piece| writer.add(&piece))?;
+    assert_eq!(writer.finish(state)?.lacking, 0);
+    Ok(lacking.len())
+}
+
+fn flaw(path: &Path) -> Flaw {
+    match check(path) {
+        Err(BackupError::File { flaw, .. }) => flaw,
+        other => panic!("it was not refused for its bytes: {other:?}"),
+    }
+}
+
+#[test]
+fn a_file_and_a_folder_restore_to_the_same() -> Test {
+    for name in ["file", "new/folder/"] {
+        let home = tempfile::tempdir()?;
+        let (backup, data) = (home.path().join(name), home.path().join("data"));
+        back_up(&backup)?;
+        assert_eq!(backup.metadata()?.permissions().mode() & 0o077, 0, "it is private");
+        let contents = restore(&backup, &data)?;
+        assert_eq!((contents.files, contents.bytes, contents.state.head.index), (2, 32, 7));
+        for song in SONGS {
+            let name = hash(song).to_string();
+            assert_eq!(fs::read(data.join("songs").join(&name[..2]).join(&name))?, song);
+        }
+        let seed = data.join(SEED);
+        assert_eq!(
+            jam_backup::read_state(fs::File::open(&seed)?, &seed)?.shard,
+            state_at(0)?.shard
+        );
+        assert!(matches!(restore(&backup, &data), Err(BackupError::NotEmpty(_))));
+    }
+    Ok(())
+}
+
+#[test]
+fn every_flipped_bit_and_every_cut_is_refused_with_its_place() -> Test {
+    let home = tempfile::tempdir()?;
+    let path = home.path().join("file");
+    back_up(&path)?;
+    let whole = fs::read(&path)?;
+    for at in 0..whole.len() {
+        fs::write(&path, &whole[..at])?;
+        assert!(matches!(flaw(&path), Flaw::Torn(end) if end == at as u64), "cut at {at}");
+        for bit in 0..8 {
+            let mut flipped = whole.clone();
+            flipped[at] ^= 1 << bit;
+            fs::write(&path, flipped)?;
+            match flaw(&path) {
+                Flaw::Foreign | Flaw::Newer(_) if at < 12 => {}
+                Flaw::Damaged(frame) if frame <= at as u64 => {}
+                // A length that has grown reaches beyond the end.
+                Flaw::Torn(end) if end == whole.len() as u64 => {}
+                other => panic!("byte {at}, bit {bit}: {other}"),
+            }
+        }
+    }
+    fs::write(&path, [&whole[..], b"more"].concat())?;
+    assert!(matches!(flaw(&path), Flaw::Damaged(_)));
+    let data = home.path().join("data");
+    assert!(restore(&path, &data).is_err() && !data.join(SEED).exists());
+    assert!(data.join(jam_backup::UNFINISHED_SEED).exists(), "no node starts on that folder");
+    Ok(())
+}
+
+#[test]
+fn a_backup_that_broke_off_is_continued_and_leaves_the_one_before() -> Test {
+    for name in ["file", "folder/"] {
+        let home = tempfile::tempdir()?;
+        let path = home.path().join(name);
+        Writer::open(&path)?.finish(state_at(0)?)?;
+        let mut writer = Writer::open(&path)?;
+        assert!(matches!(Writer::open(&path), Err(BackupError::InUse(_))));
+        pieces(SONGS[0])
+            .chain(pieces(SONGS[1]).take(1))
+            .try_for_each(|piece| writer.add(&piece))?;
+        drop(writer);
+        assert!(!check(&path)?.state.head.has_songs, "the one before is whole");
+        assert_eq!(back_up(&path)?, 1);
+        assert_eq!(check(&path)?.files, 2);
+    }
+    Ok(())
+}
+
+#[test]
+fn a_folder_that_lost_a_song_says_so_and_is_mended_by_the_next_backup() -> Test {
+    let home = tempfile::tempdir()?;
+    assert_eq!((back_up(home.path())?, back_up(home.path())?), (2, 0));
+    let name = hash(SONGS[0]).to_string();
+    let song = home.path().join("songs").join(&name[..2]).join(&name);
+    fs::write(&song, SONGS[0].to_ascii_uppercase())?;
+    assert!(matches!(flaw(home.path()), Flaw::WrongSong(song) if song == name));
+    assert_eq!((back_up(home.path())?, check(home.path())?.lacking), (1, 0));
+    fs::remove_file(song)?;
+    assert!(matches!(flaw(home.path()), Flaw::LacksSongs(1)));
+    Ok(())
+}
+
+#[test]
+fn nothing_wrong_gets_in_and_nothing_else_is_overwritten() -> Test {
+    let home = tempfile::tempdir()?;
+    let path = home.path().join("tune.flac");
+    fs::write(&path, "somebody's own file")?;
+    assert!(matches!(Writer::open(&path), Err(BackupError::InTheWay(_))));
+    let mut writer = Writer::open(&home.path().join("file"))?;
+    let wrong = pieces(SONGS[0]).map(|piece| BackupPiece { song: vec![1; 32], ..piece });
+    assert!(wrong.into_iter().try_for_each(|piece| writer.add(&piece)).is_err());
+    assert!(matches!(state_at(u32::MAX), Err(Flaw::Newer(_))));
+    Ok(())
+}

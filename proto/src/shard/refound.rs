@@ -1,0 +1,44 @@
+//! The state with which a new cluster goes on from a backup of another one.
+
+use super::Shard;
+use crate::convert::Malformed;
+use crate::level::FeatureLevel;
+use crate::people::{Actor, Kind};
+use crate::wire::log::v1 as log;
+
+impl Shard {
+    /// Keeps rooms, tracks and accounts, and drops what only the old cluster could vouch for: logins, invites, signing keys,
+    /// sessions, votes to skip, and who held which place. A login or an invite may have been withdrawn since the backup.
+    ///
+    /// No node has led it yet, and none has its time. So its first leader begins a new clock epoch.
+    ///
+    /// # Errors
+    /// If this state does not survive its own encoding, which is a bug.
+    pub fn refounded(mut self) -> Result<Self, Malformed> {
+        self.forget_guests();
+        let mut wire = self.to_wire();
+        (wire.sessions, wire.replacements, wire.next_node) = Default::default();
+        // Terms begin anew, and a leader takes an epoch of its own term for its own.
+        let epoch = self.epoch.epoch;
+        wire.epoch = Some(log::ClockEpoch { epoch, ..Default::default() });
+        wire.succession = Some(log::Succession { epoch, ..Default::default() });
+        for rules in wire.rooms.iter_mut().filter_map(|room| room.rules.as_mut()) {
+            (rules.voters, rules.votes_needed) = Default::default();
+        }
+        if let Some(people) = &mut wire.people {
+            (people.invites, people.keys) = Default::default();
+            people.people.iter_mut().for_each(|person| person.devices.clear());
+        }
+        Self::from_wire(&wire)
+    }
+
+    /// A guest has no way back without the device, and is forgotten with it.
+    fn forget_guests(&mut self) {
+        for guest in self.people.clone().iter().filter(|person| person.kind == Kind::Guest) {
+            let forget = Actor::Admin.asks(log::people_change::Kind::Forget(guest.id.to_wire()));
+            let op = Some(log::log_entry::Op::People(Box::new(forget)));
+            let entry = log::LogEntry { op, level: FeatureLevel::PEOPLE.0, ..Default::default() };
+            self.apply(self.epoch.term, &entry);
+        }
+    }
+}
