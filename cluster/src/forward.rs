@@ -104,6 +104,7 @@ impl Forwarder {
     pub async fn propose(&self, op: Op, timeout: Duration) -> Result<Outcome, ApiError> {
         let (began, about) = (Instant::now(), About::op(&op));
         let deadline = began + timeout;
+        let _pending = self.metrics.proposing();
         let mut lost = false;
         let outcome = self
             .attempt(RequestKind::Edit, deadline, &mut lost, |leader| {

@@ -17,10 +17,12 @@ use tokio::sync::watch;
 use crate::blobs::Blobs;
 use crate::browsers::has_grpc_content;
 use crate::certificates::Certificates;
+use crate::leader_changes::LeaderChanges;
 use crate::lines::Lines;
 use crate::metrics::{Metrics, Page};
 use crate::people::Directory;
 use crate::presence::Presence;
+use crate::report::Reporter;
 use crate::segments::{Receipt, Segments};
 use crate::shard::Group;
 use crate::time::clock::NodeClock;
@@ -35,6 +37,10 @@ pub struct Pages {
     pub clock: Arc<NodeClock>,
     /// What is counted.
     pub metrics: Arc<Metrics>,
+    /// What this node says of itself.
+    pub(crate) reporter: Arc<Reporter>,
+    /// How often the leader changed.
+    pub(crate) moves: Arc<LeaderChanges>,
     /// Who listens.
     pub presence: Arc<Presence>,
     /// Counts who was refused.
@@ -120,6 +126,9 @@ async fn metrics(State(pages): State<Arc<Pages>>) -> Response {
     );
     gauge("jam_watchers", "Streams of events served here.", pages.hub.watchers() as f64);
     gauge("jam_listeners", "Listeners that report to this node.", pages.presence.total() as f64);
+    pages.reporter.tell(&mut page).await;
+    pages.moves.tell(&mut page);
+    pages.presence.tell(&mut page);
     pages.blobs.tell(&mut page);
     pages.segments.tell(&mut page);
     pages.people.tell(&mut page);

@@ -4,11 +4,13 @@
 //! clocks are compared, leaves no node that knows the time well enough to continue it. Every node sees every change, so the
 //! limit holds wherever the request goes, and needs no log.
 
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::metrics::Page;
 use crate::server::bucket::Bucket;
 use crate::shard::Group;
 
@@ -19,11 +21,15 @@ const MOVE_EVERY: Duration = Duration::from_secs(10);
 
 /// The changes of the leader that this node has seen.
 #[derive(Debug)]
-pub struct LeaderChanges(Mutex<Bucket>);
+pub struct LeaderChanges {
+    allowance: Mutex<Bucket>,
+    seen: AtomicU64,
+}
 
 impl Default for LeaderChanges {
     fn default() -> Self {
-        Self(Mutex::new(Bucket::new(MOVES_AT_ONCE, MOVE_EVERY, Instant::now())))
+        let allowance = Mutex::new(Bucket::new(MOVES_AT_ONCE, MOVE_EVERY, Instant::now()));
+        Self { allowance, seen: AtomicU64::default() }
     }
 }
 
@@ -53,13 +59,20 @@ impl LeaderChanges {
         self.lock().wait(1, now)
     }
 
+    /// Writes how many there were.
+    pub fn tell(&self, page: &mut Page) {
+        let help = "Changes of the leader that this node has seen.";
+        page.counter("jam_server_leader_changes_seen_total", help, self.seen.load(Relaxed));
+    }
+
     /// An election counts too, and is never refused: then nothing is left, and nothing is owed.
     fn moved(&self, now: Instant) {
+        self.seen.fetch_add(1, Relaxed);
         self.lock().take(1, now);
     }
 
     fn lock(&self) -> MutexGuard<'_, Bucket> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.allowance.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,19 +1,24 @@
 //! What a node counts, for Prometheus.
 
+mod process;
+
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
 use prometheus::core::Collector;
 use prometheus::proto::{Counter, Gauge, Metric, MetricFamily, MetricType};
-use prometheus::{Histogram, HistogramOpts, IntCounterVec, Opts, TextEncoder};
+use prometheus::{
+    Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, Opts, TextEncoder,
+};
 use tokio::time::Instant;
 
 use crate::api_error::ApiError;
 use crate::evictions::Evictions;
+pub use process::Process;
 
-/// Upper bounds of the buckets of commit times, in seconds.
-const COMMIT_BUCKETS: [f64; 10] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0, 5.0];
+/// Upper bounds of the buckets of commit times and round trips, in seconds.
+const BUCKETS: [f64; 10] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0, 5.0];
 
 /// Where few commit, a slow commit counts half after so long: whoever presses a key waits for it.
 const COMMIT_HALVES_MS: f64 = 5_000.0;
@@ -23,7 +28,11 @@ const COMMIT_HALVES_MS: f64 = 5_000.0;
 pub struct Metrics {
     /// By code; `ok` for what was committed.
     proposals: IntCounterVec,
+    pending: IntGauge,
+    failed: IntCounter,
     commits: Histogram,
+    /// By the place of the other node.
+    round_trips: HistogramVec,
     recent_commit_ns: AtomicI64,
     /// When that was noted, in ms since `began`.
     recent_commit_ms: AtomicI64,
@@ -45,12 +54,28 @@ impl Default for Metrics {
             "Proposals that this node's clients made, by how they ended.",
             "code",
         );
+        let round_trips = HistogramOpts::new(
+            "jam_network_peer_round_trip_time_seconds",
+            "Round trips from this node to the leader.",
+        );
         // There from the first page on, so that its rise is seen.
         proposals.with_label_values(&["ok"]);
         Self {
             proposals,
-            commits: Histogram::with_opts(commits.buckets(COMMIT_BUCKETS.to_vec()))
+            pending: IntGauge::new(
+                "jam_server_proposals_pending",
+                "Proposals of this node's clients that wait for their outcome.",
+            )
+            .expect("the name is valid"),
+            failed: IntCounter::new(
+                "jam_server_proposals_failed_total",
+                "Proposals of this node's clients that were refused, or whose outcome is unknown.",
+            )
+            .expect("the name is valid"),
+            commits: Histogram::with_opts(commits.buckets(BUCKETS.to_vec()))
                 .expect("the name is valid, and the bounds rise"),
+            round_trips: HistogramVec::new(round_trips.buckets(BUCKETS.to_vec()), &["to"])
+                .expect("the names are valid, and the bounds rise"),
             recent_commit_ns: AtomicI64::default(),
             recent_commit_ms: AtomicI64::default(),
             began: Instant::now(),
@@ -67,12 +92,33 @@ pub fn counters(name: &str, help: &str, label: &str) -> IntCounterVec {
     IntCounterVec::new(Opts::new(name, help), &[label]).expect("the name and the label are valid")
 }
 
+/// A proposal that waits for its outcome, for as long as this is kept.
+pub struct Pending<'a>(&'a IntGauge);
+
+impl Drop for Pending<'_> {
+    fn drop(&mut self) {
+        self.0.dec();
+    }
+}
+
 impl Metrics {
+    /// A client of this node has made a proposal.
+    pub fn proposing(&self) -> Pending<'_> {
+        self.pending.inc();
+        Pending(&self.pending)
+    }
+
     /// A proposal of a client of this node ended.
     pub fn proposed(&self, outcome: Result<(), &ApiError>) {
         let code = outcome.err().map(ApiError::code);
         let code = code.as_ref().map_or("ok", ErrorCode::as_str);
         self.proposals.with_label_values(&[code]).inc();
+        self.failed.inc_by(outcome.is_err().into());
+    }
+
+    /// The node at this place has answered a clock probe.
+    pub fn round_trip(&self, place: u64, took: Duration) {
+        self.round_trips.with_label_values(&[place.to_string()]).observe(took.as_secs_f64());
     }
 
     /// This node, as the leader, committed a proposal.
@@ -115,7 +161,10 @@ impl Metrics {
     /// Writes the counters.
     pub fn write(&self, page: &mut Page) {
         page.add(&self.proposals);
+        page.add(&self.pending);
+        page.add(&self.failed);
         page.add(&self.commits);
+        page.add(&self.round_trips);
         page.counter("jam_clock_probes_total", "Clock probes answered.", self.probes.load(Relaxed));
         let slow = self.slow_watchers.load(Relaxed);
         page.counter("jam_slow_watchers_total", "Watchers dropped for being slow.", slow);
@@ -156,8 +205,13 @@ impl Page {
 
     /// A figure that only rises while the process runs.
     pub fn counter(&mut self, name: &str, help: &str, count: u64) {
+        self.seconds(name, help, count as f64);
+    }
+
+    /// The same for a sum of time.
+    pub fn seconds(&mut self, name: &str, help: &str, sum: f64) {
         let (mut counter, mut metric) = (Counter::default(), Metric::default());
-        counter.set_value(count as f64);
+        counter.set_value(sum);
         metric.set_counter(counter);
         self.one(name, help, MetricType::COUNTER, metric);
     }
@@ -184,6 +238,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn counts_what_happened() {
         let metrics = Metrics::default();
+        drop(metrics.proposing());
+        let _waits = metrics.proposing();
         metrics.proposed(Ok(()));
         metrics.proposed(Err(&ApiError::NoQuorum));
         metrics.committed(Duration::from_millis(3));
@@ -192,6 +248,8 @@ mod tests {
         metrics.write(&mut page);
         for line in [
             "jam_proposals_total{code=\"no_quorum\"} 1",
+            "jam_server_proposals_failed_total 1",
+            "jam_server_proposals_pending 1",
             "jam_commit_seconds_bucket{le=\"0.005\"} 1",
             "jam_commit_seconds_bucket{le=\"5\"} 1",
             "jam_commit_seconds_bucket{le=\"+Inf\"} 2",

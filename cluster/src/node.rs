@@ -323,6 +323,7 @@ impl Parts {
             group: group.clone(),
             clock: clock.clone(),
             links: self.links.clone(),
+            metrics: self.metrics.clone(),
             cluster_id: cluster_id.clone(),
         };
         tasks.spawn_on(follower.run(), runtime);

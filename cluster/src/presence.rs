@@ -3,6 +3,8 @@
 //! Nothing here is logged. A leader that just took over knows nobody until the reports come in,
 //! and so it counts a room as unheard only from when it began to lead.
 
+mod mishaps;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -57,6 +59,7 @@ struct Inner {
     looked: Option<Looked>,
     /// When the listeners' needs are known, after this node began to lead.
     known_from: Option<Instant>,
+    mishaps: mishaps::Mishaps,
 }
 
 /// A room that somebody listens to.
@@ -93,7 +96,7 @@ impl Presence {
         measured: Measured,
         now: Instant,
     ) {
-        let mut inner = self.lock();
+        let inner = &mut *self.lock();
         if inner.streams.get(&stream).is_some_and(|before| before != room) {
             inner.remove(stream, now);
         }
@@ -114,6 +117,7 @@ impl Presence {
             silent_ns: report.silent_ns,
         };
         let before = listeners.get(&stream);
+        inner.mishaps.note(before.map(|present| &present.listener), &listener);
         let mut reported = before.map_or_else(Reported::default, |present| present.reported);
         let since =
             before.map_or(Duration::ZERO, |present| now.saturating_duration_since(present.seen));

@@ -9,6 +9,7 @@ pub mod compact;
 pub(crate) mod config;
 pub(crate) mod contact;
 pub(crate) mod fault;
+pub(crate) mod figures;
 pub mod handle;
 pub(crate) mod incoming;
 pub mod incoming_snapshot;

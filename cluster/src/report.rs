@@ -1,5 +1,7 @@
 //! What a node says of itself to operators: in `jam cluster status`, and in its metrics.
 
+mod figures;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -62,12 +62,13 @@ impl Parts {
         let forward = ForwardService::new(forwarder.clone(), rooms.clone());
         let commands = CommandsService(Arc::new(rooms.clone()));
         let clocks = ClocksService { group: (*group).clone(), clock: self.clock.clone() };
+        let reporter = Arc::new(self.reporter(joined));
         let cluster = ClusterService {
             group: (*group).clone(),
             forwarder: forwarder.clone(),
             blobs: blobs.clone(),
             moves: self.moves.clone(),
-            reporter: Arc::new(self.reporter(joined)),
+            reporter: reporter.clone(),
             cluster_id: cluster_id.clone(),
         };
         let accounts =
@@ -95,7 +96,7 @@ impl Parts {
             .add_service(segments::service(segments.clone(), receipt.clone(), self.lines.clone()))
             .into_axum_router()
             .layer(map_response(answers::put_in_place))
-            .merge(router(self.pages(joined, receipt)))
+            .merge(router(self.pages(joined, reporter, receipt)))
             .merge(web.router())
             .fallback(unknown_path)
     }
@@ -144,11 +145,13 @@ impl Parts {
         }
     }
 
-    fn pages(&self, joined: &Joined, receipt: Receipt) -> Pages {
+    fn pages(&self, joined: &Joined, reporter: Arc<Reporter>, receipt: Receipt) -> Pages {
         Pages {
             group: joined.group.clone(),
             clock: self.clock.clone(),
             metrics: self.metrics.clone(),
+            reporter,
+            moves: self.moves.clone(),
             presence: self.presence.clone(),
             hub: self.hub.clone(),
             people: joined.people.clone(),

@@ -11,6 +11,7 @@ use tokio::sync::oneshot;
 
 use super::checkpoint::Job;
 use super::fault::StoreFault;
+use super::figures::StoreFigures;
 use super::memory::Memory;
 use super::read::walk;
 use super::types::Entry;
@@ -30,8 +31,8 @@ pub struct Shared {
     pub memory: Mutex<Memory>,
     /// sled knows every entry of the log below this index.
     pub written: Arc<AtomicU64>,
-    /// The size of the current snapshot.
-    pub snapshot_bytes: AtomicU64,
+    /// What is counted.
+    pub figures: StoreFigures,
     /// The first error, for ever.
     pub fault: Arc<StoreFault>,
 }

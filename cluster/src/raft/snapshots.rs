@@ -89,7 +89,8 @@ impl Snapshots {
         let pointer = Pointer { generation, chunks, crc: crc32fast::hash(&bytes) };
         self.put(vec![(layout::SNAPSHOT.to_vec(), Some(encode(&pointer)?))]).await?;
         *self.lock_current() = Some(covers);
-        self.shared.snapshot_bytes.store(size, Ordering::Relaxed);
+        self.shared.figures.snapshot_bytes.store(size, Ordering::Relaxed);
+        self.shared.figures.snapshots.fetch_add(1, Ordering::Relaxed);
         self.sweep(Some(generation)).await
     }
 
@@ -100,7 +101,7 @@ impl Snapshots {
         if let Some((meta, body)) = &loaded {
             // A save that ended meanwhile knows better.
             self.lock_current().get_or_insert_with(|| {
-                self.shared.snapshot_bytes.store(body.len() as u64, Ordering::Relaxed);
+                self.shared.figures.snapshot_bytes.store(body.len() as u64, Ordering::Relaxed);
                 meta.clone()
             });
         }

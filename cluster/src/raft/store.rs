@@ -13,6 +13,7 @@ use tokio::sync::{oneshot, watch};
 use super::bounds::term_of;
 use super::checkpoint::Checkpointer;
 use super::fault::StoreFault;
+use super::figures::StoreFigures;
 use super::log::Log;
 use super::memory::lock;
 use super::recover::Opened;
@@ -57,7 +58,7 @@ impl Store {
             jobs: jobs.clone(),
             memory: Mutex::new(memory),
             written: written.clone(),
-            snapshot_bytes: AtomicU64::default(),
+            figures: StoreFigures::default(),
             fault: fault.clone(),
         };
         let writer = Writer {
@@ -68,6 +69,7 @@ impl Store {
             promise,
             checkpoint: None,
             untold: Untold::default(),
+            syncs: shared.figures.syncs.clone(),
         };
         let checkpointer = Checkpointer { world: world.clone(), db, vote_file, fault, written };
         world.worker("raft-store", Box::pin(writer.run(ops)))?;
@@ -93,8 +95,13 @@ impl Store {
             last_term: memory.last.map_or(0, term_of),
             last_index: memory.last.map_or(0, |last| last.index),
             entries: after(memory.last).saturating_sub(after(memory.purged)),
-            snapshot_bytes: self.shared.snapshot_bytes.load(Ordering::Relaxed),
+            snapshot_bytes: self.shared.figures.snapshot_bytes.load(Ordering::Relaxed),
         }
+    }
+
+    /// What it counts.
+    pub(crate) fn figures(&self) -> &StoreFigures {
+        &self.shared.figures
     }
 
     /// The log.

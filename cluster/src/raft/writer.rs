@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use jam_world::World;
 use openraft::entry::RaftEntry;
+use prometheus::Histogram;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::Receiver;
@@ -100,6 +101,8 @@ pub struct Writer {
     pub checkpoint: Option<Receiver<()>>,
     /// What sled has not heard of yet.
     pub untold: Untold,
+    /// Counts how long those wait who are told that something is durable.
+    pub syncs: Histogram,
 }
 
 /// Changes that wait for others, to be told together.
@@ -233,7 +236,11 @@ impl Writer {
                 Op::Close(done) => closing = Some(done),
             }
         }
+        let began = Instant::now();
         self.attempt(|this| this.journal.sync());
+        if !waiting.is_empty() {
+            self.syncs.observe(began.elapsed().as_secs_f64());
+        }
         if cut && self.fault.check().is_ok() {
             let settled = self.settle_cut().await;
             self.fault.latch(&settled);
@@ -331,6 +338,7 @@ mod tests {
             promise: Promise::default(),
             checkpoint: None,
             untold: Untold::default(),
+            syncs: crate::raft::figures::StoreFigures::default().syncs,
         };
         let (queue, ops) = unbounded_channel();
         let running = tokio::spawn(writer.run(ops));

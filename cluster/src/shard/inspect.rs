@@ -3,6 +3,7 @@
 use jam_proto::level::FeatureLevel;
 
 use super::Group;
+use crate::metrics::Page;
 use crate::raft::status::LogExtent;
 
 impl Group {
@@ -14,6 +15,11 @@ impl Group {
     /// How far this node's log goes, and how much it holds.
     pub fn log_extent(&self) -> LogExtent {
         self.inner.handle.store.extent()
+    }
+
+    /// Writes what the store counts.
+    pub fn tell(&self, page: &mut Page) {
+        self.inner.handle.store.figures().tell(page);
     }
 
     /// The highest feature level that this node lets the cluster rise to.

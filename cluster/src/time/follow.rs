@@ -7,13 +7,14 @@ use jam_link::ProbeStream;
 use jam_proto::sync::clock_follower::{Burst, LeaderBurst, LeaderClock};
 use jam_proto::wire::v1::TimeProbe;
 use jam_proto::wire::v1::time_client::TimeClient;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::clock::{Learned, NodeClock};
 use crate::api_error::ApiError;
 use crate::links::NodeChannels;
-use crate::shard::{Group, GroupStatus};
+use crate::metrics::Metrics;
+use crate::shard::{Group, GroupStatus, Member};
 
 /// Who follows, and what with.
 pub struct Follower {
@@ -23,6 +24,8 @@ pub struct Follower {
     pub clock: Arc<NodeClock>,
     /// For the token.
     pub links: Arc<NodeChannels>,
+    /// Counts the round trips.
+    pub metrics: Arc<Metrics>,
     /// This cluster's id.
     pub cluster_id: Vec<u8>,
 }
@@ -35,30 +38,25 @@ impl Follower {
         // An error means that the group has stopped.
         while statuses.has_changed().is_ok() {
             let status = statuses.borrow_and_update().clone();
-            let Some((leader, address)) = other_leader(&status) else {
+            let Some(leader) = other_leader(&status) else {
                 let _ = statuses.changed().await;
                 continue;
             };
-            let followed = self.follow(leader, address, &mut known);
+            let followed = self.follow(leader, &mut known);
             let failed = tokio::select! {
                 failed = followed => failed,
                 _ = statuses.wait_for(|now| now.leader != status.leader) => continue,
             };
             if let Err(status) = failed {
-                self.links.credential().log_refusal(address, &status);
-                tracing::debug!(leader, %status, "the leader's time is out of reach");
+                self.links.credential().log_refusal(&leader.addresses.peers, &status);
+                tracing::debug!(leader = leader.id, %status, "the leader's time is out of reach");
             }
             sleep(LeaderClock::RETRY_PAUSE).await;
         }
     }
 
-    async fn follow(
-        &self,
-        leader: u64,
-        address: &str,
-        known: &mut LeaderClock,
-    ) -> Result<(), Status> {
-        let mut client = TimeClient::new(self.links.own(address)?);
+    async fn follow(&self, leader: &Member, known: &mut LeaderClock) -> Result<(), Status> {
+        let mut client = TimeClient::new(self.links.own(&leader.addresses.peers)?);
         let opened = ProbeStream::open(self.clock.machine(), |probes| {
             let request = self.links.request(probes);
             async move { client.sync(request).await }
@@ -70,21 +68,30 @@ impl Follower {
                 continue;
             };
             if self.clock.learn(&burst, known) == Learned::StoodStill {
-                tracing::warn!(leader, "clocks stood still, here or there: measuring anew");
+                tracing::warn!(
+                    leader = leader.id,
+                    "clocks stood still, here or there: measuring anew"
+                );
             }
             sleep(known.pause()).await;
         }
     }
 
     /// `None`: that node is not the reference (yet).
-    async fn burst(&self, leader: u64, probes: &mut ProbeStream) -> Result<Option<Burst>, Status> {
+    async fn burst(
+        &self,
+        leader: &Member,
+        probes: &mut ProbeStream,
+    ) -> Result<Option<Burst>, Status> {
         let mut burst = LeaderBurst::default();
         loop {
             let probe = TimeProbe { immediate: true, ..TimeProbe::default() };
+            let began = Instant::now();
             let (probe, reply) = probes.exchange(probe, LeaderClock::REPLY_TIMEOUT).await?;
-            if reply.cluster_id != self.cluster_id || reply.node != leader {
+            if reply.cluster_id != self.cluster_id || reply.node != leader.id {
                 return Err(ApiError::OtherCluster.into());
             }
+            self.metrics.round_trip(leader.place, began.elapsed());
             if !burst.take(probe, reply) {
                 return Ok(burst.measured());
             }
@@ -92,8 +99,7 @@ impl Follower {
     }
 }
 
-fn other_leader(status: &GroupStatus) -> Option<(u64, &str)> {
+fn other_leader(status: &GroupStatus) -> Option<&Member> {
     let leader = status.leader.filter(|leader| *leader != status.id)?;
-    let member = status.members.iter().find(|member| member.id == leader)?;
-    Some((leader, &member.addresses.peers))
+    status.members.iter().find(|member| member.id == leader)
 }

@@ -1,6 +1,7 @@
 //! What dashboards rely on: the names, types and meanings of a node's figures.
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, wait};
+use crate::jam::Jam;
 
 /// As the build wrote it that put the page together by itself. New figures may come; these stay.
 const FAMILIES: &str = include_str!("../fixtures/metrics.txt");
@@ -11,5 +12,59 @@ async fn figures_keep_their_names_types_and_meanings() {
     let page = cluster.page(1, "/metrics");
     for line in FAMILIES.lines() {
         assert!(page.lines().any(|found| found == line), "{line} is not in\n{page}");
+    }
+}
+
+const TABLE: &str = include_str!("../../../docs/monitoring/README.md");
+const USES: [&str; 2] = [
+    include_str!("../../../docs/monitoring/alerts.yml"),
+    include_str!("../../../docs/monitoring/dashboard.json"),
+];
+
+/// The value of a sample, by its name with its labels.
+fn figure(page: &str, sample: &str) -> Option<f64> {
+    page.lines().find_map(|line| line.strip_prefix(sample)?.strip_prefix(' ')?.parse().ok())
+}
+
+#[tokio::test]
+async fn figures_follow_what_happens_and_are_documented() {
+    let mut cluster = Cluster::start(3, &[]).await;
+    let (first, _) = cluster.leader().await;
+    let node = first % 3 + 1;
+    let jam = Jam::at(&cluster, &[node]);
+    jam.done(&["create", "Friday"]).await;
+    jam.done(&["cluster", "snapshot"]).await;
+    jam.done(&["cluster", "backup", "monday.jam"]).await;
+    jam.all_ready().await;
+    cluster.kill(first);
+    for sample in [
+        "jam_server_leader_changes_seen_total",
+        "jam_server_has_leader",
+        "jam_server_proposals_applied_total",
+        "jam_disk_wal_fsync_duration_seconds_count",
+        &format!("jam_network_peer_round_trip_time_seconds_count{{to=\"{first}\"}}"),
+        "jam_snapshots_saved_total",
+        "jam_rooms",
+        "jam_backup_last_success_timestamp_seconds",
+        "process_resident_memory_bytes",
+        "process_open_fds",
+    ] {
+        let is_there = || figure(&cluster.page(node, "/metrics"), sample) >= Some(1.0);
+        wait(sample, async || is_there().then_some(())).await;
+    }
+    let page = cluster.page(node, "/metrics");
+    for name in page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()) {
+        let is_listed = TABLE.contains(&format!("`{name}`"));
+        assert!(is_listed || name.starts_with("jam_debugging_"), "docs/monitoring lacks {name}");
+    }
+}
+
+#[test]
+fn alerts_and_dashboard_use_only_documented_figures() {
+    let words =
+        USES.iter().flat_map(|text| text.split(|it: char| !it.is_alphanumeric() && it != '_'));
+    for word in words.filter(|word| word.starts_with("jam_") || word.starts_with("process_")) {
+        let name = word.trim_end_matches("_bucket");
+        assert!(TABLE.contains(&format!("`{name}`")), "docs/monitoring lacks {name}");
     }
 }
