@@ -146,6 +146,39 @@ fn a_start_that_fails_leaves_nothing_running() {
     assert_eq!(place.nodes().len(), 3);
 }
 
+#[test]
+fn a_roll_restarts_every_node_and_no_command_is_refused_or_lost() {
+    let place = Place::new();
+    let up = stdout(&place.up().output().expect("it runs"));
+    let servers = up.trim().rsplit(' ').next().expect("the servers");
+    let jam = |words: &[&str]| {
+        let mut jam = Command::new(bin().join("jam"));
+        jam.env_clear().env("HOME", place.folder.path());
+        let output =
+            jam.args(["--servers", servers, "--deadline", "60", "--json"]).args(words).output();
+        let output = output.expect("it runs");
+        assert!(output.status.success(), "{words:?}: {}", stdout(&output));
+        stdout(&output)
+    };
+    let before = place.nodes();
+    let mut roll = place.command(&["roll"]).stdout(Stdio::null()).spawn().expect("it starts");
+    let mut created = 0;
+    let ended = loop {
+        created += 1;
+        jam(&["create", &format!("room {created}")]);
+        if let Some(ended) = roll.try_wait().expect("it is ours") {
+            break ended;
+        }
+    };
+    assert!(ended.success());
+    assert_eq!(jam(&["rooms"]).lines().count(), created);
+    let after = place.nodes();
+    assert!(
+        after.len() == 3 && after.iter().all(|id| !before.contains(id)),
+        "{before:?} {after:?}"
+    );
+}
+
 /// The commands below a heading of the README, as they stand there.
 fn commands(heading: &str) -> String {
     let readme = include_str!("../../README.md");

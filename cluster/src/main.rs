@@ -2,6 +2,7 @@
 
 mod allocator;
 mod settings;
+mod systemd;
 mod tools;
 
 use std::io::Write;
@@ -91,6 +92,7 @@ fn observer(world: &World, record: Option<&Path>) -> anyhow::Result<NodeObserver
     // Not into the log, which holds no secrets. If nobody reads this, the data folder has the claim.
     observer.claim =
         Arc::new(|secret| drop(writeln!(std::io::stdout(), "{}", claim::advice(secret))));
+    systemd::notify_from(&mut observer);
     Ok(observer)
 }
 

@@ -17,6 +17,11 @@ impl Group {
         self.inner.handle.store.extent()
     }
 
+    /// Returns when Raft has taken a request: never, if it hangs. False: it has stopped.
+    pub async fn responds(&self) -> bool {
+        self.inner.handle.raft.with_raft_state(|_| ()).await.is_ok()
+    }
+
     /// Writes what the store counts.
     pub fn tell(&self, page: &mut Page) {
         self.inner.handle.store.figures().tell(page);

@@ -25,6 +25,7 @@ mod settings;
 mod status;
 mod streams;
 mod surviving;
+mod systemd;
 mod tls;
 mod tokens;
 mod upgrading;
