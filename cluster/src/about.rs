@@ -79,6 +79,8 @@ impl About {
             Op::ForgetTrack(_) => alone("forget track"),
             Op::ClockEpoch(_) => alone("clock epoch"),
             Op::ReplaceNode(_) => alone("replace node"),
+            Op::AddNode(_) => alone("add node"),
+            Op::RemoveNode(_) => alone("remove node"),
             Op::SetDerived(_) => alone("set derived"),
             Op::RaiseLevel(_) => alone("raise level"),
             Op::TimeMark(_) => alone("time mark"),

@@ -14,6 +14,7 @@ mod inspect;
 pub(crate) mod large;
 mod level;
 mod lost;
+mod members;
 pub(crate) mod origin;
 mod patience;
 mod possession;

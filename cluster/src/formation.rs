@@ -85,7 +85,9 @@ pub enum StartError {
         servers: String,
     },
     /// The cluster has begun without this place.
-    #[error("the cluster exists and has no node {place}; check --id and --peers")]
+    #[error(
+        "the cluster exists and has no node {place}; check --id and --peers, or run `jam cluster add {place}` first"
+    )]
     NotInCluster {
         /// The `--id` of this node.
         place: u64,

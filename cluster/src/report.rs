@@ -2,12 +2,14 @@
 
 mod figures;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::level::FeatureLevel;
+use jam_proto::shard::Shard;
 use jam_proto::wire::v1::{DiskReport, NodeReport};
 use jam_world::{Disk, World};
 use tokio::sync::Mutex;
@@ -49,9 +51,10 @@ impl Reporter {
     /// The state of this node now. It asks no other node.
     pub async fn report(&self) -> NodeReport {
         let disk = self.disk().await;
+        let (applied, shard) = self.group.read_at(|index, shard| (index, shard.clone()));
+        let (epoch, songs_lost) = (shard.epoch().epoch, shard.lost().count());
+        let songs_missing = self.songs_missing(shard).await;
         let (status, log) = (self.group.status(), self.group.log_extent());
-        let (epoch, songs_lost) =
-            self.group.read(|shard| (shard.epoch().epoch, shard.lost().count()));
         let has_time = epoch > 0 && self.clock.epoch() == epoch;
         NodeReport {
             id: status.id,
@@ -63,21 +66,32 @@ impl Reporter {
             term: status.term,
             hears_leader: self.group.contact().is_live(),
             has_caught_up: self.group.has_caught_up(),
-            committed: status.committed,
-            applied: status.applied,
+            committed: status.committed.max(applied),
+            applied,
             last_term: log.last_term,
             last_index: log.last_index,
             log_entries: log.entries,
             snapshot_index: status.snapshot,
             snapshot_bytes: log.snapshot_bytes,
             disk,
-            songs_missing: self.blobs.missing().len() as u64,
+            songs_missing,
             songs_lost: songs_lost as u64,
             clock_error_ns: Some(self.clock.error_bound_ns())
                 .filter(|bound| has_time && *bound < i64::MAX),
             certificate_expires_secs: self.certificates.first_end_secs(),
             round_trip_ns: None,
         }
+    }
+
+    /// How many files a state needs that are not here. It looks at each, since a node is removed on this word.
+    async fn songs_missing(&self, shard: Shard) -> u64 {
+        let blobs = self.blobs.clone();
+        let count = move || {
+            let missing = shard.needed().filter(|hash| !blobs.holds_every([hash]));
+            missing.collect::<BTreeSet<_>>().len() as u64
+        };
+        // Only a process that is ending can't count.
+        self.world.blocking(count).await.unwrap_or(u64::MAX)
     }
 
     async fn disk(&self) -> Option<DiskReport> {

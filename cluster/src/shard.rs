@@ -235,6 +235,11 @@ impl Group {
         purged.map_err(|fatal| self.inner.leading.stopped(&fatal))
     }
 
+    /// Takes the members whose places the log has vacated out of the membership. Leader only.
+    pub async fn finish_removals(&self) -> Result<(), Status> {
+        self.inner.handle.finish_removals().await
+    }
+
     /// Returns when Raft has stopped by itself, with the reason as a sentence: its disk failed, the log was written by a
     /// newer build, this node must not go on, or a bug.
     pub async fn failed(&self) -> String {

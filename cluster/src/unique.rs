@@ -101,6 +101,10 @@ impl Unique {
             report.set_claim(claim);
         } else {
             report.holder = handle.voter_at(asks.place).unwrap_or(0);
+            // By its id: a member that lags does not know the folder of a new node either.
+            let is_superseded =
+                asks.node != 0 && handle.state.read().shard.is_superseded(asks.node);
+            report.is_removed = report.holder == 0 && is_superseded;
         }
         reply.folder = Some(report);
     }
@@ -209,6 +213,7 @@ impl Asker {
         let stays_over = unique.lock().evidence.stays_over();
         HelloRequest {
             place: self.own.place,
+            node: self.own.node.unwrap_or(0),
             incarnation: self.own.incarnation.0.to_vec().into(),
             process: Some(wire::Process {
                 id: unique.process.0.to_vec().into(),
@@ -233,6 +238,7 @@ impl Asker {
         }
         let Some(report) = &reply.folder else { return false };
         state.evidence.held_by(report.holder);
+        state.evidence.removed(report.is_removed);
         let Some(other) = Id::from_wire(&report.other) else { return false };
         let word = match report.claim() {
             Claim::Unsettled => Word::Unsettled(other),

@@ -41,8 +41,10 @@ impl FeatureLevel {
     pub const PEOPLE: Self = Self(6);
     /// Rooms have members, settings, votes and notes, and they end. People have quotas.
     pub const RULES: Self = Self(7);
+    /// Nodes can be added to a cluster, and removed from it.
+    pub const MEMBERS: Self = Self(8);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(7);
+    pub const CURRENT: Self = Self(8);
 }
 
 impl fmt::Display for FeatureLevel {
@@ -68,6 +70,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::TimeMark(_) | Op::MarkLost(_) => FeatureLevel::GUARDED,
         Op::People(_) => FeatureLevel::PEOPLE,
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
+        Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
         Op::Command(command) => needed_by(command),
         Op::RegisterTrack(register) if has_album_artist(register) => FeatureLevel::NAMED,

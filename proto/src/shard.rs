@@ -40,6 +40,7 @@ use crate::wire::log::v1 as log;
 use crate::wire::v1::Track;
 use lifetimes::Lifetimes;
 use log::log_entry::Op;
+pub use nodes::VACANT;
 use quotas::Holdings;
 pub use sessions::Evicted;
 use sessions::Sessions;
@@ -71,7 +72,7 @@ pub struct Shard {
     uses: Uses,
     /// Committed tracks whose bytes no member has any more.
     lost: OrdSet<TrackId>,
-    /// By place: the node that has it now.
+    /// By place: the node that has it now, or [`VACANT`].
     replacements: BTreeMap<u64, u64>,
     /// Above all ids given to replacements; 0: none was given.
     next_node: u64,
@@ -113,7 +114,7 @@ pub enum Outcome {
     Lost,
     /// The clock epoch is in force.
     Epoch,
-    /// The node id that takes the place.
+    /// The node id that has the place, or [`VACANT`].
     Node(u64),
     /// The feature level in force.
     Level(FeatureLevel),
@@ -146,6 +147,8 @@ impl Shard {
             Some(Op::ClockEpoch(epoch)) => self.begin_epoch(epoch, term, times),
             Some(Op::PauseUnheard(pause)) => self.pause_unheard(pause, times),
             Some(Op::ReplaceNode(replace)) => self.replace_node(replace).map(Applied::only),
+            Some(Op::AddNode(add)) => self.add_node(add).map(Applied::only),
+            Some(Op::RemoveNode(remove)) => Ok(Applied::only(self.remove_node(remove))),
             Some(Op::MarkLost(mark)) => self.mark_lost(mark, times),
             Some(Op::People(change)) => self.change_people(change, times),
             Some(Op::MarkHeard(mark)) => self.mark_heard(mark, times),

@@ -3,6 +3,7 @@
 mod backup;
 mod check;
 mod download;
+mod members;
 mod recover;
 mod status;
 mod survey;
@@ -34,6 +35,10 @@ pub(super) async fn run(
             transfer(&mut cluster.await?, to.unwrap_or(0), output).await
         }
         ClusterVerb::Replace { node } => replace(&mut cluster.await?, node, output).await,
+        ClusterVerb::Add { node } => members::add(&mut cluster.await?, node, output).await,
+        ClusterVerb::Remove { node, force } => {
+            members::remove(&mut cluster.await?, wire::RemoveRequest { node, force }, output).await
+        }
         ClusterVerb::Raise { force } => raise(&mut cluster.await?, force, output).await,
         ClusterVerb::Songs { lost } => songs(&mut cluster.await?, lost, output).await,
         ClusterVerb::Snapshot => snapshot(&mut cluster.await?, output).await,
@@ -52,7 +57,9 @@ async fn transfer(cluster: &mut ClusterConnection, to: u64, output: Output) -> R
             door.cluster().transfer(wire::TransferRequest { to }).await
         })
         .await?;
-    output.show(|| json!({"leader": reply.leader}), || format!("node {} leads", reply.leader));
+    let place = survey::Survey::of_status(cluster.status()).place_of(reply.leader);
+    output
+        .show(|| json!({"leader": reply.leader, "place": place}), || format!("node {place} leads"));
     Ok(())
 }
 

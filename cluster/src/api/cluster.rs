@@ -4,16 +4,17 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_proto::shard::Outcome;
+use jam_proto::shard::{Outcome, VACANT};
 use jam_proto::wire::log::v1::ReplaceNode;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{
-    BackupSongsRequest, BackupStateRequest, ClusterStatusReply, ClusterStatusRequest, InspectReply,
-    InspectRequest, LostSongsReply, LostSongsRequest, NoteBackupReply, NoteBackupRequest,
-    RaiseLevelReply, RaiseLevelRequest, ReplaceReply, ReplaceRequest, SnapshotReply,
-    SnapshotRequest, TransferReply, TransferRequest,
+    AddReply, AddRequest, BackupSongsRequest, BackupStateRequest, ClusterStatusReply,
+    ClusterStatusRequest, InspectReply, InspectRequest, LostSongsReply, LostSongsRequest,
+    NoteBackupReply, NoteBackupRequest, RaiseLevelReply, RaiseLevelRequest, RemoveReply,
+    RemoveRequest, ReplaceReply, ReplaceRequest, SnapshotReply, SnapshotRequest, TransferReply,
+    TransferRequest,
 };
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
@@ -122,6 +123,11 @@ impl Cluster for ClusterService {
         // The leader refuses it if a node of this place is up.
         let op = Op::ReplaceNode(ReplaceNode { node: place, holder: holder.id });
         match self.forwarder.propose(op, REPLACE_TIMEOUT).await? {
+            Outcome::Node(VACANT) => {
+                let message =
+                    format!("node {place} was removed; `jam cluster add {place}` adds it anew");
+                Err(ApiError::NodeUnknown(message).into())
+            }
             Outcome::Node(replacement) => {
                 let request = request::current().map(display);
                 tracing::info!(request, place, replacement, "a place was given to a new node");
@@ -133,6 +139,23 @@ impl Cluster for ClusterService {
             }
             other => Err(ApiError::strange(&other).into()),
         }
+    }
+
+    async fn add(&self, request: Request<AddRequest>) -> Result<Response<AddReply>, Status> {
+        Ok(Response::new(match is_forwarded(&request) {
+            true => self.add_here(request.into_inner()).await?,
+            false => self.add_at_leader(request.into_inner()).await?,
+        }))
+    }
+
+    async fn remove(
+        &self,
+        request: Request<RemoveRequest>,
+    ) -> Result<Response<RemoveReply>, Status> {
+        Ok(Response::new(match is_forwarded(&request) {
+            true => self.remove_here(request.into_inner()).await?,
+            false => self.remove_at_leader(request.into_inner()).await?,
+        }))
     }
 
     async fn raise_level(
@@ -197,8 +220,8 @@ impl ClusterService {
         if status.leader != Some(status.id) {
             return Err(ApiError::NotLeader);
         }
-        if to == status.id {
-            return Ok(to);
+        if to == status.id || to == self.group.place() {
+            return Ok(status.id);
         }
         let wait = self.moves.wait(Instant::now());
         if !wait.is_zero() {
@@ -210,7 +233,7 @@ impl ClusterService {
         }
         let voters = status.members.iter().filter(|member| member.voter && member.id != status.id);
         let mut targets: Vec<&Member> =
-            voters.filter(|member| to == 0 || member.id == to).collect();
+            voters.filter(|member| [0, member.id, member.place].contains(&to)).collect();
         // The most up-to-date one first; of equals the lowest id.
         targets.sort_by_key(|member| (Reverse((member.alive, member.matched)), member.id));
         for target in &targets {
@@ -227,11 +250,11 @@ impl ClusterService {
             )),
             (0, false) => ApiError::NodeSilent(format!(
                 "no other voter answers, so node {} leads on; start one of them first",
-                status.id
+                self.group.place()
             )),
             (to, false) => ApiError::NodeSilent(format!(
                 "node {to} does not answer, so node {} leads on; start node {to} first, or name another node",
-                status.id
+                self.group.place()
             )),
         })
     }

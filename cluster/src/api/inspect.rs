@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::shard::VACANT;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::{InspectReply, InspectRequest, NodeReport};
 use tokio::time::{Instant, timeout};
@@ -20,7 +21,7 @@ impl ClusterService {
     /// This node's own report, for another node.
     pub(super) async fn inspect_here(&self) -> InspectReply {
         let reports = vec![self.reporter.report().await];
-        InspectReply { status: Some(self.own_status()), reports, refusing: Vec::new() }
+        InspectReply { status: Some(self.own_status()), reports, ..InspectReply::default() }
     }
 
     /// The reports of all members that answer.
@@ -28,7 +29,11 @@ impl ClusterService {
         let members = self.group.status().members;
         let reports = join_all(members.iter().map(|member| self.report_of(member)));
         let (status, reports) = tokio::join!(self.merged_status(), reports);
-        let mut reply = InspectReply { status: Some(status), ..InspectReply::default() };
+        let waits = |node| node != VACANT && members.iter().all(|member| member.id != node);
+        let waiting = self.group.read(|shard| {
+            shard.replacements().filter(|(_, node)| waits(*node)).map(|(place, _)| place).collect()
+        });
+        let mut reply = InspectReply { status: Some(status), waiting, ..InspectReply::default() };
         for (member, report) in members.iter().zip(reports) {
             match report {
                 Ok(report) => reply.reports.extend(report),

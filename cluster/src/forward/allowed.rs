@@ -47,6 +47,8 @@ fn leaders_own(op: &Op) -> Option<&'static str> {
         Op::MarkLost(_) => Some("MarkLost"),
         Op::MarkHeard(_) => Some("MarkHeard"),
         Op::ExpireRoom(_) => Some("ExpireRoom"),
+        Op::AddNode(_) => Some("AddNode"),
+        Op::RemoveNode(_) => Some("RemoveNode"),
     }
 }
 
@@ -145,6 +147,8 @@ mod tests {
             (Op::PauseUnheard(PauseUnheard::default()), "PauseUnheard"),
             (Op::MarkHeard(Default::default()), "MarkHeard"),
             (Op::ExpireRoom(Default::default()), "ExpireRoom"),
+            (Op::AddNode(Default::default()), "AddNode"),
+            (Op::RemoveNode(Default::default()), "RemoveNode"),
             (Op::RaiseLevel(RaiseLevel { level: 1 }), "RaiseLevel"),
             (Op::TimeMark(TimeMark {}), "TimeMark"),
             (Op::MarkLost(MarkLost::default()), "MarkLost"),

@@ -69,7 +69,7 @@ impl Handle {
             }
             None if self.state.read().shard.is_superseded(from) => {
                 Err(Status::failed_precondition(format!(
-                    "node {from} was replaced and is out of the cluster; stop it"
+                    "node {from} was replaced or removed, and is out of the cluster; stop it"
                 )))
             }
             Some(_) | None => Ok(()),

@@ -273,7 +273,7 @@ impl Handle {
         self.change(ChangeMembers::AddNodes(BTreeMap::from([(request.node, node)]))).await
     }
 
-    /// The new node votes from here on, and the one that it replaces does not.
+    /// The new node votes from here on, and the one that it replaces, if any, does not.
     async fn swap_vote(
         self: &Arc<Self>,
         request: &JoinRequest,
@@ -284,13 +284,16 @@ impl Handle {
         let others: BTreeSet<u64> = others.collect();
         let mut voters: BTreeSet<u64> =
             membership.voter_ids().filter(|id| others.contains(id)).collect();
-        voters.insert(request.node);
-        self.change(ChangeMembers::ReplaceAllVoters(voters)).await?;
-        tracing::info!(
-            node = request.node,
-            place = request.place,
-            "a new node votes in the place of a lost one"
-        );
+        // A node that replaces none leaves the others as they are: another one may get its vote at the same time.
+        let change = match voters.len() == membership.voter_ids().count() {
+            true => ChangeMembers::AddVoterIds(BTreeSet::from([request.node])),
+            false => {
+                voters.insert(request.node);
+                ChangeMembers::ReplaceAllVoters(voters)
+            }
+        };
+        self.change(change).await?;
+        tracing::info!(node = request.node, place = request.place, "a new node votes");
         Ok(())
     }
 

@@ -1,15 +1,17 @@
-//! Finishes a change of the members that an earlier leader began.
+//! Finishes a change of the members that an earlier leader began, and takes out those whose places the log has vacated.
 //!
 //! A change takes two entries: a joint membership, of the old voters and the new ones, and then the new ones alone. A leader
 //! that is lost in between leaves the joint membership, in which the old voters still count: with one of them gone for good,
 //! the cluster stands one more loss less. Nobody asks for the change again, since the new node votes already.
 
 use std::collections::BTreeSet;
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use jam_proto::shard::VACANT;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
+use tonic::Status;
 
 use super::handle::Handle;
 use super::types::LogId;
@@ -18,6 +20,22 @@ use super::types::LogId;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Handle {
+    /// Takes the members at vacant places out of the membership. Only the leader can.
+    pub async fn finish_removals(self: &Arc<Self>) -> Result<(), Status> {
+        let membership = self.raft.metrics().borrow_watched().membership_config.clone();
+        let is_vacant = |place| self.state.read().shard.replacement(place) == Some(VACANT);
+        let leaving = membership.nodes().filter(|(_, node)| is_vacant(node.place));
+        let (voters, learners): (BTreeSet<u64>, BTreeSet<u64>) =
+            leaving.map(|(id, _)| *id).partition(|id| membership.voter_ids().any(|it| it == *id));
+        if !learners.is_empty() {
+            self.change(ChangeMembers::RemoveNodes(learners)).await?;
+        }
+        if !voters.is_empty() {
+            self.change(ChangeMembers::RemoveVoters(voters)).await?;
+        }
+        Ok(())
+    }
+
     /// The new voters of a joint membership that is committed, and the log id of its entry. Nothing while another node leads.
     fn unfinished(&self) -> Option<(LogId, BTreeSet<u64>)> {
         let metrics = self.raft.metrics();
@@ -47,6 +65,10 @@ pub async fn finish_changes(handle: Weak<Handle>) {
                 Ok(()) => {}
                 Err(status) => tracing::warn!(reason = status.message(), "it is not finished yet"),
             }
+        }
+        let leads = handle.raft.metrics().borrow_watched().state.is_leader();
+        if leads && let Err(status) = handle.finish_removals().await {
+            tracing::info!(reason = status.message(), "a removed node is still a member");
         }
         seen = entry;
         drop(handle);

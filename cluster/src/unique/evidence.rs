@@ -19,6 +19,15 @@ pub enum Unfit {
         /// Who has it.
         by: u64,
     },
+    /// An operator has taken it out of the cluster.
+    #[error(
+        "node {place} was removed from its cluster. Its data folder must never be used again: move it away. To bring the node \
+         back, run `jam --servers … cluster add {place}` and start jamd with an empty folder"
+    )]
+    Removed {
+        /// Its place.
+        place: u64,
+    },
     /// Another process of the same data folder runs.
     #[error(
         "another process, which began earlier, runs as node {node}{}: this data folder or that one is a copy of the other. \
@@ -42,6 +51,8 @@ fn where_it_is(address: &Option<String>) -> String {
 pub struct Evidence {
     /// The latest node that votes in its place, by members that know this one's folder no more.
     holder: u64,
+    /// A member said that the log has taken its place away, and that it is no member any more. That is for good.
+    is_removed: bool,
     /// Other processes of the same folder, the last ones that anything was said of.
     others: Vec<Said>,
 }
@@ -58,6 +69,11 @@ impl Evidence {
     /// A member says that `node` votes in this one's place, and that this one's folder is no member's any more.
     pub fn held_by(&mut self, node: u64) {
         self.holder = self.holder.max(node);
+    }
+
+    /// A member says whether this node was removed.
+    pub fn removed(&mut self, is_removed: bool) {
+        self.is_removed |= is_removed;
     }
 
     /// A member says this of another process.
@@ -101,6 +117,9 @@ impl Evidence {
     pub fn conclude(&self, own: Id, node: u64, place: u64) -> Option<Unfit> {
         if self.holder > node {
             return Some(Unfit::Replaced { node, place, by: self.holder });
+        }
+        if self.is_removed {
+            return Some(Unfit::Removed { place });
         }
         let must_end = |said: &&Said| said.ends && (!said.stays || own > said.other);
         let said = self.others.iter().find(must_end)?;

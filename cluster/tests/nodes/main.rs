@@ -16,6 +16,7 @@ mod limits;
 mod listening;
 mod logging;
 mod media_types;
+mod members;
 mod moving;
 mod operators;
 mod people;

@@ -5,6 +5,9 @@ use crate::convert::Malformed;
 use crate::limits;
 use crate::wire::log::v1 as log;
 
+/// Stands for the holder of a place whose node was removed. No node has this id.
+pub const VACANT: u64 = 0;
+
 impl Shard {
     /// Gives a place to a node id that was never used, if its latest holder is the one that the request names. Otherwise
     /// that one was replaced before, and the answer is the latest holder: the same request again changes nothing.
@@ -21,20 +24,50 @@ impl Shard {
         if holds != holder {
             return Ok(Outcome::Node(holds));
         }
+        Ok(self.give_place(place, holder))
+    }
+
+    /// Gives a place to a new node id, unless it has one. The leader has seen to it that no first member has the place.
+    pub(super) fn add_node(&mut self, add: &log::AddNode) -> Result<Outcome, Malformed> {
+        if !(1..=limits::PLACE_MAX).contains(&add.place) {
+            return Err(Malformed::Missing("the place"));
+        }
+        Ok(match self.replacement(add.place) {
+            None | Some(VACANT) => self.give_place(add.place, VACANT),
+            Some(waiting) => Outcome::Node(waiting),
+        })
+    }
+
+    /// Vacates a place. Of two removals that each count on the node that the other one removes, only the first one holds.
+    pub(super) fn remove_node(&mut self, remove: &log::RemoveNode) -> Outcome {
+        let holds = self.replacement(remove.place).unwrap_or(remove.place);
+        if holds != remove.holder || remove.staying.iter().any(|node| self.is_superseded(*node)) {
+            return Outcome::Node(holds);
+        }
+        self.replacements.insert(remove.place, VACANT);
+        Outcome::Node(VACANT)
+    }
+
+    fn give_place(&mut self, place: u64, holder: u64) -> Outcome {
         let known = [limits::PLACE_MAX, place, holder];
         let node =
             known.into_iter().fold(self.next_node, |next, id| next.max(id.saturating_add(1)));
         self.next_node = node.saturating_add(1);
         self.replacements.insert(place, node);
-        Ok(Outcome::Node(node))
+        Outcome::Node(node)
     }
 
-    /// Which node holds a place (the `--id` of its jamd), if it is not the node of that number.
+    /// The places that were given to a later node or vacated, each with its holder.
+    pub fn replacements(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.replacements.iter().map(|(place, node)| (*place, *node))
+    }
+
+    /// Which node holds a place (the `--id` of its jamd), if it is not the node of that number. It may be [`VACANT`].
     pub fn replacement(&self, place: u64) -> Option<u64> {
         self.replacements.get(&place).copied()
     }
 
-    /// Whether the log gave the place of this node to a later node. A node that is superseded and not in the membership is
+    /// Whether the log gave the place of this node to a later node, or vacated it. A node that is superseded and not in the membership is
     /// out of the cluster for good: node ids are given once.
     pub fn is_superseded(&self, node: u64) -> bool {
         if node <= limits::PLACE_MAX {
@@ -50,6 +83,36 @@ mod tests {
     use crate::shard::Outcome;
     use crate::wire::log::v1 as log;
     use log::log_entry::Op;
+
+    #[test]
+    fn places_are_added_and_vacated_once_and_never_all_of_them() {
+        let mut shard = Shard::default();
+        let level = crate::level::FeatureLevel::MEMBERS.0;
+        let mut apply = |op| {
+            shard.apply(1, &log::LogEntry { op: Some(op), level, ..Default::default() }).outcome
+        };
+        let add = |place| Op::AddNode(log::AddNode { place });
+        let remove = |place, holder, stays| {
+            Op::RemoveNode(log::RemoveNode { place, holder, staying: vec![stays] })
+        };
+        assert_eq!(apply(add(2)), Outcome::Nothing, "not below its level");
+        apply(Op::RaiseLevel(log::RaiseLevel { level }));
+        for (op, holder) in [
+            (add(2), 100),
+            (add(2), 100),
+            (remove(2, 100, 1), VACANT),
+            // Another operator, at the same time.
+            (remove(1, 1, 100), 1),
+            (add(2), 101),
+            // The first request again.
+            (remove(2, 100, 1), 101),
+            (remove(1, 1, 101), VACANT),
+        ] {
+            assert_eq!(apply(op.clone()), Outcome::Node(holder), "{op:?}");
+        }
+        assert_eq!([1, 100, 101].map(|node| shard.is_superseded(node)), [true, true, false]);
+        assert_eq!(Shard::from_wire(&shard.to_wire()).expect("its own snapshot"), shard);
+    }
 
     #[test]
     fn only_the_latest_node_of_a_place_is_not_superseded() {

@@ -28,9 +28,26 @@ pub enum ClusterVerb {
     /// Make another node the leader
     #[command(after_help = "Examples:\n  jam cluster transfer\n  jam cluster transfer 2")]
     Transfer {
-        /// The new leader [default: the most up-to-date one]
+        /// The --id of the new leader [default: the most up-to-date one]
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         to: Option<u64>,
+    },
+    /// Add a node; it joins when it starts with an empty folder, and votes once it has the log and all songs
+    #[command(after_help = "Example:\n  jam cluster add 4")]
+    Add {
+        /// The --id of the new node
+        #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+        node: u64,
+    },
+    /// Remove a node for good, if a majority of the others answers and has all songs
+    #[command(after_help = "Example:\n  jam cluster remove 4")]
+    Remove {
+        /// The --id of the node
+        #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+        node: u64,
+        /// Remove it even if the others lack songs; those that only this node has are lost
+        #[arg(long)]
+        force: bool,
     },
     /// Replace a node whose disk was lost; it comes back under a new node id
     #[command(after_help = "Example:\n  jam cluster replace 3")]

@@ -40,6 +40,7 @@ enum Kind {
     SongsMissing,
     NodeBehind,
     NodeLearns,
+    PlaceWaits,
     DiskLow,
     CertificateExpires,
     ClockOff,
@@ -114,6 +115,11 @@ fn judge(survey: &Survey) -> Vec<Finding> {
             judge_storage(report, &mut found);
             judge_time(survey, report, &mut found);
         }
+    }
+    for place in &survey.waiting {
+        found.node = Some(*place);
+        let advice = format!("Start jamd --id {place} with an empty data folder.");
+        found.add(Kind::PlaceWaits, "was added or replaced, and has not started yet.", advice);
     }
     found.all.sort_by_key(|finding| (finding.kind, finding.node));
     found.all
@@ -284,91 +290,4 @@ fn judge_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
 }
 
 #[cfg(test)]
-mod tests {
-    use jam_proto::wire::v1::{ClusterStatusReply, DiskReport, NodeStatus};
-
-    use super::*;
-
-    /// Three nodes that are well. Node 1 leads and was asked.
-    fn well() -> Survey {
-        let node = |id| NodeStatus { id, place: id, alive: true, ..NodeStatus::default() };
-        let report = |id| NodeReport {
-            id,
-            hears_leader: true,
-            has_caught_up: true,
-            clock_error_ns: Some(0),
-            disk: Some(DiskReport {
-                free_bytes: DISK_LOW_BYTES,
-                last_backup_unix: Some(0),
-                ..DiskReport::default()
-            }),
-            ..NodeReport::default()
-        };
-        let nodes = (1..=3).map(node).collect();
-        let status = ClusterStatusReply { leader: 1, answered_by: 1, nodes, ..Default::default() };
-        Survey { status, reports: (1..=3).map(report).collect(), refusing: Vec::new() }
-    }
-
-    fn found(change: impl FnOnce(&mut Survey)) -> Vec<(Kind, Option<u64>)> {
-        let mut survey = well();
-        change(&mut survey);
-        judge(&survey).into_iter().map(|finding| (finding.kind, finding.node)).collect()
-    }
-
-    fn stop(survey: &mut Survey, id: u64) {
-        survey.reports.retain(|report| report.id != id);
-        survey.status.nodes[id as usize - 1].alive = false;
-    }
-
-    #[test]
-    fn each_trouble_of_a_node_is_found_and_nothing_else() {
-        assert_eq!(found(|_| ()), []);
-        let later =
-            |survey: &mut Survey| survey.reports.iter_mut().for_each(|it| it.now_unix = 1 << 20);
-        assert_eq!(found(later), [(Kind::BackupOld, None)]);
-        type Trouble = fn(&mut NodeReport);
-        let troubles: [(Kind, Trouble); 10] = [
-            (Kind::NodeCutOff, |node| node.hears_leader = false),
-            (Kind::NodeBehind, |node| node.has_caught_up = false),
-            (Kind::DiskSilent, |node| node.disk = None),
-            (Kind::DiskLow, |node| node.disk = Some(DiskReport::default())),
-            (Kind::DiskFull, |node| node.disk.get_or_insert_default().is_full = true),
-            (Kind::SongsMissing, |node| node.songs_missing = 1),
-            (Kind::CertificateExpired, |node| node.certificate_expires_secs = Some(-5)),
-            (Kind::CertificateExpires, |node| node.certificate_expires_secs = Some(5)),
-            (Kind::ClockOff, |node| node.clock_error_ns = None),
-            (Kind::WallClockOff, |node| node.now_unix = 61),
-        ];
-        for (kind, trouble) in troubles {
-            assert_eq!(found(|survey| trouble(&mut survey.reports[1])), [(kind, Some(2))]);
-        }
-    }
-
-    #[test]
-    fn the_lost_quorum_comes_first_and_explains_who_hears_no_leader() {
-        let found = found(|survey| {
-            survey.status.leader = 0;
-            survey.reports[0].hears_leader = false;
-            survey.reports[0].songs_missing = 2;
-            stop(survey, 2);
-            stop(survey, 3);
-            survey.refusing = vec![3];
-        });
-        let in_order = [
-            (Kind::NoQuorum, None),
-            (Kind::NodeRefuses, Some(3)),
-            (Kind::NodeDown, Some(2)),
-            (Kind::SongsMissing, Some(1)),
-        ];
-        assert_eq!(found, in_order);
-    }
-
-    #[test]
-    fn a_replaced_node_keeps_its_name() {
-        let found = found(|survey| {
-            stop(survey, 3);
-            survey.status.nodes[2].id = 100;
-        });
-        assert_eq!(found, [(Kind::NodeDown, Some(3))]);
-    }
-}
+mod tests;

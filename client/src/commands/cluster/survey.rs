@@ -15,6 +15,8 @@ pub(super) struct Survey {
     pub reports: Vec<NodeReport>,
     /// The ids of members that run, and refuse the calls of the node that was asked.
     pub refusing: Vec<u64>,
+    /// Places that wait for a new node to start.
+    pub waiting: Vec<u64>,
 }
 
 /// One member.
@@ -34,14 +36,14 @@ impl Survey {
         let asked = cluster.ask("the state of the nodes", async |door, _| {
             door.cluster().inspect(InspectRequest {}).await
         });
-        let InspectReply { status, reports, refusing } = asked.await?;
+        let InspectReply { status, reports, refusing, waiting } = asked.await?;
         let status = status.ok_or_else(|| malformed("reports without a status"))?;
         if status.nodes.is_empty() {
             let message =
                 "the node has not heard from its cluster yet; try again, or ask another one";
             return Err(Failure::refused(ErrorCode::NoLeader, message));
         }
-        Ok(Self { status, reports, refusing })
+        Ok(Self { status, reports, refusing, waiting })
     }
 
     /// What every listener may know: the members, without their reports.

@@ -76,6 +76,17 @@ impl Cluster for FakeNode {
         Ok(Response::new(wire::ReplaceReply { replacement: 4, state: "catching up".into() }))
     }
 
+    async fn add(&self, _: Request<wire::AddRequest>) -> Result<Response<wire::AddReply>, Status> {
+        Err(older())
+    }
+
+    async fn remove(
+        &self,
+        _: Request<wire::RemoveRequest>,
+    ) -> Result<Response<wire::RemoveReply>, Status> {
+        Err(older())
+    }
+
     async fn raise_level(
         &self,
         _: Request<wire::RaiseLevelRequest>,

@@ -1,0 +1,59 @@
+//! `jam cluster add` and `jam cluster remove`. Both may be asked for again when an answer is lost.
+
+use jam_proto::wire::v1::{AddRequest, RemoveRequest};
+use serde_json::json;
+
+use crate::connection::ClusterConnection;
+use crate::error::Failure;
+use crate::output::Output;
+use crate::text::count;
+
+pub(super) async fn add(
+    cluster: &mut ClusterConnection,
+    node: u64,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut maybe_applied = false;
+    let asked = cluster.edit("the new node", &mut maybe_applied, async |door, _| {
+        door.cluster().add(AddRequest { node }).await
+    });
+    let id = asked.await?.id;
+    output.show(
+        || json!({"node": node, "id": id}),
+        || {
+            format!(
+                "the cluster waits for node {node}: start jamd --id {node} with an empty data folder, and with all nodes in \
+                 --peers. It votes once it has the log and all songs"
+            )
+        },
+    );
+    Ok(())
+}
+
+pub(super) async fn remove(
+    cluster: &mut ClusterConnection,
+    request: RemoveRequest,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut maybe_applied = false;
+    let asked = cluster.edit("the removal", &mut maybe_applied, async |door, _| {
+        door.cluster().remove(request).await
+    });
+    let (node, reply) = (request.node, asked.await?);
+    let mut said = format!(
+        "node {node} is removed, and ends by itself; the cluster has {}",
+        count(reply.voters.len(), "voter")
+    );
+    if reply.voters.len() % 2 == 0 {
+        said += ". An even number stands no more failures than one less";
+    }
+    if reply.lacking > 0 {
+        let files = count(reply.lacking as usize, "file");
+        said += &format!(
+            ". A node that stays lacks {files} of songs; `jam cluster songs` lists what is lost"
+        );
+    }
+    output
+        .show(|| json!({"node": node, "voters": reply.voters, "lacking": reply.lacking}), || said);
+    Ok(())
+}

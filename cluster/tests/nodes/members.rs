@@ -1,0 +1,146 @@
+//! Clusters that grow and shrink while they work.
+
+use serde_json::Value;
+
+use crate::cluster::{Cluster, wait};
+use crate::jam::Jam;
+
+const SONG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/tunes/slow-tide.opus");
+
+/// Waits until the members are just these, and all of them vote.
+async fn expect_voters(jam: &Jam, places: &[usize]) {
+    wait(&format!("the voters {places:?}"), async || {
+        let members = jam.lines(&["cluster", "members"]);
+        let place = |it: &Value| it["place"].as_u64().filter(|_| it["role"] != "learner");
+        let mut found: Vec<u64> = members.iter().map(place).collect::<Option<_>>()?;
+        found.sort_unstable();
+        found.iter().map(|place| *place as usize).eq(places.iter().copied()).then_some(())
+    })
+    .await;
+}
+
+/// The `--id` of the node that leads.
+async fn leader(jam: &Jam) -> usize {
+    wait("a leader", async || {
+        let members = jam.lines(&["cluster", "members"]);
+        members.iter().find(|member| member["role"] == "leader")?["place"].as_u64()
+    })
+    .await as usize
+}
+
+async fn expect_end(cluster: &Cluster, node: usize) {
+    let last_words = format!("jamd: node {node} was removed");
+    wait(&last_words, async || cluster.log(node).contains(&last_words).then_some(())).await;
+}
+
+/// Starts the first nodes of five, as a cluster of their own that knows how to change.
+async fn first_of_five(count: usize) -> Cluster {
+    let mut cluster = Cluster::of_nodes(5, &["--renditions=none"]);
+    let peers: Vec<String> =
+        (1..=count).map(|it| format!("{it}={}", cluster.address(it))).collect();
+    for node in 1..=count {
+        cluster.set_flags(node, &[&format!("--peers={}", peers.join(","))]);
+        cluster.run(node);
+    }
+    wait("the level", async || (cluster.status(1).await.ok()?.level > 0).then_some(())).await;
+    cluster
+}
+
+#[tokio::test]
+async fn one_node_becomes_five_and_another_one_is_left_with_everything() {
+    let mut cluster = first_of_five(1).await;
+    let jam = Jam::at(&cluster, &[1, 2, 3, 4, 5]);
+    jam.done(&["create", "Friday"]).await;
+    let track = jam.done(&["add", SONG]).await["track"].clone();
+    assert_eq!(jam.refusal(&["cluster", "add", "1"]).0, "invalid");
+    assert_eq!(jam.refusal(&["cluster", "remove", "1"]).0, "invalid");
+    assert_eq!(jam.refusal(&["cluster", "remove", "2"]).0, "node_unknown");
+    for pair in [[2, 3], [4, 5]] {
+        for node in pair {
+            let added = jam.done(&["cluster", "add", &node.to_string()]).await;
+            assert_eq!(jam.done(&["cluster", "add", &node.to_string()]).await, added);
+        }
+        pair.into_iter().for_each(|node| cluster.run(node));
+        expect_voters(&jam, &Vec::from_iter(1..=pair[1])).await;
+    }
+    assert_eq!(jam.done(&["cluster", "transfer", "4"]).await["place"], leader(&jam).await);
+
+    // Each time the one that leads, but for the founder, which goes first.
+    let mut left = vec![1, 2, 3, 4, 5];
+    while left.len() > 1 {
+        let node = if left.len() == 5 { 1 } else { leader(&jam).await };
+        jam.done(&["cluster", "remove", &node.to_string()]).await;
+        left.retain(|other| *other != node);
+        cluster.kill(node);
+        expect_voters(&jam, &left).await;
+        jam.done(&["rename", &format!("{} left", left.len())]).await;
+    }
+    let name = track.as_str().expect("an id");
+    assert!(cluster.data(left[0]).join("songs").join(&name[..2]).join(name).exists());
+    assert_eq!(jam.done(&["status"]).await["track"], track);
+}
+
+#[tokio::test]
+async fn a_removed_node_ends_and_comes_back_only_when_it_is_added() {
+    let mut cluster = first_of_five(3).await;
+    let jam = Jam::at(&cluster, &[1, 2]);
+    jam.all_ready().await;
+    cluster.kill(3);
+    assert_eq!(jam.refusal(&["cluster", "remove", "2", "--force"]).0, "node_silent");
+    assert_eq!(jam.done(&["cluster", "remove", "3"]).await["voters"], serde_json::json!([1, 2]));
+    jam.done(&["cluster", "remove", "3"]).await;
+    cluster.run(3);
+    expect_end(&cluster, 3).await;
+
+    cluster.kill(3);
+    std::fs::remove_dir_all(cluster.data(3)).expect("it is removed");
+    jam.done(&["cluster", "add", "3"]).await;
+    let waits = jam.lines(&["cluster", "check"]);
+    assert!(waits.iter().any(|it| it["kind"] == "place_waits" && it["node"] == 3), "{waits:?}");
+    cluster.run(3);
+    expect_voters(&jam, &[1, 2, 3]).await;
+    jam.all_ready().await;
+
+    // While it runs.
+    jam.done(&["cluster", "remove", "1"]).await;
+    expect_end(&cluster, 1).await;
+    expect_voters(&jam, &[2, 3]).await;
+}
+
+#[tokio::test]
+async fn a_node_that_may_have_the_only_copy_of_a_song_stays_unless_it_is_forced() {
+    let mut cluster = first_of_five(3).await;
+    let jam = Jam::at(&cluster, &[1, 2]);
+    jam.done(&["create", "Friday"]).await;
+    jam.done(&["add", SONG]).await;
+    jam.all_ready().await;
+    (1..=3).for_each(|node| cluster.kill(node));
+    for node in [1, 2] {
+        std::fs::remove_dir_all(cluster.data(node).join("songs")).expect("they are lost");
+        cluster.run(node);
+    }
+    cluster.leader().await;
+    let (code, message) = jam.refusal(&["cluster", "remove", "3"]);
+    assert!(code == "too_few_copies" && message.contains("--force"), "{message}");
+    assert!(jam.done(&["cluster", "remove", "3", "--force"]).await["lacking"].as_u64() > Some(0));
+}
+
+#[tokio::test]
+async fn a_later_leader_finishes_a_removal_that_the_log_has() {
+    let mut cluster = first_of_five(5).await;
+    let jam = Jam::at(&cluster, &[1, 2, 3, 4, 5]);
+    jam.all_ready().await;
+    let first = leader(&jam).await;
+    let leaving = first % 5 + 1;
+    let asked = std::thread::scope(|scope| {
+        let asking = scope.spawn(|| jam.run(&["cluster", "remove", &leaving.to_string()]));
+        // As close behind the log entry as a look at the log gets.
+        while !asking.is_finished() && !cluster.log(first).contains("a node is removed") {
+            std::thread::yield_now();
+        }
+        cluster.kill(first);
+        asking.join().expect("it ends")
+    });
+    assert_eq!(asked.code, 0, "{asked:?}");
+    expect_voters(&jam, &Vec::from_iter((1..=5).filter(|node| *node != leaving))).await;
+}
