@@ -154,3 +154,18 @@ fn nothing_wrong_gets_in_and_nothing_else_is_overwritten() -> Test {
     assert!(matches!(state_at(u32::MAX), Err(Flaw::Newer(_))));
     Ok(())
 }
+
+/// `jam cluster backup --songs` wrote it at feature level 8. Every later build must read it.
+#[test]
+fn a_backup_of_the_first_format_is_read_and_refounded() -> Test {
+    let contents =
+        check(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format-1.jam")))?;
+    assert_eq!((contents.files, contents.lacking), (2, 0));
+    let shard = contents.state.shard.refounded()?;
+    let rooms: Vec<_> = shard.rooms().map(|(_, room)| (room.name(), room.is_playing())).collect();
+    assert_eq!(rooms, [("Friday", true)]);
+    let ann = shard.people().named("ann").ok_or("an account")?;
+    assert!(ann.password.starts_with("$argon2id$") && ann.devices.is_empty());
+    assert_eq!((shard.key_of(1), shard.epoch().term), (None, 0));
+    Ok(())
+}

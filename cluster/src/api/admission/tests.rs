@@ -180,6 +180,12 @@ fn operators_have_a_door_of_their_own_where_they_want_one() {
         ("/jam.v1.Cluster/Status", "ok", "ok"),
         (TRANSFER, "forbidden", "ok"),
         ("/jam.v1.Cluster/Replace", "forbidden", "ok"),
+        ("/jam.v1.Cluster/Inspect", "forbidden", "ok"),
+        ("/jam.v1.Cluster/Add", "forbidden", "ok"),
+        ("/jam.v1.Cluster/Remove", "forbidden", "ok"),
+        ("/jam.v1.Cluster/BackupState", "forbidden", "ok"),
+        ("/jam.v1.Cluster/BackupSongs", "forbidden", "ok"),
+        ("/jam.v1.Cluster/NoteBackup", "forbidden", "ok"),
         (METRICS, "forbidden", "ok"),
         (RAFT, "peer_token", "forbidden"),
     ] {
