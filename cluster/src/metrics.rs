@@ -1,7 +1,5 @@
 //! What a node counts, for Prometheus.
 
-mod process;
-
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
@@ -15,7 +13,6 @@ use tokio::time::Instant;
 
 use crate::api_error::ApiError;
 use crate::evictions::Evictions;
-pub use process::Process;
 
 /// Upper bounds of the buckets of commit times and round trips, in seconds.
 const BUCKETS: [f64; 10] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0, 5.0];

@@ -1,6 +1,7 @@
 //! What a node says of itself to operators: in `jam cluster status`, and in its metrics.
 
 mod figures;
+mod process;
 
 use std::collections::BTreeSet;
 use std::io;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::stream::{self, BoxStream};
+use futures_util::stream;
 use futures_util::{StreamExt, TryFutureExt, TryStreamExt};
 use jam_backup::state_pieces;
 use jam_proto::ids::ContentHash;
@@ -13,7 +13,7 @@ use jam_proto::wire::v1::{BackupHead, BackupPiece, FetchRequest};
 use prost::Message;
 use tonic::Status;
 
-use super::cluster::ClusterService;
+use super::cluster::{ClusterService, Pieces};
 use crate::api_error::ApiError;
 use crate::blobs::Blobs;
 use crate::last_backup;
@@ -21,8 +21,6 @@ use crate::people::Requester;
 
 /// Less than `jam` waits for one attempt.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
-
-pub(super) type Pieces = BoxStream<'static, Result<BackupPiece, Status>>;
 
 impl ClusterService {
     /// Until a cluster has an operator, whoever may listen runs it. That must not open password hashes and private rooms.

@@ -4,13 +4,14 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::stream::BoxStream;
 use jam_proto::shard::{Outcome, VACANT};
 use jam_proto::wire::log::v1::ReplaceNode;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{
-    AddReply, AddRequest, BackupSongsRequest, BackupStateRequest, ClusterStatusReply,
+    AddReply, AddRequest, BackupPiece, BackupSongsRequest, BackupStateRequest, ClusterStatusReply,
     ClusterStatusRequest, InspectReply, InspectRequest, LostSongsReply, LostSongsRequest,
     NoteBackupReply, NoteBackupRequest, RaiseLevelReply, RaiseLevelRequest, RemoveReply,
     RemoveRequest, ReplaceReply, ReplaceRequest, SnapshotReply, SnapshotRequest, TransferReply,
@@ -20,7 +21,6 @@ use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 use tracing::field::display;
 
-use super::backup::Pieces;
 use super::replace;
 use crate::api_error::ApiError;
 use crate::blobs::Blobs;
@@ -34,6 +34,9 @@ use crate::shard::{Group, Member, TransferError};
 
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A backup's state or songs, on their way out.
+pub(super) type Pieces = BoxStream<'static, Result<BackupPiece, Status>>;
 
 /// The `Cluster` service.
 #[derive(Clone)]

@@ -5,7 +5,8 @@ use jam_proto::wire::v1::NodeReport;
 use prometheus::{IntGaugeVec, Opts};
 
 use super::Reporter;
-use crate::metrics::{Page, Process};
+use super::process::Process;
+use crate::metrics::Page;
 
 impl Reporter {
     /// Writes what this node says of itself, of its process, and of the state.

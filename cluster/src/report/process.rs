@@ -4,7 +4,7 @@ use std::path::Path;
 
 use jam_world::Disk;
 
-use super::Page;
+use crate::metrics::Page;
 
 /// `USER_HZ`, which is 100 on all but a few old architectures.
 const TICKS_PER_SEC: f64 = 100.0;
