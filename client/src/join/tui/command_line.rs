@@ -50,7 +50,9 @@ fn is_for_screen(verb: &Verb) -> bool {
         Verb::Person(verb) => {
             matches!(verb, PersonVerb::Invite(_) | PersonVerb::Invites { .. } | PersonVerb::Whoami)
         }
-        Verb::Cluster(verb) => matches!(verb, ClusterVerb::Status | ClusterVerb::Nodes),
+        Verb::Cluster(verb) => {
+            matches!(verb, ClusterVerb::Status | ClusterVerb::Members | ClusterVerb::Check)
+        }
         Verb::Create { .. }
         | Verb::Use(_)
         | Verb::Export(_)
