@@ -1,6 +1,6 @@
 //! Which operations there were in each room, from when to when.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jam_proto::command::RoomCommand;
@@ -190,6 +190,7 @@ fn add_log(
     rooms: &mut Rooms,
 ) -> BTreeMap<Vec<u8>, Track> {
     let mut songs: BTreeMap<Vec<u8>, Track> = BTreeMap::new();
+    let (mut unrecorded, mut events) = (BTreeSet::new(), Rooms::new());
     for step in replay.steps() {
         match &step.op {
             Some(Op::RegisterTrack(log::RegisterTrack { track: Some(track), .. })) => {
@@ -199,8 +200,10 @@ fn add_log(
             Some(Op::ForgetTrack(forget)) if step.outcome == Outcome::Forgotten => {
                 songs.remove(&forget.track);
             }
-            // Attackers have rooms of their own, and nobody wrote down what they asked for.
-            Some(Op::Command(command)) if command.session.starts_with(SESSION_MARK) => {}
+            // Attackers and the party have rooms of their own, and nobody wrote down what they asked for.
+            Some(Op::Command(command)) if command.session.starts_with(SESSION_MARK) => {
+                unrecorded.insert(command.room.as_str());
+            }
             Some(Op::Command(command)) => {
                 let Some(reply) = step.reply().filter(reached_the_room) else { continue };
                 let tried = commands.entry(CommandKey::of_logged(command)).or_insert_with(|| {
@@ -211,8 +214,13 @@ fn add_log(
                 // A retry changes nothing.
                 tried.logged.get_or_insert(Logged { record, stamp, track, reply });
             }
-            _ => add_events(replay, step, rooms),
+            _ => add_events(replay, step, &mut events),
         }
+    }
+    // The cluster's events in such a room follow commands that are not here.
+    for (room, events) in events.into_iter().filter(|(room, _)| !unrecorded.contains(room.as_str()))
+    {
+        rooms.entry(room).or_default().extend(events);
     }
     songs
 }
