@@ -26,7 +26,8 @@ const SAME_BREAK_NS: i64 = 500_000_000;
 const AROUND_UNDERRUN_NS: i64 = 700_000_000;
 /// While it finds the time, a page may step.
 const SETTLING_NS: i64 = 3_000_000_000;
-/// A millisecond.
+/// A millisecond. Where a page changes its speed to get in step, it is a part of a sample from where the ear expects it. The ear
+/// then calls the loudest moments wrong.
 const BLEMISH_FRAMES: usize = 48;
 /// A title that would do something if it were taken for markup.
 const HOSTILE: &str = "<img src=x onerror=document.title=1>";
@@ -75,8 +76,7 @@ fn two_phones_hear_what_jam_join_hears() -> Result<()> {
     let ann = listen(&reference, Recording::open(&wav)?);
     for (name, (recording, underruns)) in pages {
         let mut heard = listen(&reference, recording);
-        // The ear takes the best that Opus does for the song itself, and then hears a moment that is a little worse.
-        heard.damage.retain(|wrong| name == "PCM" || wrong.frames > BLEMISH_FRAMES);
+        heard.damage.retain(|wrong| wrong.frames > BLEMISH_FRAMES);
         judge(&heard, &underruns, &ann, &stalls, ended_ns).context(name)?;
     }
     Ok(dir.close()?)
