@@ -1,6 +1,7 @@
 //! What a history keeps of the room that a node sends to a web page.
 
 use jam_proto::room::Span;
+use jam_proto::time::SharedTime;
 use serde::{Deserialize, Serialize};
 
 /// The parts of the message `room` that a page plays and shows by. It is read from that message.
@@ -39,7 +40,7 @@ pub struct PageEntry {
 impl From<Span> for PageSpan {
     fn from(span: Span) -> Self {
         Self {
-            from_ns: span.from.as_nanos().max(0),
+            from_ns: span.from.max(SharedTime(0)).as_nanos(),
             until_ns: span.until.map(|until| until.as_nanos()),
             playing: span.playing,
             position_ns: span.position.as_nanos(),

@@ -47,6 +47,8 @@ pub const READ_IN_GRACE: &str = "expired token read without a quorum";
 pub const KEPT_OUT: &str = "kicked person kept out";
 /// A vote was taken.
 pub const VOTED: &str = "vote taken";
+/// A web page was sent its room.
+pub const PAGE_SERVED: &str = "page sent its room";
 
 /// Songs that were damaged somewhere and could be fetched whole from everywhere afterwards.
 fn repaired(history: &History) -> usize {

@@ -13,7 +13,7 @@ use crate::output::{Output, wrong_usage};
 use crate::promises::sometimes::{self, Counters};
 
 /// What a batch must have reached, or it proves little.
-const WANTED: [&str; 9] = [
+const WANTED: [&str; 10] = [
     sometimes::MUSIC_HEARD,
     sometimes::LEADER_CHANGED,
     sometimes::LEADER_CHANGED_IN_MID_SONG,
@@ -23,6 +23,7 @@ const WANTED: [&str; 9] = [
     sometimes::CONFLICT,
     sometimes::EPOCH_BUMPED,
     sometimes::NODE_REPLACED,
+    sometimes::PAGE_SERVED,
 ];
 
 /// `jam-chaos sim`.

@@ -12,6 +12,7 @@ use tonic::Streaming;
 
 use super::{Nodes, WorkloadContext};
 use crate::history::{Got, Hex, What};
+use crate::promises::sometimes;
 use crate::seed::Stream;
 use crate::web_socket::WebSocket;
 
@@ -85,6 +86,7 @@ impl Watcher {
                 Some("room") => {
                     let got = Got::Page(serde_json::from_value(message)?);
                     self.context.recorder.note(What::Watched { watcher: self.id, got });
+                    self.context.recorder.sometimes(sometimes::PAGE_SERVED);
                 }
                 Some("bye") => return Ok(message["error"]["message"].to_string()),
                 _ => {}
