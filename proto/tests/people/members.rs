@@ -9,6 +9,7 @@ use jam_proto::people::Actor::Anonymous;
 use jam_proto::people::{Denial, Purpose};
 use jam_proto::rules::{Access, MemberChange, Role, Setting, Switch};
 use jam_proto::shard::Shard;
+use jam_proto::sync::floor::{AGED_MAX, AHEAD_MAX};
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::people_change::Kind;
@@ -195,11 +196,10 @@ fn the_jump_of_an_epoch_does_not_age_a_room() {
     cluster.now_secs = 200 * DAY;
     let floor = Flicks::from_secs(cluster.now_secs).0;
     cluster.apply(Op::ClockEpoch(ClockEpoch { epoch: 1, term: 1, floor, ..Default::default() }));
-    let (shard, day) = (&cluster.shard, Flicks::from_secs(DAY));
+    let (shard, now) = (&cluster.shard, cluster.shard.last_stamp());
     let used = shard.last_used(&room()).expect("it can expire");
-    assert!(
-        shard.last_stamp().since(used) > day && shard.aged(shard.last_stamp()).since(used) <= day
-    );
+    assert!(now.since(used) >= AHEAD_MAX);
+    assert_eq!(shard.aged(now).since(used), AGED_MAX);
 }
 
 proptest! {
