@@ -26,9 +26,10 @@ const SAME_BREAK_NS: i64 = 500_000_000;
 const AROUND_UNDERRUN_NS: i64 = 700_000_000;
 /// While it finds the time, a page may step.
 const SETTLING_NS: i64 = 3_000_000_000;
-/// A millisecond. Where a page changes its speed to get in step, it is a part of a sample from where the ear expects it. The ear
-/// then calls the loudest moments wrong.
-const BLEMISH_FRAMES: usize = 48;
+/// Two of the ear's stretches, and less than one of the page's buffers.
+const BEND_FRAMES: usize = 9_600;
+/// What a change of 1,000 ppm adds up to in that time, twice over.
+const BEND_NS: i64 = 400_000;
 /// A title that would do something if it were taken for markup.
 const HOSTILE: &str = "<img src=x onerror=document.title=1>";
 
@@ -75,8 +76,7 @@ fn two_phones_hear_what_jam_join_hears() -> Result<()> {
     drop(party);
     let ann = listen(&reference, Recording::open(&wav)?);
     for (name, (recording, underruns)) in pages {
-        let mut heard = listen(&reference, recording);
-        heard.damage.retain(|wrong| wrong.frames > BLEMISH_FRAMES);
+        let heard = without_bends(listen(&reference, recording));
         judge(&heard, &underruns, &ann, &stalls, ended_ns).context(name)?;
     }
     Ok(dir.close()?)
@@ -119,8 +119,7 @@ fn a_song_plays_to_its_end_without_any_node() -> Result<()> {
     page.wait_for_text("title", "Nothing is playing")?;
 
     let ((recording, underruns), stalls) = (page.close()?, stalls.stop());
-    let mut heard = listen(&party.reference()?, recording);
-    heard.damage.retain(|wrong| wrong.frames > BLEMISH_FRAMES);
+    let heard = without_bends(listen(&party.reference()?, recording));
     let mut faults = broken(&heard, lost_ns);
     faults.retain(|fault| fault.at_ns > lost_ns && !is_excused(fault.at_ns, &underruns, &stalls));
     ensure!(faults.is_empty(), "{faults:#?}");
@@ -136,6 +135,14 @@ fn has_chromium() -> bool {
         eprintln!("not run here: the page in a browser, which takes chromium");
     }
     has
+}
+
+/// A page changes its speed by up to 1,000 ppm from one buffer to the next. Its sound stays continuous, but the ear fits one speed to
+/// a tenth of a second, and takes the bend for wrong sound or a tiny jump. The tests in `web_core` look for clicks.
+fn without_bends(mut heard: Heard) -> Heard {
+    heard.damage.retain(|wrong| wrong.frames > BEND_FRAMES);
+    heard.jumps.retain(|jump| jump.size_ns.is_none_or(|ns| ns.abs() > BEND_NS));
+    heard
 }
 
 /// Whether the machine stood still then, or a card had run dry.
