@@ -13,12 +13,14 @@ const OVERLAP_NS = 400e6;
 const BEFORE_NS = 20e6;
 /** What has been played stays for a seek back. */
 const BEHIND_NS = 60e9;
+/** So many songs that are no longer wanted keep their first segment. A pause hides what follows, and `back` may come. */
+const SPARE_SONGS = 3;
 const RETRY_MS = { lost: 250, refused: 2_000 };
 /** A smaller answer measures the round trip, and not the line. */
 const MEASURED_BYTES_MIN = 14_000;
 
 export class Songs {
-  /** By track; the one that was read last comes first. @type {Map<string, Rendition[]>} */
+  /** By track, the one that was wanted last at the end. Of its renditions, the one that was read last comes first. @type {Map<string, Rendition[]>} */
   #renditions = new Map();
   /** @type {Want[]} */
   #wants = [];
@@ -49,16 +51,13 @@ export class Songs {
   /** Fetches what these spans need, and drops the rest. @param {Span[]} spans @param {number} nowNs */
   follow(spans, nowNs) {
     this.#wants = wants(spans, nowNs, (song) => this.#choose(song));
-    for (const [track, renditions] of this.#renditions) {
-      const kept = this.#wants.filter((want) => want.song.track === track);
-      if (kept.length === 0) this.#renditions.delete(track);
-      renditions.forEach((rendition) => dropUnwanted(rendition, kept));
-    }
+    const wantsOf = (/** @type {string} */ track) => this.#wants.filter((want) => want.song.track === track);
+    const all = [...this.#renditions];
+    const spare = all.filter(([track]) => wantsOf(track).length === 0).slice(-SPARE_SONGS);
+    this.#renditions = new Map([...spare, ...all.filter(([track]) => wantsOf(track).length > 0)]);
+    this.#renditions.forEach((renditions, track) => renditions.forEach((it) => dropUnwanted(it, wantsOf(track))));
     this.#fetchMore();
-    // Where a song stands still or is about to begin, its first sound is decoded before a key asks for it.
-    for (const { song, fromNs } of this.#wants.filter((want) => want.isHead).slice(0, 2)) {
-      this.#holding(song, fromNs, fromNs)?.read(fromNs, fromNs);
-    }
+    this.#decodeHeads();
   }
 
   /** Null while the samples are on their way. @param {Song} song @param {number} fromNs @param {number} toNs */
@@ -77,6 +76,13 @@ export class Songs {
       const untilNs = Math.max(fromNs, ...renditions.map((rendition) => rendition.heldUntil(fromNs)));
       if (untilNs === Infinity || untilNs - OVERLAP_NS <= fromNs) return untilNs;
       fromNs = untilNs - OVERLAP_NS;
+    }
+  }
+
+  /** Where a song stands still or is about to begin, its first sound is decoded before a key asks for it. */
+  #decodeHeads() {
+    for (const { song, fromNs } of this.#wants.filter((want) => want.isHead).slice(0, 2)) {
+      this.#holding(song, fromNs, fromNs)?.read(fromNs, fromNs);
     }
   }
 
@@ -143,6 +149,7 @@ export class Songs {
     }
     this.#wake();
     this.#fetchMore();
+    this.#decodeHeads();
     return failure?.code;
   }
 
@@ -159,11 +166,11 @@ export class Songs {
   }
 }
 
-/** @param {Rendition} rendition @param {Want[]} kept */
+/** The first segment stays. @param {Rendition} rendition @param {Want[]} kept */
 function dropUnwanted(rendition, kept) {
   for (const index of rendition.held.keys()) {
     const [startNs, endNs] = [rendition.startOf(index), rendition.startOf(index + 1)];
     const isKept = kept.some((want) => endNs > want.fromNs - BEHIND_NS && startNs < want.toNs + BEHIND_NS);
-    if (!isKept) rendition.held.delete(index);
+    if (!isKept && index > 0) rendition.held.delete(index);
   }
 }
