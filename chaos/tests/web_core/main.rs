@@ -4,6 +4,7 @@ mod clocks;
 mod rooms;
 
 use rquickjs::loader::{FileResolver, ScriptLoader};
+use rquickjs::promise::MaybePromise;
 use rquickjs::{CatchResultExt, Context, Function, Module, Object, Runtime};
 use serde_json::Value;
 
@@ -17,9 +18,10 @@ fn call(function: &str, argument: &Value) -> Value {
         let run = || {
             let module: Object = Module::import(&ctx, stage)?.finish()?;
             let function: Function = module.get(function)?;
-            let result: rquickjs::Value =
-                function.call((ctx.json_parse(argument.to_string())?,))?;
-            ctx.json_stringify(result)?.map(|text| text.to_string()).transpose()
+            let result: MaybePromise = function.call((ctx.json_parse(argument.to_string())?,))?;
+            ctx.json_stringify(result.finish::<rquickjs::Value>()?)?
+                .map(|text| text.to_string())
+                .transpose()
         };
         run().catch(&ctx).map_err(|error| error.to_string())
     });

@@ -85,6 +85,17 @@ impl Story {
         has: fn(i64) -> Option<&'static str>,
         late_ms: fn(i64) -> f64,
     ) -> Vec<(f64, f64)> {
+        self.play_ahead(0.75, secs, has, late_ms)
+    }
+
+    /// The same, with so much sound scheduled ahead.
+    fn play_ahead(
+        &self,
+        ahead_secs: f64,
+        secs: i64,
+        has: fn(i64) -> Option<&'static str>,
+        late_ms: fn(i64) -> f64,
+    ) -> Vec<(f64, f64)> {
         let step_ms = 1e3 / CARD_RATE / (1.0 + 80e-6);
         let turns = (0..secs * 20).map(|turn| {
             let (ms, late_ms) = (turn * 50, late_ms(turn * 50));
@@ -94,7 +105,7 @@ impl Story {
             json!({"earliest": earliest, "line": line, "spans": self.sent(ms - 49, ms + 1), "version": has(ms)})
         });
         let length = secs as f64 * CARD_RATE;
-        let stage = json!({"rate": CARD_RATE, "length": length, "hz": HZ, "turns": Value::from_iter(turns)});
+        let stage = json!({"rate": CARD_RATE, "length": length, "hz": HZ, "aheadSecs": ahead_secs, "turns": Value::from_iter(turns)});
         let sound = numbers(&call("play", &stage)).into_iter().enumerate();
         sound
             .map(|(frame, sample)| (frame as f64 * step_ms, sample))
@@ -197,6 +208,25 @@ fn commands_are_heard_at_their_instant_in_a_fade_of_5_ms() {
         [(116, 123), (622, 627), (1_120, 1_125), (1_520, 1_525), (1_541, 1_546), (2_118, 2_127)];
     assert_within(&story.wrong(&sound), &fades);
     assert_eq!(clicks(&sound), [120, 2_122], "only where a song itself begins so");
+}
+
+#[test]
+fn the_long_buffers_of_a_hidden_page_stay_in_step() {
+    let mut story = Story::of(&[(5_000, 11_025), (9_000, 11_025)]);
+    story.then(6_000, EventKind::Paused { nobody_listening: false });
+    let sound = story.play_ahead(4.0, 7, |_| Some("pcm"), |_| 0.0);
+    assert_within(&story.wrong(&sound), &[(116, 123), (6_120, 6_125)]);
+}
+
+#[test]
+fn the_head_of_the_next_song_outlasts_a_pause() {
+    let mut story = Story::of(&[(10_000, 8_000), (10_000, 8_000)]);
+    story.then(1_000, EventKind::Paused { nobody_listening: false });
+    story.then(2_000, EventKind::Played);
+    let changes = [0, 1_000, 2_000]
+        .map(|ms| json!({"spans": story.sent(ms, ms + 1), "nowNs": at(ms + 500).as_nanos()}));
+    let all = ["1/manifest.json", "1/0", "1/1", "2/manifest.json", "2/0", "2/1"];
+    assert_eq!(call("fetches", &json!(changes)), json!([all, [], ["2/1"]]));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 import { Clock } from '../../../client/web/sound/clock.js';
 import { ClockFilter, sharedAt } from '../../../client/web/sound/filter.js';
 import { Scheduler } from '../../../client/web/sound/scheduler.js';
+import { Songs } from '../../../client/web/sound/songs.js';
 import { StampLine } from '../../../client/web/sound/stamps.js';
 import { positionAt, spanAt } from '../../../client/web/sound/timeline.js';
 
@@ -41,7 +42,7 @@ export function frames({ spans, instants }) {
 }
 
 /** What a sound card gets. Each song is a sine of `hz`, and each turn says what the page knows by then. */
-export function play({ rate, length, hz, turns }) {
+export function play({ rate, length, hz, aheadSecs, turns }) {
   const buffers = [];
   let earliest = 0;
   const scheduler = new Scheduler({
@@ -60,7 +61,7 @@ export function play({ rate, length, hz, turns }) {
   let spans = [];
   for (const turn of turns) {
     [earliest, spans] = [turn.earliest, turn.spans ?? spans];
-    while (scheduler.turn(spans, sines(hz, turn.version), turn.line, 0.75));
+    while (scheduler.turn(spans, sines(hz, turn.version), turn.line, aheadSecs));
   }
   const sound = new Array(length).fill(0);
   for (const { from, samples, fadesFrom, fade } of buffers) {
@@ -69,6 +70,29 @@ export function play({ rate, length, hz, turns }) {
     });
   }
   return sound;
+}
+
+/** For each change of a room: what the page fetches, in short. Each song has two segments of five seconds. */
+export async function fetches(changes) {
+  const segments = [0, 1].map((index) => ({ hash: '', first_frame: index * 40_000, frames: 40_000, preroll_frames: 0 }));
+  // QuickJS has none.
+  globalThis.TextDecoder = class {
+    decode = () => JSON.stringify({ sample_rate: 8_000, frames: 80_000, segments });
+  };
+  const all = [];
+  const get = async (path) => {
+    const [, , track, , what] = path.split('/');
+    all.at(-1).push(`${Number(track.slice(0, 2))}/${what}`);
+    return { bytes: new ArrayBuffer(160_000), headers: new Map() };
+  };
+  const songs = new Songs({ get }, () => {});
+  for (const { spans, nowNs } of changes) {
+    all.push([]);
+    songs.follow(spans, nowNs);
+    // Nothing here waits for more than other promises.
+    for (let job = 0; job < 100; job += 1) await null;
+  }
+  return all;
 }
 
 /** Without a version, nothing is here. */

@@ -179,7 +179,7 @@ export class Player {
     const [spans, source] = this.clicks ? [CLICK_SPANS, clicks] : [this.#spans, this.#songs];
     const hasMore = scheduler.turn(spans, source, line, AHEAD_SECS[document.visibilityState]);
     const earliest = output.earliest();
-    if (this.#stampNs !== null && !scheduler.waits) {
+    if (this.#stampNs !== null && scheduler.hasFollowed) {
       this.#needs.push({ ns: line.originNs + earliest * line.stepNs - this.#stampNs, atMs: performance.now() });
       this.#counts.changes += 1;
       this.#stampNs = null;

@@ -9,7 +9,9 @@ import { endOf, firstDifference, playsToEnd, positionAt, sounding, spanAt } from
 /** @import {Song, Span} from '../api.js' */
 /** @import {Samples} from './resampler.js' */
 
-const BUFFER_SECS = 0.25;
+/** Each buffer costs the browser time until it has ended. So they grow to a third of what is scheduled, up to the second of these. */
+const BUFFER_SECS = { min: 0.25, max: 1 };
+const BUFFERS_AHEAD = 3;
 /** The first buffer after a cut is short, so that it is ready sooner. */
 const FIRST_BUFFER_SECS = 0.1;
 const BUFFERS_A_TURN = 2;
@@ -57,7 +59,9 @@ export class Scheduler {
   /** Of the samples that the next buffer has to continue. Null: it continues nothing. @type {string | null} */
   #version = null;
   /** Whether the last turn lacked samples. */
-  waits = false;
+  #waits = false;
+  /** Whether the first sound of the latest spans is scheduled, or none is due yet. */
+  hasFollowed = true;
 
   /** @param {Sink} sink */
   constructor(sink) {
@@ -82,12 +86,14 @@ export class Scheduler {
       this.#revise(firstDifference(before, spans, this.#dueAt(earliest)), earliest);
     }
     const horizon = earliest + this.#frames(aheadSecs);
-    this.waits = false;
-    for (let made = 0; made < BUFFERS_A_TURN && this.#frame < horizon && !this.waits; made += 1) {
+    this.#waits = false;
+    this.hasFollowed &&= spans === before;
+    for (let made = 0; made < BUFFERS_A_TURN && this.#frame < horizon && !this.#waits; made += 1) {
       this.#advance(source, horizon);
     }
-    if (this.waits && this.#frame - earliest < this.#frames(STARVING_SECS)) this.#backUp();
-    return !this.waits && this.#frame < horizon;
+    this.hasFollowed ||= !this.#waits;
+    if (this.#waits && this.#frame - earliest < this.#frames(STARVING_SECS)) this.#backUp();
+    return !this.#waits && this.#frame < horizon;
   }
 
   /** Fades out as soon as it can. The next turn begins anew. */
@@ -158,14 +164,14 @@ export class Scheduler {
     const [from, opens, ring] = [this.#frame, !this.#version, this.#frames(RING_SECS)];
     const stepNs = this.#line.stepNs * (1 + Math.max(-STEER_MAX, Math.min(STEER_MAX, this.errorNs / STEER_NS)));
     const left = Math.ceil((endOf(span) - this.#sharedNs) / stepNs);
-    const own = Math.min(left, this.#frames(opens ? FIRST_BUFFER_SECS : BUFFER_SECS));
+    const own = Math.min(left, this.#frames(opens ? FIRST_BUFFER_SECS : this.#bufferSecs()));
     const beginsSong = opens && positionAt(span, this.#sharedNs) < 2 * stepNs;
     const before = beginsSong ? Math.max(0, Math.min(ring, from - this.#sink.earliest())) : 0;
     const frames = before + own + (own < left ? 0 : playsToEnd(span) ? ring : this.#fade);
     const positionNs = positionAt(span, this.#sharedNs) - before * stepNs;
 
     const samples = source.read(song, positionNs, positionNs + frames * stepNs);
-    this.waits = !samples;
+    this.#waits = !samples;
     if (!samples) return;
     if (!opens && samples.version !== this.#version) return this.#backUp();
     const gain = 10 ** (song.gain_mb / 2000);
@@ -175,10 +181,16 @@ export class Scheduler {
     if (!playing) return this.#restart(this.#sink.earliest());
 
     this.#scheduled.push({ from, to: from - before + frames, opens, playing });
+    this.hasFollowed = true;
     [this.#frame, this.#sharedNs, this.#version] = [from + own, this.#sharedNs + own * stepNs, samples.version];
     if (own < left) return;
     [this.#sharedNs, this.#version] = [Math.max(this.#sharedNs, endOf(span)), null];
     if (!playsToEnd(span)) this.#cut(this.#frame);
+  }
+
+  #bufferSecs() {
+    const scheduledSecs = (this.#frame - this.#sink.earliest()) / this.#sink.rate;
+    return Math.max(BUFFER_SECS.min, Math.min(BUFFER_SECS.max, scheduledSecs / BUFFERS_AHEAD));
   }
 
   /** @param {number} frame */
