@@ -28,6 +28,14 @@ const PRESSES: usize = 12;
 /// After the browser's own start, which takes both cores.
 const QUIET: Duration = Duration::from_secs(4);
 const CPU_SPAN: Duration = Duration::from_secs(10);
+const LOOP_AT_A_TAP: &str = "addEventListener('click', () => {
+    const context = new AudioContext({ latencyHint: 'balanced' });
+    const buffer = context.createBuffer(2, context.sampleRate, context.sampleRate);
+    buffer.getChannelData(0).forEach((_, frame, samples) => (samples[frame] = Math.random() / 10));
+    window.loop = new AudioBufferSourceNode(context, { buffer, loop: true });
+    loop.connect(context.destination);
+    loop.start();
+})";
 
 /// A room that plays so many entries of two songs.
 fn party(dir: &Path, entries: usize) -> Result<Party> {
@@ -144,6 +152,16 @@ pub fn keys(library: &Path, figures: &mut Figures) -> Result<()> {
         .add(format!("the same: the longest of {}, ms", presses.len()), percentile(&took_ms, 100));
     figures.add("taps that were not heard", (presses.len() - took_ms.len()) as f64);
     Ok(())
+}
+
+/// What Chromium takes for any sound: a hidden page that only loops one buffer, with the same output.
+pub fn bare_page(library: &Path, figures: &mut Figures) -> Result<()> {
+    let (dir, card) = (tempfile::tempdir()?, Card::Alsa { library: library.to_owned(), ppm: 0 });
+    let party = Party::start(dir.path())?;
+    let page = Chromium::open(dir.path(), "bare", card, &party.link(1, "guest")?)?;
+    page.run(LOOP_AT_A_TAP)?;
+    page.tap("name")?;
+    page.hide(|| measure_cpu(&page, "that only loops a buffer, hidden", figures))
 }
 
 /// By how much `a` sounds later than `b`, look by look.

@@ -34,6 +34,8 @@ enum Part {
     Together,
     /// From a tap to its sound, and what a page takes of the processor
     Keys,
+    /// What Chromium takes of the processor for any sound
+    Bare,
     /// 1,000 sockets on one node, beside as many watchers
     Sockets,
     /// 30 phones for which a node decodes
@@ -65,6 +67,7 @@ fn main() -> anyhow::Result<()> {
                 .into_iter()
                 .try_for_each(|ppm| listening::together(&args.card, ppm, &mut figures))?,
             Part::Keys => listening::keys(&args.card, &mut figures)?,
+            Part::Bare => listening::bare_page(&args.card, &mut figures)?,
             Part::Sockets => crowd::sockets(&mut figures)?,
             Part::Pcm => crowd::pcm(&mut figures)?,
         }
