@@ -32,7 +32,7 @@ pub enum Curve {
     #[command(after_help = "Example:\n  jam-chaos bench tls --trials 1")]
     Tls(tls::Tls),
     /// Measure what logins cost: commands, watchers, and a writer beside a flood of wrong passwords
-    #[command(after_help = "Example:\n  jam-chaos bench people --trials 3")]
+    #[command(after_help = "Example:\n  jam-chaos bench people --trials 10")]
     People(people::People),
     /// Measure the processor time of three idle nodes
     #[command(after_help = "Example:\n  jam-chaos bench idle --secs 20")]

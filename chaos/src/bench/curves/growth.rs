@@ -7,6 +7,7 @@ mod report;
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Context;
 use jam_link::Bearer;
@@ -199,7 +200,8 @@ impl Growth {
         for _ in 0..self.trials {
             let clients = std::mem::take(&mut stage.clients);
             let before_us = cpu_us(stage.cluster.pids())?;
-            let (rate, clients) = closed_loop(clients, self.secs, &script).await?;
+            let (rate, clients) =
+                closed_loop(clients, Duration::from_secs(self.secs), &script).await?;
             let spent_us = cpu_us(stage.cluster.pids())? - before_us;
             stage.clients = clients;
             runs.push((rate, spent_us));

@@ -175,15 +175,15 @@ pub struct Rate {
     pub p99_ms: f64,
 }
 
-/// Every client sends command after command for `secs`, each the next as soon as one is acknowledged. Gives
+/// Every client sends command after command for a while, each the next as soon as one is acknowledged. Gives
 /// the clients back.
 pub async fn closed_loop<S: Script>(
     clients: Vec<Client>,
-    secs: u64,
+    lasts: Duration,
     script: impl Fn(usize) -> S,
 ) -> anyhow::Result<(Rate, Vec<Client>)> {
     let begun = Instant::now();
-    let until = begun + Duration::from_secs(secs);
+    let until = begun + lasts;
     let mut loops = JoinSet::new();
     for (index, mut client) in clients.into_iter().enumerate() {
         let mut script = script(index);

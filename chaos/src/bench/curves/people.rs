@@ -31,15 +31,18 @@ const FLOOD_ADDRESSES: u8 = 64;
 /// Between two tries from one of them.
 const FLOOD_PAUSE: Duration = Duration::from_millis(200);
 
+/// The sides take turns so quickly that the machine's changes of speed fall on both.
+const TURN: Duration = Duration::from_millis(250);
+/// A p99 takes more commands, so there is one such turn for every few trials.
+const FLOOD_TURN: Duration = Duration::from_secs(2);
+const TRIALS_PER_FLOOD: usize = 5;
+
 /// How much to measure.
 #[derive(clap::Args)]
 pub struct People {
-    /// How long each run takes, in seconds
-    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=5))]
-    secs: u64,
     /// How often each figure is taken; all of them within the ten minutes of a token
-    #[arg(long, default_value_t = 9, value_parser = clap::value_parser!(u64).range(1..=12))]
-    trials: u64,
+    #[arg(long, default_value_t = 40, value_parser = clap::value_parser!(u8).range(1..=100))]
+    trials: u8,
     /// The song that the nodes store
     #[arg(long, value_name = "FILE", default_value = "docs/tunes/lantern-street.mp3")]
     song: PathBuf,
@@ -53,34 +56,45 @@ pub async fn run(args: &People, output: Output) -> anyhow::Result<()> {
     let (guests, token) = invite(&stage, &rooms[0]).await?;
     let mut sides = [(stage.clients.split_off(1), Bearer::default()), (guests, token)];
     let mut figures: BTreeMap<String, [Vec<f64>; 2]> = BTreeMap::new();
-    // Without, with, with, without: a machine that gets slower favours neither.
-    for side in (0..2 * args.trials as usize).map(|turn| turn.div_ceil(2) % 2) {
-        let mut add = |what: String, figure| figures.entry(what).or_default()[side].push(figure);
-        let (clients, token) = &mut sides[side];
-        for count in [1, CLIENTS] {
+    let mut add = |what: String, side: usize, figure: f64| {
+        figures.entry(what).or_default()[side].push(figure);
+    };
+    let trials = usize::from(args.trials);
+    for count in [1, CLIENTS] {
+        for side in turns(trials) {
             let before_us = cpu_us(stage.cluster.pids())?;
-            let rate = load(clients, count, &rooms, args.secs).await?;
+            let rate = load(&mut sides[side].0, count, &rooms, TURN).await?;
             let each_us = (cpu_us(stage.cluster.pids())? - before_us) / rate.commands as f64;
-            add(format!("logins, {count} writing: commands/s"), rate.per_sec);
-            add(format!("logins, {count} writing: CPU of all nodes a command, µs"), each_us);
+            add(format!("logins, {count} writing: commands/s"), side, rate.per_sec);
+            add(format!("logins, {count} writing: CPU of all nodes a command, µs"), side, each_us);
         }
-        let taken_ms = time_commands(&mut stage, token, &rooms[0]).await?;
-        add(format!("logins: to the last of {WATCHERS} watchers, ms"), percentile(&taken_ms, 50));
+    }
+    for side in turns(trials) {
+        let taken_ms = time_commands(&mut stage, &sides[side].1, &rooms[0]).await?;
+        let what = format!("logins: to the last of {WATCHERS} watchers, ms");
+        add(what, side, percentile(&taken_ms, 50));
+    }
+    for side in turns(trials.div_ceil(TRIALS_PER_FLOOD)) {
         let flood = (side == 1).then(|| flood(&stage.cluster.address(stage.leader))).transpose()?;
         sleep(2 * FLOOD_PAUSE).await;
-        let rate = load(&mut stage.clients, 1, &rooms, args.secs).await?;
-        add("wrong passwords at the leader: p99 of one writer, ms".to_owned(), rate.p99_ms);
+        let rate = load(&mut stage.clients, 1, &rooms, FLOOD_TURN).await?;
+        add("wrong passwords at the leader: p99 of one writer, ms".to_owned(), side, rate.p99_ms);
         drop(flood);
         sleep(FLOOD_PAUSE).await;
     }
     let rows = figures.iter().map(|(what, [without, with])| {
-        let ratios = Spread::of(with.iter().zip(without).map(|(with, without)| with / without));
+        let percents = with.iter().zip(without).map(|(with, without)| 100.0 * with / without);
         let spread = |figures: &[f64]| Spread::of(figures.iter().copied()).to_string();
-        [what.clone(), spread(without), spread(with), ratios.to_string()]
+        [what.clone(), spread(without), spread(with), Spread::of(percents).to_string()]
     });
-    output.say(table(["", "without", "with", "with / without, trial by trial"], rows));
+    output.say(table(["", "without", "with", "with / without, trial by trial, %"], rows));
     println!("{}", serde_json::to_string(&figures)?);
     Ok(())
+}
+
+/// Without, with, with, without: a machine that gets slower favours neither side.
+fn turns(trials: usize) -> impl Iterator<Item = usize> {
+    (0..2 * trials).map(|turn| turn.div_ceil(2) % 2)
 }
 
 /// DJs of a room, each with a session at the leader, and the token of one of them.
@@ -108,10 +122,10 @@ async fn load(
     clients: &mut Vec<Client>,
     count: usize,
     rooms: &Arc<[String]>,
-    secs: u64,
+    lasts: Duration,
 ) -> anyhow::Result<Rate> {
     let script = |at| Seeks { rooms: rooms.clone(), at, stride: count };
-    let (rate, lent) = closed_loop(clients.split_off(clients.len() - count), secs, script).await?;
+    let (rate, lent) = closed_loop(clients.split_off(clients.len() - count), lasts, script).await?;
     clients.extend(lent);
     Ok(rate)
 }

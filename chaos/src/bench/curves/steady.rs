@@ -98,7 +98,7 @@ pub async fn busy(busy: &Busy, output: Output) -> anyhow::Result<()> {
     let clients = std::mem::take(&mut stage.clients);
     let rooms: std::sync::Arc<[String]> = rooms.into();
     let script = |at| Seeks { rooms: rooms.clone(), at, stride: busy.clients };
-    let (rate, _clients) = closed_loop(clients, busy.secs, script).await?;
+    let (rate, _clients) = closed_loop(clients, Duration::from_secs(busy.secs), script).await?;
     let seen = Beside {
         loops: busy.loops,
         secs: busy.secs,

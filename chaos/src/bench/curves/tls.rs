@@ -151,7 +151,7 @@ impl Tls {
         let clients = stage.clients.split_off(stage.clients.len() - count);
         let rooms: Arc<[String]> = rooms.into();
         let script = |at| Seeks { rooms: rooms.clone(), at, stride: count };
-        let sending = closed_loop(clients, self.secs, script);
+        let sending = closed_loop(clients, Duration::from_secs(self.secs), script);
         let (sent, spent_us) = self.spent_us(stage, sending).await?;
         let (rate, clients) = sent?;
         stage.clients.extend(clients);
