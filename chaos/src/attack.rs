@@ -30,7 +30,7 @@ static DEEDS: AtomicU64 = AtomicU64::new(0);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Attack {
-    /// Burns processor time and attacks nobody: what the others are measured against. As much as they took, if they came before.
+    /// Burns processor time and attacks nobody: the control of the attacks before it. It burns as much as they took.
     Burn,
     /// Thousands of connections that send the HTTP/2 preface and nothing more.
     Preface,

@@ -111,9 +111,9 @@ impl Attackers {
         Ok(())
     }
 
-    /// How much of a core the control burns: what the attacks before it took on average, or all that there is.
+    /// How much of a core the control burns: what the attacks since the last control took on average, or all that there is.
     fn burn_percent(&self) -> u32 {
-        let attacks = self.over.iter().filter(|one| one.attack != Attack::Burn);
+        let attacks = self.over.iter().rev().take_while(|one| one.attack != Attack::Burn);
         let (used, lasted) = attacks.fold((0.0, 0.0), |(used, lasted), one| {
             (used + one.used_secs, lasted + (one.until_ns - one.from_ns) as f64 / 1e9)
         });
@@ -216,7 +216,8 @@ mod tests {
     fn the_control_burns_what_the_attacks_took() {
         let mut attackers = Attackers::default();
         assert_eq!(attackers.burn_percent(), 200);
-        for (attack, used_secs) in [(Attack::Lists, 6.0), (Attack::Posts, 2.0), (Attack::Burn, 9.0)]
+        let earlier = [(Attack::Pings, 1.0), (Attack::Burn, 9.0)];
+        for (attack, used_secs) in [earlier, [(Attack::Lists, 6.0), (Attack::Posts, 2.0)]].concat()
         {
             let attacked = Attacked {
                 attack,

@@ -294,12 +294,11 @@ mod tests {
     #[test]
     fn some_faults_alone_take_less_time() {
         let hostile = Scenario::find("hostile").expect("it comes with us");
-        let wanted = ["enqueues", "burn"].map(str::to_owned);
+        let wanted = ["enqueues", "lists"].map(str::to_owned);
         let after = hostile.clone().only(&wanted).expect("it has both");
         let times: Vec<_> = after.faults.iter().map(|entry| entry.at_ms).collect();
         assert_eq!(times, [Some(4_000), Some(15_000)]);
-        let last = hostile.faults.last().and_then(|entry| entry.at_ms).expect("a stated time");
-        assert_eq!(after.secs * 1000 - 15_000, hostile.secs * 1000 - last, "time for the last one");
+        assert_eq!(after.secs, 26, "time for the last one");
         let error = hostile.only(&["kill".to_owned()]).expect_err("none").to_string();
         assert!(error.contains("no fault 'kill'; it has burn, enqueues, "), "{error}");
     }

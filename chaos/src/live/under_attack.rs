@@ -1,4 +1,4 @@
-//! How the well-behaved fared while somebody attacked: each attack against the stretch in which a process only burned
+//! How the well-behaved fared while somebody attacked: each attack against the next stretch in which a process only burned
 //! processor time.
 //!
 //! Every request counts, whatever came of it: one that was given up after its time limit hurts its client most.
@@ -53,14 +53,16 @@ pub fn measure(
     if !is_calm {
         told.untold.push("the machine stalled, so no times are judged".to_owned());
     }
-    let control = attacked.iter().find(|one| one.attack == Attack::Burn);
-    let control = control.and_then(|one| p99_ms(&requests, one));
-    if control.is_none() {
-        told.untold.push("there is no control to compare the attacks with".to_owned());
-    }
-    for one in attacked {
-        let name = one.attack.name();
+    for (at, one) in attacked.iter().enumerate() {
+        let before = attacked[..at].last().filter(|_| one.attack == Attack::Burn);
+        let after = before.map(|before| format!(" after {}", before.attack.name()));
+        let name = one.attack.name() + &after.unwrap_or_default();
         told.taken(&name, one, budget);
+        let control = attacked[at..].iter().find(|one| one.attack == Attack::Burn);
+        let control = control.and_then(|control| p99_ms(&requests, control));
+        if control.is_none() {
+            told.untold.push(format!("there is no control to compare {name} with"));
+        }
         let most = control.filter(|_| one.attack != Attack::Burn).map(|most| most * SLOWER_MAX);
         told.served(&name, &requests, one, most, is_calm);
         told.announced(&name, history, one, budget, is_calm);
@@ -220,18 +222,23 @@ mod tests {
     #[test]
     fn an_attack_is_held_against_the_control() {
         let mut history = History::default();
-        reads(&mut history, 0, 10, &Answer::NoRoom);
         reads(&mut history, 1000, 25, &Answer::NoRoom);
         reads(&mut history, 2000, 31, &Answer::NoRoom);
         reads(&mut history, 2500, 10, &Answer::NoRoom);
         // Given up by its client, after its own time limit.
         reads(&mut history, 3000, 2500, &Answer::Unknown);
         reads(&mut history, 9000, 10, &Answer::NoRoom);
+        // These have a slower control of their own.
+        reads(&mut history, 10_000, 50, &Answer::NoRoom);
+        reads(&mut history, 11_000, 20, &Answer::NoRoom);
+        reads(&mut history, 12_000, 10, &Answer::NoRoom);
         let all = [
-            (Attack::Burn, 0),
             (Attack::Lists, 1000),
             (Attack::Posts, 2000),
             (Attack::Pings, 3000),
+            (Attack::Burn, 9000),
+            (Attack::Statuses, 10_000),
+            (Attack::Burn, 11_000),
         ];
         let all = all.map(|(attack, from_ms)| attacked(attack, from_ms));
         let told = measure(&history, &all, &Budget::default(), true);
@@ -269,7 +276,8 @@ mod tests {
         reads(&mut history, 0, 10, &Answer::NoRoom);
         reads(&mut history, 1000, 10, &Answer::NoRoom);
         reads(&mut history, 2000, 10, &Answer::NoRoom);
-        let all = [attacked(Attack::Burn, 0), attacked(Attack::Liars, 1000)];
+        reads(&mut history, 3000, 10, &Answer::NoRoom);
+        let all = [attacked(Attack::Liars, 1000), attacked(Attack::Burn, 2000)];
         let told = measure(&history, &all, &Budget::default(), true);
         assert!(told.untold.join("; ").contains("liars"), "nothing shows it");
         for (ahead_ms, broken) in
