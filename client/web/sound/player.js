@@ -12,6 +12,8 @@ import { lengthOf, positionAt, sounding, spanAt } from './timeline.js';
 
 /** In the background, the end of each buffer brings a turn as well. */
 const TURN_MS = { visible: 50, hidden: 150 };
+/** While its stamps may have stepped, the page takes each new one. */
+const DOUBT_TURN_MS = 10;
 const PLAN_MS = 1_000;
 /** So much is scheduled ahead. In the background a browser may hold timers back. */
 const AHEAD_SECS = { visible: 0.75, hidden: 4 };
@@ -119,7 +121,8 @@ export class Player {
     this.#noticeSleep();
     this.#clock.steer(localNs(), this.state === 'playing');
     const hasMore = this.#play();
-    this.#timer = setTimeout(() => this.turn(), hasMore ? 0 : TURN_MS[document.visibilityState]);
+    const waitMs = this.#sound?.output.stamps.isInDoubt ? DOUBT_TURN_MS : TURN_MS[document.visibilityState];
+    this.#timer = setTimeout(() => this.turn(), hasMore ? 0 : waitMs);
   }
 
   /** What the leader is told each second. */

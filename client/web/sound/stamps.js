@@ -56,6 +56,11 @@ export class StampLine {
     }
   }
 
+  /** Whether the latest stamps may be a step. The next ones will tell. */
+  get isInDoubt() {
+    return this.#doubted.length > 0;
+  }
+
   /** The output has stopped or started: only its rate is still known. */
   clear() {
     this.steps += this.#centre ? 1 : 0;
