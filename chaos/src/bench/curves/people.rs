@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use futures_util::future::try_join_all;
 use jam_link::Bearer;
 use jam_proto::ids::RoomCode;
 use jam_proto::people::{Purpose, Role};
@@ -50,11 +51,15 @@ pub struct People {
 
 /// Measures, and prints a table.
 pub async fn run(args: &People, output: Output) -> anyhow::Result<()> {
-    let mut stage = Stage::start(&args.song, CLIENTS + 1, &["--renditions", "none"]).await?;
+    let mut stage = Stage::start(&args.song, 1, &["--renditions", "none"]).await?;
     let rooms: Arc<[String]> = stage.make_rooms(1).await?.into();
     stage.settle().await?;
     let (guests, token) = invite(&stage, &rooms[0]).await?;
-    let mut sides = [(stage.clients.split_off(1), Bearer::default()), (guests, token)];
+    // A session that is opened before the feature level is raised has no origin, and the guests would take turns with it.
+    let (world, leader) = (&stage.cluster.world, stage.cluster.address(stage.leader));
+    let mut ids = Stream::new(0, "unverified");
+    let unverified = (0..CLIENTS).map(|_| Client::open(world, &leader, ids.draw().into()));
+    let mut sides = [(try_join_all(unverified).await?, Bearer::default()), (guests, token)];
     let mut figures: BTreeMap<String, [Vec<f64>; 2]> = BTreeMap::new();
     let mut add = |what: String, side: usize, figure: f64| {
         figures.entry(what).or_default()[side].push(figure);
