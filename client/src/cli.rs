@@ -29,7 +29,8 @@ pub use verbs::people::{
 };
 pub use verbs::{
     AddArgs, BackupArgs, BackupVerb, CalibrateArgs, CertsArgs, ClusterVerb, HistoryArgs, JoinArgs,
-    LookArgs, MoveArgs, QueueArgs, RoomArg, RoomsArgs, RuleVerb, Shell, StatusArgs, Verb, WaitArgs,
+    LevelVerb, LookArgs, MoveArgs, QueueArgs, RoomArg, RoomsArgs, RuleVerb, Shell, StatusArgs,
+    Verb, WaitArgs,
 };
 
 use jam_link::{Address, Bearer, Detours};

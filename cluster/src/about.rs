@@ -83,6 +83,7 @@ impl About {
             Op::RemoveNode(_) => alone("remove node"),
             Op::SetDerived(_) => alone("set derived"),
             Op::RaiseLevel(_) => alone("raise level"),
+            Op::HoldLevel(_) => alone("hold level"),
             Op::TimeMark(_) => alone("time mark"),
             Op::People(_) => alone("change people"),
             Op::MarkLost(_) => alone("mark lost"),

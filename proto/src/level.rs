@@ -43,8 +43,10 @@ impl FeatureLevel {
     pub const RULES: Self = Self(7);
     /// Nodes can be added to a cluster, and removed from it.
     pub const MEMBERS: Self = Self(8);
+    /// An operator can hold the level where it is.
+    pub const HOLD: Self = Self(9);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(8);
+    pub const CURRENT: Self = Self(9);
 }
 
 impl fmt::Display for FeatureLevel {
@@ -71,6 +73,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::People(_) => FeatureLevel::PEOPLE,
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
+        Op::HoldLevel(_) => FeatureLevel::HOLD,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
         Op::Command(command) => needed_by(command),
         Op::RegisterTrack(register) if has_album_artist(register) => FeatureLevel::NAMED,
@@ -154,6 +157,19 @@ mod tests {
         assert_eq!(shard.apply(1, &raise(0)).outcome, Outcome::Level(FeatureLevel(1)));
         let again = Shard::from_wire(&shard.to_wire()).expect("its own snapshot");
         assert_eq!((again.level(), &again), (FeatureLevel(1), &shard));
+    }
+
+    #[test]
+    fn a_level_that_is_held_does_not_rise() {
+        let hold = |is_held| entry(9, Op::HoldLevel(log::HoldLevel { is_held }));
+        let mut shard = Shard::default();
+        assert_eq!(shard.apply(1, &hold(true)).outcome, Outcome::Nothing, "not below its level");
+        shard.apply(1, &raise(9));
+        shard.apply(1, &hold(true));
+        let mut shard = Shard::from_wire(&shard.to_wire()).expect("its own snapshot");
+        assert_eq!(shard.apply(1, &raise(10)).outcome, Outcome::Level(FeatureLevel(9)));
+        shard.apply(1, &hold(false));
+        assert_eq!(shard.apply(1, &raise(10)).outcome, Outcome::Level(FeatureLevel(10)));
     }
 
     #[test]

@@ -53,6 +53,7 @@ use uses::Uses;
 pub struct Shard {
     /// The rules in force.
     level: FeatureLevel,
+    is_level_held: bool,
     last_stamp: SharedTime,
     /// By how much stamps went ahead at the beginning of epochs without making anything older: see [`Shard::aged`].
     skipped: Flicks,
@@ -137,6 +138,10 @@ impl Shard {
             Some(op) if level::needed(op) > stated => Err(Malformed::Contradiction("its level")),
             Some(Op::RaiseLevel(raise)) => Ok(self.raise_level(raise, times)),
             Some(_) if stated > self.level => Err(Malformed::Contradiction("its level")),
+            Some(Op::HoldLevel(hold)) => {
+                self.is_level_held = hold.is_held;
+                Ok(Applied::only(Outcome::Level(self.level)))
+            }
             Some(Op::OpenSession(open)) => self.open_session(open, times.aged),
             Some(Op::Command(command)) => self.command(command, times),
             Some(Op::RegisterTrack(register)) => {
@@ -161,7 +166,9 @@ impl Shard {
 
     fn raise_level(&mut self, raise: &log::RaiseLevel, times: Times) -> Applied {
         let had_rules = self.has_rules();
-        self.level = self.level.max(FeatureLevel(raise.level));
+        if !self.is_level_held {
+            self.level = self.level.max(FeatureLevel(raise.level));
+        }
         let mut applied = Applied::only(Outcome::Level(self.level));
         if self.has_rules() && !had_rules {
             self.rooms.keys().for_each(|code| self.lifetimes.mark_used(code, times.aged));
@@ -261,6 +268,11 @@ impl Shard {
     /// The feature level in force.
     pub fn level(&self) -> FeatureLevel {
         self.level
+    }
+
+    /// Whether an operator holds the feature level where it is.
+    pub fn is_level_held(&self) -> bool {
+        self.is_level_held
     }
 
     /// The clock epoch in force; all zero before the first one.

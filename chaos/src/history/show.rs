@@ -276,6 +276,7 @@ fn op_text(op: Option<&Op>) -> String {
         Some(Op::ExpireRoom(expire)) => format!("{} expires", expire.room),
         Some(Op::PauseUnheard(pause)) => format!("{} pauses, nobody listens", pause.room),
         Some(Op::ReplaceNode(replace)) => format!("place {} gets a new node", replace.node),
+        Some(Op::HoldLevel(hold)) => format!("the feature level is held: {}", hold.is_held),
         Some(Op::AddNode(add)) => format!("place {} is added", add.place),
         Some(Op::RemoveNode(remove)) => format!("place {} is removed", remove.place),
         None => "nothing".to_owned(),

@@ -14,7 +14,7 @@ use std::path::PathBuf;
 pub use backup::{BackupArgs, BackupVerb};
 pub use certs::CertsArgs;
 use clap::{Args, Subcommand};
-pub use cluster::ClusterVerb;
+pub use cluster::{ClusterVerb, LevelVerb};
 pub use listen::{CalibrateArgs, JoinArgs};
 pub use look::{HistoryArgs, LookArgs, QueueArgs, StatusArgs, WaitArgs};
 pub use order::{MoveArgs, PlayArgs, RepeatArgs};

@@ -3,6 +3,7 @@
 mod backup;
 mod check;
 mod download;
+mod level;
 mod members;
 mod recover;
 mod status;
@@ -39,7 +40,8 @@ pub(super) async fn run(
         ClusterVerb::Remove { node, force } => {
             members::remove(&mut cluster.await?, wire::RemoveRequest { node, force }, output).await
         }
-        ClusterVerb::Raise { force } => raise(&mut cluster.await?, force, output).await,
+        ClusterVerb::FeatureLevel { verb } => level::run(&mut cluster.await?, verb, output).await,
+        ClusterVerb::Raise { force } => level::raise(&mut cluster.await?, force, output).await,
         ClusterVerb::Songs { lost } => songs(&mut cluster.await?, lost, output).await,
         ClusterVerb::Snapshot => snapshot(&mut cluster.await?, output).await,
         ClusterVerb::Backup(args) => backup::run(options, args, output).await,
@@ -78,25 +80,6 @@ async fn replace(
     output.show(
         || json!({"node": node, "replacement": reply.replacement, "state": reply.state}),
         || text::clean(&reply.state),
-    );
-    Ok(())
-}
-
-async fn raise(
-    cluster: &mut ClusterConnection,
-    force: bool,
-    output: Output,
-) -> Result<(), Failure> {
-    let mut maybe_applied = false;
-    // The level never falls, so asking again does no harm.
-    let reply = cluster
-        .edit("the new feature level", &mut maybe_applied, async |door, _| {
-            door.cluster().raise_level(wire::RaiseLevelRequest { force }).await
-        })
-        .await?;
-    output.show(
-        || json!({"level": reply.level}),
-        || format!("the cluster runs at feature level {}", reply.level),
     );
     Ok(())
 }

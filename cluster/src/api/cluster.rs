@@ -12,10 +12,10 @@ use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{
     AddReply, AddRequest, BackupPiece, BackupSongsRequest, BackupStateRequest, ClusterStatusReply,
-    ClusterStatusRequest, InspectReply, InspectRequest, LostSongsReply, LostSongsRequest,
-    NoteBackupReply, NoteBackupRequest, RaiseLevelReply, RaiseLevelRequest, RemoveReply,
-    RemoveRequest, ReplaceReply, ReplaceRequest, SnapshotReply, SnapshotRequest, TransferReply,
-    TransferRequest,
+    ClusterStatusRequest, HoldLevelReply, HoldLevelRequest, InspectReply, InspectRequest,
+    LostSongsReply, LostSongsRequest, NoteBackupReply, NoteBackupRequest, RaiseLevelReply,
+    RaiseLevelRequest, RemoveReply, RemoveRequest, ReplaceReply, ReplaceRequest, SnapshotReply,
+    SnapshotRequest, TransferReply, TransferRequest,
 };
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
@@ -145,20 +145,18 @@ impl Cluster for ClusterService {
     }
 
     async fn add(&self, request: Request<AddRequest>) -> Result<Response<AddReply>, Status> {
-        Ok(Response::new(match is_forwarded(&request) {
-            true => self.add_here(request.into_inner()).await?,
-            false => self.add_at_leader(request.into_inner()).await?,
-        }))
+        let here = |asked| self.add_here(asked);
+        self.at_leader(request, here, |mut leader, asked| async move { leader.add(asked).await })
+            .await
     }
 
     async fn remove(
         &self,
         request: Request<RemoveRequest>,
     ) -> Result<Response<RemoveReply>, Status> {
-        Ok(Response::new(match is_forwarded(&request) {
-            true => self.remove_here(request.into_inner()).await?,
-            false => self.remove_at_leader(request.into_inner()).await?,
-        }))
+        let here = |asked| self.remove_here(asked);
+        self.at_leader(request, here, |mut leader, asked| async move { leader.remove(asked).await })
+            .await
     }
 
     async fn raise_level(
@@ -166,6 +164,13 @@ impl Cluster for ClusterService {
         request: Request<RaiseLevelRequest>,
     ) -> Result<Response<RaiseLevelReply>, Status> {
         super::level::raise(self, request).await
+    }
+
+    async fn hold_level(
+        &self,
+        request: Request<HoldLevelRequest>,
+    ) -> Result<Response<HoldLevelReply>, Status> {
+        super::level::hold(self, request).await
     }
 
     async fn lost_songs(

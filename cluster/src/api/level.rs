@@ -1,9 +1,11 @@
-//! Raising the cluster's feature level on request.
+//! Raising and holding the cluster's feature level on request.
 
 use std::time::Duration;
 
+use jam_proto::level::FeatureLevel;
+use jam_proto::shard::Shard;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
-use jam_proto::wire::v1::{RaiseLevelReply, RaiseLevelRequest};
+use jam_proto::wire::v1::{HoldLevelReply, HoldLevelRequest, RaiseLevelReply, RaiseLevelRequest};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
@@ -48,4 +50,30 @@ async fn raise_here(service: &ClusterService, force: bool) -> Result<RaiseLevelR
         // An outcome that is not known shows at the next try.
         Err(RaiseError::Propose(error)) => Err(error.into()),
     }
+}
+
+/// Holds the level here if this node leads, else at the leader. Asking again does no harm.
+pub(super) async fn hold(
+    service: &ClusterService,
+    request: Request<HoldLevelRequest>,
+) -> Result<Response<HoldLevelReply>, Status> {
+    let here = |_| hold_here(service);
+    service
+        .at_leader(request, here, |mut leader, asked| async move { leader.hold_level(asked).await })
+        .await
+}
+
+async fn hold_here(service: &ClusterService) -> Result<HoldLevelReply, ApiError> {
+    service.group.read_barrier(RAISE_TIMEOUT).await?;
+    let in_force = service.group.read(Shard::level);
+    if in_force < FeatureLevel::HOLD {
+        return Err(ApiError::LevelHeld(format!(
+            "the log can hold a feature level from level {} on; to stay at level {in_force}, start the nodes with --level-max \
+             {in_force}",
+            FeatureLevel::HOLD
+        )));
+    }
+    let level = service.group.hold_level(true).await?;
+    tracing::info!(%level, "an operator holds the feature level");
+    Ok(HoldLevelReply { level: level.0 })
 }

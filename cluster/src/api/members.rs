@@ -7,48 +7,16 @@ use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard, VACANT};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{AddNode, RemoveNode};
-use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::{AddReply, AddRequest, NodeReport, RemoveReply, RemoveRequest};
-use tokio::time::Instant;
-use tonic::{Response, Status};
 
 use super::cluster::ClusterService;
 use super::replace::check_place;
 use crate::api_error::ApiError;
-use crate::forward::{Leader, LeaderEndpoint, RequestKind};
-use crate::links::judge;
 use crate::shard::Member;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ClusterService {
-    pub(super) async fn add_at_leader(&self, request: AddRequest) -> Result<AddReply, ApiError> {
-        let deadline = Instant::now() + TIMEOUT;
-        let added = self.forwarder.at_leader(RequestKind::Edit, deadline, |leader| async move {
-            let Leader::There(LeaderEndpoint { channel, .. }) = leader else {
-                return self.add_here(request).await;
-            };
-            let request = self.forwarder.links().request(request);
-            relayed(ClusterClient::new(channel).add(request).await)
-        });
-        added.await
-    }
-
-    pub(super) async fn remove_at_leader(
-        &self,
-        request: RemoveRequest,
-    ) -> Result<RemoveReply, ApiError> {
-        let deadline = Instant::now() + TIMEOUT;
-        let removed = self.forwarder.at_leader(RequestKind::Edit, deadline, |leader| async move {
-            let Leader::There(LeaderEndpoint { channel, .. }) = leader else {
-                return self.remove_here(request).await;
-            };
-            let request = self.forwarder.links().request(request);
-            relayed(ClusterClient::new(channel).remove(request).await)
-        });
-        removed.await
-    }
-
     /// Has the log keep a place for a new node. That node joins as a replacement does.
     pub(super) async fn add_here(&self, request: AddRequest) -> Result<AddReply, ApiError> {
         let place = request.node;
@@ -128,10 +96,6 @@ impl ClusterService {
         judge_staying(request, &voters, &reports, committed)?;
         Ok(reports)
     }
-}
-
-fn relayed<T>(reply: Result<Response<T>, Status>) -> Result<T, ApiError> {
-    reply.map(Response::into_inner).map_err(|status| judge(&status))
 }
 
 /// Whether the `voters` that stay can go on by themselves, and have every song. `reports` are of those of them that answer.

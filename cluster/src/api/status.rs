@@ -40,6 +40,7 @@ impl ClusterService {
             term: status.term,
             epoch: self.group.read(|shard| shard.epoch().epoch),
             level: self.group.read(|shard| shard.level().0),
+            is_level_held: self.group.read(|shard| shard.is_level_held()),
             answered_by: status.id,
             nodes: nodes.collect(),
         }

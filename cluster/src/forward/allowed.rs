@@ -43,6 +43,7 @@ fn leaders_own(op: &Op) -> Option<&'static str> {
         Op::PauseUnheard(_) => Some("PauseUnheard"),
         Op::SetDerived(_) => Some("SetDerived"),
         Op::RaiseLevel(_) => Some("RaiseLevel"),
+        Op::HoldLevel(_) => Some("HoldLevel"),
         Op::TimeMark(_) => Some("TimeMark"),
         Op::MarkLost(_) => Some("MarkLost"),
         Op::MarkHeard(_) => Some("MarkHeard"),

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard};
-use jam_proto::wire::log::v1::RaiseLevel;
 use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{HoldLevel, RaiseLevel};
 use tokio::time::sleep;
 
 use super::{Group, ProposeError};
@@ -27,18 +27,43 @@ pub enum RaiseError {
 }
 
 impl Group {
-    /// Asks all members which level they allow, and raises the cluster's to that. Only the leader can. With `force`,
-    /// members that don't answer are not waited for: they must be replaced or upgraded before they start again.
+    /// Asks all members which level they allow, and raises the cluster's to that, which ends a hold. Only the leader can. With
+    /// `force`, members that don't answer are not waited for: they must be replaced or upgraded before they start again.
     pub async fn raise_level(&self, force: bool) -> Result<FeatureLevel, RaiseError> {
+        let is_held = self.read(Shard::is_level_held);
+        let level = match self.allowed_level(force).await {
+            Err(RaiseError::Held(Held::AtTop(level))) if is_held => level,
+            allowed => allowed?,
+        };
+        if !is_held {
+            return Ok(self.raise_to(level).await?);
+        }
+        self.hold_level(false).await?;
+        // The hold has ended, so the level will rise. No error may say that it won't.
+        Ok(self.raise_to(level).await.map_err(|_| ProposeError::Unknown)?)
+    }
+
+    /// Keeps the level where it is, or lets it rise again. Only the leader can. Answers the level in force.
+    pub async fn hold_level(&self, is_held: bool) -> Result<FeatureLevel, ProposeError> {
+        self.propose_level(Op::HoldLevel(HoldLevel { is_held })).await
+    }
+
+    async fn allowed_level(&self, force: bool) -> Result<FeatureLevel, RaiseError> {
         if !self.status().leads_with_lease {
             return Err(ProposeError::NotLeader { leader: None }.into());
         }
         let members = self.inner.handle.member_levels().await;
-        let level = decide(self.read(Shard::level), &members, force)?;
-        let op = Op::RaiseLevel(RaiseLevel { level: level.0 });
+        Ok(decide(self.read(Shard::level), &members, force)?)
+    }
+
+    async fn raise_to(&self, level: FeatureLevel) -> Result<FeatureLevel, ProposeError> {
+        self.propose_level(Op::RaiseLevel(RaiseLevel { level: level.0 })).await
+    }
+
+    async fn propose_level(&self, op: Op) -> Result<FeatureLevel, ProposeError> {
         match self.propose(op, PROPOSE_TIMEOUT).await? {
             Outcome::Level(level) => Ok(level),
-            _ => Err(ProposeError::Unknown.into()),
+            _ => Err(ProposeError::Unknown),
         }
     }
 }
@@ -49,10 +74,12 @@ pub async fn raise_when_allowed(group: Group) {
     let mut told = None;
     while !group.is_stopped() {
         sleep(ASK_EVERY).await;
-        if !group.status().leads_with_lease || group.read(Shard::level) >= allowed {
+        let may_rise = group.read(|shard| shard.level() < allowed && !shard.is_level_held());
+        if !may_rise || !group.status().leads_with_lease {
             continue;
         }
-        match group.raise_level(false).await {
+        let raised = async { Ok(group.raise_to(group.allowed_level(false).await?).await?) };
+        match raised.await {
             Ok(level) => tracing::info!(%level, "the cluster's feature level rises"),
             Err(RaiseError::Held(held)) if told.as_ref() != Some(&held) => {
                 tracing::info!(reason = %held, "the cluster's feature level can't rise yet");

@@ -105,3 +105,30 @@ fn a_node_that_was_passed_over_stops_when_the_entry_comes() {
     assert!(sentence.contains("newer build"), "{sentence}");
     assert_eq!(cluster.level(3), FeatureLevel::FIRST);
 }
+
+#[test]
+fn a_hold_outlasts_an_upgrade_and_its_leader_until_an_operator_raises_the_level() {
+    let (now, next) = (FeatureLevel::CURRENT, FeatureLevel(FeatureLevel::CURRENT.0 + 1));
+    let newer = Levels { known: next, allowed: next };
+    let mut cluster = Cluster::new(3);
+    cluster.start(1..=3).expect("they form");
+    wait("the level", || (1..=3).all(|place| cluster.level(place) == now));
+    let leader = &cluster.nodes[&cluster.leader()];
+    assert_eq!(leader.block_on(leader.group.hold_level(true)), Ok(now));
+    for place in 1..=3 {
+        cluster.kill(place);
+        cluster.start_with(newer, [place]).expect("it resumes");
+        cluster.register(place as u32..place as u32 + 1);
+    }
+    // One goes back, which it could not after a raise. Then it holds the level itself.
+    cluster.kill(3);
+    cluster.start([3]).expect("the older build reads all");
+    cluster.register(0..1);
+    cluster.all_have(4);
+    assert!(matches!(cluster.raise(false), Err(RaiseError::Held(Held::Below { place: 3, .. }))));
+    assert!(cluster.nodes[&3].group.read(Shard::is_level_held), "a refusal changes nothing");
+    cluster.kill(3);
+    cluster.start_with(newer, [3]).expect("it resumes");
+    wait("the raise", || cluster.raise(false) == Ok(next));
+    cluster.all_equal();
+}

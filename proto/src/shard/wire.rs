@@ -26,6 +26,7 @@ impl Shard {
     pub fn to_wire(&self) -> log::ShardSnapshot {
         log::ShardSnapshot {
             level: self.level.0,
+            is_level_held: self.is_level_held,
             last_stamp: self.last_stamp.0,
             skipped: self.skipped.0,
             epoch: Some(self.epoch),
@@ -60,6 +61,7 @@ impl Shard {
     pub fn from_wire(snapshot: &log::ShardSnapshot) -> Result<Self, Malformed> {
         let mut shard = Self {
             level: FeatureLevel(snapshot.level),
+            is_level_held: snapshot.is_level_held && snapshot.level >= FeatureLevel::HOLD.0,
             last_stamp: convert::instant("last_stamp", snapshot.last_stamp)?,
             skipped: Flicks(snapshot.skipped.max(0)),
             epoch: snapshot.epoch.unwrap_or_default(),

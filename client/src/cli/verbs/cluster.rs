@@ -56,10 +56,19 @@ pub enum ClusterVerb {
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
     },
-    /// Raise the feature level of the cluster, once every node runs a build that supports it
+    /// Show the feature level of the cluster, hold it for an upgrade, or raise it
     ///
-    /// The leader does this by itself within a second, unless a node is down or runs with a lower --level-max.
-    #[command(after_help = "Examples:\n  jam cluster raise\n  jam cluster raise --force")]
+    /// The leader raises the level by itself once every node runs a newer build. From then on the older build can't take part.
+    #[command(
+        after_help = "Examples:\n  jam cluster feature-level\n  jam cluster feature-level hold\n  jam cluster feature-level raise"
+    )]
+    FeatureLevel {
+        /// What to do with it
+        #[command(subcommand)]
+        verb: Option<LevelVerb>,
+    },
+    /// The same as `jam cluster feature-level raise`
+    #[command(hide = true, after_help = "Example:\n  jam cluster raise")]
     Raise {
         /// Don't wait for nodes that are down; upgrade them before you start them again
         #[arg(long)]
@@ -121,10 +130,28 @@ pub enum ClusterVerb {
     Certs(CertsArgs),
 }
 
+/// `jam cluster feature-level`
+#[derive(Subcommand, Debug, Clone)]
+pub enum LevelVerb {
+    /// Keep the level where it is, so that nodes can go back to the build that they run now
+    #[command(after_help = "Example:\n  jam cluster feature-level hold")]
+    Hold,
+    /// End a hold, and raise the level to what every node's build supports
+    #[command(
+        after_help = "Examples:\n  jam cluster feature-level raise\n  jam cluster feature-level raise --force"
+    )]
+    Raise {
+        /// Don't wait for nodes that are down; upgrade them before you start them again
+        #[arg(long)]
+        force: bool,
+    },
+}
+
 impl ClusterVerb {
     pub(super) fn changes_something(&self) -> bool {
         match self {
             Self::Status | Self::Members | Self::Check | Self::Songs { lost: None } => false,
+            Self::FeatureLevel { verb } => verb.is_some(),
             Self::Backup(args) => args.verb.is_none(),
             _ => true,
         }

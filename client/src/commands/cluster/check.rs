@@ -168,7 +168,13 @@ fn judge_cluster(survey: &Survey, found: &mut Findings) {
     }
     let level = survey.status.level;
     let is_possible = reports().all(|report| report.level_known > level);
-    if is_possible && reports().any(|report| report.level_allowed <= level) {
+    if survey.status.is_level_held {
+        found.add(
+            Kind::LevelHeld,
+            format!("An operator holds the feature level at {level}."),
+            "Run `jam cluster feature-level raise` once you don't want to go back.",
+        );
+    } else if is_possible && reports().any(|report| report.level_allowed <= level) {
         found.add(
             Kind::LevelHeld,
             format!("--level-max holds the feature level at {level}, so newer features are off."),

@@ -49,6 +49,7 @@ impl Cluster for FakeNode {
             term: 1,
             epoch: 1,
             level: 1,
+            is_level_held: false,
             answered_by: 1,
             nodes,
         };
@@ -92,6 +93,13 @@ impl Cluster for FakeNode {
         _: Request<wire::RaiseLevelRequest>,
     ) -> Result<Response<wire::RaiseLevelReply>, Status> {
         Ok(Response::new(wire::RaiseLevelReply { level: 1 }))
+    }
+
+    async fn hold_level(
+        &self,
+        _: Request<wire::HoldLevelRequest>,
+    ) -> Result<Response<wire::HoldLevelReply>, Status> {
+        Err(older())
     }
 
     async fn lost_songs(

@@ -1,0 +1,56 @@
+//! `jam cluster feature-level`.
+
+use jam_proto::wire::v1::{HoldLevelRequest, RaiseLevelRequest};
+use serde_json::json;
+
+use crate::cli::LevelVerb;
+use crate::connection::ClusterConnection;
+use crate::error::Failure;
+use crate::output::Output;
+
+pub(super) async fn run(
+    cluster: &mut ClusterConnection,
+    verb: Option<LevelVerb>,
+    output: Output,
+) -> Result<(), Failure> {
+    match verb {
+        Some(LevelVerb::Hold) => hold(cluster, output).await,
+        Some(LevelVerb::Raise { force }) => raise(cluster, force, output).await,
+        None => {
+            show(cluster.status().level, cluster.status().is_level_held, output);
+            Ok(())
+        }
+    }
+}
+
+async fn hold(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
+    let mut maybe_applied = false;
+    let asked = cluster.edit("the hold", &mut maybe_applied, async |door, _| {
+        door.cluster().hold_level(HoldLevelRequest {}).await
+    });
+    show(asked.await?.level, true, output);
+    Ok(())
+}
+
+pub(super) async fn raise(
+    cluster: &mut ClusterConnection,
+    force: bool,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut maybe_applied = false;
+    // The level never falls, so asking again does no harm.
+    let asked = cluster.edit("the new feature level", &mut maybe_applied, async |door, _| {
+        door.cluster().raise_level(RaiseLevelRequest { force }).await
+    });
+    show(asked.await?.level, false, output);
+    Ok(())
+}
+
+fn show(level: u32, is_held: bool, output: Output) {
+    let until =
+        if is_held { ", and stays there until `jam cluster feature-level raise`" } else { "" };
+    output.show(
+        || json!({"level": level, "held": is_held}),
+        || format!("the cluster runs at feature level {level}{until}"),
+    );
+}
