@@ -27,6 +27,7 @@ mod session;
 pub mod songs;
 mod status;
 pub(crate) mod time;
+mod transfer;
 pub(crate) mod watching;
 
 use std::time::Duration;

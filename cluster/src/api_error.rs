@@ -104,6 +104,9 @@ pub enum ApiError {
     /// The node that is to do it does not answer. Nothing was changed.
     #[error("{0}")]
     NodeSilent(String),
+    /// The node is drained, or lacks something; the message says what. Nothing was changed.
+    #[error("{0}")]
+    NodeNotReady(String),
     /// The log has given the place of the node that asks to a later one; says what to do. Goes to that node only.
     #[error("{0}")]
     NodeReplaced(String),
@@ -175,6 +178,7 @@ impl ApiError {
             Self::LevelHeld(_) => ErrorCode::LevelHeld,
             Self::LevelNeeded { .. } => ErrorCode::LevelNeeded,
             Self::NodeSilent(_) => ErrorCode::NodeSilent,
+            Self::NodeNotReady(_) => ErrorCode::NodeNotReady,
             Self::NodeReplaced(_) => ErrorCode::NodeReplaced,
             Self::TooSoon(_) => ErrorCode::TooSoon,
             Self::OtherCluster => ErrorCode::OtherCluster,

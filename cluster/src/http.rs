@@ -17,6 +17,7 @@ use tokio::sync::watch;
 use crate::blobs::Blobs;
 use crate::browsers::has_grpc_content;
 use crate::certificates::Certificates;
+use crate::intake::Intake;
 use crate::leader_changes::LeaderChanges;
 use crate::lines::Lines;
 use crate::metrics::{Metrics, Page};
@@ -55,8 +56,8 @@ pub struct Pages {
     pub receipt: Receipt,
     /// Where answers go.
     pub lines: Arc<Lines>,
-    /// True once the node stops.
-    pub stopping: watch::Receiver<bool>,
+    /// Whether clients are taken.
+    pub intake: watch::Receiver<Intake>,
     /// How long the certificates hold.
     pub certificates: Arc<Certificates>,
     /// Of the log, if it is counted.

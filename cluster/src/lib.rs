@@ -58,6 +58,7 @@ pub mod http;
 mod http_error;
 pub mod identity;
 mod idle_pause;
+mod intake;
 mod last_backup;
 mod leader_changes;
 pub mod lines;

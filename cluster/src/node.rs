@@ -351,7 +351,8 @@ impl Parts {
         let people = self.open_people(group, &forwarder, tasks);
         // Set once: `run` calls this once.
         let _ = served.people.set(people.clone());
-        let joined = Joined { group, forwarder, blobs, segments, people, cluster_id };
+        let intake = served.intake.clone();
+        let joined = Joined { group, forwarder, blobs, segments, people, cluster_id, intake };
         let _ = served.main.set(self.routes(&joined, tasks));
         (self.observer.started)(group, &self.clock);
         Ok(())

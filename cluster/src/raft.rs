@@ -11,6 +11,7 @@ pub(crate) mod contact;
 pub(crate) mod fault;
 pub(crate) mod figures;
 pub mod handle;
+mod hello;
 pub(crate) mod incoming;
 pub mod incoming_snapshot;
 pub mod journal;

@@ -6,8 +6,9 @@ use std::sync::{Arc, OnceLock};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use http::StatusCode;
+use tokio::sync::watch;
 use tonic::Status;
 use tonic::service::Routes;
 use tower::ServiceExt;
@@ -17,7 +18,10 @@ use crate::api::admission::Admission;
 use crate::api_error::ApiError;
 use crate::browsers::has_grpc_content;
 use crate::formation::Local;
+use crate::http_error::HttpError;
+use crate::intake::Intake;
 use crate::people::Directory;
+use crate::server::Who;
 
 /// What is there once the node belongs to a cluster.
 #[derive(Default)]
@@ -26,18 +30,33 @@ pub struct Served {
     pub people: Arc<OnceLock<Arc<Directory>>>,
     /// All services but Raft's.
     pub main: Arc<OnceLock<Router>>,
+    /// Whether clients are taken.
+    pub intake: watch::Sender<Intake>,
 }
 
 /// All that a node serves, behind who may come in.
 pub fn routes(local: &Local, served: &Served, admission: Admission) -> Router {
     let raft = Routes::new(local.peer_service()).into_axum_router();
     let waiting = Router::new().fallback(async |request: Request| not_yet(&request));
-    let main = served.main.clone();
+    let drained = Router::new().fallback(async |request: Request| drained(&request));
+    let (main, intake) = (served.main.clone(), served.intake.subscribe());
     admission.knowing(served.people.clone()).guard(move |request| {
-        let is_raft = request.uri().path().starts_with(RAFT_PATHS);
-        let router = if is_raft { &raft } else { main.get().unwrap_or(&waiting) };
+        let is_client = || request.extensions().get() != Some(&Who::Node);
+        let router = match request.uri().path() {
+            path if path.starts_with(RAFT_PATHS) => &raft,
+            path if intake.borrow().refuses(path) && is_client() => &drained,
+            _ => main.get().unwrap_or(&waiting),
+        };
         router.clone().oneshot(request)
     })
+}
+
+fn drained(request: &Request) -> Response {
+    let refusal = Intake::Drained.farewell();
+    match has_grpc_content(request.headers()) {
+        true => Status::from(refusal).into_http(),
+        false => HttpError::from(refusal).into_response(),
+    }
 }
 
 fn not_yet(request: &Request) -> Response {

@@ -28,7 +28,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
-pub use transfer::TransferError;
+pub use transfer::{Heir, TransferError};
 
 use crate::api_error::ApiError;
 use crate::disk_room::DiskRoom;

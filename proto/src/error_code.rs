@@ -113,6 +113,8 @@ error_codes! {
     NodeUnknown = "node_unknown", Refused, NotFound;
     /// The node that is to do it does not answer.
     NodeSilent = "node_silent", Refused, FailedPrecondition;
+    /// The node is drained, or lacks log entries or songs. The message says which.
+    NodeNotReady = "node_not_ready", Refused, FailedPrecondition;
     /// The place of the node that asks was given to a later one.
     NodeReplaced = "node_replaced", Refused, FailedPrecondition;
     /// The feature level can't rise. The message names what holds it.

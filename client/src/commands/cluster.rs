@@ -35,6 +35,9 @@ pub(super) async fn run(
         ClusterVerb::Transfer { to } => {
             transfer(&mut cluster.await?, to.unwrap_or(0), output).await
         }
+        ClusterVerb::Drain { node, undo } => {
+            members::drain(&mut cluster.await?, wire::DrainRequest { node, undo }, output).await
+        }
         ClusterVerb::Replace { node } => replace(&mut cluster.await?, node, output).await,
         ClusterVerb::Add { node } => members::add(&mut cluster.await?, node, output).await,
         ClusterVerb::Remove { node, force } => {

@@ -59,7 +59,7 @@ enum ProbeError {
     Refused(Failure),
 }
 
-/// Asks all servers, a little apart. The first that knows a leader wins; answers without one wait a moment for
+/// Asks all servers, a little apart. The first that knows a leader wins; answers without one, and those of drained nodes, wait a moment for
 /// better. Goes on to the leader itself if it is to settle there, and can reach it. Ends at the deadline at the latest.
 pub(super) async fn best_answer(
     dialer: &Dialer,
@@ -80,14 +80,20 @@ pub(super) async fn best_answer(
     let mut refused = None;
     let mut until = deadline;
     while let Ok(Some((server, began, answer))) = timeout_at(until, asking.next()).await {
-        match answer {
-            Ok(answer) if answer.1.leader != 0 && settles == Settles::WhereTold => {
-                return Ok(answer);
-            }
-            Ok((door, status)) if status.leader != 0 => {
+        let answer = match answer {
+            Ok((door, status)) if status.leader != 0 && settles == Settles::OnLeader => {
                 let patience = LEADER_TIMEOUT.max(3 * began.elapsed());
                 let until = deadline.min(Instant::now() + patience);
-                return Ok(to_leader(dialer, door, status, until).await);
+                Ok(to_leader(dialer, door, status, until).await)
+            }
+            answer => answer,
+        };
+        match answer {
+            Ok(answer)
+                if answer.1.leader != 0
+                    && (settles == Settles::WhereTold || takes_clients(&answer.1)) =>
+            {
+                return Ok(answer);
             }
             Ok(answer) => {
                 if leaderless.replace(answer).is_none() {
@@ -105,6 +111,13 @@ pub(super) async fn best_answer(
         (None, Some(failure)) => Err(NotFound::Refused(failure)),
         (None, None) => Err(NotFound::Silent(in_order(servers, silent))),
     }
+}
+
+/// Whether the node that gave a status takes clients. A drained one does only while it has to lead.
+fn takes_clients(status: &ClusterStatusReply) -> bool {
+    let is_drained =
+        status.nodes.iter().any(|node| node.id == status.answered_by && node.is_drained);
+    !is_drained || status.leader == status.answered_by
 }
 
 /// Each address once, those with the same trouble together: "a:1, b:1: nothing listens there; c:1: no answer".

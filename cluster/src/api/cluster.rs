@@ -1,6 +1,5 @@
 //! For operators: who is there, and what to do about who is not.
 
-use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,16 +11,17 @@ use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{
     AddReply, AddRequest, BackupPiece, BackupSongsRequest, BackupStateRequest, ClusterStatusReply,
-    ClusterStatusRequest, HoldLevelReply, HoldLevelRequest, InspectReply, InspectRequest,
-    LostSongsReply, LostSongsRequest, NoteBackupReply, NoteBackupRequest, RaiseLevelReply,
-    RaiseLevelRequest, RemoveReply, RemoveRequest, ReplaceReply, ReplaceRequest, SnapshotReply,
-    SnapshotRequest, TransferReply, TransferRequest,
+    ClusterStatusRequest, DrainReply, DrainRequest, HoldLevelReply, HoldLevelRequest, InspectReply,
+    InspectRequest, LostSongsReply, LostSongsRequest, NoteBackupReply, NoteBackupRequest,
+    RaiseLevelReply, RaiseLevelRequest, RemoveReply, RemoveRequest, ReplaceReply, ReplaceRequest,
+    SnapshotReply, SnapshotRequest, TransferReply, TransferRequest,
 };
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 use tracing::field::display;
 
 use super::replace;
+use super::transfer::TRANSFER_TIMEOUT;
 use crate::api_error::ApiError;
 use crate::blobs::Blobs;
 use crate::forward::{Forwarder, Leader, LeaderEndpoint, RequestKind};
@@ -30,9 +30,8 @@ use crate::links::{is_forwarded, judge};
 use crate::people::Requester;
 use crate::report::Reporter;
 use crate::request;
-use crate::shard::{Group, Member, TransferError};
+use crate::shard::Group;
 
-const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A backup's state or songs, on their way out.
@@ -159,6 +158,14 @@ impl Cluster for ClusterService {
             .await
     }
 
+    async fn drain(&self, request: Request<DrainRequest>) -> Result<Response<DrainReply>, Status> {
+        let is_here = is_forwarded(&request) || request.get_ref().node == self.group.place();
+        Ok(Response::new(match is_here {
+            true => self.drain_here(request.into_inner()).await?,
+            false => self.drain_there(request.into_inner()).await?,
+        }))
+    }
+
     async fn raise_level(
         &self,
         request: Request<RaiseLevelRequest>,
@@ -219,51 +226,5 @@ impl Cluster for ClusterService {
         self.expect_trusted(&Requester::of(request.extensions()))?;
         self.note_success().await?;
         Ok(Response::new(NoteBackupReply {}))
-    }
-}
-
-impl ClusterService {
-    async fn transfer_here(&self, to: u64) -> Result<u64, ApiError> {
-        let status = self.group.status();
-        if status.leader != Some(status.id) {
-            return Err(ApiError::NotLeader);
-        }
-        if to == status.id || to == self.group.place() {
-            return Ok(status.id);
-        }
-        let wait = self.moves.wait(Instant::now());
-        if !wait.is_zero() {
-            return Err(ApiError::TooSoon(format!(
-                "the leader changed several times in a row, and each change costs listeners; nothing was changed; try again \
-                 in {} s",
-                wait.as_millis().div_ceil(1000)
-            )));
-        }
-        let voters = status.members.iter().filter(|member| member.voter && member.id != status.id);
-        let mut targets: Vec<&Member> =
-            voters.filter(|member| [0, member.id, member.place].contains(&to)).collect();
-        // The most up-to-date one first; of equals the lowest id.
-        targets.sort_by_key(|member| (Reverse((member.alive, member.matched)), member.id));
-        for target in &targets {
-            match self.group.transfer(target.id, TRANSFER_TIMEOUT).await {
-                Ok(leader) => return Ok(leader),
-                Err(TransferError::Silent(_)) => {}
-                Err(TransferError::Failed(error)) => return Err(error.into()),
-            }
-        }
-        Err(match (to, targets.is_empty()) {
-            (0, true) => ApiError::NodeUnknown("there is no other voter to lead".to_owned()),
-            (to, true) => ApiError::NodeUnknown(format!(
-                "node {to} is no voter of this cluster; `jam cluster members` lists them"
-            )),
-            (0, false) => ApiError::NodeSilent(format!(
-                "no other voter answers, so node {} leads on; start one of them first",
-                self.group.place()
-            )),
-            (to, false) => ApiError::NodeSilent(format!(
-                "node {to} does not answer, so node {} leads on; start node {to} first, or name another node",
-                self.group.place()
-            )),
-        })
     }
 }

@@ -13,6 +13,7 @@ use tonic::{Request, Response, Status, Streaming};
 use super::rooms::RoomsService;
 use crate::answers::{Message, attach, framed_all};
 use crate::api_error::ApiError;
+use crate::intake;
 use crate::lines::{Line, Share};
 use crate::people::Requester;
 use crate::request;
@@ -37,8 +38,8 @@ impl Commands for CommandsService {
     ) -> Result<Response<Self::SubmitStream>, Status> {
         let (rooms, line, id) = (self.0.clone(), self.0.line_of(&request), request::current());
         let who = Requester::of(request.extensions());
-        let mut stopping = rooms.stopping.clone();
-        let stops = async move { drop(stopping.wait_for(|stopping| *stopping).await) };
+        let mut intake = rooms.intake.clone();
+        let stops = async move { drop(intake::closed(&mut intake).await) };
         let requests = within_budget(request.into_inner(), line.clone()).take_until(stops);
         let answers = requests.map(move |request| {
             let (rooms, who) = (rooms.clone(), who.clone());

@@ -10,7 +10,7 @@ use jam_proto::wire::log::v1::{AddNode, RemoveNode};
 use jam_proto::wire::v1::{AddReply, AddRequest, NodeReport, RemoveReply, RemoveRequest};
 
 use super::cluster::ClusterService;
-use super::replace::check_place;
+use super::replace::{check_place, no_such_node};
 use crate::api_error::ApiError;
 use crate::shard::Member;
 
@@ -45,8 +45,7 @@ impl ClusterService {
         let members = self.group.status().members;
         let first = members.iter().find(|member| member.place == place).map(|member| member.id);
         let Some(holder) = self.group.read(|shard| shard.replacement(place)).or(first) else {
-            let sentence = format!("there is no node {place}; `jam cluster members` lists them");
-            return Err(ApiError::NodeUnknown(sentence));
+            return Err(no_such_node(place));
         };
         let mut lacking = 0;
         if holder != VACANT {

@@ -16,6 +16,11 @@ pub fn check_place(place: u64) -> Result<(), ApiError> {
     )))
 }
 
+/// The refusal for a place that no member has.
+pub fn no_such_node(place: u64) -> ApiError {
+    ApiError::NodeUnknown(format!("there is no node {place}; `jam cluster members` lists them"))
+}
+
 /// The member that holds a place, as the log and the members know it. `latest`: the id that the log gave the place last.
 ///
 /// A replacement that has begun with a data folder is the holder, whether it has voted or not: if its disk is lost too, it

@@ -32,6 +32,7 @@ use crate::answers::attach;
 use crate::api_error::ApiError;
 use crate::expiry::Expiry;
 use crate::forward::Forwarder;
+use crate::intake::Intake;
 use crate::lines::{Line, Lines};
 use crate::links::is_forwarded;
 use crate::people::{Requester, names};
@@ -76,8 +77,8 @@ pub struct RoomsService {
     pub makes_private_rooms: bool,
     /// This cluster's id.
     pub cluster_id: Vec<u8>,
-    /// True once the node stops.
-    pub stopping: watch::Receiver<bool>,
+    /// Whether clients are taken.
+    pub intake: watch::Receiver<Intake>,
 }
 
 #[tonic::async_trait]
@@ -189,7 +190,7 @@ impl Rooms for RoomsService {
             subscription: self.subscribe(&room).await?,
             room,
             cursor: if ours { request.after_revision } else { 0 },
-            stopping: self.stopping.clone(),
+            intake: self.intake.clone(),
         };
         let hello = WatchHello {
             cluster_id: self.cluster_id.clone(),

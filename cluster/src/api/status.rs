@@ -33,6 +33,7 @@ impl ClusterService {
             applied: if member.id == status.id { status.applied } else { 0 },
             alive: member.id == status.id,
             place: member.place,
+            is_drained: member.id == status.id && *self.group.drained().borrow(),
         });
         ClusterStatusReply {
             cluster_id: self.cluster_id.clone(),
@@ -75,6 +76,7 @@ fn merge(
             node.alive = true;
             let themselves = answer.nodes.iter().find(|node| node.id == member.id);
             node.applied = themselves.map_or(node.applied, |node| node.applied);
+            node.is_drained = themselves.is_some_and(|node| node.is_drained);
         }
         if (answer.term, answer.leader != 0) > (own.term, own.leader != 0) {
             own.term = answer.term;

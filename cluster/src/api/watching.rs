@@ -19,6 +19,7 @@ use tonic::Status;
 use super::large::{AnswerEncoder, SNAPSHOT_FIELD};
 use crate::answers::{Message, framed};
 use crate::api_error::ApiError;
+use crate::intake::{self, Intake};
 use crate::lines::Line;
 use crate::people::Requester;
 use crate::shard::Group;
@@ -49,8 +50,8 @@ pub struct Watcher {
     pub subscription: Subscription,
     /// The revision that the watcher has; 0: nothing.
     pub cursor: u64,
-    /// True once the node stops.
-    pub stopping: watch::Receiver<bool>,
+    /// Whether clients are taken.
+    pub intake: watch::Receiver<Intake>,
 }
 
 impl Watcher {
@@ -179,9 +180,7 @@ impl Watcher {
     async fn changed(&mut self) -> Result<(), ApiError> {
         tokio::select! {
             () = self.subscription.changed() => Ok(()),
-            _ = self.stopping.wait_for(|stopping| *stopping) => {
-                Err(ApiError::Unavailable("this node is stopping; watch on another one".to_owned()))
-            }
+            farewell = intake::closed(&mut self.intake) => Err(farewell),
         }
     }
 }

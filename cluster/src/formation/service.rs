@@ -91,6 +91,7 @@ impl Peer for PeerService {
             reply.replacement = replacement.filter(open).unwrap_or(0);
             reply.place_is_taken = handle.has_place(asks.place);
             reply.level = handle.levels.allowed.0;
+            reply.is_drained = *handle.drained.borrow();
         }
         self.unique.answer(&asks, self.running.get(), &mut reply);
         Ok(Response::new(reply))

@@ -8,6 +8,7 @@ use axum::response::Response;
 use http::StatusCode;
 
 use super::{Pages, answer};
+use crate::intake::Intake;
 use crate::raft::contact::Contact;
 use crate::server::Who;
 use crate::shard::{Group, GroupStatus};
@@ -64,15 +65,16 @@ pub(super) async fn ready(
     answer(status, text)
 }
 
-fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 4] {
+fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 5] {
     let check = |name, holds, fault, reason| Check { name, holds, fault, reason };
-    let (stopping, contact) = (*pages.stopping.borrow(), pages.group.contact());
-    let stops = "it is stopping";
+    let (intake, contact) = (*pages.intake.borrow(), pages.group.contact());
+    let (stops, drained) = ("it is stopping", "an operator has drained it");
     let behind = "it has not applied what was committed when it started";
     let no_time = "it has no shared time yet";
     let has_time = epoch > 0 && pages.clock.epoch() == epoch;
     [
-        check("running", !stopping, stops, stops.to_owned()),
+        check("running", intake != Intake::Stopping, stops, stops.to_owned()),
+        check("takes clients", intake != Intake::Drained, drained, drained.to_owned()),
         check(
             "quorum",
             contact.is_live(),

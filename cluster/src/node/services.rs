@@ -13,6 +13,7 @@ use jam_proto::wire::v1::cluster_server::ClusterServer;
 use jam_proto::wire::v1::commands_server::CommandsServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
 use jam_proto::wire::v1::time_server::TimeServer;
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tonic::service::Routes;
 
@@ -31,6 +32,7 @@ use crate::api::time::TimeService;
 use crate::blobs::{self, Blobs};
 use crate::forward::Forwarder;
 use crate::http::{Pages, router, unknown_path};
+use crate::intake::{self, Intake};
 use crate::people::Directory;
 use crate::receipts::Receipts;
 use crate::report::Reporter;
@@ -46,12 +48,14 @@ pub(super) struct Joined<'a> {
     pub(super) segments: Arc<Segments>,
     pub(super) people: Arc<Directory>,
     pub(super) cluster_id: Vec<u8>,
+    pub(super) intake: watch::Sender<Intake>,
 }
 
 impl Parts {
     /// Everything that is served to clients, and to nodes besides Raft. What runs for it is added to `tasks`.
     pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> Router {
-        let Joined { group, forwarder, blobs, segments, people, cluster_id } = joined;
+        let Joined { group, forwarder, blobs, segments, people, cluster_id, intake } = joined;
+        tasks.spawn(intake::follow((*group).clone(), self.stopping.clone(), intake.clone()));
         let members = (*group).clone();
         let receipts = Receipts::new(self.peer_tokens.as_ref(), move || members.folders());
         let receipt: Receipt = {
@@ -128,7 +132,7 @@ impl Parts {
             expiry: self.expiry,
             makes_private_rooms: self.makes_private_rooms,
             cluster_id: joined.cluster_id.clone(),
-            stopping: self.stopping.clone(),
+            intake: joined.intake.subscribe(),
         }
     }
 
@@ -159,7 +163,7 @@ impl Parts {
             segments: joined.segments.clone(),
             receipt,
             lines: self.lines.clone(),
-            stopping: self.stopping.clone(),
+            intake: joined.intake.subscribe(),
             certificates: self.certificates.clone(),
             lost_lines: self.lost_lines.clone(),
         }

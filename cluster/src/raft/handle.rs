@@ -6,6 +6,7 @@ use std::time::Duration;
 use jam_proto::level::FeatureLevel;
 use openraft::async_runtime::WatchReceiver;
 use openraft::{Config, SnapshotPolicy};
+use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::admission::Admissions;
@@ -135,6 +136,8 @@ pub struct Handle {
     pub snapshots: IncomingSnapshots,
     /// Whom the leader hands over to.
     pub transfers: Transfers,
+    /// Whether an operator has drained this process.
+    pub drained: watch::Sender<bool>,
     /// What was not passed to Raft.
     pub refusals: Refusals,
 }
@@ -200,6 +203,7 @@ impl Handle {
             admissions: Admissions::default(),
             snapshots,
             transfers: Transfers::default(),
+            drained: watch::Sender::default(),
             refusals: Refusals::default(),
         })
     }

@@ -6,13 +6,10 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jam_proto::level::FeatureLevel;
-use jam_proto::wire::peer::v1::HelloRequest;
 use openraft::async_runtime::WatchReceiver;
-use tokio::time::timeout;
 use tonic::Status;
 
 use super::handle::Handle;
-use super::link::Traffic;
 use super::types::PeerNode;
 
 /// For one member's answer.
@@ -98,11 +95,7 @@ impl Handle {
 
     /// A node that answers from another data folder is not the member: it says nothing of it.
     async fn ask_level(&self, node: &PeerNode) -> Result<FeatureLevel, Status> {
-        let incarnation = self.own.incarnation.0.to_vec().into();
-        let hello = HelloRequest { place: self.own.place, incarnation, ..HelloRequest::default() };
-        let mut client = self.links.client(&node.addresses.peers, Traffic::Quick)?;
-        let asked = timeout(ASK_TIMEOUT, client.hello(self.links.request(hello, ASK_TIMEOUT)));
-        let answer = asked.await.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner();
+        let answer = self.hello(&node.addresses.peers, ASK_TIMEOUT).await?;
         match answer.incarnation[..] == node.incarnation[..] {
             true => Ok(FeatureLevel(answer.level)),
             false => Err(Status::failed_precondition("another data folder answers")),

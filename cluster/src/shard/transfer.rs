@@ -4,14 +4,16 @@
 //! whoever is first if the target is gone. So the target has to answer before, and there is one attempt, which costs no
 //! more than an election.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver;
 use openraft::type_config::alias::InstantOf;
+use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::{Group, ProposeError};
+use super::{Group, Member, ProposeError};
 use crate::raft::types::Types;
 
 /// The target answers a heartbeat within this time, or it is not asked.
@@ -28,6 +30,15 @@ pub enum TransferError {
     /// This node can't hand over, or it is not known who leads.
     #[error(transparent)]
     Failed(#[from] ProposeError),
+}
+
+/// A voter that the leader could hand over to.
+#[derive(Clone, Debug)]
+pub struct Heir {
+    /// Which one.
+    pub member: Member,
+    /// It does not want to lead.
+    pub is_drained: bool,
 }
 
 impl Group {
@@ -86,26 +97,52 @@ impl Group {
         timeout(ANSWER_TIMEOUT, heard).await.unwrap_or(false)
     }
 
-    /// Hands leadership over, if this node has it and there is somebody.
-    pub async fn hand_over(&self) {
+    /// The other voters that could lead, the best one first: it is not drained, it answers, and it lags least.
+    pub async fn heirs(&self) -> Vec<Heir> {
         let status = self.status();
-        let able = status.members.iter().filter(|member| {
-            status.leads_with_lease
-                && member.voter
-                && member.id != status.id
-                && member.alive == Some(true)
+        let mut voters = status.members;
+        voters.retain(|member| member.voter && member.id != status.id);
+        let alive: Vec<Member> =
+            voters.iter().filter(|it| it.alive == Some(true)).cloned().collect();
+        let drained = self.inner.handle.drained_among(&alive).await;
+        let heir = |member: Member| Heir { is_drained: drained.contains(&member.id), member };
+        let mut heirs: Vec<Heir> = voters.into_iter().map(heir).collect();
+        heirs.sort_by_key(|Heir { member, is_drained }| {
+            (*is_drained, Reverse((member.alive, member.matched)), member.id)
         });
-        let mut able: Vec<_> = able.collect();
-        able.sort_by_key(|member| (std::cmp::Reverse(member.matched), member.id));
-        for heir in able {
-            match self.transfer(heir.id, HAND_OVER_TIMEOUT).await {
+        heirs
+    }
+
+    /// Hands leadership over, if this node has it and there is somebody. A drained node is better than an election.
+    pub async fn hand_over(&self) {
+        self.hand_over_to(|_| true).await;
+    }
+
+    /// The same, but never to a drained node.
+    pub async fn step_aside(&self) {
+        self.hand_over_to(|heir| !heir.is_drained).await;
+    }
+
+    async fn hand_over_to(&self, may_lead: fn(&Heir) -> bool) {
+        if !self.status().leads_with_lease {
+            return;
+        }
+        let mut heirs = self.heirs().await;
+        heirs.retain(|heir| heir.member.alive == Some(true) && may_lead(heir));
+        for Heir { member, .. } in heirs {
+            match self.transfer(member.id, HAND_OVER_TIMEOUT).await {
                 Ok(_) => return,
                 Err(TransferError::Silent(_)) => {}
                 Err(TransferError::Failed(error)) => {
-                    tracing::warn!(to = heir.id, %error, "leadership was not handed over; the others will elect");
+                    tracing::warn!(to = member.place, %error, "leadership was not handed over; the others will elect");
                     return;
                 }
             }
         }
+    }
+
+    /// Whether an operator has drained this process.
+    pub fn drained(&self) -> &watch::Sender<bool> {
+        &self.inner.handle.drained
     }
 }

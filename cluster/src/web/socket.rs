@@ -28,6 +28,7 @@ use super::{MESSAGE_BYTES_MAX, Web};
 use crate::api::admission::{Entered, Entrance};
 use crate::api_error::ApiError;
 use crate::http_error::HttpError;
+use crate::intake;
 use crate::lines::Line;
 use crate::server::{RemoteAddress, Tasks};
 
@@ -93,7 +94,7 @@ pub trait Conversation: 'static {
     ) -> impl Future<Output = Result<(), End>> + Send;
 }
 
-/// Upgrades a connection, and holds a conversation on it until one side ends it or the node stops.
+/// Upgrades a connection, and holds a conversation on it until one side ends it or the node takes no more clients.
 pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response {
     let response = create_response_with_body(&request, Body::empty);
     let upgrading = hyper::upgrade::on(&mut request);
@@ -107,17 +108,18 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
     let line = web.rooms.lines.of(RemoteAddress::of(&extensions));
     tokio::spawn(tasks.task(async move {
         let Ok(upgraded) = upgrading.await else { return };
-        let (mut socket, mut stopping) = (Socket::new(upgraded, line).await, web.rooms.stopping.clone());
+        let (mut socket, mut intake) =
+            (Socket::new(upgraded, line).await, web.rooms.intake.clone());
         let talk = async {
+            // Also at a drained node: the welcome names the other nodes.
             let visitor = socket.welcome(&web, entrance, extensions).await?;
-            C::hold(&web, &mut socket, visitor).await
-        };
-        let ended = tokio::select! {
-            ended = talk => ended,
-            _ = stopping.wait_for(|stopping| *stopping) => {
-                Err(ApiError::Unavailable("this node is stopping; go on at another one".to_owned()).into())
+            tokio::select! {
+                biased;
+                farewell = intake::closed(&mut intake) => Err(farewell.into()),
+                ended = C::hold(&web, &mut socket, visitor) => ended,
             }
         };
+        let ended = talk.await;
         if let Err(End::Refused(error)) = ended {
             socket.say_bye(error).await;
         }

@@ -32,6 +32,18 @@ pub enum ClusterVerb {
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         to: Option<u64>,
     },
+    /// Have a node hand leadership over and send its clients to other nodes, before you stop it
+    ///
+    /// It goes on voting and storing songs, and /readyz answers 503. That lasts until --undo, or until the node starts again.
+    #[command(after_help = "Examples:\n  jam cluster drain 2\n  jam cluster drain 2 --undo")]
+    Drain {
+        /// The --id of the node
+        #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+        node: u64,
+        /// Have it take clients again
+        #[arg(long)]
+        undo: bool,
+    },
     /// Add a node; it joins when it starts with an empty folder, and votes once it has the log and all songs
     #[command(after_help = "Example:\n  jam cluster add 4")]
     Add {

@@ -40,6 +40,7 @@ enum Kind {
     SongsMissing,
     NodeBehind,
     NodeLearns,
+    NodeDrained,
     PlaceWaits,
     DiskLow,
     CertificateExpires,
@@ -230,6 +231,11 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
                 "Wait before you stop another node. If the lag grows, its disk or its line is too slow.",
             );
         }
+        _ if member.node.is_drained => found.add(
+            Kind::NodeDrained,
+            "is drained, and takes no clients.",
+            format!("Restart it, or run `jam cluster drain {place} --undo`."),
+        ),
         _ if !member.votes() => found.add(
             Kind::NodeLearns,
             "does not vote yet.",

@@ -1,6 +1,6 @@
-//! `jam cluster add` and `jam cluster remove`. Both may be asked for again when an answer is lost.
+//! The commands that change a member. Each may be asked for again when an answer is lost.
 
-use jam_proto::wire::v1::{AddRequest, RemoveRequest};
+use jam_proto::wire::v1::{AddRequest, DrainRequest, RemoveRequest};
 use serde_json::json;
 
 use crate::connection::ClusterConnection;
@@ -55,5 +55,26 @@ pub(super) async fn remove(
     }
     output
         .show(|| json!({"node": node, "voters": reply.voters, "lacking": reply.lacking}), || said);
+    Ok(())
+}
+
+pub(super) async fn drain(
+    cluster: &mut ClusterConnection,
+    request: DrainRequest,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut maybe_applied = false;
+    let asked = cluster
+        .edit("the drain", &mut maybe_applied, async |door, _| door.cluster().drain(request).await);
+    let (DrainRequest { node, undo }, leader) =
+        (request, Some(asked.await?.leader).filter(|it| *it != 0));
+    output.show(
+        || json!({"node": node, "drained": !undo, "leader": leader}),
+        || match (undo, leader) {
+            (true, _) => format!("node {node} takes clients"),
+            (false, Some(leader)) => format!("node {node} is drained, and node {leader} leads"),
+            (false, None) => format!("node {node} is drained, and knows no leader"),
+        },
+    );
     Ok(())
 }

@@ -125,6 +125,7 @@ fn node_json(node: &NodeStatus) -> Value {
         "applied": node.applied,
         "alive": node.alive,
         "place": node.place,
+        "drained": node.is_drained,
     })
 }
 

@@ -98,6 +98,7 @@ impl Member<'_> {
     pub fn fault(&self) -> Option<&'static str> {
         match self.report {
             None if self.refuses => Some("refuses calls"),
+            _ if self.node.is_drained => Some("drained"),
             None => (!self.node.alive).then_some("not answering"),
             Some(report) if !report.hears_leader => Some("hears no leader"),
             Some(report) if !report.has_caught_up => Some("catching up"),

@@ -29,6 +29,7 @@ impl Cluster for FakeNode {
             applied: 7,
             alive: true,
             place: 1,
+            is_drained: false,
         };
         let fault = self.state().fault;
         let leader = if matches!(fault, Fault::NoQuorum | Fault::Elects(_)) { 0 } else { 1 };
@@ -85,6 +86,13 @@ impl Cluster for FakeNode {
         &self,
         _: Request<wire::RemoveRequest>,
     ) -> Result<Response<wire::RemoveReply>, Status> {
+        Err(older())
+    }
+
+    async fn drain(
+        &self,
+        _: Request<wire::DrainRequest>,
+    ) -> Result<Response<wire::DrainReply>, Status> {
         Err(older())
     }
 

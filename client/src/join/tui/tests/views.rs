@@ -72,7 +72,8 @@ fn listener((user, bound_ns): (&str, i64)) -> wire::Listener {
 
 fn node((id, role): (u64, &str)) -> (wire::NodeStatus, Option<Duration>) {
     let (address, role, alive) = (format!("10.0.0.{id}:7701"), role.to_owned(), id != 1);
-    let status = wire::NodeStatus { id, address, role, applied: 4711, alive, place: id };
+    let status =
+        wire::NodeStatus { id, address, role, applied: 4711, alive, place: id, is_drained: false };
     (status, alive.then(|| Duration::from_micros(200 * id)))
 }
 

@@ -1,0 +1,36 @@
+//! What other members say of themselves.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use jam_proto::wire::peer::v1::{HelloReply, HelloRequest};
+use tokio::time::timeout;
+use tonic::Status;
+
+use super::handle::Handle;
+use super::link::Traffic;
+use super::status::Member;
+
+/// A member that could take over as the leader answers well within this.
+const DRAINED_TIMEOUT: Duration = Duration::from_millis(200);
+
+impl Handle {
+    /// Asks whoever is at an address.
+    pub(super) async fn hello(&self, address: &str, ttl: Duration) -> Result<HelloReply, Status> {
+        let incarnation = self.own.incarnation.0.to_vec().into();
+        let hello = HelloRequest { place: self.own.place, incarnation, ..HelloRequest::default() };
+        let mut client = self.links.client(address, Traffic::Quick)?;
+        let asked = timeout(ttl, client.hello(self.links.request(hello, ttl))).await;
+        Ok(asked.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner())
+    }
+
+    /// The ids of those of `members` that say that they are drained.
+    pub async fn drained_among(&self, members: &[Member]) -> BTreeSet<u64> {
+        let asking = members.iter().map(|member| async {
+            let answer = self.hello(&member.addresses.peers, DRAINED_TIMEOUT).await.ok()?;
+            (answer.node == member.id && answer.is_drained).then_some(member.id)
+        });
+        join_all(asking).await.into_iter().flatten().collect()
+    }
+}
