@@ -19,6 +19,7 @@ mod members;
 pub(crate) mod origin;
 mod patience;
 mod possession;
+mod promote;
 pub(crate) mod reading;
 mod relayed;
 mod replace;

@@ -138,8 +138,8 @@ impl Local {
     pub fn peer_service(&self) -> PeerServer<PeerService> {
         let founder = self.config.peers.keys().next().copied().unwrap_or(self.config.place);
         let (running, unique) = (self.running.clone(), self.unique.clone());
-        let clients = self.config.addresses.clients.clone();
-        let service = PeerService::new(self.folder.clone(), founder, running, unique, clients);
+        let addresses = self.config.addresses.clone();
+        let service = PeerService::new(self.folder.clone(), founder, running, unique, addresses);
         PeerServer::new(service)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX)

@@ -240,6 +240,11 @@ impl Group {
         self.inner.handle.finish_removals().await
     }
 
+    /// Commits where nodes reach the member `id`, if it answers there. Answers where clients reach it. Leader only.
+    pub async fn move_member(&self, id: u64, address: &str) -> Result<String, ApiError> {
+        Ok(self.inner.handle.move_member(id, address).await?.clients)
+    }
+
     /// Returns when Raft has stopped by itself, with the reason as a sentence: its disk failed, the log was written by a
     /// newer build, this node must not go on, or a bug.
     pub async fn failed(&self) -> String {

@@ -40,6 +40,10 @@ pub(super) async fn run(
         }
         ClusterVerb::Replace { node } => replace(&mut cluster.await?, node, output).await,
         ClusterVerb::Add { node } => members::add(&mut cluster.await?, node, output).await,
+        ClusterVerb::Promote { node } => members::promote(&mut cluster.await?, node, output).await,
+        ClusterVerb::Move { node, address } => {
+            members::move_to(&mut cluster.await?, node, &address, output).await
+        }
         ClusterVerb::Remove { node, force } => {
             members::remove(&mut cluster.await?, wire::RemoveRequest { node, force }, output).await
         }

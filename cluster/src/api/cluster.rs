@@ -12,9 +12,10 @@ use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{
     AddReply, AddRequest, BackupPiece, BackupSongsRequest, BackupStateRequest, ClusterStatusReply,
     ClusterStatusRequest, DrainReply, DrainRequest, HoldLevelReply, HoldLevelRequest, InspectReply,
-    InspectRequest, LostSongsReply, LostSongsRequest, NoteBackupReply, NoteBackupRequest,
-    RaiseLevelReply, RaiseLevelRequest, RemoveReply, RemoveRequest, ReplaceReply, ReplaceRequest,
-    SnapshotReply, SnapshotRequest, TransferReply, TransferRequest,
+    InspectRequest, LostSongsReply, LostSongsRequest, MoveReply, MoveRequest, NoteBackupReply,
+    NoteBackupRequest, PromoteReply, PromoteRequest, RaiseLevelReply, RaiseLevelRequest,
+    RemoveReply, RemoveRequest, ReplaceReply, ReplaceRequest, SnapshotReply, SnapshotRequest,
+    TransferReply, TransferRequest,
 };
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
@@ -146,6 +147,25 @@ impl Cluster for ClusterService {
     async fn add(&self, request: Request<AddRequest>) -> Result<Response<AddReply>, Status> {
         let here = |asked| self.add_here(asked);
         self.at_leader(request, here, |mut leader, asked| async move { leader.add(asked).await })
+            .await
+    }
+
+    async fn promote(
+        &self,
+        request: Request<PromoteRequest>,
+    ) -> Result<Response<PromoteReply>, Status> {
+        let here = |asked| self.promote_here(asked);
+        self.at_leader(
+            request,
+            here,
+            |mut leader, asked| async move { leader.promote(asked).await },
+        )
+        .await
+    }
+
+    async fn r#move(&self, request: Request<MoveRequest>) -> Result<Response<MoveReply>, Status> {
+        let here = |asked| self.move_here(asked);
+        self.at_leader(request, here, |mut leader, asked| async move { leader.r#move(asked).await })
             .await
     }
 

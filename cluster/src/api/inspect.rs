@@ -48,7 +48,7 @@ impl ClusterService {
     }
 
     /// `None`: the member does not answer in time, or somebody else answers at its address.
-    async fn report_of(&self, member: &Member) -> Result<Option<NodeReport>, Status> {
+    pub(super) async fn report_of(&self, member: &Member) -> Result<Option<NodeReport>, Status> {
         if member.id == self.group.status().id {
             return Ok(Some(self.reporter.report().await));
         }

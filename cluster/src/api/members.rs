@@ -1,13 +1,18 @@
-//! For operators: one node more, or one less. The leader decides, and the log remembers, so a later leader finishes what this one
+//! For operators: one node more, one less, or one elsewhere. The leader decides, and the log remembers, so a later leader finishes what this one
 //! began. Asking twice does no harm.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jam_link::Address;
+use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard, VACANT};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{AddNode, RemoveNode};
-use jam_proto::wire::v1::{AddReply, AddRequest, NodeReport, RemoveReply, RemoveRequest};
+use jam_proto::wire::v1::{
+    AddReply, AddRequest, MoveReply, MoveRequest, NodeReport, RemoveReply, RemoveRequest,
+};
 
 use super::cluster::ClusterService;
 use super::replace::{check_place, no_such_node};
@@ -19,9 +24,15 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 impl ClusterService {
     /// Has the log keep a place for a new node. That node joins as a replacement does.
     pub(super) async fn add_here(&self, request: AddRequest) -> Result<AddReply, ApiError> {
-        let place = request.node;
+        let AddRequest { node: place, address } = request;
         self.expect_current(place, "cluster add").await?;
-        if self.group.status().members.iter().any(|member| member.place == place && member.voter) {
+        let members = self.group.status().members;
+        let peers =
+            if address.is_empty() { address } else { peers_with(&members, place, &address)? };
+        if members.iter().any(|member| member.place == place && member.voter) {
+            if self.group.read(|shard| shard.replacement(place)) == Some(VACANT) {
+                return Err(ApiError::Unavailable(format!("node {place} is still being removed")));
+            }
             return Err(ApiError::Invalid(format!(
                 "node {place} is a member already; `jam cluster replace {place}` is for a node whose disk was lost"
             )));
@@ -29,10 +40,21 @@ impl ClusterService {
         match self.group.propose(Op::AddNode(AddNode { place }), TIMEOUT).await? {
             Outcome::Node(id) => {
                 tracing::info!(place, id, "a place waits for a new node");
-                Ok(AddReply { id })
+                Ok(AddReply { id, peers })
             }
             other => Err(ApiError::strange(&other)),
         }
+    }
+
+    /// Commits another address of a node.
+    pub(super) async fn move_here(&self, request: MoveRequest) -> Result<MoveReply, ApiError> {
+        let MoveRequest { node: place, address } = request;
+        check_address(&address)?;
+        self.group.read_barrier(TIMEOUT).await?;
+        let members = self.group.status().members.into_iter();
+        let latest = members.filter(|member| member.place == place).map(|member| member.id).max();
+        let id = latest.ok_or_else(|| no_such_node(place))?;
+        Ok(MoveReply { client_address: self.group.move_member(id, &address).await? })
     }
 
     /// Has the log vacate a place, and takes its nodes out of the membership.
@@ -95,6 +117,25 @@ impl ClusterService {
         judge_staying(request, &voters, &reports, committed)?;
         Ok(reports)
     }
+}
+
+fn check_address(address: &str) -> Result<(), ApiError> {
+    Address::parse(address).map(drop).map_err(|error| ApiError::Invalid(error.to_string()))
+}
+
+/// The `--peers` of a new node at `place`, whose address no other member may have.
+fn peers_with(members: &[Member], place: u64, address: &str) -> Result<String, ApiError> {
+    check_address(address)?;
+    let mut peers: BTreeMap<u64, &str> =
+        members.iter().map(|member| (member.place, &*member.addresses.peers)).collect();
+    if let Some((other, _)) = peers.iter().find(|(other, at)| **other != place && **at == address) {
+        return Err(ApiError::Invalid(format!(
+            "{address} is the address of node {other}; give node {place} its own"
+        )));
+    }
+    peers.insert(place, address);
+    let peers: Vec<String> = peers.iter().map(|(place, at)| format!("{place}={at}")).collect();
+    Ok(peers.join(","))
 }
 
 /// Whether the `voters` that stay can go on by themselves, and have every song. `reports` are of those of them that answer.

@@ -16,6 +16,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use crate::credential::LogLimit;
 use crate::identity::{Folder, Id, Stage, Step};
+use crate::raft::addresses::Addresses;
 use crate::raft::handle::Handle;
 use crate::raft::incoming_snapshot::Part;
 use crate::unique::Unique;
@@ -29,8 +30,8 @@ pub struct PeerService {
     /// Set once Raft runs here.
     running: Arc<OnceLock<Arc<Handle>>>,
     unique: Arc<Unique>,
-    /// Where clients reach this node.
-    client_address: String,
+    /// Where this node is reached.
+    addresses: Addresses,
     /// How often refused calls are logged.
     refusals: Arc<LogLimit>,
 }
@@ -42,10 +43,10 @@ impl PeerService {
         founder: u64,
         running: Arc<OnceLock<Arc<Handle>>>,
         unique: Arc<Unique>,
-        client_address: String,
+        addresses: Addresses,
     ) -> Self {
         let refusals = Arc::default();
-        Self { folder, founder, running, unique, client_address, refusals }
+        Self { folder, founder, running, unique, addresses, refusals }
     }
 
     fn running(&self) -> Result<&Arc<Handle>, Status> {
@@ -74,6 +75,8 @@ impl Peer for PeerService {
             incarnation: own.incarnation.0.to_vec().into(),
             cluster: own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default(),
             node: own.node.unwrap_or(0),
+            address: self.addresses.peers.clone(),
+            client_address: self.addresses.clients.clone(),
             ..HelloReply::default()
         };
         reply.set_stage(match own.stage {
@@ -125,7 +128,7 @@ impl Peer for PeerService {
         }
         Ok(Response::new(AdoptReply {
             incarnation: own.incarnation.0.to_vec().into(),
-            client_address: self.client_address.clone(),
+            client_address: self.addresses.clients.clone(),
         }))
     }
 

@@ -19,7 +19,7 @@ use crate::api_error::ApiError;
 use crate::identity::{Folder, Id, Stage, Step};
 
 /// A learner this close to the end of the log can vote without holding anybody up.
-const LAG_ENTRIES_MAX: u64 = 64;
+pub const LAG_ENTRIES_MAX: u64 = 64;
 /// Not heard of for this long: not alive.
 const ALIVE_WITHIN: Duration = Duration::from_secs(1);
 /// For one change of the membership. The node that joins asks again.

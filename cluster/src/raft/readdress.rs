@@ -5,16 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::level::FeatureLevel;
-use jam_proto::wire::peer::v1::{HelloRequest, ReaddressReply, ReaddressRequest};
+use jam_proto::wire::peer::v1::{ReaddressReply, ReaddressRequest};
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
-use tokio::time::timeout;
 use tonic::Status;
 
 use super::addresses::Addresses;
 use super::handle::Handle;
-use super::link::Traffic;
 use super::types::PeerNode;
+use crate::api_error::ApiError;
 use crate::identity::Id;
 
 /// For the node to answer at its new address.
@@ -69,17 +68,55 @@ impl Handle {
         Ok(done)
     }
 
-    async fn check_answers(&self, address: &str, node: &PeerNode) -> Result<(), Status> {
-        let incarnation = self.own.incarnation.0.to_vec().into();
-        let hello = HelloRequest { place: self.own.place, incarnation, ..HelloRequest::default() };
-        let asked = async {
-            let mut client = self.links.client(address, Traffic::Quick)?;
-            client.hello(self.links.request(hello, ASK_TIMEOUT)).await
+    /// Commits that the member `id` is reached at `address`, for an operator. The member must say so itself: or it would have
+    /// the leader move it back.
+    pub async fn move_member(
+        self: &Arc<Self>,
+        id: u64,
+        address: &str,
+    ) -> Result<Addresses, ApiError> {
+        let changed = || ApiError::Unavailable("the members changed meanwhile".to_owned());
+        let PeerNode { place, incarnation, .. } = self.node(id).ok_or_else(changed)?;
+        let answer = self.hello(address, ASK_TIMEOUT).await.map_err(|status| {
+            ApiError::NodeSilent(format!(
+                "the leader reaches no node at {address} ({}); start node {place} there first, with its data folder",
+                status.message()
+            ))
+        })?;
+        if answer.incarnation[..] != incarnation[..] {
+            return Err(ApiError::Invalid(format!(
+                "the node at {address} does not have the data folder of node {place}; check the address"
+            )));
+        }
+        if answer.address != address {
+            return Err(ApiError::Invalid(format!(
+                "node {place} answers at {address}, but does not give that as its address; start it with this build, and with \
+                 {place}={address} in --peers"
+            )));
+        }
+        let addresses = Addresses::told(&answer.client_address, address);
+        let request = ReaddressRequest {
+            cluster: answer.cluster,
+            node: id,
+            incarnation: answer.incarnation,
+            address: answer.address,
+            client_address: answer.client_address,
         };
-        let answer = timeout(ASK_TIMEOUT, asked).await;
-        let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer")));
-        match answer {
-            Ok(answer) if answer.get_ref().incarnation[..] == node.incarnation[..] => Ok(()),
+        // A change that failed may have been logged.
+        match self.readdress(&request).await.map_err(|_| ApiError::Unknown)? {
+            ReaddressReply { done: true, .. } => Ok(addresses),
+            ReaddressReply { waiting_for, .. } if waiting_for.is_empty() => {
+                Err(ApiError::NotLeader)
+            }
+            reply => {
+                Err(ApiError::Unavailable(format!("the leader waits for {}", reply.waiting_for)))
+            }
+        }
+    }
+
+    async fn check_answers(&self, address: &str, node: &PeerNode) -> Result<(), Status> {
+        match self.hello(address, ASK_TIMEOUT).await {
+            Ok(answer) if answer.incarnation[..] == node.incarnation[..] => Ok(()),
             Ok(_) => Err(Status::failed_precondition(format!(
                 "another node answers at {address}; check --peer-advertise, --advertise and --peers"
             ))),

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
+use jam_link::Address;
 use jam_proto::ids::TrackId;
 
 use super::backup::BackupArgs;
@@ -45,11 +46,32 @@ pub enum ClusterVerb {
         undo: bool,
     },
     /// Add a node; it joins when it starts with an empty folder, and votes once it has the log and all songs
-    #[command(after_help = "Example:\n  jam cluster add 4")]
+    #[command(after_help = "Examples:\n  jam cluster add 4=host4:7801\n  jam cluster add 4")]
     Add {
+        /// The --id of the new node. With its address for --peers, the answer has the flags to start it with
+        #[arg(value_name = "NODE[=ADDRESS]", value_parser = new_node)]
+        node: (u64, Option<Address>),
+    },
+    /// Succeed once a new node votes, or say what it still lacks
+    ///
+    /// The leader promotes a node by itself as soon as it has the log and all songs, and never sooner.
+    #[command(after_help = "Example:\n  until jam cluster promote 4; do sleep 5; done")]
+    Promote {
         /// The --id of the new node
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
+    },
+    /// Tell the cluster the new address of a node; start the node there first
+    ///
+    /// A node that reaches the leader does this by itself.
+    #[command(after_help = "Example:\n  jam cluster move 3 host5:7801")]
+    Move {
+        /// The --id of the node
+        #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+        node: u64,
+        /// Where other nodes reach it, as in --peers
+        #[arg(value_parser = Address::parse)]
+        address: Address,
     },
     /// Remove a node for good, if a majority of the others answers and has all songs
     #[command(after_help = "Example:\n  jam cluster remove 4")]
@@ -168,6 +190,14 @@ impl ClusterVerb {
             _ => true,
         }
     }
+}
+
+/// `4`, or `4=host4:7801`.
+fn new_node(text: &str) -> Result<(u64, Option<Address>), String> {
+    let (node, address) = text.split_once('=').map_or((text, None), |(node, at)| (node, Some(at)));
+    let node =
+        node.parse().ok().filter(|node| *node > 0).ok_or("must look like 4, or 4=host4:7801")?;
+    Ok((node, address.map(Address::parse).transpose().map_err(|error| error.to_string())?))
 }
 
 /// A song's id, as `jam cluster songs` shows it.

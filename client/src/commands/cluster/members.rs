@@ -1,31 +1,70 @@
 //! The commands that change a member. Each may be asked for again when an answer is lost.
 
-use jam_proto::wire::v1::{AddRequest, DrainRequest, RemoveRequest};
+use jam_link::Address;
+use jam_proto::wire::v1::{AddRequest, DrainRequest, MoveRequest, PromoteRequest, RemoveRequest};
 use serde_json::json;
 
 use crate::connection::ClusterConnection;
 use crate::error::Failure;
 use crate::output::Output;
-use crate::text::count;
+use crate::text::{clean, count};
 
 pub(super) async fn add(
+    cluster: &mut ClusterConnection,
+    (node, address): (u64, Option<Address>),
+    output: Output,
+) -> Result<(), Failure> {
+    let address = address.map(|address| address.to_string()).unwrap_or_default();
+    let mut maybe_applied = false;
+    let asked = cluster.edit("the new node", &mut maybe_applied, async |door, _| {
+        door.cluster().add(AddRequest { node, address: address.clone() }).await
+    });
+    let reply = asked.await?;
+    let peers = Some(clean(&reply.peers)).filter(|peers| !peers.is_empty());
+    let flags =
+        peers.as_ref().map_or("all nodes in --peers".to_owned(), |it| format!("--peers {it}"));
+    output.show(
+        || json!({"node": node, "id": reply.id, "peers": peers}),
+        || {
+            format!(
+                "the cluster waits for node {node}: start jamd --id {node} with an empty data folder, and with {flags}\nit votes \
+                 once it has the log and all songs"
+            )
+        },
+    );
+    Ok(())
+}
+
+pub(super) async fn promote(
     cluster: &mut ClusterConnection,
     node: u64,
     output: Output,
 ) -> Result<(), Failure> {
-    let mut maybe_applied = false;
-    let asked = cluster.edit("the new node", &mut maybe_applied, async |door, _| {
-        door.cluster().add(AddRequest { node }).await
+    let asked = cluster.ask("the promotion", async |door, _| {
+        door.cluster().promote(PromoteRequest { node }).await
     });
-    let id = asked.await?.id;
+    let voters = asked.await?.voters;
     output.show(
-        || json!({"node": node, "id": id}),
-        || {
-            format!(
-                "the cluster waits for node {node}: start jamd --id {node} with an empty data folder, and with all nodes in \
-                 --peers. It votes once it has the log and all songs"
-            )
-        },
+        || json!({"node": node, "voters": voters}),
+        || format!("node {node} votes; the cluster has {}", count(voters.len(), "voter")),
+    );
+    Ok(())
+}
+
+pub(super) async fn move_to(
+    cluster: &mut ClusterConnection,
+    node: u64,
+    address: &Address,
+    output: Output,
+) -> Result<(), Failure> {
+    let (address, mut maybe_applied) = (address.to_string(), false);
+    let asked = cluster.edit("the new address", &mut maybe_applied, async |door, _| {
+        door.cluster().r#move(MoveRequest { node, address: address.clone() }).await
+    });
+    let clients = clean(&asked.await?.client_address);
+    output.show(
+        || json!({"node": node, "peer_address": address, "address": clients}),
+        || format!("nodes reach node {node} at {address}, and clients at {clients}; put that into every --peers"),
     );
     Ok(())
 }

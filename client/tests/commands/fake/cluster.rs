@@ -82,6 +82,20 @@ impl Cluster for FakeNode {
         Err(older())
     }
 
+    async fn promote(
+        &self,
+        _: Request<wire::PromoteRequest>,
+    ) -> Result<Response<wire::PromoteReply>, Status> {
+        Err(older())
+    }
+
+    async fn r#move(
+        &self,
+        _: Request<wire::MoveRequest>,
+    ) -> Result<Response<wire::MoveReply>, Status> {
+        Err(older())
+    }
+
     async fn remove(
         &self,
         _: Request<wire::RemoveRequest>,
