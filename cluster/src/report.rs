@@ -28,6 +28,9 @@ use crate::time::clock::NodeClock;
 /// A report leaves out a disk that takes longer. The rest is needed most when the disk hangs.
 const DISK_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// Keeps the report of a node without any songs small.
+const TRACKS_NAMED_MAX: usize = 100;
+
 /// The parts of a node that a report looks at.
 pub struct Reporter {
     /// The machine.
@@ -54,7 +57,7 @@ impl Reporter {
         let disk = self.disk().await;
         let (applied, shard) = self.group.read_at(|index, shard| (index, shard.clone()));
         let (epoch, songs_lost) = (shard.epoch().epoch, shard.lost().count());
-        let songs_missing = self.songs_missing(shard).await;
+        let (songs_missing, tracks_missing) = self.songs_missing(shard).await;
         let (status, log) = (self.group.status(), self.group.log_extent());
         let has_time = epoch > 0 && self.clock.epoch() == epoch;
         NodeReport {
@@ -76,6 +79,7 @@ impl Reporter {
             snapshot_bytes: log.snapshot_bytes,
             disk,
             songs_missing,
+            tracks_missing,
             songs_lost: songs_lost as u64,
             clock_error_ns: Some(self.clock.error_bound_ns())
                 .filter(|bound| has_time && *bound < i64::MAX),
@@ -84,15 +88,18 @@ impl Reporter {
         }
     }
 
-    /// How many files a state needs that are not here. It looks at each, since a node is removed on this word.
-    async fn songs_missing(&self, shard: Shard) -> u64 {
+    /// How many files a state needs that are not here, and the first songs among them. It looks at each, since a node is removed on
+    /// this word.
+    async fn songs_missing(&self, shard: Shard) -> (u64, Vec<Vec<u8>>) {
         let blobs = self.blobs.clone();
         let count = move || {
             let missing = shard.needed().filter(|hash| !blobs.holds_every([hash]));
-            missing.collect::<BTreeSet<_>>().len() as u64
+            let missing: BTreeSet<_> = missing.collect();
+            let tracks = missing.iter().filter(|hash| shard.track(&hash.track()).is_some());
+            (missing.len() as u64, tracks.take(TRACKS_NAMED_MAX).map(|id| id.to_wire()).collect())
         };
         // Only a process that is ending can't count.
-        self.world.blocking(count).await.unwrap_or(u64::MAX)
+        self.world.blocking(count).await.unwrap_or((u64::MAX, Vec::new()))
     }
 
     async fn disk(&self) -> Option<DiskReport> {

@@ -20,6 +20,8 @@ use crate::api_error::ApiError;
 use crate::shard::Member;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// A refusal travels in a header, which has little room.
+const TITLES_MAX: usize = 3;
 
 impl ClusterService {
     /// Has the log keep a place for a new node. That node joins as a replacement does.
@@ -69,10 +71,11 @@ impl ClusterService {
         let Some(holder) = self.group.read(|shard| shard.replacement(place)).or(first) else {
             return Err(no_such_node(place));
         };
-        let mut lacking = 0;
+        let (mut lacking, mut lost) = (0, Vec::new());
         if holder != VACANT {
             let staying = self.judge_removal(request, &members).await?;
             lacking = staying.iter().map(|report| report.songs_missing).max().unwrap_or(0);
+            lost = self.titles(&lacked_by_all(&staying));
             if self.group.place() == place {
                 self.group.hand_over().await;
                 return Err(ApiError::NotLeader);
@@ -88,7 +91,7 @@ impl ClusterService {
         self.group.finish_removals().await.map_err(|_| ApiError::Unknown)?;
         let voters = self.group.status().members.into_iter();
         let voters = voters.filter(|member| member.voter && member.place != place);
-        Ok(RemoveReply { voters: voters.map(|member| member.place).collect(), lacking })
+        Ok(RemoveReply { voters: voters.map(|member| member.place).collect(), lacking, lost })
     }
 
     /// Checks that this node leads, has applied all that was acknowledged, and that the cluster knows the command.
@@ -114,9 +117,23 @@ impl ClusterService {
         let voters: Vec<&Member> = members.iter().filter(stays).collect();
         let mut reports = self.inspect_all().await.reports;
         reports.retain(|report| voters.iter().any(|voter| voter.id == report.id));
-        judge_staying(request, &voters, &reports, committed)?;
+        judge_staying(request, &voters, &reports, committed, |tracks| self.titles(tracks))?;
         Ok(reports)
     }
+
+    fn titles(&self, tracks: &[Vec<u8>]) -> Vec<String> {
+        let ids = tracks.iter().filter_map(|id| TrackId::from_wire(id).ok());
+        self.group
+            .read(|shard| ids.filter_map(|id| Some(shard.track(&id)?.title.clone())).collect())
+    }
+}
+
+/// The songs that each report names as missing.
+fn lacked_by_all(reports: &[NodeReport]) -> Vec<Vec<u8>> {
+    let mut tracks =
+        reports.first().map(|report| report.tracks_missing.clone()).unwrap_or_default();
+    tracks.retain(|track| reports.iter().all(|report| report.tracks_missing.contains(track)));
+    tracks
 }
 
 fn check_address(address: &str) -> Result<(), ApiError> {
@@ -144,6 +161,7 @@ fn judge_staying(
     voters: &[&Member],
     reports: &[NodeReport],
     committed: u64,
+    titles: impl Fn(&[Vec<u8>]) -> Vec<String>,
 ) -> Result<(), ApiError> {
     if voters.is_empty() {
         return Err(ApiError::Invalid(format!("node {place} is the last voter, and must stay")));
@@ -162,8 +180,15 @@ fn judge_staying(
             return Err(ApiError::Unavailable(format!("node {other} is behind; try again")));
         }
         if report.songs_missing > 0 {
+            let named: Vec<String> =
+                titles(&report.tracks_missing).into_iter().take(TITLES_MAX).collect();
+            let among = if named.is_empty() {
+                String::new()
+            } else {
+                format!(" (among them: {})", named.join("; "))
+            };
             return Err(ApiError::TooFewCopies(format!(
-                "node {other} lacks {} files of songs, and node {place} may have the only copies; nothing was changed. Wait \
+                "node {other} lacks {} files of songs{among}, and node {place} may have the only copies; nothing was changed. Wait \
                  until `jam cluster check` finds none missing, or accept their loss with --force",
                 report.songs_missing
             )));
@@ -192,7 +217,7 @@ mod tests {
         };
         let reports: Vec<NodeReport> = (1..).zip(answers).map(report).collect();
         let (request, voters) = (RemoveRequest { node: 9, force }, Vec::from_iter(&voters));
-        let judged = judge_staying(request, &voters, &reports, 10);
+        let judged = judge_staying(request, &voters, &reports, 10, |_| Vec::new());
         judged.map_or_else(|refusal| refusal.code().to_string(), |()| "ok".to_owned())
     }
 

@@ -87,13 +87,16 @@ pub(super) async fn remove(
         said += ". An even number stands no more failures than one less";
     }
     if reply.lacking > 0 {
-        let files = count(reply.lacking as usize, "file");
         said += &format!(
-            ". A node that stays lacks {files} of songs; `jam cluster songs` lists what is lost"
+            ". A node that stays lacks {} of songs",
+            count(reply.lacking as usize, "file")
         );
     }
-    output
-        .show(|| json!({"node": node, "voters": reply.voters, "lacking": reply.lacking}), || said);
+    if !reply.lost.is_empty() {
+        said += ". No node that stays and answers has these; add their files again once `jam cluster songs` calls them lost:";
+        said.extend(reply.lost.iter().map(|title| format!("\n  {}", clean(title))));
+    }
+    output.show(|| json!({"node": node, "voters": reply.voters, "lacking": reply.lacking, "lost": reply.lost}), || said);
     Ok(())
 }
 
