@@ -45,6 +45,8 @@ impl FeatureLevel {
     pub const MEMBERS: Self = Self(8);
     /// An operator can hold the level where it is.
     pub const HOLD: Self = Self(9);
+    /// The id of a new node tells its place.
+    pub const PLACED: Self = Self(9);
     /// The highest that this build knows.
     pub const CURRENT: Self = Self(9);
 }

@@ -80,6 +80,7 @@ pub mod level;
 pub mod limits;
 pub mod loudness;
 pub mod people;
+pub mod place;
 #[cfg(feature = "planted")]
 pub mod planted;
 pub mod quality;

@@ -2,8 +2,9 @@
 
 use super::{Outcome, Shard};
 use crate::convert::Malformed;
-use crate::limits;
+use crate::level::FeatureLevel;
 use crate::wire::log::v1 as log;
+use crate::{limits, place};
 
 /// Stands for the holder of a place whose node was removed. No node has this id.
 pub const VACANT: u64 = 0;
@@ -50,8 +51,10 @@ impl Shard {
 
     fn give_place(&mut self, place: u64, holder: u64) -> Outcome {
         let known = [limits::PLACE_MAX, place, holder];
-        let node =
+        let least =
             known.into_iter().fold(self.next_node, |next, id| next.max(id.saturating_add(1)));
+        let node =
+            if self.level >= FeatureLevel::PLACED { place::id_for(place, least) } else { least };
         self.next_node = node.saturating_add(1);
         self.replacements.insert(place, node);
         Outcome::Node(node)
@@ -112,6 +115,21 @@ mod tests {
         }
         assert_eq!([1, 100, 101].map(|node| shard.is_superseded(node)), [true, true, false]);
         assert_eq!(Shard::from_wire(&shard.to_wire()).expect("its own snapshot"), shard);
+    }
+
+    #[test]
+    fn ids_rise_and_tell_their_places_from_their_level_on() {
+        let mut shard = Shard::default();
+        let mut add = |level: FeatureLevel, place| {
+            let entry = |op| log::LogEntry { op: Some(op), level: level.0, ..Default::default() };
+            shard.apply(1, &entry(Op::RaiseLevel(log::RaiseLevel { level: level.0 })));
+            shard.apply(1, &entry(Op::AddNode(log::AddNode { place })));
+            shard.replacement(place).map(|id| (id, place::of(id)))
+        };
+        assert_eq!(add(FeatureLevel::MEMBERS, 4), Some((100, 100)));
+        assert_eq!(add(FeatureLevel::PLACED, 99), Some((10_099, 99)));
+        assert_eq!(add(FeatureLevel::PLACED, 5), Some((10_105, 5)));
+        assert_eq!(add(FeatureLevel::PLACED, 6), Some((10_206, 6)));
     }
 
     #[test]
