@@ -66,7 +66,7 @@ pub struct FollowConfig {
 /// The node that sends the room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Followed {
-    /// Its id.
+    /// Its `--id`.
     pub node: u64,
     /// Why the room may be old, if so.
     pub outdated: Option<Outdated>,

@@ -5,6 +5,7 @@ use std::fmt;
 use jam_link::NoAnswer;
 use jam_proto::event::Event;
 use jam_proto::ids::{RoomCode, TrackId};
+use jam_proto::place;
 use jam_proto::sync::clock_follower::{LeaderChange, Moved, TimeSource};
 use tokio::sync::mpsc;
 
@@ -32,7 +33,7 @@ impl Outdated {
     }
 }
 
-/// Something that happened.
+/// Something that happened. Nodes go by their `--id`.
 #[derive(Clone, Debug)]
 pub enum News {
     /// The room is known, up to a revision.
@@ -196,11 +197,11 @@ impl From<LeaderChange> for News {
     fn from(change: LeaderChange) -> Self {
         match change {
             LeaderChange::Answers(TimeSource { node, term, epoch }) => {
-                Self::Leader { node, term, epoch }
+                Self::Leader { node: place::of(node), term, epoch }
             }
-            LeaderChange::Lost(node) => Self::LeaderLost { node },
+            LeaderChange::Lost(node) => Self::LeaderLost { node: place::of(node) },
             LeaderChange::HandedOver { from, to, silent_ns, moved } => {
-                Self::Failover { from, to, silent_ns, moved }
+                Self::Failover { from: place::of(from), to: place::of(to), silent_ns, moved }
             }
         }
     }

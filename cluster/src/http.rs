@@ -11,6 +11,7 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use http::{HeaderMap, StatusCode, header};
+use jam_proto::place;
 use jam_world::LostLines;
 use tokio::sync::watch;
 
@@ -97,7 +98,7 @@ async fn metrics(State(pages): State<Arc<Pages>>) -> Response {
     gauge(
         "jam_leader",
         "Id of the leader that this node knows; 0: none.",
-        status.leader.unwrap_or(0) as f64,
+        status.leader.map_or(0, place::of) as f64,
     );
     gauge("jam_leads", "1 while this node leads with a live lease.", flag(status.leads_with_lease));
     gauge(

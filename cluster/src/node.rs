@@ -116,7 +116,7 @@ async fn run_until(
         closed = doors.closed() => return Err(closed),
     };
     let (node, cluster) = (group.status().id, group.cluster_id());
-    tracing::info!(node, %cluster, "this node belongs to a cluster");
+    tracing::info!(node = config.place, raft_id = node, %cluster, "this node belongs to a cluster");
     // An empty folder may also take the place of a lost one.
     parts.is_founder &= node == config.place;
     let mut tasks = JoinSet::new();

@@ -15,6 +15,7 @@ use std::time::Duration;
 pub use holders::TooFewCopies;
 use jam_proto::ids::RoomCode;
 use jam_proto::limits::OPERATION_BYTES_MAX;
+use jam_proto::place;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -300,8 +301,8 @@ impl Group {
     pub fn sign(&self, node: u64, metadata: &mut MetadataMap) -> Result<(), Status> {
         let handle = &self.inner.handle;
         let target = handle.node(node);
-        let target =
-            target.ok_or_else(|| Status::unavailable(format!("there is no node {node}")))?;
+        let target = target
+            .ok_or_else(|| Status::unavailable(format!("there is no node {}", place::of(node))))?;
         metadata.insert_bin(link::HEADER_KEY, link::header(&handle.own, node, &target));
         Ok(())
     }

@@ -79,7 +79,7 @@ mod tests {
         let lost =
             "its disk was lost. Run `jam --servers n1:1 cluster replace 3`, then start this again";
         assert!(!orders.read(3, lost));
-        let replaced = "node 100 was replaced by node 101; move its data folder away and start jamd --id 3 with an empty one";
+        let replaced = "node 3 was replaced once more; move its data folder away and start jamd --id 3 with an empty one";
         assert!(orders.read(3, replaced));
         assert_eq!((orders.next(), orders.next()), (Some(3), None), "101 waits already");
     }

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::thread::JoinHandle;
 
+use jam_proto::place;
 use jam_proto::sync::DeviceClock;
 
 use super::report::Report;
@@ -107,7 +108,7 @@ impl Trace {
             error_ns: report.error_ns,
             bound_ns: context.view.map(|view| view.bound_ns),
             state: report.state.as_str(),
-            leader: context.view.map(|view| view.leader),
+            leader: context.view.map(|view| place::of(view.leader)),
             term: context.view.map(|view| view.term),
             epoch: context.view.map(|view| view.epoch),
             buffer_ms: context.buffer_ms,

@@ -67,8 +67,7 @@ async fn transfer(cluster: &mut ClusterConnection, to: u64, output: Output) -> R
         })
         .await?;
     let place = survey::Survey::of_status(cluster.status()).place_of(reply.leader);
-    output
-        .show(|| json!({"leader": reply.leader, "place": place}), || format!("node {place} leads"));
+    output.show(|| json!({"leader": place, "place": place}), || format!("node {place} leads"));
     Ok(())
 }
 
@@ -119,7 +118,7 @@ async fn songs(
 }
 
 async fn snapshot(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
-    let node = cluster.status().answered_by;
+    let node = survey::Survey::of_status(cluster.status()).place_of(cluster.status().answered_by);
     let reply = cluster
         .ask("the snapshot", async |door, _| {
             door.cluster().snapshot(wire::SnapshotRequest {}).await

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Repeat;
 use jam_proto::ids::{RoomCode, check_room_name};
+use jam_proto::place;
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1 as wire;
 use serde_json::{Value, json};
@@ -200,7 +201,7 @@ fn status_json(view: &View) -> Value {
         "frames": entry.map(|entry| entry.frames),
         "sample_rate": entry.map(|entry| entry.sample_rate),
         "shared_time_ns": view.now().as_nanos(),
-        "leader": view.reply.leader,
+        "leader": place::of(view.reply.leader),
         "term": view.reply.term,
         "epoch": view.reply.epoch,
         "expires_in_secs": view.reply.expires_in_secs,

@@ -7,6 +7,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use jam_link::{ATTEMPT_DELAY, Address};
 use jam_proto::error_code::ErrorKind;
+use jam_proto::place;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::watch_message::Kind;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -122,13 +123,13 @@ impl Search {
         let Some(wire::WatchMessage { kind: Some(Kind::Hello(hello)) }) = first else {
             return Err(Ended::Lost("the node does not say which cluster it belongs to".into()));
         };
-        let wanted = &self.request.cluster_id;
+        let (wanted, node) = (&self.request.cluster_id, place::of(hello.node));
         if !wanted.is_empty() && *wanted != hello.cluster_id {
-            let why = format!("node {} belongs to another cluster than the room", hello.node);
+            let why = format!("node {node} belongs to another cluster than the room");
             return Err(Ended::Lost(why));
         }
         let freshness = Freshness::of_hello(hello.stale_ms, hello.applied);
-        Ok(Watch { address, node: hello.node, cluster: hello.cluster_id, freshness, stream })
+        Ok(Watch { address, node, cluster: hello.cluster_id, freshness, stream })
     }
 }
 

@@ -1,5 +1,6 @@
 //! How well this listener is in time: the clock's part and the output's part, apart from each other.
 
+use jam_proto::place;
 use serde_json::{Value, json};
 
 use crate::audio::{ClockView, PlayerState, PlayerStatus};
@@ -77,7 +78,7 @@ impl Sync<'_> {
         json!({
             "event": "sync",
             "state": state,
-            "leader": self.clock.map(|clock| clock.leader),
+            "leader": self.clock.map(|clock| place::of(clock.leader)),
             "epoch": self.clock.map(|clock| clock.epoch),
             "unheard_ns": self.unheard_ns(),
             "bound_ns": self.clock.map(|clock| clock.bound_ns),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream::BoxStream;
+use jam_proto::place;
 use jam_proto::shard::{Outcome, VACANT};
 use jam_proto::wire::log::v1::ReplaceNode;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -103,7 +104,12 @@ impl Cluster for ClusterService {
         });
         let leader = transferred.await?;
         let request = request::current().map(display);
-        tracing::info!(request, to, leader, "leadership was handed over for an operator");
+        tracing::info!(
+            request,
+            to,
+            leader = place::of(leader),
+            "leadership was handed over for an operator"
+        );
         Ok(Response::new(TransferReply { leader }))
     }
 
@@ -133,9 +139,14 @@ impl Cluster for ClusterService {
             }
             Outcome::Node(replacement) => {
                 let request = request::current().map(display);
-                tracing::info!(request, place, replacement, "a place was given to a new node");
+                tracing::info!(
+                    request,
+                    node = place,
+                    raft_id = replacement,
+                    "a place was given to a new node"
+                );
                 let state = format!(
-                    "node {replacement} takes the place of node {place}: start jamd --id {place} with an \
+                    "the cluster waits for a new node {place}: start jamd --id {place} with an \
                      empty data folder; it votes once it has caught up"
                 );
                 Ok(Response::new(ReplaceReply { replacement, state }))

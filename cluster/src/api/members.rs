@@ -41,7 +41,7 @@ impl ClusterService {
         }
         match self.group.propose(Op::AddNode(AddNode { place }), TIMEOUT).await? {
             Outcome::Node(id) => {
-                tracing::info!(place, id, "a place waits for a new node");
+                tracing::info!(node = place, raft_id = id, "a place waits for a new node");
                 Ok(AddReply { id, peers })
             }
             other => Err(ApiError::strange(&other)),
@@ -85,7 +85,7 @@ impl ClusterService {
             if self.group.propose(op, TIMEOUT).await? != Outcome::Node(VACANT) {
                 return Err(ApiError::Unavailable("the members changed meanwhile".to_owned()));
             }
-            tracing::info!(place, lacking, "a node is removed");
+            tracing::info!(node = place, lacking, "a node is removed");
         }
         // The log has it, so it will happen. No error may say that it won't.
         self.group.finish_removals().await.map_err(|_| ApiError::Unknown)?;

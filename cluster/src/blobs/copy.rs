@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use jam_proto::error_code::never_sent;
 use jam_proto::ids::ContentHash;
+use jam_proto::place;
 use jam_proto::wire::peer::v1::HoldRequest;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -46,7 +47,7 @@ impl Blobs {
                     holders.push(node.id);
                 }
                 Some(Ok((node, Err(status)))) => {
-                    tracing::warn!(node = node.id, song = %id, %status, "a node did not take a copy");
+                    tracing::warn!(node = place::of(node.id), song = %id, %status, "a node did not take a copy");
                 }
                 Some(Err(error)) => tracing::error!(song = %id, %error, "copying to a node failed"),
                 None => return Err(SongError::NoQuorum { copies, needed }),

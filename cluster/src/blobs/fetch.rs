@@ -10,6 +10,7 @@ use futures_util::stream::{self, BoxStream, FuturesUnordered};
 use futures_util::{StreamExt, TryStreamExt};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::ContentHash;
+use jam_proto::place;
 use jam_proto::wire::v1::{DoubtRequest, FetchChunk, FetchRequest};
 use tokio::time::{Instant, sleep_until, timeout};
 use tonic::Streaming;
@@ -87,14 +88,14 @@ impl Blobs {
         for node in self.others() {
             match self.pull(&node, id, want.bytes, |_| ()).await {
                 Ok(()) => {
-                    tracing::info!(song = %id, node = node.id, "fetched a song that this node lacked");
+                    tracing::info!(song = %id, node = place::of(node.id), "fetched a song that this node lacked");
                     self.settle(id, want).await;
                     return true;
                 }
                 Err(error @ SongError::DiskFull { .. }) => (full, gone) = (Some(error), false),
                 Err(error) => {
                     gone &= says_gone(&error) || node.is_replaced;
-                    tracing::debug!(song = %id, node = node.id, %error, "could not fetch a song")
+                    tracing::debug!(song = %id, node = place::of(node.id), %error, "could not fetch a song")
                 }
             }
         }
@@ -156,12 +157,12 @@ impl Blobs {
             match self.gives(&node, id, bytes).await {
                 Ok(true) => {
                     self.tidied(id, self.store.drop_quarantined(id).await);
-                    tracing::warn!(song = %id, node = node.id, "removed a damaged copy to make room: another node has a good one");
+                    tracing::warn!(song = %id, node = place::of(node.id), "removed a damaged copy to make room: another node has a good one");
                     return;
                 }
                 Ok(false) => self.tell_doubt(&node, id).await,
                 Err(error) => {
-                    tracing::debug!(song = %id, node = node.id, %error, "could not check another node's copy")
+                    tracing::debug!(song = %id, node = place::of(node.id), %error, "could not check another node's copy")
                 }
             }
         }
@@ -285,13 +286,13 @@ impl Blobs {
 
     /// Tells a node that it gave wrong bytes. If it can't be told, its own scrubbing finds them.
     async fn tell_doubt(&self, node: &Neighbour, id: ContentHash) {
-        tracing::warn!(song = %id, node = node.id, "another node gave wrong bytes for a song; it is told");
+        tracing::warn!(song = %id, node = place::of(node.id), "another node gave wrong bytes for a song; it is told");
         let told = async {
             let request = signed(&*self.cluster, node.id, DoubtRequest { id: id.to_wire() })?;
             self.peers.to(node)?.doubt(request).await
         };
         if let Ok(Err(status)) = timeout(DOUBT_TIMEOUT, told).await {
-            tracing::debug!(node = node.id, %status, "it could not be told");
+            tracing::debug!(node = place::of(node.id), %status, "it could not be told");
         }
     }
 

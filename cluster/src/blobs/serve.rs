@@ -9,6 +9,7 @@ use bytes::Bytes;
 use futures_util::{Stream, TryStreamExt, stream};
 use jam_proto::ids::ContentHash;
 use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX};
+use jam_proto::place;
 use jam_proto::wire::peer::v1::blobs_server::{self, BlobsServer};
 use jam_proto::wire::peer::v1::{HoldProgress, HoldRequest};
 use jam_proto::wire::v1::{DoubtReply, DoubtRequest, FetchChunk, FetchRequest};
@@ -112,7 +113,8 @@ impl ForPeers {
         }
         let members = self.blobs.cluster.members();
         let found = members.into_iter().find(|node| node.id == from);
-        let no_member = || SongError::Invalid(format!("node {from} is no member here"));
+        let no_member =
+            || SongError::Invalid(format!("node {} is no member here", place::of(from)));
         Ok((found.ok_or_else(no_member)?, id, bytes))
     }
 }

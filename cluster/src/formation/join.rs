@@ -46,7 +46,7 @@ impl Local {
                 Ok(reply) => addresses.push(reply.leader_address),
                 Err(status) if status.code() == Code::FailedPrecondition => {
                     tracing::warn!(
-                        node,
+                        node = own.place,
                         reason = status.message(),
                         "the leader does not let this node in"
                     );
@@ -76,7 +76,7 @@ pub(super) async fn join(
             return None;
         }
         if votes(&group.status()) {
-            tracing::info!(node = own.node, place = own.place, "joined: this node votes");
+            tracing::info!(node = own.place, "joined: this node votes");
             return None;
         }
         let Some(address) = addresses.pop() else {
@@ -91,7 +91,7 @@ pub(super) async fn join(
         match ask(&links, &address, request).await {
             Ok(reply) => {
                 if !reply.waiting_for.is_empty() {
-                    tracing::info!(node = own.node, waiting_for = reply.waiting_for, "joining");
+                    tracing::info!(node = own.place, waiting_for = reply.waiting_for, "joining");
                     addresses.push(address);
                 } else if !reply.leader_address.is_empty() {
                     addresses.push(reply.leader_address);

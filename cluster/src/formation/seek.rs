@@ -50,7 +50,7 @@ impl Seeker {
             let is_news = self.links.call_instead(id, known, told);
             if is_news {
                 tracing::info!(
-                    node = id,
+                    node = member.place,
                     known,
                     told,
                     "a member answers where --peers says: it is called there until the leader knows"

@@ -74,10 +74,10 @@ impl Forwarder {
 }
 
 fn is_up(member: &Member) -> ApiError {
-    let Member { id, place, voter, .. } = member;
+    let Member { place, voter, .. } = member;
     let who = match voter {
         true => format!("node {place} is up and well"),
-        false => format!("node {id}, which takes the place of node {place}, is up and catches up"),
+        false => format!("the new node {place} is up and catches up"),
     };
     ApiError::Invalid(format!("{who}; only a node whose disk was lost is replaced (stop it first)"))
 }

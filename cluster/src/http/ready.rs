@@ -6,6 +6,7 @@ use axum::Extension;
 use axum::extract::{RawQuery, State};
 use axum::response::Response;
 use http::StatusCode;
+use jam_proto::place;
 
 use super::{Pages, answer};
 use crate::intake::Intake;
@@ -46,9 +47,9 @@ pub(super) async fn ready(
         }
         text += &format!(
             "node {} term {} leader {} applied {} epoch {epoch} clock_bound_ns {}\n",
-            status.id,
+            pages.group.place(),
             status.term,
-            status.leader.unwrap_or(0),
+            status.leader.map_or(0, place::of),
             status.applied,
             pages.clock.error_bound_ns(),
         );

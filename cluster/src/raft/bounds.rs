@@ -5,6 +5,7 @@
 //! would end the node for good, since the vote is on its disk by then. Its assertions about log ids also hold only for
 //! messages that a node of this cluster made.
 
+use jam_proto::place;
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
     StreamAppendResult, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse,
@@ -25,7 +26,7 @@ pub const INDEX_MAX: u64 = u64::MAX / 2;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OutOfBounds {
     /// Somebody speaks for another node.
-    #[error("node {from} sent a message that is of node {of}")]
+    #[error("node {} sent a message that is of node {}", place::of(*.from), place::of(*.of))]
     NotTheSender {
         /// Who called.
         from: u64,
@@ -34,8 +35,9 @@ pub enum OutOfBounds {
     },
     /// A term that no election can have reached.
     #[error(
-        "node {from} speaks of term {term}, and this node knows of no term above {own}: no election can have reached it. If \
-         that node says so of itself, a forged message set its term: run `jam --servers … cluster replace` for it"
+        "node {} speaks of term {term}, and this node knows of no term above {own}: no election can have reached it. If \
+         that node says so of itself, a forged message set its term: run `jam --servers … cluster replace` for it",
+        place::of(*.from)
     )]
     TermTooHigh {
         /// Who called or answered.
@@ -46,7 +48,7 @@ pub enum OutOfBounds {
         own: u64,
     },
     /// What no node of the cluster can have made.
-    #[error("node {from} sent a message that contradicts itself: {what}")]
+    #[error("node {} sent a message that contradicts itself: {what}", place::of(*.from))]
     Contradiction {
         /// Who called.
         from: u64,

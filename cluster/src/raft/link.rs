@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use jam_link::{ChannelPool, KeepAlive};
+use jam_proto::place;
 use jam_proto::wire::peer::v1::PeerHeader;
 use jam_proto::wire::peer::v1::peer_client::PeerClient;
 use jam_world::World;
@@ -174,17 +175,17 @@ pub fn check(
             "this node belongs to another cluster ({}) than node {} ({}): one of them has a data folder from before a restore, \
              or a wrong one; stop that node",
             name(own.cluster),
-            header.from,
+            place::of(header.from),
             name(Id::from_wire(&header.cluster)),
         ));
     }
     if own.node != Some(header.to) || Id::from_wire(&header.to_incarnation) != Some(own.incarnation)
     {
         return refuse(format!(
-            "this is node {} with data folder {}, not node {}",
-            own.node.unwrap_or(0),
+            "this is node {} with data folder {}, not the node {} that was meant",
+            own.place,
             own.incarnation,
-            header.to
+            place::of(header.to)
         ));
     }
     // A node that this one's membership does not know may be a newer member: Raft sorts it out.
@@ -193,14 +194,14 @@ pub fn check(
     if sender.incarnation[..] != header.from_incarnation[..] {
         return refuse(format!(
             "node {} came back with another data folder; replace it",
-            header.from
+            sender.place
         ));
     }
     let certified = metadata.get(CERTIFIED_PLACE_KEY).and_then(|place| place.to_str().ok());
     if let Some(place) = certified.filter(|place| *place != sender.place.to_string()) {
         return refuse(format!(
-            "node {} is at place {}, and its certificate is for place {place}; give it its own with --peer-cert",
-            header.from, sender.place
+            "the certificate of node {} is for place {place}; give it its own with --peer-cert",
+            sender.place
         ));
     }
     Ok(header)

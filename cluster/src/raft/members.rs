@@ -210,7 +210,7 @@ impl Handle {
             return Err(Status::failed_precondition(format!(
                 "node {} has begun with another data folder, which it must not lose; run `jam --servers … cluster \
                  replace {}` again and start with an empty one",
-                request.node, request.place
+                request.place, request.place
             )));
         }
         if is_changing {
@@ -239,13 +239,13 @@ impl Handle {
             Some(latest) if latest == *node || (latest > *node && votes) => Ok(incarnation),
             Some(latest) if latest > *node => {
                 let sentence = format!(
-                    "node {node} was replaced by node {latest}; move its data folder away and start jamd --id {place} \
+                    "node {place} was replaced once more; move its data folder away and start jamd --id {place} \
                      with an empty one"
                 );
                 Err(ApiError::NodeReplaced(sentence).into())
             }
             _ => Err(Status::failed_precondition(format!(
-                "node {node} does not wait for place {place}; run `jam --servers … cluster replace {place}`"
+                "the cluster waits for no new node {place}; run `jam --servers … cluster replace {place}`"
             ))),
         }
     }
@@ -293,7 +293,7 @@ impl Handle {
             }
         };
         self.change(change).await?;
-        tracing::info!(node = request.node, place = request.place, "a new node votes");
+        tracing::info!(node = request.place, raft_id = request.node, "a new node votes");
         Ok(())
     }
 

@@ -62,7 +62,7 @@ impl Handle {
         if self.own.node != Some(request.node) {
             self.check_answers(&addresses.peers, known).await?;
         }
-        tracing::info!(node = request.node, ?addresses, "a node is reached elsewhere from now on");
+        tracing::info!(node = known.place, ?addresses, "a node is reached elsewhere from now on");
         let node = PeerNode { addresses, ..known.clone() };
         self.change(ChangeMembers::SetNodes(BTreeMap::from([(request.node, node)]))).await?;
         Ok(done)

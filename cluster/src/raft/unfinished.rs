@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use jam_proto::place;
 use jam_proto::shard::VACANT;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
@@ -58,7 +59,7 @@ pub async fn finish_changes(handle: Weak<Handle>) {
             && entry == seen
         {
             tracing::info!(
-                ?voters,
+                voters = ?Vec::from_iter(voters.iter().copied().map(place::of)),
                 "finishing a change of the members that an earlier leader began"
             );
             match handle.change(ChangeMembers::ReplaceAllVoters(voters)).await {

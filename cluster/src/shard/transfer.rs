@@ -7,6 +7,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use jam_proto::place;
 use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver;
 use openraft::type_config::alias::InstantOf;
@@ -25,7 +26,7 @@ const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransferError {
     /// The target does not answer. This node leads on, and nothing was changed.
-    #[error("node {0} does not answer")]
+    #[error("node {} does not answer", place::of(*.0))]
     Silent(u64),
     /// This node can't hand over, or it is not known who leads.
     #[error(transparent)]

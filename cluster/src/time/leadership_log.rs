@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use jam_proto::place;
 use tokio::time::{Instant, sleep_until};
 
 use crate::raft::contact;
@@ -51,7 +52,7 @@ impl LogLine {
             Self::Leads { leader, term, leaders, leaderless } => {
                 let what = if leader == own { "leading" } else { "following" };
                 let leaderless_ms = leaderless.as_millis() as u64;
-                tracing::info!(leader, term, leaders, leaderless_ms, "{what}");
+                tracing::info!(leader = place::of(leader), term, leaders, leaderless_ms, "{what}");
             }
             Self::NoLeader { term, leaderless } => {
                 let leaderless_ms = leaderless.as_millis() as u64;

@@ -8,8 +8,8 @@ use crate::identity::Id;
 pub enum Unfit {
     /// The membership has gone on without it.
     #[error(
-        "node {node} was replaced: node {by} votes in its place. Its data folder must never be used again: move it away. \
-         If node {by} is lost too, run `jam --servers … cluster replace {place}` and start jamd with an empty folder"
+        "node {place} was replaced: another data folder votes in its place. Its data folder must never be used again: move it away. \
+         If the other one is lost too, run `jam --servers … cluster replace {place}` and start jamd with an empty folder"
     )]
     Replaced {
         /// This node.
@@ -30,8 +30,9 @@ pub enum Unfit {
     },
     /// Another process of the same data folder runs.
     #[error(
-        "another process, which began earlier, runs as node {node}{}: this data folder or that one is a copy of the other. \
+        "another process, which began earlier, runs as node {}{}: this data folder or that one is a copy of the other. \
          Remove the copy; only one of them may ever run",
+        jam_proto::place::of(*.node),
         where_it_is(.address)
     )]
     Copied {
@@ -192,7 +193,10 @@ mod tests {
         );
         evidence.held_by(101);
         let said = evidence.conclude(LOW, 3, 3).expect("it ends").to_string();
-        assert!(said.contains("node 101 votes") && said.contains("cluster replace 3"), "{said}");
+        assert!(
+            said.contains("node 3 was replaced") && said.contains("cluster replace 3"),
+            "{said}"
+        );
     }
 
     /// Two processes of one folder and some members. Messages are lost on the way there and back, members start anew, and

@@ -166,7 +166,7 @@ impl Socket {
         }
         entered.who.expect_enter(&room).await?;
         extensions.insert(entered.who.clone());
-        let (node, origins) = (web.rooms.group.status().id, web.origins());
+        let (node, origins) = (web.rooms.group.place(), web.origins());
         let welcome =
             json!({"type": "welcome", "version": VERSION, "node": node, "origins": origins});
         self.send(encode(&welcome)).await?;

@@ -105,7 +105,7 @@ fn a_replacement_that_is_lost_before_it_votes_is_replaced_in_turn() {
     // The folder that was lost turns up.
     let refused = cluster.join(joiner(first, &[7; 16])).expect_err("too late");
     assert_eq!(refused.code(), Code::FailedPrecondition);
-    assert!(refused.message().contains(&format!("replaced by node {second}")), "{refused}");
+    assert!(refused.message().contains("node 3 was replaced once more"), "{refused}");
     cluster.register(5..8);
     cluster.all_have(8);
 }
@@ -137,10 +137,7 @@ fn a_replacement_that_was_replaced_while_it_was_down_ends_and_says_so() {
     let said = cluster.nodes[&3].group.failure().expect("waited for");
     assert_eq!(
         said,
-        format!(
-            "node {first} was replaced by node {second}; move its data folder away and start jamd --id 3 with an empty \
-             one"
-        )
+        "node 3 was replaced once more; move its data folder away and start jamd --id 3 with an empty one"
     );
     cluster.wipe(3);
     cluster.start([3]).expect("it is waited for");

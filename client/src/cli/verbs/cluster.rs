@@ -83,7 +83,7 @@ pub enum ClusterVerb {
         #[arg(long)]
         force: bool,
     },
-    /// Replace a node whose disk was lost; it comes back under a new node id
+    /// Replace a node whose disk was lost; it joins anew when it starts with an empty folder
     #[command(after_help = "Example:\n  jam cluster replace 3")]
     Replace {
         /// The node whose disk was lost

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jam_link::{Address, NoAnswer};
+use jam_proto::place;
 use jam_proto::wire::v1::TimeReply;
 use tokio::time::Instant;
 
@@ -42,7 +43,8 @@ impl LeaderSilence {
         self.failed.remove(address);
         self.answered.insert(address.clone(), now);
         let leader = Address::parse(&reply.leader_address).ok();
-        self.named = leader.filter(|_| reply.leader != 0).map(|leader| (reply.leader, leader));
+        self.named =
+            leader.filter(|_| reply.leader != 0).map(|leader| (place::of(reply.leader), leader));
     }
 
     /// A node did not.

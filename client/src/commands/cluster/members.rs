@@ -24,7 +24,7 @@ pub(super) async fn add(
     let flags =
         peers.as_ref().map_or("all nodes in --peers".to_owned(), |it| format!("--peers {it}"));
     output.show(
-        || json!({"node": node, "id": reply.id, "peers": peers}),
+        || json!({"node": node, "raft_id": reply.id, "peers": peers}),
         || {
             format!(
                 "the cluster waits for node {node}: start jamd --id {node} with an empty data folder, and with {flags}\nit votes \

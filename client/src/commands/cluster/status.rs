@@ -108,18 +108,19 @@ fn status_json(survey: &Survey) -> Value {
     let listed = status.nodes.iter().filter_map(|node| members.iter().find(|it| it.node == node));
     json!({
         "cluster": hex::encode(&status.cluster_id),
-        "leader": (status.leader != 0).then_some(status.leader),
+        "leader": (status.leader != 0).then(|| survey.place_of(status.leader)),
         "term": status.term,
         "epoch": status.epoch,
         "level": status.level,
-        "answered_by": status.answered_by,
+        "answered_by": survey.place_of(status.answered_by),
         "nodes": listed.map(member_json).collect::<Vec<_>>(),
     })
 }
 
 fn node_json(node: &NodeStatus) -> Value {
     json!({
-        "id": node.id,
+        "id": node.place,
+        "raft_id": node.id,
         "address": node.address,
         "role": node.role,
         "applied": node.applied,

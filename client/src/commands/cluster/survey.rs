@@ -1,6 +1,7 @@
 //! The cluster as one node sees it: its members, and what each of them says of itself.
 
 use jam_proto::error_code::ErrorCode;
+use jam_proto::place;
 use jam_proto::wire::v1::{
     ClusterStatusReply, InspectReply, InspectRequest, NodeReport, NodeStatus,
 };
@@ -75,7 +76,7 @@ impl Survey {
 
     /// What operators call the node of an id: the `--id` of its jamd.
     pub fn place_of(&self, id: u64) -> u64 {
-        self.status.nodes.iter().find(|node| node.id == id).map_or(id, |node| node.place)
+        self.status.nodes.iter().find(|node| node.id == id).map_or(place::of(id), |node| node.place)
     }
 
     /// How many voters answer, and how many there are.

@@ -1,5 +1,6 @@
 //! The Health view: the nodes, the clock and the output, a plot of the last minutes, and what the cluster did.
 
+use jam_proto::place;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::symbols::Marker;
@@ -34,9 +35,14 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     let status = &model.look.status;
     let leader = model.look.clock.as_ref().map(|clock| match in_detail {
         true => {
-            format!("node {} leads in term {}, epoch {}", clock.leader, clock.term, clock.epoch)
+            format!(
+                "node {} leads in term {}, epoch {}",
+                place::of(clock.leader),
+                clock.term,
+                clock.epoch
+            )
         }
-        false => format!("node {} leads", clock.leader),
+        false => format!("node {} leads", place::of(clock.leader)),
     });
     let buffer = format!("{} buffered", text::span(i64::from(status.buffer_ms) * 1_000_000));
     let first = joined([leader.unwrap_or_else(|| "no leader is heard".to_owned()), buffer]);
@@ -68,9 +74,10 @@ fn nodes(canvas: &mut Canvas, model: &Model, area: &mut Rect, has_headings: bool
         table.headings(canvas, area);
     }
     for (node, round_trip) in &model.health.nodes {
-        let is_followed = model.look.followed.is_some_and(|followed| followed.node == node.id);
+        let is_followed =
+            model.look.followed.is_some_and(|followed| followed.node == place::of(node.id));
         let cells = [
-            node.id.to_string(),
+            node.place.to_string(),
             if node.alive { text::clean(&node.role) } else { "down".to_owned() },
             text::clean(&node.address),
             if is_followed { "sends the room" } else { "" }.to_owned(),
