@@ -17,7 +17,7 @@ use jam_world::World;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::runtime::{Builder, Runtime};
 
@@ -43,6 +43,9 @@ impl Stamper for Clock {
 pub struct Sink {
     pub replaced: AtomicU64,
     pub applied: AtomicU64,
+    /// The node stands still in the entry of this index, until that is 0 again.
+    pub halt_at: AtomicU64,
+    pub is_halted: AtomicBool,
 }
 
 impl ApplyObserver for Sink {
@@ -51,6 +54,10 @@ impl ApplyObserver for Sink {
         let before = self.applied.swap(index, Ordering::Relaxed);
         // The first entry of a log has the index 0.
         assert!(before < index || index == 0, "entry {index} was applied after {before}");
+        while (1..=index).contains(&self.halt_at.load(Ordering::SeqCst)) {
+            self.is_halted.store(true, Ordering::SeqCst);
+            std::thread::sleep(Duration::from_millis(5));
+        }
     }
     fn snapshot_installed(&self, _: u64, index: u64, _: &Shard) {
         self.applied.store(index, Ordering::Relaxed);

@@ -4,6 +4,7 @@
 //! Each node has a runtime of its own, and is killed by dropping it: nothing is said or flushed.
 #![allow(clippy::disallowed_methods)]
 
+mod changing;
 mod cluster;
 mod forged;
 mod levels;
