@@ -86,3 +86,17 @@ fn keeps_playing(flags: &[&str], secs: i64) -> Result<()> {
     drop(time);
     wait_until("the pause", || Ok((site.host("status", &[])?["playing"] == false).then_some(())))
 }
+
+#[test]
+fn a_drained_node_names_the_others_to_a_page_and_sends_it_there() -> Result<()> {
+    let site = Site::start(3, &[])?;
+    let guest = site.enter("Sam", "guest")?;
+    let mut open = site.socket(2, "/web/room", &guest.token)?;
+    open.until("room")?;
+    site.cluster.jam(&["cluster", "drain", "2"])?;
+    assert_eq!(open.until("bye")?["error"]["outcome"], "later");
+    let mut new = site.socket(2, "/web/room", &guest.token)?;
+    assert_eq!(new.until("welcome")?["origins"].as_array().map(Vec::len), Some(3));
+    assert_eq!(new.next()?["error"]["outcome"], "later");
+    Ok(())
+}

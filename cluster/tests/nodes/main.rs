@@ -9,6 +9,7 @@ mod clock_files;
 mod cluster;
 mod cut_off;
 mod doors;
+mod draining;
 mod figures;
 mod forgetting;
 mod jam;
