@@ -101,6 +101,11 @@ impl Cluster {
         self.ports = free_ports(self.ports.len());
     }
 
+    /// Gives one node another port, from its next start on.
+    pub fn move_one(&mut self, node: usize) {
+        self.ports[node - 1] = free_ports(1)[0];
+    }
+
     /// What a node is started with from its next start on, besides the flags of all.
     pub fn set_flags(&mut self, node: usize, flags: &[&str]) {
         self.own_flags[node - 1] = flags.iter().map(|flag| flag.to_string()).collect();

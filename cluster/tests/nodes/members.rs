@@ -1,6 +1,6 @@
 //! Clusters that grow and shrink while they work.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, wait};
 use crate::jam::Jam;
@@ -87,7 +87,7 @@ async fn a_removed_node_ends_and_comes_back_only_when_it_is_added() {
     jam.all_ready().await;
     cluster.kill(3);
     assert_eq!(jam.refusal(&["cluster", "remove", "2", "--force"]).0, "node_silent");
-    assert_eq!(jam.done(&["cluster", "remove", "3"]).await["voters"], serde_json::json!([1, 2]));
+    assert_eq!(jam.done(&["cluster", "remove", "3"]).await["voters"], json!([1, 2]));
     jam.done(&["cluster", "remove", "3"]).await;
     cluster.run(3);
     expect_end(&cluster, 3).await;
@@ -112,7 +112,7 @@ async fn a_node_that_may_have_the_only_copy_of_a_song_stays_unless_it_is_forced(
     let mut cluster = first_of_five(3).await;
     let jam = Jam::at(&cluster, &[1, 2]);
     jam.done(&["create", "Friday"]).await;
-    jam.done(&["add", SONG]).await;
+    let title = jam.done(&["add", SONG]).await["title"].clone();
     jam.all_ready().await;
     (1..=3).for_each(|node| cluster.kill(node));
     for node in [1, 2] {
@@ -122,7 +122,12 @@ async fn a_node_that_may_have_the_only_copy_of_a_song_stays_unless_it_is_forced(
     cluster.leader().await;
     let (code, message) = jam.refusal(&["cluster", "remove", "3"]);
     assert!(code == "too_few_copies" && message.contains("--force"), "{message}");
-    assert!(jam.done(&["cluster", "remove", "3", "--force"]).await["lacking"].as_u64() > Some(0));
+    assert!(message.contains(title.as_str().expect("a title")), "{message}");
+    let removed = jam.done(&["cluster", "remove", "3", "--force"]).await;
+    assert!(
+        removed["lacking"].as_u64() > Some(0) && removed["lost"] == json!([title]),
+        "{removed}"
+    );
 }
 
 #[tokio::test]
@@ -143,4 +148,73 @@ async fn a_later_leader_finishes_a_removal_that_the_log_has() {
     });
     assert_eq!(asked.code, 0, "{asked:?}");
     expect_voters(&jam, &Vec::from_iter((1..=5).filter(|node| *node != leaving))).await;
+}
+
+#[tokio::test]
+async fn a_new_node_is_promoted_once_it_has_the_songs_and_goes_by_its_id() {
+    let mut cluster = first_of_five(1).await;
+    let jam = Jam::at(&cluster, &[1, 2]);
+    jam.done(&["create", "Friday"]).await;
+    let track = jam.done(&["add", SONG]).await["track"].clone();
+    assert_eq!(jam.refusal(&["cluster", "promote", "2"]).0, "node_unknown");
+    let (first, second) = (cluster.address(1), cluster.address(2));
+    assert_eq!(jam.refusal(&["cluster", "add", &format!("2={first}")]).0, "invalid");
+    let added = jam.done(&["cluster", "add", &format!("2={second}")]).await;
+    let peers = format!("1={first},2={second}");
+    assert_eq!(added["peers"], peers);
+    assert!(jam.refusal(&["cluster", "promote", "2"]).1.contains("has not joined"));
+
+    std::fs::remove_dir_all(cluster.data(1).join("songs")).expect("the only copy is lost");
+    cluster.set_flags(2, &[&format!("--peers={peers}")]);
+    cluster.run(2);
+    wait("the reason", async || {
+        jam.refusal(&["cluster", "promote", "2"]).1.contains("files of songs").then_some(())
+    })
+    .await;
+    let mark = ["cluster", "songs", "--lost", track.as_str().expect("an id")];
+    wait("the mark", async || (jam.run(&mark).code == 0).then_some(())).await;
+    wait("the vote", async || (jam.run(&["cluster", "promote", "2"]).code == 0).then_some(()))
+        .await;
+
+    assert_eq!(jam.done(&["cluster", "transfer", "2"]).await["leader"], 2);
+    assert_eq!(jam.done(&["status"]).await["leader"], 2);
+    assert_eq!(jam.done(&["cluster", "status"]).await["leader"], 2);
+    let heard = jam.lines(&["join", "--headless", "--output", "none", "--for", "2"]);
+    assert!(
+        heard.iter().all(|line| line["node"].as_u64().max(line["leader"].as_u64()) <= Some(2)),
+        "{heard:?}"
+    );
+    wait("the line", async || cluster.log(1).contains("following leader=2").then_some(())).await;
+}
+
+#[tokio::test]
+async fn operators_who_remove_every_node_at_once_leave_a_cluster_that_works() {
+    let mut cluster = first_of_five(3).await;
+    Jam::at(&cluster, &[1]).all_ready().await;
+    let at_once = |cluster: &Cluster, commands: &[[&str; 2]]| {
+        std::thread::scope(|scope| {
+            let operator = |(&[verb, node], first): (&[&str; 2], usize)| {
+                let jam = Jam::at(cluster, &[first % 3 + 1, 1, 2, 3, 4, 5]);
+                let (verb, node) = (verb.to_owned(), node.to_owned());
+                scope.spawn(move || jam.run(&["cluster", &verb, &node]).code)
+            };
+            let operators: Vec<_> = commands.iter().zip(0..).map(operator).collect();
+            operators.into_iter().map(|it| it.join().expect("it ends")).collect::<Vec<_>>()
+        })
+    };
+    assert_eq!(at_once(&cluster, &[["add", "4"], ["add", "4"], ["add", "5"]]), [0; 3]);
+    (4..=5).for_each(|node| cluster.run(node));
+    let jam = Jam::at(&cluster, &[1, 2, 3, 4, 5]);
+    expect_voters(&jam, &[1, 2, 3, 4, 5]).await;
+    jam.all_ready().await;
+
+    let codes = at_once(&cluster, &["1", "2", "3", "4", "5"].map(|node| ["remove", node]));
+    let refused: Vec<usize> = (1..=5).filter(|node| codes[node - 1] != 0).collect();
+    assert!(
+        codes.iter().all(|code| [0, 1].contains(code)) && (1..5).contains(&refused.len()),
+        "{codes:?}"
+    );
+    let jam = Jam::at(&cluster, &refused);
+    expect_voters(&jam, &refused).await;
+    jam.done(&["create", "Friday"]).await;
 }

@@ -12,6 +12,7 @@ use jam_proto::wire::v1::{Entry, ListRoomsRequest, ManifestsRequest, StatusReque
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Session, create, wait};
+use crate::jam::Jam;
 
 /// Of release 0.1, and of the build before its code got other names.
 const FIXTURES: [&str; 2] = ["data-of-0.1.tar.gz", "data-of-level-3.tar.gz"];
@@ -60,6 +61,8 @@ async fn an_operator_holds_the_level_back() {
     let refusal = cluster.raise(1, false).await.expect_err("it is held back");
     assert!(refusal.message().contains("feature level 0"), "{refusal}");
     assert_eq!(cluster.status(1).await.expect("it runs").level, 0);
+    let (_, advice) = Jam::at(&cluster, &[1]).refusal(&["cluster", "feature-level", "hold"]);
+    assert!(advice.contains("--level-max 0"), "{advice}");
 
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
@@ -67,6 +70,20 @@ async fn an_operator_holds_the_level_back() {
     let refusal = session.once(&cluster, 1, &room, shuffle).await.expect_err("it is not known yet");
     assert_eq!(ErrorCode::of(&refusal), Some(ErrorCode::LevelNeeded));
     assert!(refusal.message().contains("does not know `shuffle` yet"), "{refusal}");
+}
+
+#[tokio::test]
+async fn a_hold_is_shown_until_it_ends() {
+    let cluster = Cluster::start(1, &[]).await;
+    let jam = Jam::at(&cluster, &[1]);
+    wait("the level", async || (cluster.status(1).await.ok()?.level > 0).then_some(())).await;
+    for (verb, is_held) in [("hold", true), ("raise", false)] {
+        let expected = json!({"level": FeatureLevel::CURRENT.0, "held": is_held});
+        assert_eq!(jam.done(&["cluster", "feature-level", verb]).await, expected);
+        assert_eq!(jam.done(&["cluster", "feature-level"]).await, expected);
+        let found = jam.lines(&["cluster", "check"]);
+        assert_eq!(found.iter().any(|it| it["kind"] == "level_held"), is_held, "{found:?}");
+    }
 }
 
 fn unpack(fixture: &str, data: &Path) {
