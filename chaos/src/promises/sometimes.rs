@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use jam_proto::shard::{Outcome, VACANT};
 use jam_proto::wire::log::v1::log_entry::Op;
 use serde::Serialize;
 
@@ -31,6 +32,12 @@ pub const PLAYED_ON: &str = "played on through a leader change";
 pub const LEFT_OUTDATED_NODE: &str = "listener left an outdated node";
 /// A node that lost its disk was replaced.
 pub const NODE_REPLACED: &str = "node replaced after losing its disk";
+/// The log vacated a place.
+pub const NODE_REMOVED: &str = "node removed";
+/// The log kept a place for a new node.
+pub const NODE_ADDED: &str = "node added";
+/// The feature level rose from one that had been in force.
+pub const UPGRADED: &str = "feature level raised after an upgrade";
 /// A song's file was damaged on one node, and every node served the song whole in the end.
 pub const SONG_REPAIRED: &str = "song repaired";
 /// The files of a node's certificate were replaced by wrong ones, and it went on with those before.
@@ -119,7 +126,7 @@ impl Counters {
 
     fn steps(&mut self, replay: &Replay<'_>, wiped: bool) {
         let mut epoch = None;
-        let mut leader = None;
+        let (mut leader, mut level) = (None, None);
         for step in replay.steps() {
             match &step.op {
                 Some(Op::ClockEpoch(opened)) => {
@@ -133,6 +140,16 @@ impl Counters {
                     }
                 }
                 Some(Op::ReplaceNode(_)) if wiped => self.add(NODE_REPLACED),
+                Some(Op::RemoveNode(_)) if step.outcome == Outcome::Node(VACANT) => {
+                    self.add(NODE_REMOVED)
+                }
+                Some(Op::AddNode(_)) => self.add(NODE_ADDED),
+                Some(Op::RaiseLevel(raise)) => {
+                    if level.is_some_and(|before| before < raise.level) {
+                        self.add(UPGRADED);
+                    }
+                    level = level.max(Some(raise.level));
+                }
                 _ => {}
             }
             let rejected = step.reply().and_then(|reply| reply.rejection);

@@ -8,7 +8,7 @@ use jam_cli::time_span;
 use serde_json::json;
 
 use super::one::{Ending, Outcome, Run, inside, plan_path, read_plan, write_plan};
-use super::plan::{Plan, Profile};
+use super::plan::{Change, Plan, Profile};
 use crate::output::{Output, wrong_usage};
 use crate::promises::sometimes::{self, Counters};
 
@@ -38,6 +38,9 @@ pub struct Sim {
     /// How often and how badly things break
     #[arg(long, value_enum, default_value_t = Profile::Rough)]
     profile: Profile,
+    /// What operators change meanwhile
+    #[arg(long, value_enum, conflicts_with = "plan")]
+    change: Option<Change>,
     /// How many seeds run at the same time
     #[arg(long, value_name = "N", default_value_t = std::thread::available_parallelism().map_or(1, usize::from))]
     jobs: usize,
@@ -99,12 +102,7 @@ impl Sim {
             .with_context(|| format!("can't make the folder {}", self.keep.display()))?;
         let plans: Vec<Plan> = match &self.plan {
             Some(path) => vec![read_plan(path).map_err(wrong_usage)?],
-            None => (self.seeds.0.iter())
-                .map(|&seed| Plan {
-                    planted: self.planted.clone(),
-                    ..Plan::new(seed, self.profile, self.lasts.as_millis() as u64)
-                })
-                .collect(),
+            None => self.seeds.0.iter().map(|seed| self.plan_of(*seed)).collect(),
         };
         let begun = Instant::now();
         let mut batch = Batch::default();
@@ -130,6 +128,15 @@ impl Sim {
             }
         }
         Ok(batch.conclude(begun.elapsed().as_secs_f64(), self.plan.is_none(), output))
+    }
+
+    fn plan_of(&self, seed: u64) -> Plan {
+        let for_ms = self.lasts.as_millis() as u64;
+        let plan = match self.change {
+            None => Plan::new(seed, self.profile, for_ms),
+            Some(change) => Plan::changing(change, seed, self.profile, for_ms),
+        };
+        Plan { planted: self.planted.clone(), ..plan }
     }
 
     fn tell(&self, outcome: &Outcome, output: Output) -> anyhow::Result<()> {

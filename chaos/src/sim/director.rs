@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::Pace;
 use super::hosts::SimHosts;
 use super::node::{PACE, SimNode};
-use super::plan::{Fault, FaultKind, NODES, node_name};
+use super::plan::{Fault, FaultKind, node_name};
 use crate::certificates::Flaw;
 use crate::clock_file::{Harm, is_clock_file};
 use crate::history::{Stop, What};
@@ -99,7 +99,7 @@ impl Director {
             return Ok(());
         }
         self.begun.insert(number);
-        let (text, affects) = (kind.to_string(), kind.affects());
+        let (text, affects) = (kind.to_string(), kind.affects(self.sim_nodes.len() as u64));
         tracing::info!(fault = number, text, "breaks");
         self.recorder.note(What::FaultBegun { fault: number, text, affects });
         match kind {
@@ -128,7 +128,9 @@ impl Director {
             }
             FaultKind::CutFromPeers { node } => {
                 let own = node_name(*node);
-                for peer in (1..=NODES).filter(|peer| peer != node).map(node_name) {
+                for peer in
+                    self.sim_nodes.keys().copied().filter(|peer| peer != node).map(node_name)
+                {
                     sim_hosts.cut(number, &own, &peer);
                     sim_hosts.cut(number, &peer, &own);
                 }
@@ -168,6 +170,11 @@ impl Director {
                     self.sim_nodes[node].stopped(Stop::Crash);
                     self.start(sim_hosts, *node)?;
                 }
+            }
+            FaultKind::Leave { node } => self.orders.want_out(*node, true),
+            FaultKind::Upgrade { node } => {
+                self.kill(sim_hosts, number, *node);
+                self.sim_nodes[node].upgrade();
             }
             FaultKind::Churn { client } => sim_hosts.kill(client),
         }
@@ -214,6 +221,7 @@ impl Director {
                     self.kill(sim_hosts, number, *node);
                 }
             }
+            FaultKind::Leave { node } => self.orders.want_out(*node, false),
             FaultKind::Churn { client } => self.clients[client](sim_hosts)?,
             _ => {}
         }

@@ -19,7 +19,7 @@ use jam_world::Clock;
 
 use super::Pace;
 use super::machine::Machine;
-use super::plan::{NODES, Plan, node_name};
+use super::plan::{Plan, node_name};
 use crate::certificates::{CLUSTER, Certificates, Flaw};
 use crate::history::{Digest, Entry, Hex, Stop, TimeSample, What};
 use crate::history_recorder::HistoryRecorder;
@@ -56,6 +56,10 @@ pub struct SimNode {
     orders: Orders,
     timing: Timing,
     seed: u64,
+    /// Of the cluster.
+    nodes: u64,
+    /// The highest feature level that its next process allows.
+    level_max: Arc<AtomicU32>,
     /// Nodes know each other by these.
     certificates: Option<Arc<Certificates>>,
     life: Arc<AtomicU32>,
@@ -96,6 +100,8 @@ impl SimNode {
             orders,
             timing,
             seed: plan.seed,
+            nodes: plan.nodes,
+            level_max: Arc::new(AtomicU32::new(plan.level.unwrap_or(FeatureLevel::CURRENT.0))),
             certificates,
             life: Arc::default(),
             node: Arc::new(AtomicU64::new(place)),
@@ -110,6 +116,11 @@ impl SimNode {
     pub fn wipe(&self) -> anyhow::Result<()> {
         self.machine.disk().wipe();
         self.prepare()
+    }
+
+    /// From its next start on it allows every feature level.
+    pub fn upgrade(&self) {
+        self.level_max.store(FeatureLevel::CURRENT.0, Ordering::Relaxed);
     }
 
     fn prepare(&self) -> anyhow::Result<()> {
@@ -213,10 +224,10 @@ impl SimNode {
             peer_listen: has_tls.then(|| SocketAddr::from(([0, 0, 0, 0], port))),
             admin_listen: None,
             peer_advertise: peer_address(self.place),
-            peers: (1..=NODES).map(|place| (place, peer_address(place))).collect(),
+            peers: (1..=self.nodes).map(|place| (place, peer_address(place))).collect(),
             access: access(has_tls),
             timing: self.timing,
-            level_max: FeatureLevel::CURRENT,
+            level_max: FeatureLevel(self.level_max.load(Ordering::Relaxed)),
             workers: 1,
             pause_idle_ms: 60_000,
             scrub_mb_per_s: 4,

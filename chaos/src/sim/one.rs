@@ -9,7 +9,7 @@ use std::time::Instant;
 use anyhow::Context;
 
 use super::entropy;
-use super::plan::{CLIENTS, DESKS, LISTENERS, NODES, Plan};
+use super::plan::{CLIENTS, DESKS, LISTENERS, Plan};
 use super::stage;
 use super::time::Time;
 use crate::history::{History, What};
@@ -162,7 +162,7 @@ impl Outcome {
                 "jam-chaos sim --plan {}",
                 self.history.with_extension("json").display()
             ),
-            nodes: NODES,
+            nodes: plan.nodes,
             clients: CLIENTS * DESKS,
             listeners: LISTENERS,
             versions: vec![("jam-chaos".to_owned(), env!("CARGO_PKG_VERSION").to_owned())],

@@ -3,7 +3,9 @@
 
 mod added;
 mod certificates;
+mod changes;
 mod clock_files;
+mod drawn;
 mod told;
 mod wipes;
 
@@ -12,12 +14,13 @@ use std::collections::BTreeSet;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
+pub use self::changes::Change;
 use crate::certificates::Flaw;
 use crate::clock_file::Harm;
 use crate::seed::Stream;
 
-/// Nodes of the cluster.
-pub const NODES: u64 = 3;
+/// Nodes of the cluster, unless its members change.
+const NODES: u64 = 3;
 /// No machine is suspended and woken in less, ms. Clocks are too far apart to tell a sleep of a few.
 const SLEEP_MS_MIN: u64 = 50;
 /// Before the first fault: the cluster forms.
@@ -46,6 +49,12 @@ pub struct Plan {
     pub seed: u64,
     /// What it was drawn by.
     pub profile: Profile,
+    /// Nodes of the cluster.
+    #[serde(default = "usual_nodes")]
+    pub nodes: u64,
+    /// The highest feature level that a node allows until it is upgraded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub level: Option<u32>,
     /// Length of the run, ms of simulated time.
     pub for_ms: u64,
     /// The shortest way of a message, ms.
@@ -75,6 +84,10 @@ pub struct Plan {
     /// A bug that is there on purpose.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub planted: Option<String>,
+}
+
+fn usual_nodes() -> u64 {
+    NODES
 }
 
 /// Something that breaks, and heals.
@@ -196,6 +209,16 @@ pub enum FaultKind {
         /// The node is killed, and started with it.
         restarts: bool,
     },
+    /// An operator removes a node. When it heals, the node is added again, with an empty folder.
+    Leave {
+        /// Which.
+        node: u64,
+    },
+    /// A node is killed, and allows every feature level from then on.
+    Upgrade {
+        /// Which.
+        node: u64,
+    },
     /// The clients on a machine are killed, and others begin in their place.
     Churn {
         /// The name of the machine.
@@ -240,6 +263,10 @@ fn clients() -> Vec<String> {
 impl Plan {
     /// Draws a plan.
     pub fn new(seed: u64, profile: Profile, for_ms: u64) -> Self {
+        Self::of_nodes(NODES, seed, profile, for_ms)
+    }
+
+    fn of_nodes(nodes: u64, seed: u64, profile: Profile, for_ms: u64) -> Self {
         let mut draws = Stream::new(seed, "plan");
         let tail_ms = match profile {
             Profile::Calm => 4,
@@ -255,6 +282,8 @@ impl Plan {
         let mut plan = Self {
             seed,
             profile,
+            nodes,
+            level: None,
             for_ms,
             latency_ms_min: 1,
             latency_ms_max: tail_ms,
@@ -278,7 +307,7 @@ impl Plan {
         let mut at_ms = QUIET_MS + pause(&mut draws);
         while at_ms < plan.liveness_ms {
             let lasts_ms = draws.within(50..=every_ms * 2) as u64;
-            let kind = FaultKind::draw(profile, &mut draws);
+            let kind = FaultKind::draw(profile, nodes, &mut draws);
             let until_ms = (at_ms + lasts_ms).min(plan.liveness_ms);
             let can_be = match kind {
                 // Who loses a second disk before the first one's node is replaced has lost what only those two had.
@@ -297,7 +326,7 @@ impl Plan {
         plan.wipe_again();
         plan.flaw_certificates();
         // One node stays broken while the rest must go on.
-        let drawn = draws.below(NODES) + 1;
+        let drawn = draws.below(nodes) + 1;
         let left = BTreeSet::from([plan.wiped().unwrap_or(drawn)]);
         let kind = match draws.below(2) {
             0 => FaultKind::Power { nodes: left },
@@ -305,54 +334,5 @@ impl Plan {
         };
         plan.faults.push(Fault { at_ms: plan.liveness_ms, until_ms: plan.healed_ms, kind });
         plan
-    }
-}
-
-impl FaultKind {
-    fn draw(profile: Profile, draws: &mut Stream) -> Self {
-        let node = draws.below(NODES) + 1;
-        let other = (node + draws.below(NODES - 1)) % NODES + 1;
-        let some = |draws: &mut Stream| match draws.below(6) {
-            0 => (1..=NODES).collect(),
-            1 => BTreeSet::from([node, other]),
-            _ => BTreeSet::from([node]),
-        };
-        let client = |draws: &mut Stream| {
-            let mut clients = clients();
-            clients.swap_remove(draws.below(clients.len() as u64) as usize)
-        };
-        // Most links that break are between nodes.
-        let peer = |draws: &mut Stream| {
-            if draws.one_in(3) { client(draws) } else { node_name(other) }
-        };
-        let any = |draws: &mut Stream| {
-            if draws.one_in(3) { client(draws) } else { node_name(node) }
-        };
-        let kinds = match profile {
-            Profile::Calm => 4,
-            Profile::Rough => 13,
-            Profile::Hell => 15,
-        };
-        match draws.below(kinds) {
-            0 => Self::Kill { nodes: some(draws) },
-            1 | 2 => {
-                let (one, other, both) = (node_name(node), peer(draws), !draws.one_in(3));
-                let (from, to) = if draws.one_in(2) { (one, other) } else { (other, one) };
-                Self::Cut { from, to, both }
-            }
-            3 => Self::Hold { one: node_name(node), other: peer(draws) },
-            4 => Self::Power { nodes: some(draws) },
-            5 => Self::Fuse { node, writes: draws.within(1..=60) as u64 },
-            6 => Self::Wall { host: any(draws), by_secs: draws.within(-90_000..=90_000) },
-            7 => Self::Slow { node },
-            8 => Self::Wipe { node },
-            9 if draws.one_in(3) => Self::Stop { hosts: BTreeSet::from([client(draws)]) },
-            9 => Self::Stop { hosts: some(draws).into_iter().map(node_name).collect() },
-            10 => Self::Sleep { host: any(draws) },
-            11 => Self::Full { node, bytes: draws.below(200_000) },
-            12 => Self::Churn { client: client(draws) },
-            13 => Self::DiskError { node, writes: draws.within(1..=60) as u64 },
-            _ => Self::Fuse { node, writes: draws.within(1..=8) as u64 },
-        }
     }
 }

@@ -14,8 +14,7 @@ use super::hosts::SimHosts;
 use super::machine::Machine;
 use super::node::{SimNode, address};
 use super::plan::{
-    CLIENTS, DESKS, LISTENERS, NODES, OFFICE, Plan, WATCH, WATCHERS, desk_name, listener_name,
-    node_name,
+    CLIENTS, DESKS, LISTENERS, OFFICE, Plan, WATCH, WATCHERS, desk_name, listener_name, node_name,
 };
 use super::time::Time;
 use crate::certificates::Certificates;
@@ -92,7 +91,7 @@ fn populate(
         let empty = SimNode::new(place, machine, recorder, orders, plan, certificates.clone());
         Ok((place, empty?))
     };
-    let sim_nodes = (1..=NODES).map(sim_node).collect::<anyhow::Result<_>>()?;
+    let sim_nodes = (1..=plan.nodes).map(sim_node).collect::<anyhow::Result<_>>()?;
     let desks: Vec<_> = (1..=DESKS).map(|number| wire(&desk_name(number))).collect();
     let watch = wire(WATCH);
     let guests: Vec<_> = (1..=LISTENERS).map(|number| wire(&listener_name(number))).collect();
@@ -160,7 +159,7 @@ fn context(plan: &Plan, recorder: &HistoryRecorder) -> WorkloadContext {
     let healed_ns = plan.healed_ms as i64 * 1_000_000;
     let until_ns = plan.for_ms as i64 * 1_000_000 - REST_NS;
     let (recorder, seed, concert) = (recorder.clone(), plan.seed, concert.collect());
-    let addresses = (1..=NODES).map(address).collect();
+    let addresses = (1..=plan.nodes).map(address).collect();
     let home = PathBuf::from(HOME);
     WorkloadContext {
         rooms,

@@ -1,6 +1,6 @@
 //! Faults that were added later. Each kind has draws of its own, so that a seed means what it meant before.
 
-use super::{Fault, FaultKind, NODES, Plan, Profile, QUIET_MS};
+use super::{Fault, FaultKind, Plan, Profile, QUIET_MS};
 use crate::seed::Stream;
 
 impl Plan {
@@ -11,7 +11,7 @@ impl Plan {
             return;
         }
         let mut draws = Stream::new(self.seed, "rot of songs");
-        let node = draws.below(NODES) + 1;
+        let node = draws.below(self.nodes) + 1;
         for _ in 0..draws.below(3) {
             let at_ms = QUIET_MS + draws.below(self.liveness_ms.saturating_sub(QUIET_MS).max(1));
             let kind = FaultKind::Rot { node, pick: draws.below(1 << 32) };
@@ -30,7 +30,7 @@ impl Plan {
             return;
         }
         let at_ms = QUIET_MS + draws.below(last_ms - QUIET_MS);
-        let kind = FaultKind::CutFromPeers { node: draws.below(NODES) + 1 };
+        let kind = FaultKind::CutFromPeers { node: draws.below(self.nodes) + 1 };
         self.faults.push(Fault { at_ms, until_ms: at_ms + lasts_ms, kind });
         self.faults.sort_by_key(|fault| fault.at_ms);
     }

@@ -1,6 +1,6 @@
 //! Certificates that are wrong.
 
-use super::{Fault, FaultKind, NODES, Plan, Profile, QUIET_MS};
+use super::{Fault, FaultKind, Plan, Profile, QUIET_MS};
 use crate::certificates::Flaw;
 use crate::seed::Stream;
 
@@ -15,7 +15,7 @@ impl Plan {
         }
         for _ in 0..=draws.below(4) {
             let flaw = Flaw::ALL[draws.below(Flaw::ALL.len() as u64) as usize];
-            let node = draws.below(NODES) + 1;
+            let node = draws.below(self.nodes) + 1;
             let restarts = flaw == Flaw::EndsSoon || draws.one_in(2);
             let at_ms = QUIET_MS + draws.below(self.liveness_ms.saturating_sub(QUIET_MS).max(1));
             let until_ms = (at_ms + 1 + draws.below(15_000)).min(self.liveness_ms).max(at_ms + 1);

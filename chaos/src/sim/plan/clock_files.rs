@@ -1,6 +1,6 @@
 //! Saved clocks that are harmed.
 
-use super::{Fault, FaultKind, NODES, Plan, Profile, QUIET_MS};
+use super::{Fault, FaultKind, Plan, Profile, QUIET_MS};
 use crate::clock_file::Harm;
 use crate::seed::Stream;
 
@@ -12,7 +12,7 @@ impl Plan {
         }
         let mut draws = Stream::new(self.seed, "clock files");
         for _ in 0..draws.below(4) {
-            let node = draws.below(NODES) + 1;
+            let node = draws.below(self.nodes) + 1;
             let harm = match draws.below(4) {
                 0 => Some(Harm::Lost),
                 1 => Some(Harm::Flipped),

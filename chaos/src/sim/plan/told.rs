@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use super::{FaultKind, NODES, node_name};
+use super::{FaultKind, node_name};
 
 impl FaultKind {
-    /// The hosts that it affects.
-    pub fn affects(&self) -> Vec<String> {
+    /// The hosts that it affects, in a cluster of so many nodes.
+    pub fn affects(&self, nodes: u64) -> Vec<String> {
         match self {
             Self::Stop { hosts } => hosts.iter().cloned().collect(),
             Self::Kill { nodes } | Self::Power { nodes } => {
@@ -18,13 +18,15 @@ impl FaultKind {
             Self::Fuse { node, .. }
             | Self::CutFromPeers { node }
             | Self::Wipe { node }
+            | Self::Leave { node }
+            | Self::Upgrade { node }
             | Self::Slow { node }
             | Self::Full { node, .. }
             | Self::Rot { node, .. }
             | Self::ClockFile { node, all: false, .. }
             | Self::Certificate { node, .. }
             | Self::DiskError { node, .. } => vec![node_name(*node)],
-            Self::ClockFile { all: true, .. } => (1..=NODES).map(node_name).collect(),
+            Self::ClockFile { all: true, .. } => (1..=nodes).map(node_name).collect(),
             Self::Sleep { host } | Self::Wall { host, .. } | Self::Churn { client: host } => {
                 vec![host.clone()]
             }
@@ -34,12 +36,17 @@ impl FaultKind {
 
 impl fmt::Display for FaultKind {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names = self.affects().join(", ");
+        let names = match self {
+            Self::ClockFile { all: true, .. } => "all nodes".to_owned(),
+            _ => self.affects(0).join(", "),
+        };
         match self {
             Self::Kill { .. } => write!(out, "{names}: killed"),
             Self::Power { .. } => write!(out, "{names}: no power"),
             Self::Fuse { writes, .. } => write!(out, "{names}: no power from write {writes} on"),
             Self::Wipe { .. } => write!(out, "{names}: the disk is lost"),
+            Self::Leave { .. } => write!(out, "{names}: to be removed"),
+            Self::Upgrade { .. } => write!(out, "{names}: upgraded"),
             Self::Cut { from, to, both: true } => {
                 write!(out, "{from} and {to}: cut off from each other")
             }
