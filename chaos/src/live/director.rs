@@ -1,6 +1,7 @@
 //! Breaks what the schedule says, waits until it is broken, and heals it.
 
 mod disks;
+mod operating;
 mod targets;
 
 use std::collections::BTreeMap;
@@ -69,6 +70,8 @@ pub struct Director {
     pub journal: Arc<Journal>,
     /// The place whose disk was damaged or lost: there is one at most, or what a majority has could be gone.
     pub spoilt: Option<u64>,
+    /// The places that are to be removed, by fault.
+    pub leaving: BTreeMap<usize, u64>,
     /// Faults in effect, with the places that they are about.
     pub begun: BTreeMap<usize, Vec<u64>>,
     /// Watchers that take nothing.
@@ -98,6 +101,9 @@ impl Director {
             }
             self.spoilt = Some(place);
             places = vec![place];
+        }
+        if matches!(kind, FaultKind::Leave { .. }) && !self.may_leave(&places) {
+            return Ok(());
         }
         let affects = self.affected(kind, &places);
         let text = format!("{kind}{}", named(&places));
@@ -216,6 +222,9 @@ impl Director {
                 managed.wipe()?;
                 self.orders.replace(place);
             }
+            FaultKind::Leave { .. } | FaultKind::Drain { .. } | FaultKind::Upgrade { .. } => {
+                self.operate(number, kind, place)?
+            }
             FaultKind::DiskFull { .. }
             | FaultKind::DiskError { .. }
             | FaultKind::SlowDisk { .. }
@@ -270,6 +279,11 @@ impl Director {
                 FaultKind::WallClock { by_s, .. } => {
                     managed.clock.as_mut().context("it has no clock of its own")?.jump(-by_s)?;
                 }
+                FaultKind::Leave { .. } => {
+                    self.leaving.remove(&number);
+                    self.orders.want_out(place, false);
+                }
+                FaultKind::Drain { .. } => managed.kill(Stop::Crash)?,
                 _ => {}
             }
             managed.down.remove(&number);

@@ -226,6 +226,21 @@ pub enum FaultKind {
         /// Whose.
         who: Who,
     },
+    /// An operator removes a node, unless fewer than three voters would stay. When it heals, the node is added again.
+    Leave {
+        /// Which.
+        who: Who,
+    },
+    /// An operator drains a node. When it heals, the node is killed and started.
+    Drain {
+        /// Which.
+        who: Who,
+    },
+    /// A node is stopped, and is started with this build and every feature level when it heals.
+    Upgrade {
+        /// Which.
+        who: Who,
+    },
     /// A listener is killed, and joins again when it heals.
     ListenerCrash,
     /// A file in the song cache of a listener that plays is damaged.
@@ -266,6 +281,9 @@ impl FaultKind {
             Self::Wipe { .. } => "wipe",
             Self::CopiedFolder { .. } => "copied-folder",
             Self::Zombie { .. } => "zombie",
+            Self::Leave { .. } => "leave",
+            Self::Drain { .. } => "drain",
+            Self::Upgrade { .. } => "upgrade",
             Self::ListenerCrash => "listener-crash",
             Self::CacheRot { .. } => "cache-rot",
             Self::StuckWatcher => "stuck-watcher",
@@ -300,6 +318,9 @@ impl FaultKind {
             | Self::WallClock { who, .. }
             | Self::Wipe { who }
             | Self::CopiedFolder { who, .. }
+            | Self::Leave { who }
+            | Self::Drain { who }
+            | Self::Upgrade { who }
             | Self::Zombie { who } => Some(*who),
             Self::Bridge => Some(Who::Follower),
             Self::Ring

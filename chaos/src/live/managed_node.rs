@@ -16,6 +16,7 @@ use super::machine::process::Process;
 use super::machine::tracer::Tracer;
 use super::machine::volume::Volume;
 use super::machine::wall_clock::WallClock;
+use super::scenario::Older;
 use crate::cluster::{monotonic_ns, program, wait_until};
 use crate::history::Stop;
 
@@ -53,6 +54,8 @@ pub struct ManagedNode {
     pub volume: Option<Volume>,
     /// A wall clock of its own, if the scenario takes one.
     pub clock: Option<WallClock>,
+    /// What it runs until it is upgraded.
+    pub older: Option<Older>,
     planted: Option<String>,
     child: Option<Child>,
     life: u32,
@@ -99,6 +102,7 @@ impl ManagedNode {
             journal: (*journal).clone(),
             volume: None,
             clock: clock?,
+            older: None,
             planted: planted.map(str::to_owned),
             child: None,
             life: 0,
@@ -162,7 +166,13 @@ impl ManagedNode {
         }
         self.life += 1;
         let log = File::options().create(true).append(true).open(self.log())?;
-        let mut command = program(&self.bin);
+        let mut command = match &self.older {
+            Some(Older::Jamd(older)) => program(older),
+            _ => program(&self.bin),
+        };
+        if let Some(Older::Level(level)) = self.older {
+            command.arg(format!("--level-max={level}"));
+        }
         command.args(&self.command).arg("--data").arg(self.data());
         command.arg("--record").arg(self.record(self.life));
         command.env(MARK, self.journal.mark());

@@ -1,7 +1,7 @@
 //! Scenarios: a cluster, a load, what breaks, and what is demanded. TOML files in `chaos/scenarios`, and those of others.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use serde::{Deserialize, Serialize};
@@ -24,6 +24,7 @@ const OWN: &[(&str, &str)] = &[
     ("leader-loss", include_str!("../../scenarios/leader-loss.toml")),
     ("lost-replacement", include_str!("../../scenarios/lost-replacement.toml")),
     ("majorities", include_str!("../../scenarios/majorities.toml")),
+    ("members", include_str!("../../scenarios/members.toml")),
     ("network", include_str!("../../scenarios/network.toml")),
     ("operations", include_str!("../../scenarios/operations.toml")),
     ("outage", include_str!("../../scenarios/outage.toml")),
@@ -31,6 +32,7 @@ const OWN: &[(&str, &str)] = &[
     ("people", include_str!("../../scenarios/people.toml")),
     ("power", include_str!("../../scenarios/power.toml")),
     ("rot", include_str!("../../scenarios/rot.toml")),
+    ("upgrade", include_str!("../../scenarios/upgrade.toml")),
     ("zombie", include_str!("../../scenarios/zombie.toml")),
 ];
 
@@ -87,6 +89,19 @@ pub struct Cluster {
     pub peer_door: bool,
     /// Nodes and clients speak TLS. Takes `peer_door`.
     pub tls: bool,
+    /// What each node runs until it is upgraded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub older: Option<Older>,
+}
+
+/// What a node runs before an upgrade.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Older {
+    /// This build, with `jamd --level-max`.
+    Level(u32),
+    /// The `jamd` of an earlier build.
+    Jamd(PathBuf),
 }
 
 impl Default for Cluster {
@@ -100,6 +115,7 @@ impl Default for Cluster {
             election_ms: "250..400".into(),
             peer_door: false,
             tls: false,
+            older: None,
         }
     }
 }

@@ -133,6 +133,7 @@ pub async fn populate(
         orders,
         journal: journal.clone(),
         spoilt: None,
+        leaving: BTreeMap::new(),
         begun: BTreeMap::new(),
         stuck: BTreeMap::new(),
         impostors: Impostors::default(),
@@ -175,6 +176,7 @@ async fn start_nodes(
         let mut flags = node_flags(schedule, place, mesh, detours);
         flags.extend(tls.into_iter().flat_map(|tls| tls.node_flags(place)));
         let mut managed = ManagedNode::new(place, flags, &options)?;
+        managed.older = schedule.scenario.cluster.older.clone();
         managed.start()?;
         managed_nodes.insert(place, managed);
     }

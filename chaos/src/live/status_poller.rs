@@ -26,6 +26,8 @@ pub struct ClusterStatus {
     pub term: u64,
     /// The places of the nodes that answer.
     pub there: BTreeSet<u64>,
+    /// The places that vote, as the last leader said.
+    pub voters: BTreeSet<u64>,
 }
 
 /// Looks at nodes for ever; `addresses` by place.
@@ -34,8 +36,11 @@ pub async fn look_out(world: World, addresses: Vec<String>, tell: watch::Sender<
     let channels: Vec<Channel> = addresses.iter().map(channel).collect();
     loop {
         let answers = join_all(channels.iter().map(|channel| ask(channel.clone()))).await;
-        let standing = sum_up(answers);
+        let mut standing = sum_up(answers);
         tell.send_if_modified(|before| {
+            if standing.leader.is_none() {
+                standing.voters.clone_from(&before.voters);
+            }
             let changed = *before != standing;
             *before = standing;
             changed
@@ -59,6 +64,8 @@ fn sum_up(answers: Vec<Option<ClusterStatusReply>>) -> ClusterStatus {
         if answer.leader != 0 && answer.leader == answer.answered_by && answer.term > standing.term
         {
             (standing.leader, standing.term) = (Some(place), answer.term);
+            let voters = answer.nodes.iter().filter(|node| node.role != "learner");
+            standing.voters = voters.map(|node| node.place).collect();
         }
     }
     standing

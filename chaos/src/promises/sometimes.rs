@@ -36,6 +36,8 @@ pub const NODE_REPLACED: &str = "node replaced after losing its disk";
 pub const NODE_REMOVED: &str = "node removed";
 /// The log kept a place for a new node.
 pub const NODE_ADDED: &str = "node added";
+/// A node said that it is drained.
+pub const NODE_DRAINED: &str = "node drained";
 /// The feature level rose from one that had been in force.
 pub const UPGRADED: &str = "feature level raised after an upgrade";
 /// A song's file was damaged on one node, and every node served the song whole in the end.

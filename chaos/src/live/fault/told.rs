@@ -50,6 +50,9 @@ impl fmt::Display for FaultKind {
                 write!(out, "data folder of {who} copied to where it is not reached")
             }
             Self::Zombie { who } => write!(out, "{who} replaced, and started on its old disk"),
+            Self::Leave { who } => write!(out, "remove {who}"),
+            Self::Drain { who } => write!(out, "drain {who}"),
+            Self::Upgrade { who } => write!(out, "upgrade {who}"),
             Self::ListenerCrash => out.write_str("a listener is killed"),
             Self::CacheRot { how } => write!(out, "damage of a listener's cache: {how:?}"),
             Self::StuckWatcher => out.write_str("a watcher takes nothing"),
