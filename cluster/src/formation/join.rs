@@ -71,6 +71,7 @@ pub(super) async fn join(
     holds_songs: HoldsSongs,
 ) -> Option<String> {
     let mut addresses: Vec<String> = Vec::new();
+    let mut told = String::new();
     loop {
         if group.is_stopped() {
             return None;
@@ -91,7 +92,10 @@ pub(super) async fn join(
         match ask(&links, &address, request).await {
             Ok(reply) => {
                 if !reply.waiting_for.is_empty() {
-                    tracing::info!(node = own.place, waiting_for = reply.waiting_for, "joining");
+                    if reply.waiting_for != told {
+                        told = reply.waiting_for;
+                        tracing::info!(node = own.place, waiting_for = told, "joining");
+                    }
                     addresses.push(address);
                 } else if !reply.leader_address.is_empty() {
                     addresses.push(reply.leader_address);
