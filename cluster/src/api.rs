@@ -3,6 +3,7 @@
 pub(crate) mod access_log;
 pub(crate) mod accounts;
 pub(crate) mod admission;
+mod at_leader;
 pub(crate) mod auth;
 mod backup;
 pub(crate) mod clocks;
@@ -18,6 +19,7 @@ mod members;
 pub(crate) mod origin;
 mod patience;
 mod possession;
+mod promote;
 pub(crate) mod reading;
 mod relayed;
 mod replace;
@@ -26,6 +28,7 @@ mod session;
 pub mod songs;
 mod status;
 pub(crate) mod time;
+mod transfer;
 pub(crate) mod watching;
 
 use std::time::Duration;

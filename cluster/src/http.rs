@@ -11,12 +11,14 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use http::{HeaderMap, StatusCode, header};
+use jam_proto::place;
 use jam_world::LostLines;
 use tokio::sync::watch;
 
 use crate::blobs::Blobs;
 use crate::browsers::has_grpc_content;
 use crate::certificates::Certificates;
+use crate::intake::Intake;
 use crate::leader_changes::LeaderChanges;
 use crate::lines::Lines;
 use crate::metrics::{Metrics, Page};
@@ -55,8 +57,8 @@ pub struct Pages {
     pub receipt: Receipt,
     /// Where answers go.
     pub lines: Arc<Lines>,
-    /// True once the node stops.
-    pub stopping: watch::Receiver<bool>,
+    /// Whether clients are taken.
+    pub intake: watch::Receiver<Intake>,
     /// How long the certificates hold.
     pub certificates: Arc<Certificates>,
     /// Of the log, if it is counted.
@@ -96,7 +98,7 @@ async fn metrics(State(pages): State<Arc<Pages>>) -> Response {
     gauge(
         "jam_leader",
         "Id of the leader that this node knows; 0: none.",
-        status.leader.unwrap_or(0) as f64,
+        status.leader.map_or(0, place::of) as f64,
     );
     gauge("jam_leads", "1 while this node leads with a live lease.", flag(status.leads_with_lease));
     gauge(

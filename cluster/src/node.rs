@@ -116,7 +116,7 @@ async fn run_until(
         closed = doors.closed() => return Err(closed),
     };
     let (node, cluster) = (group.status().id, group.cluster_id());
-    tracing::info!(node, %cluster, "this node belongs to a cluster");
+    tracing::info!(node = config.place, raft_id = node, %cluster, "this node belongs to a cluster");
     // An empty folder may also take the place of a lost one.
     parts.is_founder &= node == config.place;
     let mut tasks = JoinSet::new();
@@ -351,7 +351,8 @@ impl Parts {
         let people = self.open_people(group, &forwarder, tasks);
         // Set once: `run` calls this once.
         let _ = served.people.set(people.clone());
-        let joined = Joined { group, forwarder, blobs, segments, people, cluster_id };
+        let intake = served.intake.clone();
+        let joined = Joined { group, forwarder, blobs, segments, people, cluster_id, intake };
         let _ = served.main.set(self.routes(&joined, tasks));
         (self.observer.started)(group, &self.clock);
         Ok(())

@@ -15,6 +15,7 @@ use std::time::Duration;
 pub use holders::TooFewCopies;
 use jam_proto::ids::RoomCode;
 use jam_proto::limits::OPERATION_BYTES_MAX;
+use jam_proto::place;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -28,7 +29,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
-pub use transfer::TransferError;
+pub use transfer::{Heir, TransferError};
 
 use crate::api_error::ApiError;
 use crate::disk_room::DiskRoom;
@@ -240,6 +241,11 @@ impl Group {
         self.inner.handle.finish_removals().await
     }
 
+    /// Commits where nodes reach the member `id`, if it answers there. Answers where clients reach it. Leader only.
+    pub async fn move_member(&self, id: u64, address: &str) -> Result<String, ApiError> {
+        Ok(self.inner.handle.move_member(id, address).await?.clients)
+    }
+
     /// Returns when Raft has stopped by itself, with the reason as a sentence: its disk failed, the log was written by a
     /// newer build, this node must not go on, or a bug.
     pub async fn failed(&self) -> String {
@@ -295,8 +301,8 @@ impl Group {
     pub fn sign(&self, node: u64, metadata: &mut MetadataMap) -> Result<(), Status> {
         let handle = &self.inner.handle;
         let target = handle.node(node);
-        let target =
-            target.ok_or_else(|| Status::unavailable(format!("there is no node {node}")))?;
+        let target = target
+            .ok_or_else(|| Status::unavailable(format!("there is no node {}", place::of(node))))?;
         metadata.insert_bin(link::HEADER_KEY, link::header(&handle.own, node, &target));
         Ok(())
     }

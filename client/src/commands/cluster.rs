@@ -3,6 +3,7 @@
 mod backup;
 mod check;
 mod download;
+mod level;
 mod members;
 mod recover;
 mod status;
@@ -34,12 +35,20 @@ pub(super) async fn run(
         ClusterVerb::Transfer { to } => {
             transfer(&mut cluster.await?, to.unwrap_or(0), output).await
         }
+        ClusterVerb::Drain { node, undo } => {
+            members::drain(&mut cluster.await?, wire::DrainRequest { node, undo }, output).await
+        }
         ClusterVerb::Replace { node } => replace(&mut cluster.await?, node, output).await,
         ClusterVerb::Add { node } => members::add(&mut cluster.await?, node, output).await,
+        ClusterVerb::Promote { node } => members::promote(&mut cluster.await?, node, output).await,
+        ClusterVerb::Move { node, address } => {
+            members::move_to(&mut cluster.await?, node, &address, output).await
+        }
         ClusterVerb::Remove { node, force } => {
             members::remove(&mut cluster.await?, wire::RemoveRequest { node, force }, output).await
         }
-        ClusterVerb::Raise { force } => raise(&mut cluster.await?, force, output).await,
+        ClusterVerb::FeatureLevel { verb } => level::run(&mut cluster.await?, verb, output).await,
+        ClusterVerb::Raise { force } => level::raise(&mut cluster.await?, force, output).await,
         ClusterVerb::Songs { lost } => songs(&mut cluster.await?, lost, output).await,
         ClusterVerb::Snapshot => snapshot(&mut cluster.await?, output).await,
         ClusterVerb::Backup(args) => backup::run(options, args, output).await,
@@ -58,8 +67,7 @@ async fn transfer(cluster: &mut ClusterConnection, to: u64, output: Output) -> R
         })
         .await?;
     let place = survey::Survey::of_status(cluster.status()).place_of(reply.leader);
-    output
-        .show(|| json!({"leader": reply.leader, "place": place}), || format!("node {place} leads"));
+    output.show(|| json!({"leader": place, "place": place}), || format!("node {place} leads"));
     Ok(())
 }
 
@@ -78,25 +86,6 @@ async fn replace(
     output.show(
         || json!({"node": node, "replacement": reply.replacement, "state": reply.state}),
         || text::clean(&reply.state),
-    );
-    Ok(())
-}
-
-async fn raise(
-    cluster: &mut ClusterConnection,
-    force: bool,
-    output: Output,
-) -> Result<(), Failure> {
-    let mut maybe_applied = false;
-    // The level never falls, so asking again does no harm.
-    let reply = cluster
-        .edit("the new feature level", &mut maybe_applied, async |door, _| {
-            door.cluster().raise_level(wire::RaiseLevelRequest { force }).await
-        })
-        .await?;
-    output.show(
-        || json!({"level": reply.level}),
-        || format!("the cluster runs at feature level {}", reply.level),
     );
     Ok(())
 }
@@ -129,7 +118,7 @@ async fn songs(
 }
 
 async fn snapshot(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
-    let node = cluster.status().answered_by;
+    let node = survey::Survey::of_status(cluster.status()).place_of(cluster.status().answered_by);
     let reply = cluster
         .ask("the snapshot", async |door, _| {
             door.cluster().snapshot(wire::SnapshotRequest {}).await

@@ -1,70 +1,62 @@
-//! For operators: one node more, or one less. The leader decides, and the log remembers, so a later leader finishes what this one
+//! For operators: one node more, one less, or one elsewhere. The leader decides, and the log remembers, so a later leader finishes what this one
 //! began. Asking twice does no harm.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jam_link::Address;
+use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard, VACANT};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{AddNode, RemoveNode};
-use jam_proto::wire::v1::cluster_client::ClusterClient;
-use jam_proto::wire::v1::{AddReply, AddRequest, NodeReport, RemoveReply, RemoveRequest};
-use tokio::time::Instant;
-use tonic::{Response, Status};
+use jam_proto::wire::v1::{
+    AddReply, AddRequest, MoveReply, MoveRequest, NodeReport, RemoveReply, RemoveRequest,
+};
 
 use super::cluster::ClusterService;
-use super::replace::check_place;
+use super::replace::{check_place, no_such_node};
 use crate::api_error::ApiError;
-use crate::forward::{Leader, LeaderEndpoint, RequestKind};
-use crate::links::judge;
 use crate::shard::Member;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// A refusal travels in a header, which has little room.
+const TITLES_MAX: usize = 3;
 
 impl ClusterService {
-    pub(super) async fn add_at_leader(&self, request: AddRequest) -> Result<AddReply, ApiError> {
-        let deadline = Instant::now() + TIMEOUT;
-        let added = self.forwarder.at_leader(RequestKind::Edit, deadline, |leader| async move {
-            let Leader::There(LeaderEndpoint { channel, .. }) = leader else {
-                return self.add_here(request).await;
-            };
-            let request = self.forwarder.links().request(request);
-            relayed(ClusterClient::new(channel).add(request).await)
-        });
-        added.await
-    }
-
-    pub(super) async fn remove_at_leader(
-        &self,
-        request: RemoveRequest,
-    ) -> Result<RemoveReply, ApiError> {
-        let deadline = Instant::now() + TIMEOUT;
-        let removed = self.forwarder.at_leader(RequestKind::Edit, deadline, |leader| async move {
-            let Leader::There(LeaderEndpoint { channel, .. }) = leader else {
-                return self.remove_here(request).await;
-            };
-            let request = self.forwarder.links().request(request);
-            relayed(ClusterClient::new(channel).remove(request).await)
-        });
-        removed.await
-    }
-
     /// Has the log keep a place for a new node. That node joins as a replacement does.
     pub(super) async fn add_here(&self, request: AddRequest) -> Result<AddReply, ApiError> {
-        let place = request.node;
+        let AddRequest { node: place, address } = request;
         self.expect_current(place, "cluster add").await?;
-        if self.group.status().members.iter().any(|member| member.place == place && member.voter) {
+        let members = self.group.status().members;
+        let peers =
+            if address.is_empty() { address } else { peers_with(&members, place, &address)? };
+        if members.iter().any(|member| member.place == place && member.voter) {
+            if self.group.read(|shard| shard.replacement(place)) == Some(VACANT) {
+                return Err(ApiError::Unavailable(format!("node {place} is still being removed")));
+            }
             return Err(ApiError::Invalid(format!(
                 "node {place} is a member already; `jam cluster replace {place}` is for a node whose disk was lost"
             )));
         }
         match self.group.propose(Op::AddNode(AddNode { place }), TIMEOUT).await? {
             Outcome::Node(id) => {
-                tracing::info!(place, id, "a place waits for a new node");
-                Ok(AddReply { id })
+                tracing::info!(node = place, raft_id = id, "a place waits for a new node");
+                Ok(AddReply { id, peers })
             }
             other => Err(ApiError::strange(&other)),
         }
+    }
+
+    /// Commits another address of a node.
+    pub(super) async fn move_here(&self, request: MoveRequest) -> Result<MoveReply, ApiError> {
+        let MoveRequest { node: place, address } = request;
+        check_address(&address)?;
+        self.group.read_barrier(TIMEOUT).await?;
+        let members = self.group.status().members.into_iter();
+        let latest = members.filter(|member| member.place == place).map(|member| member.id).max();
+        let id = latest.ok_or_else(|| no_such_node(place))?;
+        Ok(MoveReply { client_address: self.group.move_member(id, &address).await? })
     }
 
     /// Has the log vacate a place, and takes its nodes out of the membership.
@@ -77,13 +69,13 @@ impl ClusterService {
         let members = self.group.status().members;
         let first = members.iter().find(|member| member.place == place).map(|member| member.id);
         let Some(holder) = self.group.read(|shard| shard.replacement(place)).or(first) else {
-            let sentence = format!("there is no node {place}; `jam cluster members` lists them");
-            return Err(ApiError::NodeUnknown(sentence));
+            return Err(no_such_node(place));
         };
-        let mut lacking = 0;
+        let (mut lacking, mut lost) = (0, Vec::new());
         if holder != VACANT {
             let staying = self.judge_removal(request, &members).await?;
             lacking = staying.iter().map(|report| report.songs_missing).max().unwrap_or(0);
+            lost = self.titles(&lacked_by_all(&staying));
             if self.group.place() == place {
                 self.group.hand_over().await;
                 return Err(ApiError::NotLeader);
@@ -93,13 +85,13 @@ impl ClusterService {
             if self.group.propose(op, TIMEOUT).await? != Outcome::Node(VACANT) {
                 return Err(ApiError::Unavailable("the members changed meanwhile".to_owned()));
             }
-            tracing::info!(place, lacking, "a node is removed");
+            tracing::info!(node = place, lacking, "a node is removed");
         }
         // The log has it, so it will happen. No error may say that it won't.
         self.group.finish_removals().await.map_err(|_| ApiError::Unknown)?;
         let voters = self.group.status().members.into_iter();
         let voters = voters.filter(|member| member.voter && member.place != place);
-        Ok(RemoveReply { voters: voters.map(|member| member.place).collect(), lacking })
+        Ok(RemoveReply { voters: voters.map(|member| member.place).collect(), lacking, lost })
     }
 
     /// Checks that this node leads, has applied all that was acknowledged, and that the cluster knows the command.
@@ -125,13 +117,42 @@ impl ClusterService {
         let voters: Vec<&Member> = members.iter().filter(stays).collect();
         let mut reports = self.inspect_all().await.reports;
         reports.retain(|report| voters.iter().any(|voter| voter.id == report.id));
-        judge_staying(request, &voters, &reports, committed)?;
+        judge_staying(request, &voters, &reports, committed, |tracks| self.titles(tracks))?;
         Ok(reports)
+    }
+
+    fn titles(&self, tracks: &[Vec<u8>]) -> Vec<String> {
+        let ids = tracks.iter().filter_map(|id| TrackId::from_wire(id).ok());
+        self.group
+            .read(|shard| ids.filter_map(|id| Some(shard.track(&id)?.title.clone())).collect())
     }
 }
 
-fn relayed<T>(reply: Result<Response<T>, Status>) -> Result<T, ApiError> {
-    reply.map(Response::into_inner).map_err(|status| judge(&status))
+/// The songs that each report names as missing.
+fn lacked_by_all(reports: &[NodeReport]) -> Vec<Vec<u8>> {
+    let mut tracks =
+        reports.first().map(|report| report.tracks_missing.clone()).unwrap_or_default();
+    tracks.retain(|track| reports.iter().all(|report| report.tracks_missing.contains(track)));
+    tracks
+}
+
+fn check_address(address: &str) -> Result<(), ApiError> {
+    Address::parse(address).map(drop).map_err(|error| ApiError::Invalid(error.to_string()))
+}
+
+/// The `--peers` of a new node at `place`, whose address no other member may have.
+fn peers_with(members: &[Member], place: u64, address: &str) -> Result<String, ApiError> {
+    check_address(address)?;
+    let mut peers: BTreeMap<u64, &str> =
+        members.iter().map(|member| (member.place, &*member.addresses.peers)).collect();
+    if let Some((other, _)) = peers.iter().find(|(other, at)| **other != place && **at == address) {
+        return Err(ApiError::Invalid(format!(
+            "{address} is the address of node {other}; give node {place} its own"
+        )));
+    }
+    peers.insert(place, address);
+    let peers: Vec<String> = peers.iter().map(|(place, at)| format!("{place}={at}")).collect();
+    Ok(peers.join(","))
 }
 
 /// Whether the `voters` that stay can go on by themselves, and have every song. `reports` are of those of them that answer.
@@ -140,6 +161,7 @@ fn judge_staying(
     voters: &[&Member],
     reports: &[NodeReport],
     committed: u64,
+    titles: impl Fn(&[Vec<u8>]) -> Vec<String>,
 ) -> Result<(), ApiError> {
     if voters.is_empty() {
         return Err(ApiError::Invalid(format!("node {place} is the last voter, and must stay")));
@@ -158,8 +180,15 @@ fn judge_staying(
             return Err(ApiError::Unavailable(format!("node {other} is behind; try again")));
         }
         if report.songs_missing > 0 {
+            let named: Vec<String> =
+                titles(&report.tracks_missing).into_iter().take(TITLES_MAX).collect();
+            let among = if named.is_empty() {
+                String::new()
+            } else {
+                format!(" (among them: {})", named.join("; "))
+            };
             return Err(ApiError::TooFewCopies(format!(
-                "node {other} lacks {} files of songs, and node {place} may have the only copies; nothing was changed. Wait \
+                "node {other} lacks {} files of songs{among}, and node {place} may have the only copies; nothing was changed. Wait \
                  until `jam cluster check` finds none missing, or accept their loss with --force",
                 report.songs_missing
             )));
@@ -188,7 +217,7 @@ mod tests {
         };
         let reports: Vec<NodeReport> = (1..).zip(answers).map(report).collect();
         let (request, voters) = (RemoveRequest { node: 9, force }, Vec::from_iter(&voters));
-        let judged = judge_staying(request, &voters, &reports, 10);
+        let judged = judge_staying(request, &voters, &reports, 10, |_| Vec::new());
         judged.map_or_else(|refusal| refusal.code().to_string(), |()| "ok".to_owned())
     }
 

@@ -11,9 +11,13 @@ pub fn check_place(place: u64) -> Result<(), ApiError> {
         return Ok(());
     }
     Err(ApiError::Invalid(format!(
-        "{place} is no node's place: places are 1 to {PLACE_MAX}, the --id of each jamd; `jam cluster status --json` shows which \
-         place a node has"
+        "{place} is no node's place: places are 1 to {PLACE_MAX}, the --id of each jamd; `jam cluster members` lists them"
     )))
+}
+
+/// The refusal for a place that no member has.
+pub fn no_such_node(place: u64) -> ApiError {
+    ApiError::NodeUnknown(format!("there is no node {place}; `jam cluster members` lists them"))
 }
 
 /// The member that holds a place, as the log and the members know it. `latest`: the id that the log gave the place last.

@@ -46,7 +46,7 @@ impl Local {
                 Ok(reply) => addresses.push(reply.leader_address),
                 Err(status) if status.code() == Code::FailedPrecondition => {
                     tracing::warn!(
-                        node,
+                        node = own.place,
                         reason = status.message(),
                         "the leader does not let this node in"
                     );
@@ -71,12 +71,13 @@ pub(super) async fn join(
     holds_songs: HoldsSongs,
 ) -> Option<String> {
     let mut addresses: Vec<String> = Vec::new();
+    let mut told = String::new();
     loop {
         if group.is_stopped() {
             return None;
         }
         if votes(&group.status()) {
-            tracing::info!(node = own.node, place = own.place, "joined: this node votes");
+            tracing::info!(node = own.place, "joined: this node votes");
             return None;
         }
         let Some(address) = addresses.pop() else {
@@ -91,7 +92,10 @@ pub(super) async fn join(
         match ask(&links, &address, request).await {
             Ok(reply) => {
                 if !reply.waiting_for.is_empty() {
-                    tracing::info!(node = own.node, waiting_for = reply.waiting_for, "joining");
+                    if reply.waiting_for != told {
+                        told = reply.waiting_for;
+                        tracing::info!(node = own.place, waiting_for = told, "joining");
+                    }
                     addresses.push(address);
                 } else if !reply.leader_address.is_empty() {
                     addresses.push(reply.leader_address);

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
+use jam_link::Address;
 use jam_proto::ids::TrackId;
 
 use super::backup::BackupArgs;
@@ -32,12 +33,45 @@ pub enum ClusterVerb {
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         to: Option<u64>,
     },
+    /// Have a node hand leadership over and send its clients to other nodes, before you stop it
+    ///
+    /// It goes on voting and storing songs, and /readyz answers 503. That lasts until --undo, or until the node starts again.
+    #[command(after_help = "Examples:\n  jam cluster drain 2\n  jam cluster drain 2 --undo")]
+    Drain {
+        /// The --id of the node
+        #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+        node: u64,
+        /// Have it take clients again
+        #[arg(long)]
+        undo: bool,
+    },
     /// Add a node; it joins when it starts with an empty folder, and votes once it has the log and all songs
-    #[command(after_help = "Example:\n  jam cluster add 4")]
+    #[command(after_help = "Examples:\n  jam cluster add 4=host4:7801\n  jam cluster add 4")]
     Add {
+        /// The --id of the new node. With its address for --peers, the answer has the flags to start it with
+        #[arg(value_name = "NODE[=ADDRESS]", value_parser = new_node)]
+        node: (u64, Option<Address>),
+    },
+    /// Succeed once a new node votes, or say what it still lacks
+    ///
+    /// The leader promotes a node by itself as soon as it has the log and all songs, and never sooner.
+    #[command(after_help = "Example:\n  until jam cluster promote 4; do sleep 5; done")]
+    Promote {
         /// The --id of the new node
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
+    },
+    /// Tell the cluster the new address of a node; start the node there first
+    ///
+    /// A node that reaches the leader does this by itself.
+    #[command(after_help = "Example:\n  jam cluster move 3 host5:7801")]
+    Move {
+        /// The --id of the node
+        #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+        node: u64,
+        /// Where other nodes reach it, as in --peers
+        #[arg(value_parser = Address::parse)]
+        address: Address,
     },
     /// Remove a node for good, if a majority of the others answers and has all songs
     #[command(after_help = "Example:\n  jam cluster remove 4")]
@@ -49,17 +83,26 @@ pub enum ClusterVerb {
         #[arg(long)]
         force: bool,
     },
-    /// Replace a node whose disk was lost; it comes back under a new node id
+    /// Replace a node whose disk was lost; it joins anew when it starts with an empty folder
     #[command(after_help = "Example:\n  jam cluster replace 3")]
     Replace {
         /// The node whose disk was lost
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
     },
-    /// Raise the feature level of the cluster, once every node runs a build that supports it
+    /// Show the feature level of the cluster, hold it for an upgrade, or raise it
     ///
-    /// The leader does this by itself within a second, unless a node is down or runs with a lower --level-max.
-    #[command(after_help = "Examples:\n  jam cluster raise\n  jam cluster raise --force")]
+    /// The leader raises the level by itself once every node runs a newer build. From then on the older build can't take part.
+    #[command(
+        after_help = "Examples:\n  jam cluster feature-level\n  jam cluster feature-level hold\n  jam cluster feature-level raise"
+    )]
+    FeatureLevel {
+        /// What to do with it
+        #[command(subcommand)]
+        verb: Option<LevelVerb>,
+    },
+    /// The same as `jam cluster feature-level raise`
+    #[command(hide = true, after_help = "Example:\n  jam cluster raise")]
     Raise {
         /// Don't wait for nodes that are down; upgrade them before you start them again
         #[arg(long)]
@@ -121,14 +164,40 @@ pub enum ClusterVerb {
     Certs(CertsArgs),
 }
 
+/// `jam cluster feature-level`
+#[derive(Subcommand, Debug, Clone)]
+pub enum LevelVerb {
+    /// Keep the level where it is, so that nodes can go back to the build that they run now
+    #[command(after_help = "Example:\n  jam cluster feature-level hold")]
+    Hold,
+    /// End a hold, and raise the level to what every node's build supports
+    #[command(
+        after_help = "Examples:\n  jam cluster feature-level raise\n  jam cluster feature-level raise --force"
+    )]
+    Raise {
+        /// Don't wait for nodes that are down; upgrade them before you start them again
+        #[arg(long)]
+        force: bool,
+    },
+}
+
 impl ClusterVerb {
     pub(super) fn changes_something(&self) -> bool {
         match self {
             Self::Status | Self::Members | Self::Check | Self::Songs { lost: None } => false,
+            Self::FeatureLevel { verb } => verb.is_some(),
             Self::Backup(args) => args.verb.is_none(),
             _ => true,
         }
     }
+}
+
+/// `4`, or `4=host4:7801`.
+fn new_node(text: &str) -> Result<(u64, Option<Address>), String> {
+    let (node, address) = text.split_once('=').map_or((text, None), |(node, at)| (node, Some(at)));
+    let node =
+        node.parse().ok().filter(|node| *node > 0).ok_or("must look like 4, or 4=host4:7801")?;
+    Ok((node, address.map(Address::parse).transpose().map_err(|error| error.to_string())?))
 }
 
 /// A song's id, as `jam cluster songs` shows it.

@@ -40,6 +40,7 @@ enum Kind {
     SongsMissing,
     NodeBehind,
     NodeLearns,
+    NodeDrained,
     PlaceWaits,
     DiskLow,
     CertificateExpires,
@@ -168,7 +169,13 @@ fn judge_cluster(survey: &Survey, found: &mut Findings) {
     }
     let level = survey.status.level;
     let is_possible = reports().all(|report| report.level_known > level);
-    if is_possible && reports().any(|report| report.level_allowed <= level) {
+    if survey.status.is_level_held {
+        found.add(
+            Kind::LevelHeld,
+            format!("An operator holds the feature level at {level}."),
+            "Run `jam cluster feature-level raise` once you don't want to go back.",
+        );
+    } else if is_possible && reports().any(|report| report.level_allowed <= level) {
         found.add(
             Kind::LevelHeld,
             format!("--level-max holds the feature level at {level}, so newer features are off."),
@@ -224,6 +231,11 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
                 "Wait before you stop another node. If the lag grows, its disk or its line is too slow.",
             );
         }
+        _ if member.node.is_drained => found.add(
+            Kind::NodeDrained,
+            "is drained, and takes no clients.",
+            format!("Restart it, or run `jam cluster drain {place} --undo`."),
+        ),
         _ if !member.votes() => found.add(
             Kind::NodeLearns,
             "does not vote yet.",

@@ -1,6 +1,7 @@
 //! The cluster as one node sees it: its members, and what each of them says of itself.
 
 use jam_proto::error_code::ErrorCode;
+use jam_proto::place;
 use jam_proto::wire::v1::{
     ClusterStatusReply, InspectReply, InspectRequest, NodeReport, NodeStatus,
 };
@@ -75,7 +76,7 @@ impl Survey {
 
     /// What operators call the node of an id: the `--id` of its jamd.
     pub fn place_of(&self, id: u64) -> u64 {
-        self.status.nodes.iter().find(|node| node.id == id).map_or(id, |node| node.place)
+        self.status.nodes.iter().find(|node| node.id == id).map_or(place::of(id), |node| node.place)
     }
 
     /// How many voters answer, and how many there are.
@@ -98,6 +99,7 @@ impl Member<'_> {
     pub fn fault(&self) -> Option<&'static str> {
         match self.report {
             None if self.refuses => Some("refuses calls"),
+            _ if self.node.is_drained => Some("drained"),
             None => (!self.node.alive).then_some("not answering"),
             Some(report) if !report.hears_leader => Some("hears no leader"),
             Some(report) if !report.has_caught_up => Some("catching up"),

@@ -29,6 +29,7 @@ impl Cluster for FakeNode {
             applied: 7,
             alive: true,
             place: 1,
+            is_drained: false,
         };
         let fault = self.state().fault;
         let leader = if matches!(fault, Fault::NoQuorum | Fault::Elects(_)) { 0 } else { 1 };
@@ -49,6 +50,7 @@ impl Cluster for FakeNode {
             term: 1,
             epoch: 1,
             level: 1,
+            is_level_held: false,
             answered_by: 1,
             nodes,
         };
@@ -80,10 +82,31 @@ impl Cluster for FakeNode {
         Err(older())
     }
 
+    async fn promote(
+        &self,
+        _: Request<wire::PromoteRequest>,
+    ) -> Result<Response<wire::PromoteReply>, Status> {
+        Err(older())
+    }
+
+    async fn r#move(
+        &self,
+        _: Request<wire::MoveRequest>,
+    ) -> Result<Response<wire::MoveReply>, Status> {
+        Err(older())
+    }
+
     async fn remove(
         &self,
         _: Request<wire::RemoveRequest>,
     ) -> Result<Response<wire::RemoveReply>, Status> {
+        Err(older())
+    }
+
+    async fn drain(
+        &self,
+        _: Request<wire::DrainRequest>,
+    ) -> Result<Response<wire::DrainReply>, Status> {
         Err(older())
     }
 
@@ -92,6 +115,13 @@ impl Cluster for FakeNode {
         _: Request<wire::RaiseLevelRequest>,
     ) -> Result<Response<wire::RaiseLevelReply>, Status> {
         Ok(Response::new(wire::RaiseLevelReply { level: 1 }))
+    }
+
+    async fn hold_level(
+        &self,
+        _: Request<wire::HoldLevelRequest>,
+    ) -> Result<Response<wire::HoldLevelReply>, Status> {
+        Err(older())
     }
 
     async fn lost_songs(
