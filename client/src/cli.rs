@@ -28,8 +28,9 @@ pub use verbs::people::{
     DeviceArgs, DevicesVerb, InviteArgs, InvitesVerb, MeVerb, PeopleVerb, PersonVerb, RegisterArgs,
 };
 pub use verbs::{
-    AddArgs, BackupArgs, BackupVerb, CalibrateArgs, CertsArgs, ClusterVerb, HistoryArgs, JoinArgs,
-    LookArgs, MoveArgs, QueueArgs, RoomArg, RoomsArgs, RuleVerb, Shell, StatusArgs, Verb, WaitArgs,
+    AddArgs, BackupArgs, BackupPlace, BackupVerb, CalibrateArgs, CertsArgs, ClusterVerb,
+    HistoryArgs, JoinArgs, LookArgs, MoveArgs, QueueArgs, RoomArg, RoomsArgs, RuleVerb, Shell,
+    StatusArgs, Verb, WaitArgs,
 };
 
 use jam_link::{Address, Bearer, Detours};

@@ -42,7 +42,7 @@ use tonic::metadata::MetadataMap;
 
 pub use error::SongError;
 pub use mirror::{
-    Data, Listing, Mirror, MirrorError, MirrorStore, MirrorTiming, ObjectMirror, StoreUrl, Stored,
+    Data, Listing, Mirror, MirrorError, MirrorStore, MirrorTiming, ObjectMirror, Stored,
 };
 pub use scrub::Pace;
 

@@ -1,6 +1,7 @@
 //! What `jamd` is started with: flags, `JAM_<FLAG>` from the environment, or keys of a file.
 
 mod access;
+mod backups;
 mod file;
 mod tls;
 mod values;
@@ -14,11 +15,12 @@ use clap::{Parser, ValueEnum};
 use jam_link::Detours;
 use jam_proto::level::FeatureLevel;
 use jam_proto::limits::PLACE_MAX;
+use jam_store::StoreUrl;
 
-use crate::blobs::StoreUrl;
 use crate::raft::handle::Timing;
 use access::Door;
 pub use access::{Access, AccessFlags};
+pub use backups::{BackupFlags, BackupSchedule};
 pub use file::FileFlags;
 use tls::Listens;
 pub use tls::{NodeTlsFiles, PairFiles, PeerTls, TlsFiles, TlsFlags};
@@ -121,6 +123,9 @@ pub struct Args {
     /// Where to keep a further copy of every song: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER
     #[arg(long, value_name = "URL")]
     pub songs_store: Option<StoreUrl>,
+    /// Whether the leader makes backups
+    #[command(flatten)]
+    pub backups: BackupFlags,
     /// A file for everything that this node applies and what it says of the time, for `jam-chaos`
     #[arg(long, value_name = "FILE", hide = true)]
     pub record: Option<PathBuf>,
@@ -193,6 +198,8 @@ pub struct Config {
     pub expire_rooms_after: Duration,
     /// Where songs are kept besides the nodes.
     pub songs_store: Option<StoreUrl>,
+    /// The backups that the leader makes.
+    pub backups: Option<BackupSchedule>,
 }
 
 /// Half the cores, since the store's threads and decoding need some too, and more than a few only
@@ -287,6 +294,7 @@ impl Args {
             forget_after: self.forget_after,
             expire_rooms_after: self.expire_rooms_after,
             songs_store: self.songs_store,
+            backups: self.backups.schedule(),
         })
     }
 

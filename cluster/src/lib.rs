@@ -80,6 +80,7 @@ mod rendering;
 mod report;
 mod request;
 mod routing;
+mod scheduled_backups;
 pub mod segments;
 pub mod server;
 pub mod shard;

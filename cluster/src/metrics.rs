@@ -38,6 +38,7 @@ pub struct Metrics {
     pub probes: AtomicU64,
     slow_watchers: AtomicU64,
     stuck_connections: AtomicU64,
+    backup_failures: AtomicU64,
     /// Sessions that were closed for others.
     pub evictions: Evictions,
 }
@@ -79,6 +80,7 @@ impl Default for Metrics {
             probes: AtomicU64::default(),
             slow_watchers: AtomicU64::default(),
             stuck_connections: AtomicU64::default(),
+            backup_failures: AtomicU64::default(),
             evictions: Evictions::default(),
         }
     }
@@ -155,6 +157,11 @@ impl Metrics {
         self.stuck_connections.fetch_add(count, Relaxed);
     }
 
+    /// A scheduled backup failed, or the removal of old ones.
+    pub fn backup_failed(&self) {
+        self.backup_failures.fetch_add(1, Relaxed);
+    }
+
     /// Writes the counters.
     pub fn write(&self, page: &mut Page) {
         page.add(&self.proposals);
@@ -170,6 +177,8 @@ impl Metrics {
             "Connections with answers that were ended since their client did not take them.",
             self.stuck_connections.load(Relaxed),
         );
+        let help = "Times that a scheduled backup failed, or the removal of old ones.";
+        page.counter("jam_backup_failures_total", help, self.backup_failures.load(Relaxed));
         self.evictions.write(page);
     }
 }

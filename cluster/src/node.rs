@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
+use jam_store::StoreUrl;
 use jam_world::{LostLines, World};
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
@@ -19,10 +20,10 @@ use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 
 use self::stamps::LeaderStamps;
-use crate::blobs::{Blobs, Mirror, Pace, StoreUrl};
+use crate::blobs::{Blobs, Mirror, Pace};
 use crate::browsers::WebOrigins;
 use crate::certificates::Certificates;
-use crate::config::Config;
+use crate::config::{BackupSchedule, Config};
 use crate::credential::{Credential, PeerTokens};
 use crate::disk_room;
 use crate::doors::Doors;
@@ -217,6 +218,7 @@ struct Parts {
     needs_login: bool,
     web_origins: WebOrigins,
     songs_store: Option<StoreUrl>,
+    backups: Option<BackupSchedule>,
     certificates: Arc<Certificates>,
     people: people::Settings,
     /// This process founds the cluster.
@@ -268,6 +270,7 @@ impl Parts {
             needs_login: config.access.requires_login || config.access.token.is_some(),
             web_origins: config.access.web_origins.clone(),
             songs_store: config.songs_store.clone(),
+            backups: config.backups.clone(),
             certificates: Arc::default(),
             people: config.access.people.clone(),
             is_founder: false,
@@ -292,7 +295,7 @@ impl Parts {
     /// Finds out whether the songs' store can be used, if there is to be one.
     async fn mirror(&self, group: &Group) -> anyhow::Result<Option<Mirror>> {
         let Some(store) = &self.songs_store else { return Ok(None) };
-        store.claim(&self.world, &self.data, &group.cluster_id().to_string()).await
+        Mirror::open(store, &self.world, &self.data, &group.cluster_id().to_string()).await
     }
 
     /// Starts what runs besides the group, and opens the doors for clients. What keeps the time runs on Raft's `runtime`, where no
@@ -352,7 +355,7 @@ impl Parts {
         // Set once: `run` calls this once.
         let _ = served.people.set(people.clone());
         let joined = Joined { group, forwarder, blobs, segments, people, cluster_id };
-        let _ = served.main.set(self.routes(&joined, tasks));
+        let _ = served.main.set(self.routes(&joined, tasks)?);
         (self.observer.started)(group, &self.clock);
         Ok(())
     }

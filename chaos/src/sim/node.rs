@@ -226,6 +226,7 @@ impl SimNode {
             expire_rooms_after: Duration::from_secs(90 * 24 * 3600),
             forget_after: Duration::from_secs(7 * 24 * 3600),
             songs_store: None,
+            backups: None,
         }
     }
 }

@@ -11,7 +11,7 @@ mod rules;
 
 use std::path::PathBuf;
 
-pub use backup::{BackupArgs, BackupVerb};
+pub use backup::{BackupArgs, BackupPlace, BackupVerb};
 pub use certs::CertsArgs;
 use clap::{Args, Subcommand};
 pub use cluster::ClusterVerb;

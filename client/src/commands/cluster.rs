@@ -43,7 +43,7 @@ pub(super) async fn run(
         ClusterVerb::Songs { lost } => songs(&mut cluster.await?, lost, output).await,
         ClusterVerb::Snapshot => snapshot(&mut cluster.await?, output).await,
         ClusterVerb::Backup(args) => backup::run(options, args, output).await,
-        ClusterVerb::Restore { backup, data } => backup::restore(&backup, &data, output),
+        ClusterVerb::Restore { backup, data } => backup::restore(&backup, &data, output).await,
         ClusterVerb::Recover { data, yes } => recover::recover(options, &data, yes, output).await,
         ClusterVerb::Certs(args) => certs::run(&args, output),
     }

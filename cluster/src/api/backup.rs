@@ -33,10 +33,16 @@ impl ClusterService {
     }
 
     /// A state that has all that was acknowledged before the call.
-    pub(super) async fn current_state(&self) -> Result<Pieces, ApiError> {
+    pub(crate) async fn current(&self) -> Result<(BackupHead, Shard), ApiError> {
         self.forwarder.catch_up(CATCH_UP_TIMEOUT).await?;
         let (index, shard) = self.group.read_at(|index, shard| (index, shard.clone()));
-        Ok(self.pieces_of(shard, BackupHead { index, ..self.head() }))
+        Ok((BackupHead { index, ..self.head() }, shard))
+    }
+
+    /// The same in pieces.
+    pub(super) async fn current_state(&self) -> Result<Pieces, ApiError> {
+        let (head, shard) = self.current().await?;
+        Ok(self.pieces_of(shard, head))
     }
 
     /// All that this node has, once the majority is gone.
@@ -62,7 +68,12 @@ impl ClusterService {
         Ok(songs.flatten().boxed())
     }
 
-    pub(super) async fn note_success(&self) -> Result<(), ApiError> {
+    /// The pieces of a song; none, if no node gives it.
+    pub(crate) fn song(&self, id: ContentHash) -> impl Future<Output = Pieces> + use<> {
+        song(self.blobs.clone(), id)
+    }
+
+    pub(crate) async fn note_success(&self) -> Result<(), ApiError> {
         let (world, data) = (&self.reporter.world, self.reporter.data.clone());
         let (disk, now) = (world.disk.clone(), world.clock.unix_secs());
         let noted = world.try_blocking(move || last_backup::note(disk.as_ref(), &data, now)).await;
@@ -91,7 +102,6 @@ impl ClusterService {
     }
 }
 
-/// The pieces of a song; none, if no node gives it.
 async fn song(blobs: Arc<Blobs>, id: ContentHash) -> Pieces {
     let request = FetchRequest { id: id.to_wire(), offset: 0, length: 0 };
     let Some(song_bytes) = blobs.length(&id) else { return stream::empty().boxed() };

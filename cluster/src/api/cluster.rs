@@ -36,7 +36,7 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A backup's state or songs, on their way out.
-pub(super) type Pieces = BoxStream<'static, Result<BackupPiece, Status>>;
+pub(crate) type Pieces = BoxStream<'static, Result<BackupPiece, Status>>;
 
 /// The `Cluster` service.
 #[derive(Clone)]

@@ -12,7 +12,6 @@ mod object;
 mod restore;
 mod state;
 mod sync;
-mod url;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -22,11 +21,11 @@ use std::time::SystemTime;
 use bytes::Bytes;
 use futures_util::stream::BoxStream;
 use jam_proto::ids::ContentHash;
+use jam_store::told;
 
 pub use object::ObjectMirror;
 pub(super) use restore::Restored;
 pub use state::{Mirror, MirrorTiming};
-pub use url::StoreUrl;
 
 /// A song's bytes, in order. An error ends them.
 pub type Data = BoxStream<'static, io::Result<Bytes>>;
@@ -96,20 +95,4 @@ impl From<object_store::Error> for MirrorError {
             _ => Self::Refused(error),
         }
     }
-}
-
-/// An error and all that it came from, in one line.
-fn told(error: &dyn std::error::Error) -> String {
-    let mut line = error.to_string();
-    let mut source = error.source();
-    while let Some(error) = source {
-        let more = error.to_string();
-        // Some libraries repeat the source in the error that wraps it.
-        if !line.contains(&more) {
-            line = format!("{line}: {more}");
-        }
-        source = error.source();
-    }
-    // Stores answer with XML.
-    line.split_whitespace().collect::<Vec<_>>().join(" ")
 }

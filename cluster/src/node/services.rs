@@ -1,5 +1,6 @@
 //! The services that a node offers, each made from the parts that it needs.
 
+use std::io;
 use std::sync::Arc;
 
 use axum::Router;
@@ -13,6 +14,7 @@ use jam_proto::wire::v1::cluster_server::ClusterServer;
 use jam_proto::wire::v1::commands_server::CommandsServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
 use jam_proto::wire::v1::time_server::TimeServer;
+use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tonic::service::Routes;
 
@@ -34,6 +36,7 @@ use crate::http::{Pages, router, unknown_path};
 use crate::people::Directory;
 use crate::receipts::Receipts;
 use crate::report::Reporter;
+use crate::scheduled_backups::ScheduledBackups;
 use crate::segments::{self, Receipt, Segments};
 use crate::shard::Group;
 use crate::web::{self, Web};
@@ -50,7 +53,7 @@ pub(super) struct Joined<'a> {
 
 impl Parts {
     /// Everything that is served to clients, and to nodes besides Raft. What runs for it is added to `tasks`.
-    pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> Router {
+    pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> io::Result<Router> {
         let Joined { group, forwarder, blobs, segments, people, cluster_id } = joined;
         let members = (*group).clone();
         let receipts = Receipts::new(self.peer_tokens.as_ref(), move || members.folders());
@@ -71,6 +74,7 @@ impl Parts {
             reporter: reporter.clone(),
             cluster_id: cluster_id.clone(),
         };
+        self.schedule_backups(&cluster, tasks)?;
         let accounts =
             AccountsService { directory: people.clone(), encoder: rooms.encoder.clone() };
         let auth = AuthServer::new(AuthService(people.clone()));
@@ -81,7 +85,7 @@ impl Parts {
         let web = Web::new(settings, rooms.clone(), time.clone(), people.clone(), blobs.clone());
         tasks.spawn(web.clone().relay());
         let time = TimeServer::new(time).max_decoding_message_size(limit);
-        Routes::new(RoomsServer::new(rooms).max_decoding_message_size(limit))
+        let routes = Routes::new(RoomsServer::new(rooms).max_decoding_message_size(limit))
             .add_service(CommandsServer::new(commands).max_decoding_message_size(limit))
             .add_service(time)
             .add_service(auth.max_decoding_message_size(auth::REQUEST_BYTES_MAX))
@@ -98,7 +102,17 @@ impl Parts {
             .layer(map_response(answers::put_in_place))
             .merge(router(self.pages(joined, reporter, receipt)))
             .merge(web.router())
-            .fallback(unknown_path)
+            .fallback(unknown_path);
+        Ok(routes)
+    }
+
+    fn schedule_backups(&self, source: &ClusterService, tasks: &mut JoinSet<()>) -> io::Result<()> {
+        if let Some(schedule) = self.backups.clone() {
+            let (source, main) = (source.clone(), Handle::current());
+            let backups = ScheduledBackups { schedule, source, main };
+            tasks.spawn(backups.run(self.world.apart("backups")?));
+        }
+        Ok(())
     }
 
     fn reporter(&self, joined: &Joined) -> Reporter {

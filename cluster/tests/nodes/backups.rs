@@ -1,5 +1,6 @@
 //! Backups, and new clusters that go on from one or from the last node of an old one.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
@@ -8,6 +9,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Session, create, wait};
+use crate::figures::figure;
 use crate::jam::Jam;
 
 const SONG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/tunes/slow-tide.opus");
@@ -109,6 +111,54 @@ async fn accounts_are_restored_and_logins_invites_and_guests_are_not() {
     assert_eq!(olga.lines(&["devices"]).len(), 1);
     assert_eq!(stranger.refusal(&listen).0, "invite_void");
     expect_song(&cluster, 1, &track);
+}
+
+/// The names of the finished backups in a store.
+fn stored(folder: &Path) -> BTreeSet<String> {
+    let names = fs::read_dir(folder).expect("a folder").flatten();
+    let names = names.map(|entry| entry.file_name().to_string_lossy().into_owned());
+    names.filter(|name| name.ends_with(".jam")).collect()
+}
+
+#[tokio::test]
+async fn leaders_make_backups_and_keep_the_last_ones() {
+    let home = tempfile::tempdir().expect("a folder");
+    let folder = home.path().join("backups");
+    let url = format!("file://{}", text(&folder));
+    let flags = ["--backup-store", &url, "--backup-every=1s", "--backup-keep=2", FLAGS[0]];
+    let mut old = Cluster::start(3, &flags).await;
+    let jam = Jam::at(&old, &[1, 2, 3]);
+    let (room, track) = party(&jam).await;
+    let counts = |cluster: &Cluster, sample| {
+        let mut pages = cluster.up().into_iter().map(|node| cluster.page(node, "/metrics"));
+        pages.any(|page| figure(&page, sample) >= Some(1.0)).then_some(())
+    };
+    wait("a failure", async || counts(&old, "jam_backup_failures_total")).await;
+    assert_eq!(jam.refusal(&["cluster", "backup", "check", &url]).0, "local");
+    fs::create_dir(&folder).expect("the store is there now");
+    wait("a backup", async || counts(&old, "jam_backup_last_success_timestamp_seconds")).await;
+    let manual = jam.done(&["cluster", "backup", &url, "--songs"]).await;
+
+    let (leader, _) = old.leader().await;
+    old.kill(leader);
+    jam.done(&["rename", &room, "Saturday"]).await;
+    for _ in 0..2 {
+        let before = stored(&folder);
+        wait("two new backups, and the manual one", async || {
+            let now = stored(&folder);
+            (now.len() == 3 && now.difference(&before).count() == 2).then_some(())
+        })
+        .await;
+    }
+    (1..=3).for_each(|node| old.kill(node));
+    assert_eq!(jam.done(&["cluster", "backup", "check", field(&manual, "backup")]).await, manual);
+
+    let mut new = Cluster::of_nodes(1, FLAGS);
+    jam.done(&["cluster", "restore", &url, "--data", text(&new.data(1))]).await;
+    new.run(1);
+    new.leader().await;
+    expect_song(&new, 1, &track);
+    assert_eq!(Jam::at(&new, &[1]).done(&["rooms"]).await["name"], "Saturday");
 }
 
 #[tokio::test]

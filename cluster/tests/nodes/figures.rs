@@ -22,7 +22,7 @@ const USES: [&str; 2] = [
 ];
 
 /// The value of a sample, by its name with its labels.
-fn figure(page: &str, sample: &str) -> Option<f64> {
+pub fn figure(page: &str, sample: &str) -> Option<f64> {
     page.lines().find_map(|line| line.strip_prefix(sample)?.strip_prefix(' ')?.parse().ok())
 }
 

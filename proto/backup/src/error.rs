@@ -24,9 +24,18 @@ pub enum Flaw {
     /// The bytes of a song don't have its hash.
     #[error("the bytes of song {0} are damaged; make the backup again, or use another one")]
     WrongSong(String),
+    /// The same in a store, where the next backup would not read the song again.
+    #[error("its bytes are damaged; remove this object, and make the backup again")]
+    WrongObject,
     /// It was written with all songs.
     #[error("it has lost {0} files of songs; make the backup again, or use another one")]
     LacksSongs(usize),
+    /// The store holds none, or not this one.
+    #[error("there is no backup; check the URL")]
+    Absent,
+    /// The store does not answer, or refuses.
+    #[error("the store can't be used; check that it exists, its credentials and the network ({})", jam_store::told(.0))]
+    Store(#[from] object_store::Error),
     /// They could not be read or written.
     #[error(transparent)]
     Io(#[from] io::Error),
@@ -38,7 +47,7 @@ pub enum BackupError {
     /// The file can't be used.
     #[error("{path}: {flaw}")]
     File {
-        /// The file.
+        /// The file, or the URL of an object.
         path: PathBuf,
         /// What is wrong with it.
         flaw: Flaw,

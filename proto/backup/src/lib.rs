@@ -4,10 +4,12 @@
 //! the state as such a file, `state.jam`, and each song as `songs/ab/<hash>`, as a node does. The state is written last and gets
 //! its name by a rename. So a backup that has its name is whole, and one that broke off can be continued.
 //!
+//! An object store holds many backups, which share their songs: [`BackupStore`].
+//!
 //! `jam` writes backups with a [`Writer`], and has [`check`] and [`restore`] read them. A restored data folder holds the songs and
 //! the file [`SEED`]. The node that founds a cluster on that folder reads it with [`read_state`].
 //!
-//! Everything in here blocks.
+//! All that works on files blocks.
 
 mod error;
 pub mod frames;
@@ -15,12 +17,14 @@ mod read;
 mod restore;
 mod songs;
 mod state;
+mod stored;
 mod write;
 
 pub use error::{BackupError, Flaw};
 pub use read::{Contents, check, read_state};
 pub use restore::{SEED, UNFINISHED_SEED, expect_empty, restore, seed_writer};
 pub use state::{State, StateReader, state_pieces};
+pub use stored::{BackupName, BackupStore, Maker, Pruned, Upload};
 pub use write::Writer;
 
 /// The file with the state, in a backup that is a folder.

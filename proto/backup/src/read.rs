@@ -35,6 +35,14 @@ impl Contents {
         let bytes = there.iter().map(|(_, bytes)| bytes).sum();
         Self { state, files: there.len(), bytes, lacking: lacking.len() }
     }
+
+    /// A backup that was written with all songs must still have them.
+    pub(crate) fn complete(self) -> Result<Self, Flaw> {
+        match self.state.head.has_songs && self.lacking > 0 {
+            true => Err(Flaw::LacksSongs(self.lacking)),
+            false => Ok(self),
+        }
+    }
 }
 
 /// Checks all of a backup, which is a file or a folder.
@@ -65,11 +73,7 @@ pub(crate) fn read(
             has.extend(songs::read(path, song, &mut take)?.then_some(song.0));
         }
     }
-    let contents = Contents::of(state, &has);
-    if contents.state.head.has_songs && contents.lacking > 0 {
-        return Err(Flaw::LacksSongs(contents.lacking)).at(path);
-    }
-    Ok(contents)
+    Contents::of(state, &has).complete().at(path)
 }
 
 fn read_file(

@@ -25,6 +25,12 @@ pub struct State {
 }
 
 impl State {
+    /// Encodes a node's own state, which takes seconds if that is large.
+    pub fn of(head: BackupHead, shard: Shard) -> Self {
+        let bytes = Bytes::from(shard.to_wire().encode_to_vec());
+        Self { head, shard, bytes }
+    }
+
     /// The songs that it needs, and what was made of them: their hashes and lengths.
     pub fn songs(&self) -> BTreeMap<ContentHash, u64> {
         self.shard.needed().filter_map(|hash| Some((hash, self.shard.blob(&hash)?))).collect()

@@ -1,16 +1,42 @@
 //! `jam cluster backup`.
 
 use std::path::PathBuf;
+use std::str::FromStr;
 
 use clap::{Args, Subcommand};
+use jam_backup::BackupName;
+use jam_store::StoreUrl;
+
+/// Where a backup is.
+#[derive(Debug, Clone)]
+pub enum BackupPlace {
+    /// In a file or a folder.
+    Path(PathBuf),
+    /// In a store: the backup of this name, or the latest one.
+    Store(StoreUrl, Option<BackupName>),
+}
+
+impl FromStr for BackupPlace {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if !text.contains("://") {
+            return Ok(Self::Path(text.into()));
+        }
+        match text.rsplit_once('/').filter(|(_, name)| name.ends_with(".jam")) {
+            Some((url, name)) => Ok(Self::Store(url.parse()?, Some(name.parse()?))),
+            None => Ok(Self::Store(text.parse()?, None)),
+        }
+    }
+}
 
 /// `jam cluster backup`
 #[derive(Args, Debug, Clone)]
 #[command(subcommand_negates_reqs = true)]
 pub struct BackupArgs {
-    /// Where to write it. A folder (one that exists, or a name that ends with /) keeps its songs from one backup to the next
-    #[arg(value_name = "FILE|DIR", required = true)]
-    pub to: Option<PathBuf>,
+    /// Where to write it. A folder (one that exists, or a name that ends with /) keeps its songs from one backup to the next. So does a store, s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER, which also keeps each backup
+    #[arg(value_name = "FILE|DIR|URL", required = true)]
+    pub to: Option<BackupPlace>,
     /// Also copy the files of all songs
     #[arg(long)]
     pub songs: bool,
@@ -25,8 +51,8 @@ pub enum BackupVerb {
     /// Read all of a backup, check it, and say what it holds; this needs no node
     #[command(after_help = "Example:\n  jam cluster backup check monday.jam")]
     Check {
-        /// The backup
-        #[arg(value_name = "FILE|DIR")]
-        backup: PathBuf,
+        /// The backup; the URL of a store means its latest one
+        #[arg(value_name = "FILE|DIR|URL")]
+        backup: BackupPlace,
     },
 }

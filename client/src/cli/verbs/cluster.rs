@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use jam_proto::ids::TrackId;
 
-use super::backup::BackupArgs;
+use super::backup::{BackupArgs, BackupPlace};
 use super::certs::CertsArgs;
 
 /// `jam cluster`
@@ -79,9 +79,9 @@ pub enum ClusterVerb {
     /// Write a backup of the rooms, the people and the list of songs, while the cluster works
     ///
     /// It has all that was acknowledged before the command. If it breaks off, the same command goes on from there. It holds hashes
-    /// of passwords, so keep it private.
+    /// of passwords, so keep it private. `jamd --backup-store` has the cluster make backups by itself.
     #[command(
-        after_help = "Examples:\n  jam cluster backup monday.jam\n  jam cluster backup /mnt/backup/jam/ --songs\n  jam cluster backup check monday.jam"
+        after_help = "Examples:\n  jam cluster backup monday.jam\n  jam cluster backup /mnt/backup/jam/ --songs\n  jam cluster backup s3://my-bucket/jam --songs\n  jam cluster backup check monday.jam"
     )]
     Backup(BackupArgs),
     /// Make a data folder from a backup; the first node founds a new cluster on it
@@ -90,9 +90,9 @@ pub enum ClusterVerb {
     /// It has no logins, invites or guests, and takes no node of the old cluster.
     #[command(after_help = "Example:\n  jam cluster restore monday.jam --data /var/lib/jam")]
     Restore {
-        /// The backup
-        #[arg(value_name = "FILE|DIR")]
-        backup: PathBuf,
+        /// The backup; the URL of a store means its latest one
+        #[arg(value_name = "FILE|DIR|URL")]
+        backup: BackupPlace,
         /// The new data folder; it must be empty
         #[arg(long, value_name = "DIR")]
         data: PathBuf,

@@ -3,14 +3,15 @@
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
-use jam_backup::{Contents, Writer};
+use jam_backup::{BackupStore, Contents, Maker, Writer};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Kind;
 use jam_proto::wire::v1::NoteBackupRequest;
+use rustix::fs::Mode;
 use serde_json::{Value, json};
 
 use super::download;
-use crate::cli::{BackupArgs, BackupVerb, Options};
+use crate::cli::{BackupArgs, BackupPlace, BackupVerb, Options};
 use crate::error::Failure;
 use crate::output::Output;
 use crate::text::{self, count};
@@ -21,39 +22,57 @@ pub(super) async fn run(
     output: Output,
 ) -> Result<(), Failure> {
     match (args.verb, args.to) {
-        (Some(BackupVerb::Check { backup }), _) => {
-            show(&jam_backup::check(&backup)?, &format!("{} is whole.", backup.display()), output);
-            Ok(())
-        }
+        (Some(BackupVerb::Check { backup }), _) => check(&backup, output).await,
         (None, Some(to)) => back_up(options, &to, args.songs, output).await,
         (None, None) => Err(Failure::Usage("say where the backup is to be written".to_owned())),
     }
 }
 
+async fn check(backup: &BackupPlace, output: Output) -> Result<(), Failure> {
+    let (path, contents) = match backup {
+        BackupPlace::Path(path) => (path.clone(), jam_backup::check(path)?),
+        BackupPlace::Store(url, name) => {
+            let store = BackupStore::open(url)?;
+            let name = store.find(name.as_ref()).await?;
+            (store.url_of(&name), store.check(&name).await?)
+        }
+    };
+    show(&contents, Some(&path), &format!("{} is whole.", path.display()), output);
+    Ok(())
+}
+
 async fn back_up(
     options: &Options,
-    to: &Path,
+    to: &BackupPlace,
     with_songs: bool,
     output: Output,
 ) -> Result<(), Failure> {
-    if to.to_string_lossy().contains("://") {
-        let advice =
-            "a backup is a file or a folder on this machine; copy it to a store afterwards";
-        return Err(Failure::Usage(advice.to_owned()));
+    if let BackupPlace::Store(url, Some(_)) = to {
+        return Err(Failure::Usage(format!("a store names its backups itself; write to {url}")));
     }
     let mut cluster = options.find_for_operator().await?;
     let state = download::state(&mut cluster, false).await?;
-    let mut writer = Writer::open(to)?;
-    if with_songs
-        && let lacking @ 1.. = download::songs(options, &mut cluster, &state, &mut writer).await?
-    {
-        let message = format!(
-            "no node gave {} of songs, so the backup was not finished; see `jam cluster check`, and run the same command again",
-            count(lacking, "file")
-        );
-        return Err(Failure::refused(ErrorCode::TrackGone, message));
-    }
-    let contents = writer.finish(state)?;
+    let (path, contents) = match to {
+        BackupPlace::Path(path) => {
+            let mut writer = Writer::open(path)?;
+            if with_songs {
+                expect_all(download::songs(options, &mut cluster, &state, &mut writer).await?)?;
+            }
+            (path.clone(), writer.finish(state)?)
+        }
+        BackupPlace::Store(url, _) => {
+            // The store may be a folder, and a backup holds hashes of passwords.
+            rustix::process::umask(Mode::RWXG | Mode::RWXO);
+            let store = BackupStore::open(url)?;
+            let mut upload = store.begin(state, with_songs, Maker::Manual).await?;
+            let sent = match with_songs {
+                true => download::songs_to_store(options, &mut cluster, &mut upload).await,
+                false => Ok(0),
+            };
+            let (name, contents) = upload.finish(sent.and_then(expect_all)).await?;
+            (store.url_of(&name), contents)
+        }
+    };
     cluster.extend(options.deadline);
     let noted = cluster.ask("the note of the backup", async |door, _| {
         door.cluster().note_backup(NoteBackupRequest {}).await
@@ -61,12 +80,34 @@ async fn back_up(
     if let Err(failure) = noted.await {
         output.remark(&format!("the node's metrics don't show this backup: {failure}"));
     }
-    show(&contents, &format!("{} is written.", to.display()), output);
+    show(&contents, Some(&path), &format!("{} is written.", path.display()), output);
     Ok(())
 }
 
-pub(super) fn restore(backup: &Path, data: &Path, output: Output) -> Result<(), Failure> {
-    show_restored(&jam_backup::restore(backup, data)?, data, output);
+fn expect_all(lacking: usize) -> Result<(), Failure> {
+    if lacking == 0 {
+        return Ok(());
+    }
+    let message = format!(
+        "no node gave {} of songs, so the backup was not finished; see `jam cluster check`, and run the same command again",
+        count(lacking, "file")
+    );
+    Err(Failure::refused(ErrorCode::TrackGone, message))
+}
+
+pub(super) async fn restore(
+    backup: &BackupPlace,
+    data: &Path,
+    output: Output,
+) -> Result<(), Failure> {
+    let contents = match backup {
+        BackupPlace::Path(path) => jam_backup::restore(path, data)?,
+        BackupPlace::Store(url, name) => {
+            let store = BackupStore::open(url)?;
+            store.restore(&store.find(name.as_ref()).await?, data).await?
+        }
+    };
+    show_restored(&contents, data, output);
     Ok(())
 }
 
@@ -83,11 +124,11 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
     if contents.lacking > 0 {
         steps += "\nSongs that neither this folder nor --songs-store has leave their queues after a minute.";
     }
-    show(contents, &steps, output);
+    show(contents, None, &steps, output);
 }
 
-fn show(contents: &Contents, last_words: &str, output: Output) {
-    output.show(|| to_json(contents), || format!("{}\n{last_words}", describe(contents)));
+fn show(contents: &Contents, backup: Option<&Path>, last_words: &str, output: Output) {
+    output.show(|| to_json(contents, backup), || format!("{}\n{last_words}", describe(contents)));
 }
 
 /// The rooms, the accounts and the songs of a state.
@@ -118,9 +159,10 @@ fn describe(contents: &Contents) -> String {
     )
 }
 
-fn to_json(contents: &Contents) -> Value {
+fn to_json(contents: &Contents, backup: Option<&Path>) -> Value {
     let (head, [rooms, accounts, songs]) = (&contents.state.head, counts(contents));
     json!({
+        "backup": backup.map(Path::to_string_lossy),
         "cluster": hex::encode(&head.cluster_id),
         "node": head.place,
         "version": head.version,

@@ -192,7 +192,7 @@ fn judge_backups(survey: &Survey, found: &mut Findings) {
     found.add(
         Kind::BackupOld,
         what,
-        "Run `jam cluster backup DIR/ --songs`, and have a timer repeat it.",
+        "Run `jam cluster backup DIR/ --songs`, or give every node --backup-store.",
     );
 }
 

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use jam_backup::{BackupError, Flaw, State, StateReader, Writer};
+use jam_backup::{BackupError, Flaw, State, StateReader, Upload, Writer};
 use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::ContentHash;
 use jam_proto::wire::v1::{BackupPiece, BackupSongsRequest, BackupStateRequest};
 use tokio::time::timeout;
 use tonic::Streaming;
@@ -44,6 +45,27 @@ pub(super) async fn songs(
     writer: &mut Writer,
 ) -> Result<usize, Failure> {
     let lacking = writer.lacking(state);
+    fetch(options, cluster, &lacking, async |piece| writer.add(piece)).await?;
+    Ok(writer.lacking(state).len())
+}
+
+/// As [`songs`], for a backup in a store.
+pub(super) async fn songs_to_store(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    upload: &mut Upload,
+) -> Result<usize, Failure> {
+    let lacking = upload.lacking().await?;
+    fetch(options, cluster, &lacking, async |piece| upload.add(piece).await).await?;
+    Ok(upload.lacking().await?.len())
+}
+
+async fn fetch(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    lacking: &[(ContentHash, u64)],
+    mut take: impl AsyncFnMut(&BackupPiece) -> Result<(), BackupError>,
+) -> Result<(), Failure> {
     if !lacking.is_empty() {
         let bytes = text::bytes(lacking.iter().map(|(_, bytes)| bytes).sum());
         let files = text::count(lacking.len(), "file");
@@ -57,14 +79,14 @@ pub(super) async fn songs(
             .ask("the songs", async |door, _| door.cluster().backup_songs(request.clone()).await);
         let mut pieces = asked.await?;
         while let Some(piece) = next(&mut pieces).await? {
-            writer.add(&piece).map_err(|error| match error {
+            take(&piece).await.map_err(|error| match error {
                 BackupError::File { flaw: Flaw::WrongSong(song), .. } => damaged_at_node(&song),
                 error => error.into(),
             })?;
         }
     }
     cluster.extend(options.deadline);
-    Ok(writer.lacking(state).len())
+    Ok(())
 }
 
 async fn next(pieces: &mut Streaming<BackupPiece>) -> Result<Option<BackupPiece>, Failure> {
@@ -87,7 +109,7 @@ fn damaged_at_node(song: &str) -> Failure {
 impl From<BackupError> for Failure {
     fn from(error: BackupError) -> Self {
         let code = match &error {
-            BackupError::File { flaw: Flaw::Io(_), .. }
+            BackupError::File { flaw: Flaw::Io(_) | Flaw::Store(_) | Flaw::Absent, .. }
             | BackupError::InTheWay(_)
             | BackupError::InUse(_)
             | BackupError::NotEmpty(_) => ErrorCode::Local,

@@ -1,16 +1,18 @@
 //! At the start: is this mirror ours, and can it be used?
 
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
+use jam_store::StoreUrl;
 use jam_world::{World, write_and_sync};
 
-use super::{Mirror, MirrorError, MirrorTiming, StoreUrl, told};
+use super::{Mirror, MirrorError, MirrorTiming, ObjectMirror, told};
 
 /// In a node's data folder: the store that it has used.
 const KNOWN: &str = "songs-store";
 
-impl StoreUrl {
+impl Mirror {
     /// The store for a node's songs, checked.
     ///
     /// One that this node never used must work, or a slip in its address would show when the songs are needed. One
@@ -19,17 +21,17 @@ impl StoreUrl {
     ///
     /// # Errors
     /// If it was never used and can't be, or belongs to another cluster; or if the data folder can't be written to.
-    pub async fn claim(
-        &self,
+    pub async fn open(
+        url: &StoreUrl,
         world: &World,
         data: &Path,
         cluster: &str,
     ) -> anyhow::Result<Option<Mirror>> {
-        let wrong = |error: MirrorError| anyhow::anyhow!("--songs-store {self}: {}", told(&error));
+        let wrong = |error: MirrorError| anyhow::anyhow!("--songs-store {url}: {}", told(&error));
         let (disk, path) = (world.disk.as_ref(), data.join(KNOWN));
-        let text = self.to_string();
+        let text = url.to_string();
         let is_known = disk.read(&path).is_ok_and(|known| known == text.as_bytes());
-        let mirror = match self.open() {
+        let store = match url.open().map_err(MirrorError::Refused) {
             Err(error) if is_known => {
                 let error = told(&error);
                 tracing::error!(
@@ -41,7 +43,8 @@ impl StoreUrl {
             }
             opened => opened.map_err(wrong)?,
         };
-        let mirror = Mirror::new(mirror, cluster, MirrorTiming::default());
+        let store = Arc::new(ObjectMirror::new(store.objects, store.base));
+        let mirror = Self::new(store, cluster, MirrorTiming::default());
         if is_known {
             return Ok(Some(mirror));
         }
@@ -50,9 +53,7 @@ impl StoreUrl {
         disk.sync_folder(data)?;
         Ok(Some(mirror))
     }
-}
 
-impl Mirror {
     /// Makes sure that the mirror is this cluster's, which it asks until it has been once.
     pub(super) async fn claim(&self) -> Result<(), MirrorError> {
         if !self.is_claimed.load(Relaxed) {
@@ -75,7 +76,7 @@ mod tests {
         let (data, store) = (tempfile::tempdir().expect("one"), tempfile::tempdir().expect("two"));
         let folder = store.path().join("songs of jam");
         let url: StoreUrl = format!("file://{}", folder.display()).parse().expect("a URL");
-        let claim = async |cluster| url.claim(&World::real(), data.path(), cluster).await;
+        let claim = async |cluster| Mirror::open(&url, &World::real(), data.path(), cluster).await;
 
         let refused = claim("one").await.expect_err("no folder").to_string();
         assert!(refused.contains("--songs-store file://"), "{refused}");

@@ -1,4 +1,4 @@
-//! `--songs-store URL`: which mirror a node uses.
+//! Which store is meant, and how it is reached.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -8,9 +8,9 @@ use std::sync::Arc;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 
-use super::{MirrorError, MirrorStore, ObjectMirror};
+use crate::Store;
 
-/// Where a mirror is: `s3://BUCKET/PREFIX`, or `file:///FOLDER`.
+/// Where a store is: `s3://BUCKET/PREFIX`, or `file:///FOLDER`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreUrl {
     text: String,
@@ -28,21 +28,19 @@ enum StoreKind {
 }
 
 impl StoreUrl {
-    /// The mirror. Whether it can be used shows with the first call.
+    /// The store. Whether it can be used shows with the first call.
     ///
     /// # Errors
     /// If there is no such folder, or what `AWS_*` says can't be.
-    pub fn open(&self) -> Result<Arc<dyn MirrorStore>, MirrorError> {
+    pub fn open(&self) -> Result<Store, object_store::Error> {
         match &self.kind {
             StoreKind::Folder(folder) => {
-                let store =
-                    LocalFileSystem::new_with_prefix(folder).map_err(MirrorError::Refused)?;
-                Ok(Arc::new(ObjectMirror::new(Arc::new(store.with_fsync(true)), Path::default())))
+                let objects = Arc::new(LocalFileSystem::new_with_prefix(folder)?.with_fsync(true));
+                Ok(Store { objects, base: Path::default() })
             }
             #[cfg(feature = "s3")]
             StoreKind::Bucket { name, prefix } => {
-                let store = bucket(name).map_err(MirrorError::Refused)?;
-                Ok(Arc::new(ObjectMirror::new(Arc::new(store), prefix.clone())))
+                Ok(Store { objects: Arc::new(bucket(name)?), base: prefix.clone() })
             }
         }
     }
@@ -65,7 +63,7 @@ fn bucket(name: &str) -> Result<object_store::aws::AmazonS3, object_store::Error
         builder = builder.with_allow_http(true);
     }
     let retry = RetryConfig {
-        // Whoever calls tries again for ever, but not so soon.
+        // Whoever calls tries again, but not so soon.
         max_retries: 2,
         retry_timeout: Duration::from_secs(20),
         ..RetryConfig::default()
@@ -113,7 +111,9 @@ fn of_bucket(rest: &str) -> Option<Result<StoreKind, String>> {
 
 #[cfg(not(feature = "s3"))]
 fn of_bucket(_rest: &str) -> Option<Result<StoreKind, String>> {
-    Some(Err("this jamd was built without S3; build it with: cargo build --features s3".to_owned()))
+    Some(Err(
+        "this program was built without S3; build it with: cargo build --features s3".to_owned()
+    ))
 }
 
 #[cfg(test)]

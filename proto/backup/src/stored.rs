@@ -1,0 +1,111 @@
+//! Backups in an object store.
+//!
+//! ```text
+//! <name>.jam        one backup: a file of frames that holds only the state
+//! <name>.jam.part   the same while its songs are on their way
+//! files/ab/<hash>   the songs of all of them
+//! ```
+//!
+//! The songs are not in `songs/`, because a mirror with the same prefix would remove what only old backups need.
+
+mod name;
+mod prune;
+mod read;
+mod upload;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use futures_util::TryStreamExt;
+use jam_proto::ids::ContentHash;
+use jam_store::{Store, StoreUrl};
+use object_store::ObjectStoreExt;
+use object_store::path::Path;
+
+use crate::error::{At, BackupError};
+use crate::read::read_state;
+use crate::state::State;
+pub use name::{BackupName, Maker};
+pub use prune::Pruned;
+pub use upload::Upload;
+
+const SONGS: &str = "files";
+
+/// The backups below one URL.
+#[derive(Clone, Debug)]
+pub struct BackupStore {
+    store: Store,
+    /// For errors.
+    url: PathBuf,
+}
+
+impl BackupStore {
+    /// Whether it can be used shows with the first call.
+    ///
+    /// # Errors
+    /// If there is no such folder, or what `AWS_*` says can't be.
+    pub fn open(url: &StoreUrl) -> Result<Self, BackupError> {
+        let text = PathBuf::from(url.to_string());
+        Ok(Self { store: url.open().at(&text)?, url: text })
+    }
+
+    /// The URL of one backup.
+    pub fn url_of(&self, name: &BackupName) -> PathBuf {
+        self.url.join(name.to_string())
+    }
+
+    /// All backups, also unfinished ones. Those of one cluster are in the order of its log.
+    ///
+    /// # Errors
+    /// If the store can't be used.
+    pub async fn names(&self) -> Result<Vec<BackupName>, BackupError> {
+        let listed = self.store.objects.list_with_delimiter(Some(&self.store.base)).await;
+        let objects = listed.at(&self.url)?.objects;
+        // What has another name is none of ours.
+        let names = objects.iter().filter_map(|object| object.location.filename()?.parse().ok());
+        let mut names: Vec<BackupName> = names.collect();
+        names.sort();
+        Ok(names)
+    }
+
+    async fn state(&self, name: &BackupName) -> Result<State, BackupError> {
+        let url = self.url_of(name);
+        let found = self.store.objects.get(&self.state_path(name)).await.at(&url)?;
+        read_state(&found.bytes().await.at(&url)?[..], &url)
+    }
+
+    /// The songs that are there, with their lengths.
+    async fn songs(&self) -> Result<BTreeMap<ContentHash, u64>, BackupError> {
+        let mut songs = BTreeMap::new();
+        let mut objects = self.store.objects.list(Some(&self.store.base.clone().join(SONGS)));
+        while let Some(object) = objects.try_next().await.at(&self.url)? {
+            let hash = object.location.filename().and_then(|it| blake3::Hash::from_hex(it).ok());
+            let id = hash.map(|hash| ContentHash(*hash.as_bytes()));
+            let ours = id.filter(|id| self.song_path(id) == object.location);
+            songs.extend(ours.map(|id| (id, object.size)));
+        }
+        Ok(songs)
+    }
+
+    /// It is no error if there is no such object.
+    async fn remove(&self, path: &Path) -> Result<(), BackupError> {
+        match self.store.objects.delete(path).await {
+            Err(object_store::Error::NotFound { .. }) => Ok(()),
+            removed => removed.at(&self.url),
+        }
+    }
+
+    fn state_path(&self, name: &BackupName) -> Path {
+        self.store.base.clone().join(name.to_string())
+    }
+
+    fn song_path(&self, id: &ContentHash) -> Path {
+        let name = id.to_string();
+        self.store.base.clone().join(SONGS).join(&name[..2]).join(name.as_str())
+    }
+
+    fn song_url(&self, id: &ContentHash) -> PathBuf {
+        let name = id.to_string();
+        self.url.join(SONGS).join(&name[..2]).join(name)
+    }
+}
