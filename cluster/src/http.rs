@@ -129,6 +129,7 @@ async fn metrics(State(pages): State<Arc<Pages>>) -> Response {
     pages.reporter.tell(&mut page).await;
     pages.moves.tell(&mut page);
     pages.presence.tell(&mut page);
+    pages.hub.tell(&mut page);
     pages.blobs.tell(&mut page);
     pages.segments.tell(&mut page);
     pages.people.tell(&mut page);

@@ -14,8 +14,8 @@ use tokio::time::Instant;
 use crate::api_error::ApiError;
 use crate::evictions::Evictions;
 
-/// Upper bounds of the buckets of commit times and round trips, in seconds.
-const BUCKETS: [f64; 10] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0, 5.0];
+/// Upper bounds of the buckets of commit times, round trips and lags, in seconds.
+pub(crate) const BUCKETS: [f64; 10] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0, 5.0];
 
 /// Where few commit, a slow commit counts half after so long: whoever presses a key waits for it.
 const COMMIT_HALVES_MS: f64 = 5_000.0;

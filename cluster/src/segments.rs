@@ -18,12 +18,13 @@ use jam_proto::quality::Quality;
 use jam_proto::wire::v1::Track;
 use jam_world::World;
 use lru::LruCache;
+use prometheus::IntCounterVec;
 use tokio::sync::Semaphore;
 
 pub use serve::{Receipt, service};
 
 use crate::blobs::{Blobs, SongError};
-use crate::metrics::Page;
+use crate::metrics::{Page, counters};
 use crate::packs::{Pack, PackStore, Rendition, renditions};
 use cache::SegmentCache;
 use pcm::Decoded;
@@ -40,6 +41,7 @@ pub struct Segments {
     /// Only one at a time makes a pack of a certain song.
     turns: [tokio::sync::Mutex<()>; TURNS],
     cutting: Semaphore,
+    served: IntCounterVec,
 }
 
 /// Packs that are kept open: a manifest each, at most 60 KB for two hours.
@@ -65,6 +67,11 @@ impl Segments {
             opened: Mutex::new(LruCache::new(OPENED_MAX)),
             turns: std::array::from_fn(|_| tokio::sync::Mutex::default()),
             cutting: Semaphore::new(CUT_AT_ONCE),
+            served: counters(
+                "jam_segments_served_total",
+                "Segments that were given to listeners, but for decoded ones.",
+                "rendition",
+            ),
         })
     }
 
@@ -175,6 +182,11 @@ impl Segments {
         Err(SongError::NotHere(of.track.into()))
     }
 
+    /// A listener is given a segment, or a part of one.
+    pub fn count_served(&self, of: Rendition) {
+        self.served.with_label_values(&[of.quality.to_string()]).inc();
+    }
+
     /// Writes what is kept.
     pub fn tell(&self, page: &mut Page) {
         let (packs, bytes) = self.packs.total();
@@ -182,6 +194,7 @@ impl Segments {
         page.gauge("jam_packs_bytes", "Bytes of these packs.", bytes as f64);
         let cache = self.cache.bytes() as f64;
         page.gauge("jam_hot_segments_bytes", "Bytes of segments in memory.", cache);
+        page.add(&self.served);
         self.decoded.tell(page);
     }
 

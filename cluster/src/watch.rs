@@ -7,6 +7,8 @@
 //!
 //! Lock order: the group's state, then the hub.
 
+mod lag;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
@@ -42,6 +44,8 @@ pub struct Batch {
     pub stamp: SharedTime,
     /// Whether the room ends with it.
     pub closes: bool,
+    /// When this node applied it.
+    applied: Instant,
     /// As it is sent, encoded once for all who watch.
     pub message: Bytes,
 }
@@ -67,6 +71,7 @@ pub enum Next {
 pub struct WatchHub {
     inner: Mutex<Inner>,
     applied: watch::Sender<u64>,
+    lag: lag::Lag,
 }
 
 #[derive(Debug, Default)]
@@ -107,6 +112,7 @@ pub struct Subscription {
     hub: Arc<WatchHub>,
     pace: Arc<Mutex<Pace>>,
     room: RoomCode,
+    began: Instant,
     changed: watch::Receiver<u64>,
 }
 
@@ -155,6 +161,7 @@ impl WatchHub {
             hub: Arc::clone(self),
             pace,
             room: room.clone(),
+            began: Instant::now(),
             changed: feed.changed.subscribe(),
         }
     }
@@ -207,7 +214,8 @@ impl Inner {
         }
         let events = v1::Events { events: events.iter().map(Event::to_wire).collect(), index };
         let message = framed(&v1::WatchMessage { kind: Some(Kind::Events(events)) });
-        let batch = Arc::new(Batch { after, last, stamp, closes, message });
+        let batch =
+            Arc::new(Batch { after, last, stamp, closes, applied: Instant::now(), message });
         let feed = self.feeds.entry(room.clone()).or_insert_with(|| RoomFeed::at(batch.after));
         // The events of a closed room go with it, and another room may get its code one day.
         if closes || after == 0 {

@@ -25,9 +25,9 @@ impl RoomsService {
                 rtt_ns: *rtt_ns,
             };
             let room = RoomCode::parse(&report.room)?;
-            self.presence.report(stream_of(*page), &room, report, measured, now);
+            self.presence.report(StreamId::of_page(*page), &room, report, measured, now);
         }
-        request.gone.iter().for_each(|page| self.presence.end(stream_of(*page), now));
+        request.gone.iter().for_each(|page| self.presence.end(StreamId::of_page(*page), now));
         let rooms = request.rooms.iter().map(|room| {
             let mut listeners = self.presence.listeners(&RoomCode::parse(room)?);
             let total = u32::try_from(listeners.len()).unwrap_or(u32::MAX);
@@ -36,9 +36,4 @@ impl RoomsService {
         });
         Ok(PagesReply { rooms: rooms.collect::<Result<_, ApiError>>()? })
     }
-}
-
-/// The leader's own streams are counted from 0, and never come so far.
-fn stream_of(page: u64) -> StreamId {
-    StreamId(page | 1 << 63)
 }

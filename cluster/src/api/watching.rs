@@ -118,6 +118,7 @@ impl Source {
             if let Some(batch) = self.batches.pop_front() {
                 (self.watcher.cursor, self.is_closed) = (batch.last, batch.closes);
                 self.progress_at = Instant::now() + PROGRESS_EVERY;
+                self.watcher.subscription.deliver(&batch);
                 return Ok(Message::ready(batch.message.clone()));
             }
             let next = self.watcher.subscription.next(self.watcher.cursor, BATCHES_PER_LOOK);

@@ -67,6 +67,8 @@ impl Blobs {
             "Of the missing ones, those that every other node says it does not have either.",
             self.lost().len() as f64,
         );
+        let help = "Uploads that this node receives or inspects; at 32 further ones wait.";
+        page.gauge("jam_uploads_in_progress", help, self.receiving.taken() as f64);
         let mut counter = |name: &str, help: &str, count: &AtomicU64| {
             page.counter(name, help, count.load(Relaxed));
         };

@@ -48,6 +48,11 @@ impl Slots {
         Slot { _all: acquire(&self.all).await, _own, _origin: own }
     }
 
+    /// How many are taken.
+    pub fn taken(&self) -> usize {
+        AT_ONCE - self.all.available_permits()
+    }
+
     fn of(&self, origin: Origin) -> Arc<Semaphore> {
         let mut origins = self.by_origin.lock().unwrap_or_else(PoisonError::into_inner);
         origins.retain(|_, slots| slots.strong_count() > 0);
@@ -76,6 +81,7 @@ mod tests {
         }
         assert!(slots.take(origin(1)).now_or_never().is_none(), "it has all that it may");
         drop(slots.take(origin(2)).now_or_never().expect("another has its own"));
+        assert_eq!(slots.taken(), AT_ONCE_PER_ORIGIN);
         taken.pop();
         assert!(slots.take(origin(1)).now_or_never().is_some());
         taken.clear();

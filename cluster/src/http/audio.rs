@@ -132,6 +132,7 @@ pub(super) async fn segment(
     };
     match Part::of(&headers, bytes.len() as u64) {
         Ok(part) => {
+            pages.segments.count_served(of);
             let bytes = bytes.slice(part.first as usize..part.end as usize);
             let body = Body::from(line.whole_sound(bytes).await);
             with_receipt(&pages, part.respond(body, UNNAMED, &hash))

@@ -1,8 +1,9 @@
-//! What went wrong at listeners, as they report it, summed up for Prometheus.
+//! How many listen, and what went wrong at them as they report it, summed up for Prometheus.
 
 use jam_proto::wire::v1::Listener;
+use prometheus::{IntGaugeVec, Opts};
 
-use super::Presence;
+use super::{Presence, StreamId};
 use crate::metrics::Page;
 
 /// One report adds no more than this, so that a listener who lies can't drown the others.
@@ -25,6 +26,16 @@ impl Mishaps {
     }
 }
 
+impl StreamId {
+    /// A node's own streams are counted from 0, and never come so far.
+    const FIRST_PAGE: Self = Self(1 << 63);
+
+    /// Of a web page that some node tells of.
+    pub fn of_page(page: u64) -> Self {
+        Self(page | Self::FIRST_PAGE.0)
+    }
+}
+
 impl Presence {
     /// Writes the sums.
     pub fn tell(&self, page: &mut Page) {
@@ -33,11 +44,21 @@ impl Presence {
         page.counter("jam_listener_underruns_total", help, underruns);
         let help = "Times that a listener was silent while its room played.";
         page.counter("jam_listener_gaps_total", help, gaps);
+        let opts = Opts::new("jam_listeners_by_kind", "Listeners that report to this node.");
+        let kinds = IntGaugeVec::new(opts, &["kind"]).expect("the name and the label are valid");
+        let streams = &self.lock().streams;
+        let pages = streams.range(StreamId::FIRST_PAGE..).count();
+        kinds.with_label_values(&["cli"]).set((streams.len() - pages) as i64);
+        kinds.with_label_values(&["web"]).set(pages as i64);
+        page.add(&kinds);
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use jam_proto::ids::RoomCode;
+    use tokio::time::Instant;
+
     use super::*;
 
     #[test]
@@ -48,5 +69,18 @@ mod tests {
         mishaps.note(Some(&said(5, 5)), &said(7, 4));
         mishaps.note(Some(&said(7, 4)), &said(7, u64::MAX));
         assert_eq!((mishaps.underruns, mishaps.gaps), (2, PER_REPORT_MAX));
+    }
+
+    #[test]
+    fn pages_are_counted_apart() {
+        let (presence, room) = (Presence::default(), RoomCode::from_random(1));
+        for stream in [StreamId(7), StreamId::of_page(0), StreamId::of_page(7)] {
+            presence.report(stream, &room, &Default::default(), Default::default(), Instant::now());
+        }
+        let mut page = Page::default();
+        presence.tell(&mut page);
+        let kinds =
+            "jam_listeners_by_kind{kind=\"cli\"} 1\njam_listeners_by_kind{kind=\"web\"} 2\n";
+        assert!(page.text().contains(kinds), "{}", page.text());
     }
 }

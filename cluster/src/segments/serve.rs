@@ -92,6 +92,7 @@ impl segments_server::Segments for Service {
             let message = format!("the segment has {length} bytes; there are none at {offset}");
             return Err(SongError::Invalid(message).into());
         }
+        self.segments.count_served(of);
         let receipt = Bytes::from((self.receipt)());
         let pieces = stream::unfold((bytes.slice(offset..), source), move |(mut left, source)| {
             ready(next_piece(&mut left, &receipt).map(|piece| (Ok(piece), (left, source))))

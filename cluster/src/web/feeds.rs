@@ -83,10 +83,11 @@ impl Feeds {
         let (mut revision, mut spans) = (0, Spans::default());
         let mut budget = Bucket::new(BYTES_BURST, BYTE_EVERY, Instant::now());
         while self.keeps(&code, &feed) {
-            let last = match events.next(revision, usize::MAX) {
-                Next::Batches(batches) => batches.last().map(|batch| (batch.last, batch.stamp)),
-                Next::UpToDate { .. } | Next::Ahead | Next::Missed => None,
+            let batches = match events.next(revision, usize::MAX) {
+                Next::Batches(batches) => batches,
+                Next::UpToDate { .. } | Next::Ahead | Next::Missed => Vec::new(),
             };
+            let last = batches.last().map(|batch| (batch.last, batch.stamp));
             let now = self.rooms.clock.now();
             let view = self.rooms.group.read(|shard| {
                 let room = shard.room(&code)?;
@@ -101,6 +102,7 @@ impl Feeds {
                     let room = encode(&view);
                     let wait = budget.reserve(room.len() as u32, Instant::now());
                     feed.send_modify(|feed| feed.room = room);
+                    batches.iter().for_each(|batch| events.deliver(batch));
                     sleep(wait.max(REST)).await;
                 }
                 Some(None) => {}

@@ -24,7 +24,7 @@ fn field<'a>(json: &'a Value, name: &str) -> &'a str {
 }
 
 /// Makes a room that plays a song. Answers its code and the song's id.
-async fn party(jam: &Jam) -> (String, String) {
+pub async fn party(jam: &Jam) -> (String, String) {
     let room = field(&jam.done(&["create", "Friday"]).await, "room").to_owned();
     let track = field(&jam.done(&["add", &room, SONG]).await, "track").to_owned();
     jam.done(&["play", &room]).await;

@@ -1,5 +1,6 @@
 //! What dashboards rely on: the names, types and meanings of a node's figures.
 
+use crate::backups::party;
 use crate::cluster::{Cluster, wait};
 use crate::jam::Jam;
 
@@ -57,6 +58,24 @@ async fn figures_follow_what_happens_and_are_documented() {
         let is_listed = TABLE.contains(&format!("`{name}`"));
         assert!(is_listed || name.starts_with("jam_debugging_"), "docs/monitoring lacks {name}");
     }
+}
+
+#[tokio::test]
+async fn a_listener_shows_in_the_figures() {
+    let cluster = Cluster::start(1, &["--renditions=none"]).await;
+    let jam = Jam::at(&cluster, &[1]);
+    let (room, _) = party(&jam).await;
+    let _listener = jam.spawn(&["join", &room, "--headless", "--output", "virtual"]);
+    let counted =
+        |sample| figure(&cluster.page(1, "/metrics"), sample).filter(|count| *count > 0.0);
+    for sample in
+        ["jam_listeners_by_kind{kind=\"cli\"}", "jam_segments_served_total{rendition=\"original\"}"]
+    {
+        wait(sample, async || counted(sample)).await;
+    }
+    assert_eq!(counted("jam_watch_lag_seconds_count"), None, "nothing has happened since it came");
+    jam.done(&["pause", &room]).await;
+    wait("a lag", async || counted("jam_watch_lag_seconds_count")).await;
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Runs `jam` against nodes, as an operator does. `cargo build --workspace --bins` builds it.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -22,6 +22,17 @@ pub struct Ran {
     pub stderr: String,
 }
 
+/// A `jam` that is killed with this.
+pub struct Running(Child);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        // It may have ended by itself.
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
 impl Jam {
     /// Knows the addresses of these nodes.
     pub fn at(cluster: &Cluster, nodes: &[usize]) -> Self {
@@ -35,9 +46,20 @@ impl Jam {
     }
 
     pub fn run(&self, words: &[&str]) -> Ran {
+        Ran::of(&mut self.command(words))
+    }
+
+    /// Leaves it running.
+    pub fn spawn(&self, words: &[&str]) -> Running {
+        let mut jam = self.command(words);
+        Running(jam.stdin(Stdio::null()).stdout(Stdio::null()).spawn().expect("it runs"))
+    }
+
+    fn command(&self, words: &[&str]) -> Command {
         let mut jam = Command::new(Path::new(env!("CARGO_BIN_EXE_jamd")).with_file_name("jam"));
         jam.env_clear().env("HOME", self.home.path()).current_dir(self.home.path());
-        Ran::of(jam.args(["--servers", &self.servers, "--deadline", "30"]).args(words))
+        jam.args(["--servers", &self.servers, "--deadline", "30"]).args(words);
+        jam
     }
 
     /// With `--json`: the lines that it prints.
