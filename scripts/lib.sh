@@ -63,7 +63,7 @@ need_rust() {
 }
 
 # build [PACKAGE...]: jam and jamd, and the binaries of these packages, into target/debug. Without what only tests need, and
-# without the songs' store in S3 and vector instructions: that is a third of the work.
+# without S3, traces and vector instructions: that is a third of the work.
 build() {
     local packages=(-p jam-client -p jam-cluster) package
     for package in "$@"; do packages+=(-p "$package"); done

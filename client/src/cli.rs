@@ -110,6 +110,9 @@ pub struct Options {
     /// Append a log to this file, to find out what is wrong
     #[arg(long, global = true, value_name = "FILE")]
     pub log_file: Option<PathBuf>,
+    /// Send traces of commands to this OpenTelemetry collector, by OTLP over HTTP
+    #[arg(long, global = true, value_name = "URL")]
+    pub otlp_endpoint: Option<String>,
     /// The folder for logins, sessions and known rooms [default: $XDG_STATE_HOME/jam or ~/.local/state/jam]
     #[arg(long, global = true, value_name = "DIR")]
     pub state_dir: Option<PathBuf>,

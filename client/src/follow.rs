@@ -24,6 +24,7 @@ use jam_proto::ids::RoomCode;
 use jam_proto::room::Room;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::watch_message::Kind;
+use jam_trace::{Began, Step, Trace};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use crate::clock::Commits;
@@ -238,7 +239,7 @@ impl Follower {
         match message.kind {
             Some(Kind::Snapshot(snapshot)) => self.replace(&snapshot),
             Some(Kind::Events(events)) => {
-                self.fold(&events.events)?;
+                self.fold(&events.events, watch.node)?;
                 watch.freshness.reach(events.index);
                 Ok(())
             }
@@ -269,8 +270,8 @@ impl Follower {
         Ok(())
     }
 
-    /// All the events of one log entry become visible together.
-    fn fold(&mut self, events: &[wire::Event]) -> Result<(), String> {
+    /// All the events of one log entry, which `node` sent, become visible together.
+    fn fold(&mut self, events: &[wire::Event], node: u64) -> Result<(), String> {
         let known = self.config.room.load_full();
         let mut room: Option<Room> = known.as_deref().cloned();
         let mut folded = Vec::with_capacity(events.len());
@@ -292,6 +293,10 @@ impl Follower {
             folded.push(event);
         }
         self.config.room.store(room.map(Arc::new));
+        if let (Some(began), Some(last)) = (Began::now(), folded.last()) {
+            let ahead = self.config.way.until(last.effective_at);
+            began.end(Trace::of_event(last), Step::Listen { node, ahead });
+        }
         folded.into_iter().for_each(|event| self.config.reporter.tell(News::Happened(event)));
         Ok(())
     }

@@ -94,6 +94,11 @@ pub fn run(commit: Option<&'static str>) -> ExitCode {
         Ok(log) => log,
         Err(failure) => return failed(output, &failure),
     };
+    let traces = |endpoint| jam_trace::start(endpoint, "jam", std::process::id().to_string());
+    let _traces = match cli.options.otlp_endpoint.as_deref().map(traces).transpose() {
+        Ok(traces) => traces,
+        Err(sentence) => return failed(output, &Failure::Usage(sentence)),
+    };
     let is_done = cli.verb.changes_something();
     let ended =
         match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {

@@ -26,8 +26,11 @@ use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, SessionId};
 use jam_proto::wire::v1 as wire;
+use jam_trace::{Began, Step, TRACED_KEY, Trace};
 use jam_world::{World, exists, make_lasting_folder};
 use saved::{Saved, Unfinished, unix_now};
+use tonic::Request;
+use tonic::metadata::MetadataValue;
 
 use crate::connection::ClusterConnection;
 use crate::error::Failure;
@@ -166,7 +169,7 @@ impl Session {
         command: wire::Command,
         mut maybe_applied: bool,
     ) -> Result<Settled, Failure> {
-        let what = describe(&command);
+        let (what, began) = (describe(&command), Began::now());
         for _ in 0..OPENED_MAX {
             let sent = self.send(cluster, what, number, &room, &command, &mut maybe_applied).await;
             let reply = match sent {
@@ -178,6 +181,7 @@ impl Session {
                 }
             };
             let Some(rejection) = reply.rejection.as_ref().map(Rejection::from_wire) else {
+                began.inspect(|began| began.end(Trace::of_reply(&reply), Step::Send(what)));
                 self.note_reply(step, &room, &reply)?;
                 return Ok(Settled { reply, room, earlier: false });
             };
@@ -214,13 +218,16 @@ impl Session {
         self.tell(Asked::Command(id, number));
         cluster
             .edit(what, maybe_applied, async |door, give| {
-                let request = wire::SubmitRequest {
+                let mut request = Request::new(wire::SubmitRequest {
                     session: id.to_wire(),
                     number,
                     room: room.as_str().to_owned(),
                     command: Some(command.clone()),
                     deadline_ms: give.as_millis() as u32,
-                };
+                });
+                if Began::now().is_some() {
+                    request.metadata_mut().insert(TRACED_KEY, MetadataValue::from_static("1"));
+                }
                 door.rooms().submit(request).await
             })
             .await

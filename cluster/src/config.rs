@@ -99,6 +99,9 @@ pub struct Args {
         default_value = "info,openraft=error,sled=warn,h2=warn,object_store=warn"
     )]
     pub log: String,
+    /// Send traces of commands to this OpenTelemetry collector, by OTLP over HTTP
+    #[arg(long, value_name = "URL")]
+    pub otlp_endpoint: Option<String>,
     /// How many threads serve requests; disk access and decoding have their own [default: half the cores, from 1 to 4]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub workers: Option<u16>,

@@ -20,6 +20,7 @@ use jam_proto::shard::Outcome;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::peer::v1::BarrierRequest;
 use jam_proto::wire::peer::v1::forward_client::ForwardClient;
+use jam_trace::{Began, Step, Trace};
 use queue::ForwardQueues;
 pub use replacing::Asked;
 use tokio::sync::watch;
@@ -134,10 +135,13 @@ impl Forwarder {
         if let Op::ReplaceNode(replace) = &op {
             self.check_replaceable(replace).await?;
         }
-        let began = Instant::now();
+        let (began, traced) = (Instant::now(), Began::now().map(|at| (at, About::op(&op).what)));
         let proposed = self.group.propose(op, deadline.saturating_duration_since(began)).await;
         if proposed.is_ok() {
             self.metrics.committed(began.elapsed());
+        }
+        if let (Some((began, what)), Ok(Outcome::Command(reply))) = (traced, &proposed) {
+            began.end(Trace::of_reply(&reply.to_wire()), Step::Commit(what));
         }
         Ok(proposed?)
     }

@@ -60,6 +60,9 @@ fn main() -> ExitCode {
 fn run(args: Args, log: &LogLines) -> Result<(), (u8, String)> {
     let failed = |error: anyhow::Error| (FAILURE, format!("{error:#}"));
     start_logging(log, args.log_format, &args.log).map_err(|error| (WRONG_USAGE, error))?;
+    let traces = |endpoint| jam_trace::start(endpoint, "jamd", args.id.to_string());
+    let traces = args.otlp_endpoint.as_deref().map(traces).transpose();
+    let _traces = traces.map_err(|error| (WRONG_USAGE, error))?;
     let world = args.connect_to.clone().apply_to(World::real());
     let (record, only_checks) = (args.record.clone(), args.file.check_config);
     let config = args.check().map_err(|error| match error {

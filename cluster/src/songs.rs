@@ -128,6 +128,7 @@ impl Applied {
 
     /// Tells the songs what is committed, from here on and until here.
     pub fn connect(&self, group: &Group, blobs: &Arc<Blobs>) {
+        self.hub.trace_as(group.status().id);
         // Called once, by the node. In this order, nothing is missed; what comes twice does no harm.
         let _ = self.songs.set((group.clone(), blobs.clone()));
         group.read(|shard| shard.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes)));

@@ -10,7 +10,7 @@
 mod lag;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -46,6 +46,7 @@ pub struct Batch {
     pub closes: bool,
     /// When this node applied it.
     applied: Instant,
+    traced: Option<lag::Traced>,
     /// As it is sent, encoded once for all who watch.
     pub message: Bytes,
 }
@@ -72,6 +73,8 @@ pub struct WatchHub {
     inner: Mutex<Inner>,
     applied: watch::Sender<u64>,
     lag: lag::Lag,
+    /// This node's id, once it has started.
+    node: OnceLock<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -182,7 +185,7 @@ impl WatchHub {
         if !events.is_empty() {
             let mut inner = self.lock();
             for (room, events) in events {
-                inner.publish(index, room, events);
+                inner.publish(index, room, events, self.trace(events));
             }
         }
         self.applied.send_replace(index);
@@ -203,7 +206,13 @@ impl WatchHub {
 }
 
 impl Inner {
-    fn publish(&mut self, index: u64, room: &RoomCode, events: &[Event]) {
+    fn publish(
+        &mut self,
+        index: u64,
+        room: &RoomCode,
+        events: &[Event],
+        traced: Option<lag::Traced>,
+    ) {
         let (Some(first), Some(last)) = (events.first(), events.last()) else { return };
         let (stamp, closes) = (last.stamp, last.kind == EventKind::Closed);
         let (after, last) = (first.revision.0 - 1, last.revision.0);
@@ -214,8 +223,15 @@ impl Inner {
         }
         let events = v1::Events { events: events.iter().map(Event::to_wire).collect(), index };
         let message = framed(&v1::WatchMessage { kind: Some(Kind::Events(events)) });
-        let batch =
-            Arc::new(Batch { after, last, stamp, closes, applied: Instant::now(), message });
+        let batch = Arc::new(Batch {
+            after,
+            last,
+            stamp,
+            closes,
+            applied: Instant::now(),
+            traced,
+            message,
+        });
         let feed = self.feeds.entry(room.clone()).or_insert_with(|| RoomFeed::at(batch.after));
         // The events of a closed room go with it, and another room may get its code one day.
         if closes || after == 0 {

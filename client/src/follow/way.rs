@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use jam_proto::time::SharedTime;
@@ -27,6 +28,12 @@ impl Way {
     /// How long it takes, ns, if that is known.
     pub fn ns(&self) -> Option<i64> {
         Some(self.ns.load(Ordering::Relaxed)).filter(|ns| *ns >= 0)
+    }
+
+    /// How long it is until an instant; 0 if that is over, or the time is not known.
+    pub(super) fn until(&self, due: SharedTime) -> Duration {
+        let now = self.view.load_full().map_or(due, |view| view.map.at(self.machine.raw_ns()));
+        Duration::from_nanos(due.since(now).as_nanos().max(0).unsigned_abs())
     }
 
     /// A mark came in that was sent at `sent`; at 0: the node does not say when.

@@ -44,7 +44,7 @@ impl Commands for CommandsService {
             let (rooms, who) = (rooms.clone(), who.clone());
             request::scope(id, async move {
                 let (request, _share) = request?;
-                Ok(answer(rooms.apply(&who, request).await))
+                Ok(answer(rooms.apply(&who, request, false).await))
             })
         });
         let ready = answers.buffered(IN_FLIGHT_MAX).ready_chunks(IN_FLIGHT_MAX);

@@ -18,6 +18,7 @@ use jam_proto::wire::v1::{
     ListRoomsReply, ListRoomsRequest, OpenSessionReply, OpenSessionRequest, StatusReply,
     StatusRequest, SubmitReply, SubmitRequest, WatchHello, WatchMessage, WatchRequest,
 };
+use jam_trace::{Began, Step, TRACED_KEY, Trace};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
@@ -113,7 +114,8 @@ impl Rooms for RoomsService {
         request: Request<SubmitRequest>,
     ) -> Result<Response<SubmitReply>, Status> {
         let who = Requester::of(request.extensions());
-        Ok(Response::new(self.apply(&who, request.into_inner()).await?))
+        let is_traced = request.metadata().contains_key(TRACED_KEY);
+        Ok(Response::new(self.apply(&who, request.into_inner(), is_traced).await?))
     }
 
     async fn list_rooms(
@@ -203,12 +205,14 @@ impl Rooms for RoomsService {
 }
 
 impl RoomsService {
-    /// Checks a command, and has the log judge it.
+    /// Checks a command, and has the log judge it. `is_traced`: its sender records a span of it.
     pub(crate) async fn apply(
         &self,
         who: &Requester,
         mut request: SubmitRequest,
+        is_traced: bool,
     ) -> Result<SubmitReply, ApiError> {
+        let began = Began::now();
         let timeout = deadline(request.deadline_ms);
         request.session = session_id(&request.session)?.to_wire();
         let mut command = RoomCommand::from_request(&request)?;
@@ -223,10 +227,14 @@ impl RoomsService {
         }
         let op = self.operation(who.actor(), &mut command)?;
         who.expect_send(&command, self.clock.now()).await?;
-        match self.forwarder.propose(op, timeout).await? {
-            Outcome::Command(reply) => Ok(reply.to_wire()),
-            other => Err(ApiError::strange(&other)),
+        let reply = match self.forwarder.propose(op, timeout).await? {
+            Outcome::Command(reply) => reply.to_wire(),
+            other => return Err(ApiError::strange(&other)),
+        };
+        if let Some(began) = began {
+            began.end(Trace::of_reply(&reply), Step::Submit { has_parent: is_traced });
         }
+        Ok(reply)
     }
 
     /// What the log is to hold of a command, if it may be proposed now.

@@ -1,5 +1,7 @@
-//! How long events wait at this node for those who watch.
+//! How long events wait at this node for those who watch: as a histogram, and in traces.
 
+use jam_proto::event::Event;
+use jam_trace::{Began, Step, Trace};
 use prometheus::{Histogram, HistogramOpts};
 use tokio::time::Instant;
 
@@ -17,7 +19,28 @@ impl Default for Lag {
     }
 }
 
+/// What the spans of a batch need.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Traced {
+    applied: Began,
+    trace: Trace,
+    node: u64,
+}
+
 impl WatchHub {
+    /// The node of this id has started. What it applied before was traced by an earlier process.
+    pub fn trace_as(&self, node: u64) {
+        self.node.get_or_init(|| node);
+    }
+
+    /// Records that the command with these events was applied, if this process has traces.
+    pub(super) fn trace(&self, events: &[Event]) -> Option<Traced> {
+        let (applied, node) = (Began::now()?, *self.node.get()?);
+        let trace = Trace::of_event(events.last()?)?;
+        applied.end(Some(trace), Step::Apply(node));
+        Some(Traced { applied, trace, node })
+    }
+
     /// Writes how long events have waited.
     pub fn tell(&self, page: &mut Page) {
         page.add(&self.lag.0);
@@ -25,10 +48,13 @@ impl WatchHub {
 }
 
 impl Subscription {
-    /// The watcher takes a batch. What it had missed before it came does not count.
+    /// The watcher takes a batch. What it had missed before it came is no lag.
     pub fn deliver(&self, batch: &Batch) {
         if batch.applied >= self.began {
             self.hub.lag.0.observe((Instant::now() - batch.applied).as_secs_f64());
+        }
+        if let Some(Traced { applied, trace, node }) = batch.traced {
+            applied.end(Some(trace), Step::Deliver(node));
         }
     }
 }

@@ -29,4 +29,6 @@ mod surviving;
 mod systemd;
 mod tls;
 mod tokens;
+#[cfg(feature = "otlp")]
+mod traces;
 mod upgrading;
