@@ -8,7 +8,6 @@ mod terminal;
 
 use std::ffi::OsStr;
 use std::fs::{self, File};
-use std::io;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -91,13 +90,8 @@ impl LocalCluster {
             None => World::real(),
         };
         let doors = if wires == Wires::OnePort { count } else { 2 * count };
-        // Held until all are known, so that no two get the same.
-        let held: Vec<TcpListener> =
-            (0..doors).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<io::Result<_>>()?;
-        let ports = held.iter().map(|held| Ok(held.local_addr()?.port()));
-        let mut ports = ports.collect::<io::Result<Vec<u16>>>()?;
+        let mut ports = free_ports(doors)?;
         let peer_ports = ports.split_off(count);
-        drop(held);
         let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
         let nodes = (0..count).map(|_| None).collect();
         let dir = dir.to_owned();
@@ -297,6 +291,14 @@ impl Drop for LocalCluster {
             let _ = child.wait();
         }
     }
+}
+
+/// Ports that were free a moment ago.
+pub(crate) fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
+    // Held until all are known, so that no two get the same.
+    let held: Vec<TcpListener> =
+        (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<_, _>>()?;
+    Ok(held.iter().map(|held| Ok(held.local_addr()?.port())).collect::<std::io::Result<_>>()?)
 }
 
 /// Looks again and again until there is something to see, or [`TIMEOUT`] is over.

@@ -1,13 +1,11 @@
 //! What happened in a run, as it is written down: by the simulation and by the runner of real clusters alike.
 //!
-//! A history is a list of records in the order in which things happened, one JSON object a line on
-//! disk. Whoever records keeps to this:
+//! A history is a list of records in the order in which things happened, one JSON object a line on disk. Whoever records keeps to this:
 //!
 //! - A client's request is recorded before it is sent, its answer after it came. Nothing that changes a
 //!   room or opens a session goes unrecorded.
 //! - Session ids, room codes and commands stand as the log holds them.
-//! - What a node applies is recorded from its first entry (or snapshot) on. It may be added at the
-//!   end, from the nodes' logs; then it is only less telling.
+//! - What a node applies is recorded from its first entry (or snapshot) on. It may be added at the end, from the nodes' logs; then it is only less telling.
 //! - Times are true time, which no node's own clock has a part in.
 
 mod attempt;
@@ -17,6 +15,7 @@ mod hex;
 mod login;
 mod page_room;
 mod read;
+mod restore;
 mod show;
 mod words;
 
@@ -29,6 +28,7 @@ pub use heard::{ListenerSample, Sound, Stretch};
 pub use login::LoginStep;
 pub use page_room::{PageEntry, PageRoom, PageSpan};
 pub use read::{HistoryError, Reader};
+pub use restore::{Restore, Restored, RestoredRoom};
 pub(crate) use show::reply_text;
 pub(crate) use words::{Voting, command_name};
 
@@ -189,6 +189,8 @@ pub enum What {
         /// Its last words, if it ended by itself; `None`: it still ran when all was over.
         said: Option<String>,
     },
+    /// A backup was restored into a new cluster.
+    Restore(Box<Restore>),
     /// Something happened to the login of this number.
     Login(u64, LoginStep),
     /// Somebody tried something in a room with rules.

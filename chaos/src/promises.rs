@@ -18,6 +18,7 @@
 //! | nodes come back | [`mod@standing`] |
 //! | every place votes again | [`mod@voting`] |
 //! | songs that are kept can be fetched | [`mod@songs`] |
+//! | a restored cluster has what was acknowledged before its backup | [`mod@backups`] |
 //! | who runs as a node without a right to ends by itself | [`mod@impostors`] |
 //! | a batch of runs reached what it is for | [`mod@sometimes`] |
 //!
@@ -27,6 +28,7 @@
 pub mod acknowledged;
 pub mod agreement;
 pub mod all;
+pub mod backups;
 pub mod freshness;
 pub mod hearing;
 pub mod impostors;

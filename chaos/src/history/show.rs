@@ -124,6 +124,7 @@ impl fmt::Display for What {
             Self::Panicked { process, said } => write!(out, "{process} panicked: {said}"),
             Self::Impostor { what, said: Some(said) } => write!(out, "{what} ended: {said}"),
             Self::Impostor { what, said: None } => write!(out, "{what} still runs"),
+            Self::Restore(restore) => write!(out, "{restore}"),
             Self::Tried(attempt) => write!(out, "{attempt}"),
             Self::Login(number, step) => write!(out, "login {number}: {step:?}"),
             Self::Damaged { place, what } => write!(out, "disk of n{place} damaged: {what}"),

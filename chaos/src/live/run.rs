@@ -152,6 +152,9 @@ async fn finish(
     witness: StallDetector,
 ) -> anyhow::Result<Ran> {
     stage.director.impostors.end(&recorder)?;
+    if let Some(ended) = stage.backups.join_next().await {
+        ended?.context("backups can't be taken")?;
+    }
     let tracks: BTreeSet<Vec<u8>> = recorder.look(kept);
     let ids = node_ids(&stage);
     let world = stage.director.mesh.past_links();

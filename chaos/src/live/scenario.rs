@@ -10,6 +10,7 @@ use super::fault::FaultKind;
 
 /// Those that come with the program.
 const OWN: &[(&str, &str)] = &[
+    ("backups", include_str!("../../scenarios/backups.toml")),
     ("certificates", include_str!("../../scenarios/certificates.toml")),
     ("ci", include_str!("../../scenarios/ci.toml")),
     ("clients", include_str!("../../scenarios/clients.toml")),
@@ -118,11 +119,13 @@ pub struct Load {
     pub gallery: u64,
     /// Those are guests, and somebody logs in and out all the time.
     pub people: bool,
+    /// Somebody takes backups all the time, and restores each into a new cluster.
+    pub backups: bool,
 }
 
 impl Default for Load {
     fn default() -> Self {
-        Self { clients: 4, watchers: 4, listeners: 2, gallery: 2, people: false }
+        Self { clients: 4, watchers: 4, listeners: 2, gallery: 2, people: false, backups: false }
     }
 }
 
@@ -258,6 +261,10 @@ impl Scenario {
         ensure!(self.every_ms >= 100, "every_ms must be 100 or more");
         let Cluster { tls, peer_door, .. } = self.cluster;
         ensure!(!tls || peer_door, "[cluster] tls needs peer_door = true");
+        ensure!(
+            !self.load.backups || !(tls || self.load.people),
+            "[load] backups works with neither people nor tls"
+        );
         for entry in &self.faults {
             let what = &entry.what;
             let needs_tls = matches!(what, FaultKind::Certificate { .. });

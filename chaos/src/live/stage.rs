@@ -1,7 +1,6 @@
 //! Who takes part in a run: nodes, clients, watchers, hosts, those who listen.
 
 use std::collections::BTreeMap;
-use std::net::TcpListener;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -13,6 +12,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::attackers::{Aim, Attackers};
+use super::backups::Backups;
 use super::director::Director;
 use super::impostor::Impostors;
 use super::listener_process::ListenerProcess;
@@ -23,7 +23,7 @@ use super::scenario::Load;
 use super::schedule::Schedule;
 use super::status_poller::{ClusterStatus, look_out};
 use crate::alignment;
-use crate::cluster::{binaries, monotonic_ns};
+use crate::cluster::{binaries, free_ports, monotonic_ns};
 use crate::coded_noise::{position_coded, wav};
 use crate::coded_pcm;
 use crate::history_recorder::{HistoryRecorder, TrueTime};
@@ -80,6 +80,8 @@ pub struct Stage {
     pub songs: Vec<alignment::Song>,
     /// Clients and all others within this process.
     pub crowd: JoinSet<()>,
+    /// Whoever takes backups. It ends by itself.
+    pub backups: JoinSet<anyhow::Result<()>>,
     /// All who listen in processes of their own join this.
     pub context: WorkloadContext,
 }
@@ -115,6 +117,12 @@ pub async fn populate(
             crowd.spawn(guest.listen(world.clone()));
         }
     }
+    let mut backups = JoinSet::new();
+    if load.backups {
+        let detours = mesh.connect(&Dialler::Client("backups".to_owned())).await?;
+        let (context, dir, bin) = (context.clone(), dir.join("backups"), bin.clone());
+        backups.spawn(Backups { context, detours, dir, bin, journal: journal.clone() }.run());
+    }
     let room = context.rooms.last().context("there is a room")?.as_str().to_owned();
     let listener_processes =
         invite_listeners(schedule, &room, (dir, &bin), tls.as_ref(), &mut mesh, journal).await?;
@@ -142,7 +150,7 @@ pub async fn populate(
         restarts: BTreeMap::new(),
     };
     let songs = files.iter().map(|file| alignment::read_song(file)).collect::<Result<_, _>>()?;
-    Ok(Stage { director, songs, crowd, context })
+    Ok(Stage { director, songs, crowd, backups, context })
 }
 
 /// The links between all nodes that there will be.
@@ -254,13 +262,6 @@ fn on_a_thread<F: Future<Output = ()>>(
     let thread = std::thread::Builder::new().name(name.to_owned());
     thread.spawn(move || runtime.block_on(async { begin().await })).map(drop)?;
     Ok(())
-}
-
-fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
-    // Held until all are known, so that no two get the same.
-    let held: Vec<TcpListener> =
-        (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<_, _>>()?;
-    Ok(held.iter().map(|held| Ok(held.local_addr()?.port())).collect::<std::io::Result<_>>()?)
 }
 
 fn node_flags(schedule: &Schedule, place: u64, mesh: &ProxyMesh, detours: String) -> Vec<String> {

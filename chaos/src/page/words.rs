@@ -24,6 +24,10 @@ pub(super) fn promise(name: &str) -> (String, &'static str) {
             "Songs are kept",
             "Every song that was acknowledged can be fetched whole from every node in the end.",
         ),
+        "backups" => (
+            "Backups restore",
+            "A cluster that is restored from a backup has the rooms of one place in the log, and all that was acknowledged before it.",
+        ),
         "sometimes" => (
             "The run reached what it is for",
             "A run that never met what its scenario is about proves nothing.",
@@ -75,6 +79,7 @@ pub(super) fn judged(name: &str) -> &'static str {
         "progress" => "waits and comparisons judged",
         "voting" => "end of a run judged",
         "songs" => "fetched songs judged",
+        "backups" => "restored clusters judged",
         "logins" => "steps of logins judged",
         "impostors" => "impostors judged",
         "sometimes" => "things reached",

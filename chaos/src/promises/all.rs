@@ -8,8 +8,8 @@ use super::replay::Replay;
 use super::sometimes::Counters;
 use super::verdict::Verdict;
 use super::{
-    acknowledged, agreement, freshness, hearing, impostors, linearizable, logins, order, progress,
-    rules, shared_time, songs, standing, streams, voting,
+    acknowledged, agreement, backups, freshness, hearing, impostors, linearizable, logins, order,
+    progress, rules, shared_time, songs, standing, streams, voting,
 };
 use crate::history::History;
 
@@ -80,6 +80,9 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     }
     if songs::is_told(history) {
         promises.push(Judgement { promise: "songs", verdict: songs::judge(history) });
+    }
+    if backups::is_told(history) {
+        promises.push(Judgement { promise: "backups", verdict: backups::judge(history, &replay) });
     }
     if logins::is_told(history) {
         promises.push(Judgement { promise: "logins", verdict: logins::judge(history) });

@@ -47,6 +47,10 @@ pub const READ_IN_GRACE: &str = "expired token read without a quorum";
 pub const KEPT_OUT: &str = "kicked person kept out";
 /// A vote was taken.
 pub const VOTED: &str = "vote taken";
+/// A backup founded a new cluster.
+pub const BACKUP_RESTORED: &str = "backup restored";
+/// A backup was refused, or broke off.
+pub const BACKUP_FAILED: &str = "backup failed";
 /// A web page was sent its room.
 pub const PAGE_SERVED: &str = "page sent its room";
 
