@@ -11,6 +11,7 @@ mod listeners;
 mod prepare;
 mod segment;
 mod stream;
+mod writers;
 
 use std::path::Path;
 
@@ -39,6 +40,11 @@ pub enum Bench {
         after_help = "Example:\n  jam-chaos bench stream --server 127.0.0.1:7701 --room 2345-6789-ABCD --prefix a-load-generator- --writers 64"
     )]
     Stream(stream::Stream),
+    /// Write as jam does until standard input ends, and print as JSON what was refused and how long the longest pause was
+    #[command(
+        after_help = "Example:\n  sleep 10 | jam-chaos bench writers --servers 127.0.0.1:7701"
+    )]
+    Writers(writers::Writers),
     /// Print which of the given nodes leads, counted from 0
     #[command(after_help = "Example:\n  jam-chaos bench leader 127.0.0.1:7701 127.0.0.1:7702")]
     Leader(leader::Leader),
@@ -65,6 +71,7 @@ impl Bench {
             Self::Segment(segment) => segment.run(),
             Self::Prepare(prepare) => block_on(prepare.run()),
             Self::Stream(stream) => block_on(stream.run()),
+            Self::Writers(writers) => block_on(writers.run()),
             Self::Leader(leader) => {
                 println!("{}", block_on(leader.find())?);
                 Ok(())
