@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-fn holds(name: &str) {
+/// Answers what the run printed.
+fn holds(name: &str) -> String {
     let plan = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("plans").join(name);
     let keep = tempfile::tempdir().expect("a temporary folder");
     let ran = Command::new(env!("CARGO_BIN_EXE_jam-chaos"))
@@ -15,10 +16,19 @@ fn holds(name: &str) {
         .expect("it runs");
     let said = String::from_utf8_lossy(&ran.stdout);
     assert!(ran.status.success(), "{said}\n{}", String::from_utf8_lossy(&ran.stderr));
+    said.into_owned()
 }
 
 /// A node loses its disk, and its successor loses its own before it votes.
 #[test]
 fn lost_replacement() {
     holds("lost-replacement.json");
+}
+
+/// Each disk fills up, each fails, and then all are full at once. No node is killed, and none ends.
+#[test]
+fn disks_come_back() {
+    let said = holds("disks-come-back.json");
+    assert!(said.contains("a stalled log went on without a restart"), "{said}");
+    assert!(!said.contains("a node stopped by itself"), "{said}");
 }

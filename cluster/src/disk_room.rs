@@ -1,7 +1,7 @@
 //! Room on the disk, which songs, their segments and snapshots promise to each other and leave to the log.
 //!
 //! What is on its way counts from when it begins, so that many at once never count on the same room. Below the floor songs write
-//! nothing: without room for the log the node stops, and could not start again.
+//! nothing: without room for the log the node takes no edits.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use jam_world::{Disk, World};
 /// Bytes of the disk that songs leave to the log.
 pub const FLOOR_BYTES: u64 = 128 << 20;
 /// With less than this a node may not come up.
-const START_BYTES: u64 = 16 << 20;
+pub(crate) const START_BYTES: u64 = 16 << 20;
 
 /// Why there is no room for something.
 #[derive(Debug, thiserror::Error)]
@@ -126,16 +126,13 @@ pub fn make_room_to_start(world: &World, data: &Path) -> io::Result<()> {
             break;
         }
     }
-    let free = disk.free_bytes(data)?;
     if removed > 0 {
+        let free = disk.free_bytes(data)?;
         tracing::warn!(
             removed,
             free,
             "the disk was full: removed uploads that had not ended, and songs' segments"
         );
-    }
-    if free < START_BYTES {
-        tracing::error!(free, "{}", advice(data));
     }
     Ok(())
 }
@@ -150,7 +147,7 @@ fn advice(data: &Path) -> String {
     let needed = FLOOR_BYTES >> 20;
     let data = data.display();
     format!(
-        "the disk that holds {data} is full: free {needed} MiB there, of files that are not Jam's, or move the folder to a larger disk, and start this node again"
+        "the disk that holds {data} is full: free {needed} MiB there, of files that are not Jam's, or move the data folder to a larger disk"
     )
 }
 

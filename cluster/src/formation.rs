@@ -27,12 +27,14 @@ use jam_proto::wire::peer::v1::{HelloReply, HelloRequest, Stage as WireStage};
 use jam_world::World;
 use tonic::Status;
 
+use crate::disk_wait::DiskWait;
 use crate::identity::{Folder, FolderError, Id, Identity, Stage, Step};
 pub use crate::raft::config::GroupConfig;
 use crate::raft::handle::Handle;
 use crate::raft::incoming_snapshot::IncomingSnapshots;
 use crate::raft::link::{MESSAGE_BYTES_MAX, RaftChannels, Traffic};
 use crate::raft::observer::ApplyObserver;
+use crate::raft::reopen::rewrite;
 use crate::raft::store::{Store, StoreError};
 use crate::raft::unfinished::finish_changes;
 use crate::shard::{Group, Stamper, raise_when_allowed};
@@ -113,6 +115,8 @@ pub struct Local {
     unique: Arc<Unique>,
     /// The folder holds a backup to found the cluster with.
     has_seed: bool,
+    /// Whether the start waits for the disk.
+    pub(crate) disk_wait: DiskWait,
 }
 
 impl Local {
@@ -125,7 +129,8 @@ impl Local {
         let has_seed = restore::has_seed(world, &config)?;
         let folder = Arc::new(Folder::open(world, &config.data, config.place)?);
         let (running, unique) = (Arc::default(), Arc::new(Unique::begin()));
-        Ok(Self { world: world.clone(), config, folder, links, running, unique, has_seed })
+        let (world, disk_wait) = (world.clone(), DiskWait::default());
+        Ok(Self { world, config, folder, links, running, unique, has_seed, disk_wait })
     }
 
     /// Whether this node founds the cluster, if there is none yet.
@@ -173,6 +178,7 @@ impl Local {
             }
         }
         tokio::spawn(Self::log_contradictions(self.config.clone(), group.clone()));
+        tokio::spawn(group.clone().stand_aside_while_stalled());
         tokio::spawn(raise_when_allowed(group.clone()));
         tokio::spawn(finish_changes(Arc::downgrade(&handle)));
         tokio::spawn(asker.keep_asking(Arc::downgrade(&handle)));
@@ -197,8 +203,16 @@ impl Local {
         observer: Arc<dyn ApplyObserver>,
     ) -> Result<(Arc<Handle>, bool), StartError> {
         let GroupConfig { timing, levels, .. } = self.config;
-        let raft = self.folder.raft_path();
-        let store = Store::open(&self.world, &raft, own.place, timing.journal_bytes).await?;
+        let (world, raft) = (&self.world, &self.folder.raft_path());
+        let open = |has_failed| async move {
+            if has_failed {
+                rewrite(world, raft).await?;
+            }
+            let incoming = self.incoming_snapshots().await?;
+            let store = Store::open(world, raft, own.place, timing.journal_bytes).await?;
+            Ok::<_, StoreError>((store, incoming))
+        };
+        let (store, incoming) = self.disk_wait.persevere(world, &self.config.data, open).await?;
         if let Some(state) = seed {
             self.found_from(state, own, &store).await?;
         }
@@ -208,7 +222,7 @@ impl Local {
             return Err(StoreError::Untrusted { place: own.place, why }.into());
         }
         observer.joined(own.node.unwrap_or(own.place));
-        let (links, incoming) = (self.links.clone(), self.incoming_snapshots().await?);
+        let links = self.links.clone();
         let started =
             Handle::start(own.clone(), store.clone(), links, timing, levels, observer, incoming)
                 .await;
@@ -296,7 +310,8 @@ impl Local {
         let into = move |own: &Identity| {
             (own.stage == Stage::Empty).then_some(Step::Into { stage, cluster, node })
         };
-        self.folder.take_step(into).await.map(drop)
+        let step = |_| self.folder.take_step(into);
+        self.disk_wait.persevere(&self.world, &self.config.data, step).await.map(drop)
     }
 
     /// What each peer says of itself, or why nothing is known of it.

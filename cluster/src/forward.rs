@@ -33,7 +33,7 @@ use crate::fair::Sender;
 use crate::links::{NodeChannels, judge};
 use crate::metrics::Metrics;
 use crate::request;
-use crate::shard::{Group, GroupStatus};
+use crate::shard::{Group, GroupStatus, ProposeError};
 
 /// As long as a client may ask for; a node that passes its request on asks for no more.
 pub(crate) const TIMEOUT_MAX: Duration = Duration::from_secs(30);
@@ -163,7 +163,7 @@ impl Forwarder {
             })
             .await?;
         while self.group.status().applied < goal {
-            if Instant::now() >= deadline {
+            if Instant::now() >= deadline || self.group.stall().is_some() {
                 let behind = "this node has not caught up with the leader; try another node";
                 return Err(ApiError::Unavailable(behind.to_owned()));
             }
@@ -272,6 +272,10 @@ impl Forwarder {
     }
 
     fn leader(&self, status: &GroupStatus) -> Result<Leader, ApiError> {
+        // Such a node hears of no election, so whom it knows as the leader gets old.
+        if let Some(stall) = self.group.stall().filter(|_| !self.group.contact().is_live()) {
+            return Err(ProposeError::Stalled(stall).into());
+        }
         let leader = status.leader.ok_or(ApiError::NoQuorum)?;
         if leader == status.id {
             return Ok(Leader::Here);

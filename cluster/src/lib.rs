@@ -46,6 +46,7 @@ mod charge;
 pub mod config;
 mod credential;
 pub mod disk_room;
+mod disk_wait;
 mod doors;
 mod ends;
 mod evictions;

@@ -3,6 +3,7 @@
 //! It opens the data folder and its clock, serves its peers (that is how a cluster forms), joins
 //! or founds the cluster, and then serves everybody.
 
+mod folder;
 mod services;
 mod stamps;
 
@@ -94,11 +95,11 @@ async fn run_until(
     let certificates = Arc::new(Certificates::open(&world, &config)?);
     // All connections of a node go to other nodes.
     let world = certificates.apply_to(world);
-    disk_room::make_room_to_start(&world, &config.data)
-        .with_context(|| format!("can't look for room in {}", config.data.display()))?;
-    let local = Arc::new(Local::open(&world, group_config(&config, credential.clone()))?);
-    let clock_saver =
-        ClockSaver::open(&world, &config.data).context("can't read the saved clock")?;
+    let (local, clock_saver) = tokio::select! {
+        biased;
+        opened = folder::open(&world, group_config(&config, credential.clone())) => opened?,
+        () = &mut stop => return Ok(()),
+    };
     let (stopping, stops) = watch::channel(false);
     let served = Served::default();
     let lines = Arc::<Lines>::default();

@@ -81,6 +81,7 @@ impl Reporter {
                 .filter(|bound| has_time && *bound < i64::MAX),
             certificate_expires_secs: self.certificates.first_end_secs(),
             round_trip_ns: None,
+            stall: self.group.stall(),
         }
     }
 

@@ -1,6 +1,7 @@
 //! Which requests a node serves when: those of its peers at once, since that is how a cluster forms, and all others
 //! once it belongs to one.
 
+use std::future::ready;
 use std::sync::{Arc, OnceLock};
 
 use axum::Router;
@@ -31,7 +32,9 @@ pub struct Served {
 /// All that a node serves, behind who may come in.
 pub fn routes(local: &Local, served: &Served, admission: Admission) -> Router {
     let raft = Routes::new(local.peer_service()).into_axum_router();
-    let waiting = Router::new().fallback(async |request: Request| not_yet(&request));
+    let disk = local.disk_wait.clone();
+    let waiting =
+        Router::new().fallback(move |request: Request| ready(not_yet(&request, disk.is_waiting())));
     let main = served.main.clone();
     admission.knowing(served.people.clone()).guard(move |request| {
         let is_raft = request.uri().path().starts_with(RAFT_PATHS);
@@ -40,8 +43,13 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Router {
     })
 }
 
-fn not_yet(request: &Request) -> Response {
-    let sentence = "this node waits for its peers to form a cluster; start the other nodes";
+fn not_yet(request: &Request, waits_for_disk: bool) -> Response {
+    let sentence = match waits_for_disk {
+        true => {
+            "this node can't open its log, since its disk is full or fails; it starts once the disk works"
+        }
+        false => "this node waits for its peers to form a cluster; start the other nodes",
+    };
     if has_grpc_content(request.headers()) {
         return Status::from(ApiError::Unavailable(sentence.to_owned())).into_http();
     }

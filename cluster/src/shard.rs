@@ -5,6 +5,7 @@ mod inspect;
 mod propose;
 mod raise;
 mod reads;
+mod stall;
 mod transfer;
 mod whole_log;
 
@@ -36,7 +37,7 @@ use crate::identity::{Folder, Id, Stage};
 use crate::raft::contact::{self, Contact};
 use crate::raft::handle::Handle;
 use crate::raft::link;
-use crate::raft::members::{follow_status, status};
+use crate::raft::members::follow_status;
 pub use crate::raft::status::{GroupStatus, Member};
 use crate::raft::types::Types;
 
@@ -75,6 +76,9 @@ pub enum ProposeError {
     /// The node is stopping or its disk failed. Never applied.
     #[error("this node is stopping: {0}")]
     Stopped(String),
+    /// This node waits for its disk. Never applied.
+    #[error("the node can't write its log: {0}; an operator has to free or mend its disk")]
+    Stalled(String),
     /// It is above the limit of one operation. Never applied.
     #[error("an operation of {bytes} bytes is above the limit of {OPERATION_BYTES_MAX} bytes")]
     TooLarge {
@@ -92,7 +96,9 @@ impl From<ProposeError> for ApiError {
             ProposeError::NotLeader { .. } => Self::NotLeader,
             ProposeError::NoQuorum => Self::NoQuorum,
             ProposeError::TooFewCopies(few) => Self::TooFewCopies(few.to_string()),
-            ProposeError::Stopped(_) => Self::Unavailable(error.to_string()),
+            ProposeError::Stopped(_) | ProposeError::Stalled(_) => {
+                Self::Unavailable(error.to_string())
+            }
             ProposeError::Unknown => Self::Unknown,
             ProposeError::TooLarge { .. } => Self::Limit(error.to_string()),
         }
@@ -117,7 +123,7 @@ struct Inner {
 impl Group {
     /// A group whose Raft runs.
     pub(crate) fn new(handle: Arc<Handle>, folder: Arc<Folder>, stamper: Arc<dyn Stamper>) -> Self {
-        let first = status(&handle.raft.metrics().borrow_watched(), handle.timing.lease());
+        let first = handle.status(&handle.raft.metrics().borrow_watched());
         let (changes, statuses) = watch::channel(first);
         tokio::spawn(follow_status(handle.clone(), folder.clone(), changes));
         tokio::spawn(handle.clone().beat());
@@ -165,7 +171,7 @@ impl Group {
     /// Where the group stands now.
     pub fn status(&self) -> GroupStatus {
         let handle = &self.inner.handle;
-        status(&handle.raft.metrics().borrow_watched(), handle.timing.lease())
+        handle.status(&handle.raft.metrics().borrow_watched())
     }
 
     /// Whether this node hears a live leader: as a follower from that leader, as the leader from a majority.
@@ -240,10 +246,10 @@ impl Group {
         self.inner.handle.finish_removals().await
     }
 
-    /// Returns when Raft has stopped by itself, with the reason as a sentence: its disk failed, the log was written by a
+    /// Returns when Raft has stopped by itself, with the reason as a sentence: its disk has lost data, the log was written by a
     /// newer build, this node must not go on, or a bug.
     pub async fn failed(&self) -> String {
-        let mut fault = self.inner.handle.store.fault();
+        let mut fault = self.inner.handle.store.health();
         loop {
             fault.mark_unchanged();
             if let Some(reason) = self.failure() {
@@ -264,7 +270,7 @@ impl Group {
             return Some(reason.to_owned());
         }
         let untrusted = |reason| format!("this node can't be trusted any more: {reason}");
-        if let Some(fault) = self.inner.handle.store.fault().borrow().clone() {
+        if let Some(fault) = self.inner.handle.store.failure() {
             return Some(untrusted(fault));
         }
         let running = self.inner.handle.raft.metrics().borrow_watched().running_state.clone();
@@ -283,6 +289,7 @@ impl Group {
             return;
         }
         self.hand_over().await;
+        self.inner.handle.store.stop_waiting();
         if let Err(error) = self.inner.handle.raft.shutdown().await {
             tracing::error!(%error, "Raft ended in a panic");
         }

@@ -89,6 +89,16 @@ tests:
             exp_annotations: { summary: "The disk of a is nearly full, or will be within a day. Free some space." }
   - interval: 1m
     input_series:
+      - { series: 'jam_disk_stalled{job="jam",instance="a"}', values: 0x5 1x5 }
+    alert_rule_test:
+      - { alertname: JamDiskStalled, eval_time: 5m }
+      - alertname: JamDiskStalled
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { job: jam, instance: a, severity: critical }
+            exp_annotations: { summary: "a can't write its log. Free some space, or read the kernel's log." }
+  - interval: 1m
+    input_series:
       - { series: 'jam_songs_missing{job="jam",instance="a"}', values: 1x10 0 1x20 }
     alert_rule_test:
       - { alertname: JamSongsUnderreplicated, eval_time: 20m }

@@ -51,6 +51,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full, or will be within a day. Free some space."
+      - alert: JamDiskStalled
+        expr: jam_disk_stalled == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} can't write its log. Free some space, or read the kernel's log."
       - alert: JamSongsUnderreplicated
         expr: jam_songs_missing > 0
         for: 15m

@@ -255,8 +255,8 @@ impl Director {
                     if is_ours && let Some((tracer, _)) = managed.tracer.take() {
                         tracer.detach()?;
                     }
-                    // A disk that failed is believed again by a new process only.
-                    if matches!(fault.what, FaultKind::DiskError { .. }) {
+                    // A file system that was shut down is mounted again only once no process uses it.
+                    if matches!(fault.what, FaultKind::DiskError { .. }) && managed.is_dark {
                         managed.kill(Stop::Crash)?;
                     }
                 }

@@ -31,6 +31,8 @@ pub const PLAYED_ON: &str = "played on through a leader change";
 pub const LEFT_OUTDATED_NODE: &str = "listener left an outdated node";
 /// A node that lost its disk was replaced.
 pub const NODE_REPLACED: &str = "node replaced after losing its disk";
+/// The log of a node stalled for its disk, and the same process went on with it.
+pub const LOG_RESUMED: &str = "a stalled log went on without a restart";
 /// A song's file was damaged on one node, and every node served the song whole in the end.
 pub const SONG_REPAIRED: &str = "song repaired";
 /// The files of a node's certificate were replaced by wrong ones, and it went on with those before.

@@ -1,5 +1,6 @@
 //! Nodes come back: no crash and no power cut costs a node its disk, none panics, and when nothing is broken any more each
-//! one runs. A node whose files were damaged may give its disk up, which is then replaced.
+//! one runs. A node whose files were damaged may give its disk up, which is then replaced. A node outlasts a disk that is full
+//! or fails under its log.
 
 use std::collections::BTreeMap;
 
@@ -35,6 +36,11 @@ pub fn judge(history: &History) -> Verdict {
                 {
                     found.broken(format!("node {node} gave its disk up: {why}"), [place]);
                 }
+                if let Stop::Failed { why } = how
+                    && is_for_a_disk_that_may_work_again(why)
+                {
+                    found.broken(format!("node {node} did not wait for its disk: {why}"), [place]);
+                }
                 if let Some(stopped) = down.get_mut(node) {
                     *stopped = Some(place);
                 }
@@ -54,7 +60,16 @@ pub fn judge(history: &History) -> Verdict {
     found.verdict("no node was started")
 }
 
-/// sled panics where its disk fails. To whoever waits for it that is an error like any other, and the node stops.
+/// A node may still end where it can't read its songs' folders at its start.
+fn is_for_a_disk_that_may_work_again(why: &str) -> bool {
+    // Of a real node, the lines that it logged before its last one are in it too.
+    let reason = why.rsplit("jamd: ").next().unwrap_or(why);
+    let is_of_the_log =
+        reason.contains("Raft store") || reason.contains("can't be trusted any more");
+    reason.contains("No space left") || is_of_the_log && reason.contains("Input/output error")
+}
+
+/// sled panics where its disk fails. To whoever waits for it that is an error like any other.
 fn is_of_a_disk(said: &str) -> bool {
     said.contains("/sled-") && said.contains("Input/output error")
 }
@@ -75,6 +90,15 @@ mod tests {
         let verdict = judge(&story.history);
         verdict.assert_broken("node 2 gave its disk up");
         verdict.assert_broken("node 2 is down in the end");
+    }
+
+    #[test]
+    fn a_node_that_ends_for_a_full_disk_is_found() {
+        let mut story = Story::begin();
+        let why = "writing the Raft store failed: No space left on device".to_owned();
+        let life = story.life(2);
+        story.note(What::Stopped { node: 2, life, how: Stop::Failed { why } });
+        judge(&story.history).assert_broken("node 2 did not wait for its disk");
     }
 
     #[test]

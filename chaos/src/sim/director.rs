@@ -190,11 +190,7 @@ impl Director {
                 self.fuses.remove(node);
                 self.sim_nodes[node].machine().disk().heal();
             }
-            FaultKind::DiskError { node, .. } => {
-                // A disk that failed is believed again by a new process only.
-                self.sim_nodes[node].machine().disk().heal();
-                self.kill(sim_hosts, number, *node);
-            }
+            FaultKind::DiskError { node, .. } => self.sim_nodes[node].machine().disk().heal(),
             FaultKind::Full { node, .. } => {
                 let reasons = self.full.entry(*node).or_default();
                 if reasons.remove(&number) && reasons.is_empty() {

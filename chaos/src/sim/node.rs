@@ -23,6 +23,7 @@ use super::plan::{NODES, Plan, node_name};
 use crate::certificates::{CLUSTER, Certificates, Flaw};
 use crate::history::{Digest, Entry, Hex, Stop, TimeSample, What};
 use crate::history_recorder::HistoryRecorder;
+use crate::promises::sometimes::LOG_RESUMED;
 use crate::seed::Stream;
 use crate::workload::Orders;
 
@@ -326,8 +327,13 @@ struct LeadershipProbe {
 
 impl LeadershipProbe {
     async fn run(mut self) {
+        let mut was_stalled = false;
         while !self.group.is_stopped() {
             tokio::time::sleep(POLL_INTERVAL).await;
+            let is_stalled = self.group.stall().is_some();
+            if std::mem::replace(&mut was_stalled, is_stalled) && !is_stalled {
+                self.recorder.sometimes(LOG_RESUMED);
+            }
             let status = self.group.status();
             let (node, life, term) = (status.id, self.life, status.term);
             let leads = status.leads_with_lease && self.clock.leads_in() == Some(term);

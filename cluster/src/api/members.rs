@@ -125,6 +125,8 @@ impl ClusterService {
         let voters: Vec<&Member> = members.iter().filter(stays).collect();
         let mut reports = self.inspect_all().await.reports;
         reports.retain(|report| voters.iter().any(|voter| voter.id == report.id));
+        // One that can't write its log would not help to commit.
+        reports.retain(|report| report.stall.is_none());
         judge_staying(request, &voters, &reports, committed)?;
         Ok(reports)
     }

@@ -64,15 +64,22 @@ pub(super) async fn ready(
     answer(status, text)
 }
 
-fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 4] {
+fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 5] {
     let check = |name, holds, fault, reason| Check { name, holds, fault, reason };
     let (stopping, contact) = (*pages.stopping.borrow(), pages.group.contact());
     let stops = "it is stopping";
     let behind = "it has not applied what was committed when it started";
     let no_time = "it has no shared time yet";
+    let (stall, stalled) = (pages.group.stall(), "it can't write its log");
     let has_time = epoch > 0 && pages.clock.epoch() == epoch;
     [
         check("running", !stopping, stops, stops.to_owned()),
+        check(
+            "disk",
+            stall.is_none(),
+            stalled,
+            format!("{stalled}: {}", stall.unwrap_or_default()),
+        ),
         check(
             "quorum",
             contact.is_live(),

@@ -126,6 +126,26 @@ fn append(disk: &dyn Disk, path: &Path, line: &[u8]) -> io::Result<()> {
         disk.rename(path, &path.with_extension("log.1"))?;
     }
     let file = disk.open(path, Open::Make)?;
-    file.write_at(line, file.len()?)?;
+    let (end, mut last) = (file.len()?, *b"\n");
+    file.read_at(&mut last, end.saturating_sub(1))?;
+    // A full disk may have cut the last line short. That must not spoil this one.
+    let start: &[u8] = if last == *b"\n" { b"" } else { b"\n" };
+    file.write_at(&[start, line].concat(), end)?;
     file.sync_data()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_that_was_cut_short_spoils_no_other() -> io::Result<()> {
+        let (world, folder) = (World::real(), tempfile::tempdir()?);
+        let path = folder.path().join(FILE);
+        for line in ["one\n", "tw", "three\n"] {
+            append(world.disk.as_ref(), &path, line.as_bytes())?;
+        }
+        assert_eq!(world.disk.read(&path)?, b"one\ntw\nthree\n");
+        Ok(())
+    }
 }

@@ -92,7 +92,7 @@ pub struct Checkpointer {
     pub db: Arc<dyn Database>,
     /// The small file beside it.
     pub vote_file: VoteFile,
-    /// The first error, for ever.
+    /// Whether the store works.
     pub fault: Arc<StoreFault>,
     /// sled knows every entry of the log below this index.
     pub written: Arc<AtomicU64>,
@@ -126,7 +126,7 @@ impl Checkpointer {
         }
     }
 
-    /// After the first error nothing is written any more.
+    /// After the first error this worker writes nothing any more.
     fn attempt(&mut self, work: impl FnOnce(&mut Self) -> io::Result<()>) -> io::Result<()> {
         self.fault.check()?;
         let result = work(self);

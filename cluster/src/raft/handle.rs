@@ -1,5 +1,6 @@
 //! A running Raft, started from a store. What other nodes ask of it is in [`super::incoming`].
 
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -135,6 +136,8 @@ pub struct Handle {
     pub snapshots: IncomingSnapshots,
     /// Whom the leader hands over to.
     pub transfers: Transfers,
+    /// See [`super::stand_down`].
+    pub(super) stood_down_in: AtomicU64,
     /// What was not passed to Raft.
     pub refusals: Refusals,
 }
@@ -200,6 +203,7 @@ impl Handle {
             admissions: Admissions::default(),
             snapshots,
             transfers: Transfers::default(),
+            stood_down_in: AtomicU64::default(),
             refusals: Refusals::default(),
         })
     }
@@ -212,7 +216,9 @@ impl Handle {
         loop {
             if rare.borrow_watched().state.is_leader() {
                 pause.tick().await;
-                if self.raft.trigger().heartbeat().await.is_err() {
+                let term = rare.borrow_watched().vote.leader_id.term;
+                // Without heartbeats the others elect, also if the transfer never reached them.
+                if !self.has_stood_down(term) && self.raft.trigger().heartbeat().await.is_err() {
                     return;
                 }
             } else if rare.changed().await.is_err() {

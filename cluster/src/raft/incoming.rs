@@ -91,7 +91,13 @@ impl Handle {
         };
         check(&bounds).map_err(|refusal| self.refusals.refuse(refusal))?;
         self.reach.note(header.from, Instant::now());
-        Ok(())
+        // Raft would keep each message in memory until the disk works again.
+        match self.store.stall() {
+            Some(stall) => {
+                Err(Status::unavailable(format!("this node can't write its log: {stall}")))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Notes that a leader was heard, unless it has no lease, or another one was elected since: then it does not lead any more.

@@ -168,15 +168,6 @@ impl Journal {
         Ok(journal)
     }
 
-    /// One that can't be written, as on a disk that failed.
-    #[cfg(test)]
-    pub fn broken(disk: &dyn Disk, folder: &Path) -> io::Result<Self> {
-        let mut journal = Self::create(disk, folder, FILE_BYTES)?;
-        let open = |slot| disk.open(&path(folder, slot), Open::Read);
-        journal.files = [open(0)?, open(1)?];
-        Ok(journal)
-    }
-
     /// The one that is being written.
     pub fn generation(&self) -> u64 {
         self.generation

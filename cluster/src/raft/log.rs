@@ -91,7 +91,7 @@ impl RaftLogStorage<Types> for Log {
             for entry in &entries {
                 memory.push(entry.clone());
             }
-            memory.trim(self.shared.written.load(Ordering::Acquire));
+            memory.trim(self.shared.files.written.load(Ordering::Acquire));
         }
         self.shared.send(Op::Append { entries, done: callback })
     }
@@ -163,6 +163,10 @@ impl Log {
     /// The newest entries may be in memory only: they are on their way to the disk. So what the
     /// tail has is taken from there, and only what lies before it from the disk.
     async fn read(&self, first: u64, last: u64, budget: usize) -> io::Result<Vec<Entry>> {
+        self.shared.files.fault.persevere(|| self.read_once(first, last, budget)).await
+    }
+
+    async fn read_once(&self, first: u64, last: u64, budget: usize) -> io::Result<Vec<Entry>> {
         let (first, disk_last, tail) = {
             let memory = self.memory();
             let Some((start, end)) = memory.bounds() else { return Ok(Vec::new()) };

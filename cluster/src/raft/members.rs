@@ -84,7 +84,7 @@ pub async fn follow_status(
         {
             tracing::error!(%error, "can't write down that this node is a member");
         }
-        let next = status(&now, lease);
+        let next = handle.status(&now);
         let addresses =
             next.members.iter().map(|member| (member.id, member.addresses.peers.clone()));
         handle.links.know(addresses.collect());
@@ -135,6 +135,7 @@ impl Handle {
     pub async fn give_up(&self, reason: String) {
         // The first reason stays.
         let _ = self.given_up.set(reason);
+        self.store.stop_waiting();
         if let Err(error) = self.raft.shutdown().await {
             tracing::error!(%error, "Raft ended in a panic");
         }

@@ -214,7 +214,8 @@ fn covers(db: &dyn Database, purged: Option<LogId>) -> io::Result<()> {
     Ok(())
 }
 
-fn describe(promise: &Promise) -> String {
+/// A promise in words.
+pub(super) fn describe(promise: &Promise) -> String {
     let vote = promise.vote.map_or("no vote".to_owned(), |vote| format!("vote {vote}"));
     let last = promise.last.map_or("no log entry".to_owned(), |last| format!("last entry {last}"));
     format!("{vote}, {last}")

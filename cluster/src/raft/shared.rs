@@ -1,19 +1,17 @@
 //! What the log, the snapshots and the state machine share of an open store.
 
 use std::io;
-use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
-use arc_swap::ArcSwapOption;
 use jam_world::{Database, World};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
 
 use super::checkpoint::Job;
-use super::fault::StoreFault;
 use super::figures::StoreFigures;
 use super::memory::Memory;
 use super::read::walk;
+use super::reopen::Files;
 use super::types::Entry;
 use super::writer::Op;
 
@@ -21,26 +19,22 @@ use super::writer::Op;
 pub struct Shared {
     /// The machine.
     pub world: World,
-    /// Gone once the store is closed.
-    pub db: ArcSwapOption<Arc<dyn Database>>,
+    /// The database, and whether the store works.
+    pub files: Arc<Files>,
     /// To the writer.
     pub queue: UnboundedSender<Op>,
-    /// To the checkpointer.
-    pub jobs: UnboundedSender<Job>,
     /// The log as known without the disk.
     pub memory: Mutex<Memory>,
-    /// sled knows every entry of the log below this index.
-    pub written: Arc<AtomicU64>,
     /// What is counted.
     pub figures: StoreFigures,
-    /// The first error, for ever.
-    pub fault: Arc<StoreFault>,
 }
 
 impl Shared {
-    /// Queues an operation.
+    /// Queues an operation. It waits there while the store has stalled.
     pub fn send(&self, op: Op) -> io::Result<()> {
-        self.fault.check()?;
+        if let Some(failure) = &self.files.fault.health().failure {
+            return Err(io::Error::other(failure.clone()));
+        }
         self.queue.send(op).map_err(|_| stopped())
     }
 
@@ -56,15 +50,15 @@ impl Shared {
 
     /// Sets and removes keys that are not the log's, and waits until that is durable.
     pub async fn put(&self, pairs: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> io::Result<()> {
-        self.fault.check()?;
+        self.files.fault.check()?;
         let (done, durable) = oneshot::channel();
-        self.jobs.send(Job::Put { pairs, done }).map_err(|_| stopped())?;
+        self.files.send(Job::Put { pairs, done })?;
         durable.await.map_err(|_| stopped())?
     }
 
     /// Runs `look` on the database.
     pub fn with_db<T>(&self, look: impl FnOnce(&dyn Database) -> io::Result<T>) -> io::Result<T> {
-        look(self.db.load_full().ok_or_else(stopped)?.as_ref().as_ref())
+        look(self.files.open.load_full().ok_or_else(stopped)?.db.as_ref())
     }
 
     /// Reads entries from sled until `budget` bytes are read; says whether that cut it short. Blocks.

@@ -63,15 +63,21 @@ impl Snapshots {
         if covered.is_some_and(|covered| covered >= meta.last_log_id) {
             return Ok(());
         }
-        let this = self.clone();
         let (covers, size) = (meta.clone(), body.len() as u64);
-        let (bytes, current) = self
-            .blocking(move || {
-                let bytes =
-                    postcard::to_stdvec(&Stored { meta, body }).map_err(io::Error::other)?;
-                Ok((Bytes::from(bytes), this.pointer()?))
-            })
-            .await?;
+        let encode = move || postcard::to_stdvec(&Stored { meta, body }).map_err(io::Error::other);
+        let bytes = self.blocking(encode).await?;
+        let fault = &self.shared.files.fault;
+        let generation = fault.persevere(|| self.write(&bytes)).await?;
+        *self.lock_current() = Some(covers);
+        self.shared.figures.snapshot_bytes.store(size, Ordering::Relaxed);
+        self.shared.figures.snapshots.fetch_add(1, Ordering::Relaxed);
+        fault.persevere(|| self.sweep(Some(generation))).await
+    }
+
+    /// Writes the chunks of a new generation and flips the pointer. Answers the generation.
+    async fn write(&self, bytes: &[u8]) -> io::Result<u64> {
+        let this = self.clone();
+        let current = self.blocking(move || this.pointer()).await?;
         // Around the end, past 0: only that it is another one than the current one matters.
         let generation = current.map_or(1, |pointer| pointer.generation.wrapping_add(1));
         // What a save that was cut off left under this generation.
@@ -86,18 +92,18 @@ impl Snapshots {
             }
             self.put(pairs).await?;
         }
-        let pointer = Pointer { generation, chunks, crc: crc32fast::hash(&bytes) };
+        let pointer = Pointer { generation, chunks, crc: crc32fast::hash(bytes) };
         self.put(vec![(layout::SNAPSHOT.to_vec(), Some(encode(&pointer)?))]).await?;
-        *self.lock_current() = Some(covers);
-        self.shared.figures.snapshot_bytes.store(size, Ordering::Relaxed);
-        self.shared.figures.snapshots.fetch_add(1, Ordering::Relaxed);
-        self.sweep(Some(generation)).await
+        Ok(generation)
     }
 
     /// The current snapshot.
     pub async fn load(&self) -> io::Result<Option<(SnapshotMeta, Bytes)>> {
-        let this = self.clone();
-        let loaded = self.blocking(move || this.shared.with_db(load_from)).await?;
+        let load = || {
+            let shared = self.shared.clone();
+            self.blocking(move || shared.with_db(load_from))
+        };
+        let loaded = self.shared.files.fault.persevere(load).await?;
         if let Some((meta, body)) = &loaded {
             // A save that ended meanwhile knows better.
             self.lock_current().get_or_insert_with(|| {

@@ -11,18 +11,18 @@ use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::{oneshot, watch};
 
 use super::bounds::term_of;
-use super::checkpoint::Checkpointer;
-use super::fault::StoreFault;
+use super::fault::Health;
 use super::figures::StoreFigures;
 use super::log::Log;
 use super::memory::lock;
 use super::recover::Opened;
+use super::reopen::Files;
 use super::shared::{Shared, stopped};
 use super::snapshots::Snapshots;
 use super::status::LogExtent;
 pub use super::store_error::StoreError;
 use super::types::after;
-use super::writer::{Op, Untold, Writer};
+use super::writer::{Op, Writer};
 
 /// An open store.
 #[derive(Clone)]
@@ -42,38 +42,27 @@ impl Store {
         let opened =
             world.blocking(move || Opened::open(&asked, &path, place, journal_bytes)).await;
         let io = |source| StoreError::Io { folder: folder.to_owned(), source };
-        Self::start(world, opened.map_err(io)??).map_err(io)
+        let opened = opened.map_err(io)??;
+        let files = Files {
+            world: world.clone(),
+            folder: folder.to_owned(),
+            place,
+            journal_bytes,
+            open: ArcSwapOption::empty(),
+            written: Arc::new(AtomicU64::new(after(opened.promise.last))),
+            fault: Arc::default(),
+        };
+        Self::start(Arc::new(files), opened).map_err(io)
     }
 
-    fn start(world: &World, opened: Opened) -> io::Result<Self> {
+    fn start(files: Arc<Files>, opened: Opened) -> io::Result<Self> {
         let Opened { db, vote_file, journal, memory, promise } = opened;
+        let (world, figures) = (files.world.clone(), StoreFigures::default());
         let (queue, ops) = unbounded_channel();
-        let (jobs, todo) = unbounded_channel();
-        let fault = Arc::<StoreFault>::default();
-        let written = Arc::new(AtomicU64::new(after(promise.last)));
-        let shared = Shared {
-            world: world.clone(),
-            db: ArcSwapOption::from_pointee(db.clone()),
-            queue,
-            jobs: jobs.clone(),
-            memory: Mutex::new(memory),
-            written: written.clone(),
-            figures: StoreFigures::default(),
-            fault: fault.clone(),
-        };
-        let writer = Writer {
-            world: world.clone(),
-            journal,
-            jobs,
-            fault: fault.clone(),
-            promise,
-            checkpoint: None,
-            untold: Untold::default(),
-            syncs: shared.figures.syncs.clone(),
-        };
-        let checkpointer = Checkpointer { world: world.clone(), db, vote_file, fault, written };
+        let writer = Writer::new(files.clone(), journal, promise, figures.syncs.clone());
+        files.start(db, vote_file)?;
         world.worker("raft-store", Box::pin(writer.run(ops)))?;
-        world.worker("raft-checkpoint", Box::pin(checkpointer.run(todo)))?;
+        let shared = Shared { world, files, queue, memory: Mutex::new(memory), figures };
         Ok(Self { shared: Arc::new(shared) })
     }
 
@@ -114,16 +103,31 @@ impl Store {
         Snapshots::new(self.shared.clone())
     }
 
-    /// Set for ever by the first error. Nothing is acknowledged after it.
-    pub fn fault(&self) -> watch::Receiver<Option<String>> {
-        self.shared.fault.subscribe()
+    /// Whether it works, and each change of that.
+    pub fn health(&self) -> watch::Receiver<Health> {
+        self.shared.files.fault.subscribe()
+    }
+
+    /// The error of the disk for which it acknowledges nothing, until the disk works again.
+    pub fn stall(&self) -> Option<String> {
+        self.shared.files.fault.health().stall.clone()
+    }
+
+    /// Why it will never acknowledge anything again, once that is so.
+    pub fn failure(&self) -> Option<String> {
+        self.shared.files.fault.health().failure.clone()
+    }
+
+    /// Whoever waits for a disk that does not work gets an error from now on. Raft can't stop before.
+    pub fn stop_waiting(&self) {
+        self.shared.files.fault.stop_waiting();
     }
 
     /// Writes what waits and lets go of the files.
     pub async fn close(&self) -> io::Result<()> {
+        self.stop_waiting();
         let (done, closed) = oneshot::channel();
         self.shared.send(Op::Close(done))?;
-        self.shared.db.store(None);
         closed.await.map_err(|_| stopped())?
     }
 }

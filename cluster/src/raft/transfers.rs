@@ -28,6 +28,11 @@ impl Transfers {
         self.0.send_replace(Some(Transfer { leader, to, until: Instant::now() + lasts }));
     }
 
+    /// Whether the leader of this term has asked anybody.
+    pub fn was_announced_in(&self, term: u64) -> bool {
+        self.0.borrow().is_some_and(|transfer| transfer.leader.leader_id.term == term)
+    }
+
     /// Whether the leader asked this candidate. The leader tells all voters at the same time, so the candidate may be heard
     /// first: then this waits for so long.
     pub async fn is_announced(&self, candidate: &Vote, wait: Duration) -> bool {

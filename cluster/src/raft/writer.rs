@@ -5,23 +5,25 @@
 //! nobody waits for.
 //!
 //! One worker, since a group commit is what makes many writers cheap.
+//!
+//! When the store has stalled, this worker opens it again. The callbacks wait meanwhile, so Raft sees a disk that is slow.
 
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_world::World;
 use openraft::entry::RaftEntry;
 use prometheus::Histogram;
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
+use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::Receiver;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep};
 
 use super::checkpoint::{Change, Job, pace};
-use super::fault::{Done, StoreFault};
-use super::journal::Journal;
+use super::fault::Done;
+use super::journal::{Journal, Step};
 use super::layout;
+use super::reopen::{Files, ended};
 use super::types::{Entry, LogId, Types, Vote};
 use super::vote_file::Promise;
 
@@ -87,27 +89,68 @@ impl Waiting {
 
 /// The worker's own state.
 pub struct Writer {
-    /// The machine.
-    pub world: World,
+    files: Arc<Files>,
     /// What makes a write durable.
-    pub journal: Journal,
-    /// To the checkpointer.
-    pub jobs: UnboundedSender<Job>,
-    /// The first error, for ever.
-    pub fault: Arc<StoreFault>,
-    /// What the next checkpoint will promise.
-    pub promise: Promise,
+    journal: Journal,
+    /// What the journal has made durable, and the next checkpoint will promise.
+    promise: Promise,
     /// Of the generation before this one.
-    pub checkpoint: Option<Receiver<()>>,
+    checkpoint: Option<Receiver<()>>,
     /// What sled has not heard of yet.
-    pub untold: Untold,
+    untold: Untold,
     /// Counts how long those wait who are told that something is durable.
-    pub syncs: Histogram,
+    syncs: Histogram,
+}
+
+/// What is written at once.
+#[derive(Default)]
+struct Batch {
+    changes: Vec<Change>,
+    waiting: Vec<Waiting>,
+    closing: Option<Done>,
+}
+
+impl Batch {
+    fn add(&mut self, op: Op) -> io::Result<()> {
+        match op {
+            Op::Append { entries, done } => {
+                self.waiting.push(Waiting::Append(done));
+                for entry in &entries {
+                    self.changes.push(Change::Append(entry.log_id(), layout::encode_entry(entry)?));
+                }
+            }
+            #[cfg(feature = "planted")]
+            Op::SaveVote { done, .. } if jam_proto::planted::Bug::ForgottenVote.is_planted() => {
+                self.waiting.push(Waiting::Other(done));
+            }
+            Op::SaveVote { vote, done } => {
+                self.changes.push(Change::Vote(vote));
+                self.waiting.push(Waiting::Other(done));
+            }
+            Op::Truncate { from, last, done } => {
+                self.changes.push(Change::Truncate { from, last });
+                self.waiting.push(Waiting::Other(done));
+            }
+            Op::Purge { upto } => self.changes.push(Change::Purge(upto)),
+            Op::Committed(committed) => self.changes.push(Change::Committed(committed)),
+            Op::Close(done) => self.closing = Some(done),
+        }
+        Ok(())
+    }
+}
+
+/// The last log id that the cuts among some changes leave, if there is a cut.
+fn left_by_cuts(changes: &[Change]) -> Option<Option<LogId>> {
+    let cuts = changes.iter().filter_map(|change| match change {
+        Change::Truncate { last, .. } => Some(*last),
+        _ => None,
+    });
+    cuts.min()
 }
 
 /// Changes that wait for others, to be told together.
 #[derive(Default)]
-pub struct Untold {
+struct Untold {
     changes: Vec<Change>,
     bytes: usize,
     since: Option<Instant>,
@@ -131,22 +174,29 @@ impl Untold {
 }
 
 impl Writer {
+    /// Goes on in a journal that holds what `promise` says.
+    pub fn new(files: Arc<Files>, journal: Journal, promise: Promise, syncs: Histogram) -> Self {
+        Self { files, journal, promise, checkpoint: None, untold: Untold::default(), syncs }
+    }
+
     /// Runs until the store is closed or dropped.
     pub async fn run(mut self, mut queue: UnboundedReceiver<Op>) {
+        let mut health = self.files.fault.subscribe();
         loop {
+            self.resume(&[]).await;
             let busy = self.journal.is_unsealed() || !self.untold.changes.is_empty();
+            let busy = busy && self.files.fault.check().is_ok();
             let mut ops = Vec::new();
-            let received = queue.recv_many(&mut ops, BATCH_OPS_MAX);
-            let count = if busy { timeout(IDLE_AFTER, received).await } else { Ok(received.await) };
-            match count {
-                Ok(0) => return,
-                Ok(_) => {}
-                Err(_) => {
+            tokio::select! {
+                biased;
+                count = queue.recv_many(&mut ops, BATCH_OPS_MAX) => if count == 0 { return },
+                _ = health.changed() => continue,
+                () = sleep(IDLE_AFTER), if busy => {
                     self.attempt(Self::tidy);
                     continue;
                 }
             }
-            pace(&self.world).await;
+            pace(&self.files.world).await;
             // What came meanwhile is written with it.
             while ops.len() < BATCH_OPS_MAX
                 && let Ok(op) = queue.try_recv()
@@ -154,29 +204,52 @@ impl Writer {
                 ops.push(op);
             }
             if let Some(done) = self.write(ops).await {
-                if self.fault.check().is_ok() {
-                    let settled = self.settle_all().await;
-                    self.fault.latch(&settled);
-                }
-                let result = self.fault.check();
-                // All files are let go of before saying so: the folder may be opened again at once.
-                let (closing, closed) = oneshot::channel();
-                if self.send(Job::Close { done: closing }).is_ok() {
-                    // An error means that the checkpointer has ended already.
-                    let _ = closed.await;
-                }
-                drop(self);
-                drop(done.send(result));
-                return;
+                return self.close(done).await;
             }
         }
     }
 
-    /// After the first error nothing is written any more.
+    async fn close(mut self, done: Done) {
+        if self.files.fault.check().is_ok() {
+            let settled = self.settle_all().await;
+            self.files.fault.latch(&settled);
+        }
+        let result = self.files.fault.check();
+        // All files are let go of before saying so: the folder may be opened again at once.
+        self.files.close().await;
+        drop(self);
+        drop(done.send(result));
+    }
+
+    /// If the store has stalled, returns once it was opened again or never will be. `unsure` may or may not be on the disk.
+    async fn resume(&mut self, unsure: &[Change]) {
+        let files = &self.files;
+        if !files.fault.health().may_resume() {
+            return;
+        }
+        let last = left_by_cuts(unsure).map_or(self.promise.last, |cut| cut.min(self.promise.last));
+        let acknowledged = Promise { last, ..self.promise.clone() };
+        let reopened = tokio::select! {
+            biased;
+            () = files.fault.settled() => return,
+            reopened = files.reopen(&acknowledged) => reopened,
+        };
+        match reopened {
+            Ok(reopened) => {
+                // sled has all of the journal now.
+                (self.journal, self.promise) = reopened;
+                (self.checkpoint, self.untold) = (None, Untold::default());
+                files.fault.resume();
+            }
+            Err(error) => files.fault.fail(error.to_string()),
+        }
+    }
+
+    /// After an error nothing is written until the store was opened again.
     fn attempt(&mut self, work: impl FnOnce(&mut Self) -> io::Result<()>) {
-        if self.fault.check().is_ok() {
+        if self.files.fault.check().is_ok() {
             let result = work(self);
-            self.fault.latch(&result);
+            self.files.fault.latch(&result);
         }
     }
 
@@ -196,57 +269,21 @@ impl Writer {
 
     fn tell_sled(&mut self) -> io::Result<()> {
         let untold = std::mem::take(&mut self.untold);
-        if untold.changes.is_empty() { Ok(()) } else { self.send(Job::Log(untold.changes)) }
+        if untold.changes.is_empty() { Ok(()) } else { self.files.send(Job::Log(untold.changes)) }
     }
 
     /// Writes a batch, and says so; returns who waits for the end.
     async fn write(&mut self, ops: Vec<Op>) -> Option<Done> {
-        let mut waiting = Vec::new();
-        let mut closing = None;
-        let mut cut = false;
-        if self.fault.check().is_ok() && self.journal.is_full() {
-            let made_room = self.next_generation().await;
-            self.fault.latch(&made_room);
-        }
+        let mut batch = Batch::default();
         for op in ops {
-            match op {
-                Op::Append { entries, done } => {
-                    self.attempt(|this| this.add_entries(&entries));
-                    waiting.push(Waiting::Append(done));
-                }
-                #[cfg(feature = "planted")]
-                Op::SaveVote { done, .. }
-                    if jam_proto::planted::Bug::ForgottenVote.is_planted() =>
-                {
-                    waiting.push(Waiting::Other(done));
-                }
-                Op::SaveVote { vote, done } => {
-                    self.attempt(|this| this.add(Change::Vote(vote)));
-                    waiting.push(Waiting::Other(done));
-                }
-                Op::Truncate { from, last, done } => {
-                    self.attempt(|this| this.add(Change::Truncate { from, last }));
-                    cut = true;
-                    waiting.push(Waiting::Other(done));
-                }
-                Op::Purge { upto } => {
-                    self.attempt(|this| this.add(Change::Purge(upto)));
-                }
-                Op::Committed(committed) => self.untold.add(Change::Committed(committed)),
-                Op::Close(done) => closing = Some(done),
+            if let Err(error) = batch.add(op) {
+                self.files.fault.fail(format!("a log entry can't be stored: {error}"));
             }
         }
-        let began = Instant::now();
-        self.attempt(|this| this.journal.sync());
-        if !waiting.is_empty() {
-            self.syncs.observe(began.elapsed().as_secs_f64());
-        }
-        if cut && self.fault.check().is_ok() {
-            let settled = self.settle_cut().await;
-            self.fault.latch(&settled);
-        }
+        let Batch { changes, waiting, closing } = batch;
+        let result = self.make_durable(changes).await;
         for waiting in waiting {
-            waiting.complete(self.fault.check());
+            waiting.complete(result.clone().map_err(io::Error::other));
         }
         if self.untold.is_due() {
             self.attempt(Self::tell_sled);
@@ -254,26 +291,65 @@ impl Writer {
         closing
     }
 
+    /// Fails only if the store will never work again.
+    async fn make_durable(&mut self, changes: Vec<Change>) -> Result<(), String> {
+        // A batch that is on the disk already leaves the same log when it is written again.
+        while let Err(error) = self.record(&changes).await {
+            self.outlast(error, &changes).await?;
+        }
+        let is_cut = left_by_cuts(&changes).is_some();
+        changes.into_iter().for_each(|change| self.note(change));
+        while is_cut && let Err(error) = self.settle_cut().await {
+            self.outlast(error, &[]).await?;
+        }
+        Ok(())
+    }
+
+    /// Stalls the store for an error, and returns once it has resumed.
+    async fn outlast(&mut self, error: io::Error, unsure: &[Change]) -> Result<(), String> {
+        self.files.fault.latch(&Err(error));
+        self.resume(unsure).await;
+        let may_resume = self.files.fault.health().may_resume();
+        // It may have stalled again already: the next attempt finds that.
+        if may_resume {
+            Ok(())
+        } else {
+            self.files.fault.check().map_err(|error| error.to_string())
+        }
+    }
+
+    /// Makes changes durable as one record of the journal.
+    async fn record(&mut self, changes: &[Change]) -> io::Result<()> {
+        self.files.fault.check()?;
+        if self.journal.is_full() {
+            self.next_generation().await?;
+        }
+        let mut is_awaited = false;
+        for step in changes.iter().filter_map(Change::step) {
+            is_awaited |= !matches!(step, Step::Purge(_));
+            self.journal.push(&step)?;
+        }
+        let began = Instant::now();
+        self.journal.sync()?;
+        if is_awaited {
+            self.syncs.observe(began.elapsed().as_secs_f64());
+        }
+        Ok(())
+    }
+
     /// Once a cut is answered, new entries take the place of the old: sled may not be read for those
     /// then, so it must have heard of the cut.
     async fn settle_cut(&mut self) -> io::Result<()> {
         self.tell_sled()?;
         let (done, settled) = oneshot::channel();
-        self.send(Job::Barrier { done })?;
-        self.wait(settled).await
+        self.files.send(Job::Barrier { done })?;
+        self.wait(settled).await?;
+        // The checkpointer passes over what it is told after an error.
+        self.files.fault.check()
     }
 
-    fn add_entries(&mut self, entries: &[Entry]) -> io::Result<()> {
-        for entry in entries {
-            self.add(Change::Append(entry.log_id(), layout::encode_entry(entry)?))?;
-        }
-        Ok(())
-    }
-
-    fn add(&mut self, change: Change) -> io::Result<()> {
-        if let Some(step) = change.step() {
-            self.journal.push(&step)?;
-        }
+    /// A change is durable.
+    fn note(&mut self, change: Change) {
         match &change {
             Change::Append(id, _) => self.promise.last = Some(*id),
             Change::Vote(vote) => self.promise.vote = Some(*vote),
@@ -282,7 +358,6 @@ impl Writer {
             Change::Committed(_) => {}
         }
         self.untold.add(change);
-        Ok(())
     }
 
     /// The next generation begins, and this one is made durable in sled.
@@ -293,7 +368,7 @@ impl Writer {
         self.journal.next_generation()?;
         let (done, checkpoint) = oneshot::channel();
         self.checkpoint = Some(checkpoint);
-        self.send(Job::Checkpoint { promise: self.promise.clone(), done })
+        self.files.send(Job::Checkpoint { promise: self.promise.clone(), done })
     }
 
     async fn await_checkpoint(&mut self) -> io::Result<()> {
@@ -303,59 +378,7 @@ impl Writer {
         }
     }
 
-    fn send(&self, job: Job) -> io::Result<()> {
-        self.jobs.send(job).map_err(|_| ended())
-    }
-
     async fn wait(&self, done: Receiver<()>) -> io::Result<()> {
-        done.await.map_err(|_| self.fault.check().err().unwrap_or_else(ended))
-    }
-}
-
-fn ended() -> io::Error {
-    io::Error::other("the checkpointer has ended")
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::sync::mpsc::unbounded_channel;
-
-    use super::*;
-
-    #[tokio::test]
-    async fn after_the_first_error_nothing_is_acknowledged()
-    -> Result<(), Box<dyn std::error::Error>> {
-        let (world, folder) = (World::real(), tempfile::tempdir()?);
-        let fault = Arc::<StoreFault>::default();
-        let seen = fault.subscribe();
-        let (jobs, ended) = unbounded_channel();
-        drop(ended);
-        let writer = Writer {
-            journal: Journal::broken(world.disk.as_ref(), folder.path())?,
-            world,
-            jobs,
-            fault,
-            promise: Promise::default(),
-            checkpoint: None,
-            untold: Untold::default(),
-            syncs: crate::raft::figures::StoreFigures::default().syncs,
-        };
-        let (queue, ops) = unbounded_channel();
-        let running = tokio::spawn(writer.run(ops));
-        let ask = async |op: Box<dyn FnOnce(Done) -> Op>| {
-            let (done, answer) = oneshot::channel();
-            queue.send(op(done)).map_err(|_| "the writer has ended")?;
-            answer.await.map_err(|_| "the writer has ended")
-        };
-        assert!(seen.borrow().is_none());
-        assert!(ask(Box::new(|done| Op::SaveVote { vote: Vote::new(1, 1), done })).await?.is_err());
-        let fault = seen.borrow().clone().ok_or("a fault")?;
-        // And for ever, whatever it is, with the first reason.
-        let later = ask(Box::new(|done| Op::Truncate { from: 1, last: None, done })).await?;
-        assert_eq!(later.err().map(|error| error.to_string()), Some(fault.clone()));
-        assert!(ask(Box::new(Op::Close)).await?.is_err());
-        assert_eq!(seen.borrow().as_ref(), Some(&fault));
-        running.await?;
-        Ok(())
+        done.await.map_err(|_| self.files.fault.check().err().unwrap_or_else(ended))
     }
 }

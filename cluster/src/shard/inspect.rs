@@ -4,6 +4,7 @@ use jam_proto::level::FeatureLevel;
 
 use super::Group;
 use crate::metrics::Page;
+use crate::raft::fault::Health;
 use crate::raft::status::LogExtent;
 
 impl Group {
@@ -17,14 +18,22 @@ impl Group {
         self.inner.handle.store.extent()
     }
 
-    /// Returns when Raft has taken a request: never, if it hangs. False: it has stopped.
+    /// Returns when Raft has taken a request, or may be waiting for the disk: never, if it hangs. False: it has stopped.
     pub async fn responds(&self) -> bool {
-        self.inner.handle.raft.with_raft_state(|_| ()).await.is_ok()
+        let mut health = self.inner.handle.store.health();
+        tokio::select! {
+            taken = self.inner.handle.raft.with_raft_state(|_| ()) => taken.is_ok(),
+            _ = health.wait_for(Health::may_resume) => true,
+        }
     }
 
     /// Writes what the store counts.
     pub fn tell(&self, page: &mut Page) {
         self.inner.handle.store.figures().tell(page);
+        let health = self.inner.handle.store.health().borrow().clone();
+        let help = "1 while this node can't write its log, and waits for its disk.";
+        page.gauge("jam_disk_stalled", help, u8::from(health.stall.is_some()).into());
+        page.counter("jam_disk_stalls_total", "Times that it began to wait.", health.stalls);
     }
 
     /// The highest feature level that this node lets the cluster rise to.

@@ -107,7 +107,7 @@ impl Leading {
     }
 
     pub fn stopped(&self, fatal: &Fatal<Types>) -> ProposeError {
-        let fault = self.handle.store.fault().borrow().clone();
+        let fault = self.handle.store.failure();
         ProposeError::Stopped(fault.unwrap_or_else(|| fatal.to_string()))
     }
 }
@@ -153,6 +153,9 @@ impl Proposals {
         let deadline = Instant::now() + timeout;
         statuses.mark_unchanged();
         self.leading.term(opening)?;
+        if let Some(stall) = self.leading.handle.store.stall() {
+            return Err(ProposeError::Stalled(stall));
+        }
         let claimed = Arc::<AtomicBool>::default();
         let (answer, mut answered) = oneshot::channel();
         let ended = || ProposeError::Stopped("it was told to".to_owned());

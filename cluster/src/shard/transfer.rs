@@ -101,6 +101,10 @@ impl Group {
             match self.transfer(heir.id, HAND_OVER_TIMEOUT).await {
                 Ok(_) => return,
                 Err(TransferError::Silent(_)) => {}
+                // A node whose log has stalled can't store who leads after it.
+                Err(TransferError::Failed(ProposeError::Unknown)) if self.stall().is_some() => {
+                    return;
+                }
                 Err(TransferError::Failed(error)) => {
                     tracing::warn!(to = heir.id, %error, "leadership was not handed over; the others will elect");
                     return;

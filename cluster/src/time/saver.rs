@@ -44,6 +44,7 @@ impl ClockSaver {
     pub async fn run(self) {
         let mut ticks = interval(SAVE_EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut has_failed = false;
         for number in (0..SYNC_ONE_IN).cycle() {
             ticks.tick().await;
             self.clock.notices_sleep();
@@ -52,9 +53,11 @@ impl ClockSaver {
                 move || if number == 0 { clock_saver.save_synced() } else { clock_saver.save() };
             // A disk that is slow must not hold up the clock, and one that is full must not stop
             // the node: without the file, the next start takes a new epoch.
-            if let Err(error) = self.world.try_blocking(save).await {
-                tracing::warn!(%error, "could not save the clock");
+            let saved = self.world.try_blocking(save).await;
+            if let (Err(error), false) = (&saved, has_failed) {
+                tracing::warn!(%error, "could not save the clock; this node tries on");
             }
+            has_failed = saved.is_err();
         }
     }
 

@@ -146,6 +146,10 @@ impl Cluster {
         }
     }
 
+    pub fn pid(&self, node: usize) -> u32 {
+        self.running[node - 1].as_ref().expect("it runs").id()
+    }
+
     /// SIGSTOP, SIGCONT, …
     pub fn signal(&self, node: usize, signal: Signal) {
         let child = self.running[node - 1].as_ref().expect("it runs");

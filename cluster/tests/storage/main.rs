@@ -1,6 +1,10 @@
 //! The log store and the state machine: openraft's own suite, and what a restart finds.
 #![allow(clippy::disallowed_methods)]
 
+mod flaky;
+mod formats;
+mod stalls;
+
 use std::io;
 use std::path::Path;
 use std::sync::Arc;

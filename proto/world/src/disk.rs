@@ -67,6 +67,10 @@ pub trait Disk: Debug + Send + Sync {
     fn free_bytes(&self, folder: &Path) -> io::Result<u64>;
     /// Opens the database in a folder, or makes it, durably. `InvalidData`: it is damaged.
     fn database(&self, folder: &Path, cache_bytes: u64) -> io::Result<Arc<dyn Database>>;
+    /// As [`rewrite_files`], for the files of a database that is closed. A database that is no set of files needs nothing.
+    fn rewrite_database(&self, _folder: &Path) -> io::Result<()> {
+        Ok(())
+    }
     /// What a worker waits before it writes. A real disk takes its time in the call; a simulated one can't.
     fn pace(&self) -> Option<Duration> {
         None
@@ -164,6 +168,26 @@ pub fn write_and_sync(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> io::Result<
     let file = disk.open(path, Open::Anew)?;
     file.write_at(bytes, 0)?;
     file.sync_all()
+}
+
+/// Writes each file of a folder over with what it reads as, durably. Nobody else may write them meanwhile.
+///
+/// After a sync has failed, bytes can be read that the disk does not hold, and no later sync writes them. After this the disk holds them.
+///
+/// # Errors
+/// Those of the disk.
+pub fn rewrite_files(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
+    let mut buffer = vec![0; 1 << 20];
+    for (name, _) in disk.list(folder)?.iter().filter(|(_, meta)| !meta.is_folder) {
+        let file = disk.open(&folder.join(name), Open::Change)?;
+        let mut at = 0;
+        while let count @ 1.. = file.read_at(&mut buffer, at)? {
+            file.write_at(&buffer[..count], at)?;
+            at += count as u64;
+        }
+        file.sync_all()?;
+    }
+    disk.sync_folder(folder)
 }
 
 /// Replaces a file that only its owner may read, in one piece and durably.

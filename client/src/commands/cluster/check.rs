@@ -28,6 +28,7 @@ const BACKUP_AGE_SECS_MAX: u64 = 2 * 24 * 3600;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Kind {
+    DiskStalled,
     NoQuorum,
     NoLeader,
     NodeRefuses,
@@ -209,6 +210,11 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
             Kind::NodeDown,
             format!("does not answer at {}.", text::clean(&member.node.address)),
             format!("Start it. If its disk is lost, run `jam cluster replace {place}` first."),
+        ),
+        Some(NodeReport { stall: Some(stall), .. }) => found.add(
+            Kind::DiskStalled,
+            format!("can't write its log: {}.", text::clean(stall)),
+            "Free 128 MiB on its disk, or read the kernel's log. It goes on by itself once the disk works.",
         ),
         Some(report) if has_leader && !report.hears_leader => found.add(
             Kind::NodeCutOff,

@@ -140,6 +140,7 @@ fn member_json(member: &Member) -> Value {
         ("log_bytes", json!(disk.map(|disk| disk.log_bytes))),
         ("snapshot_bytes", json!(report.map(|report| report.snapshot_bytes))),
         ("disk_free_bytes", json!(disk.map(|disk| disk.free_bytes))),
+        ("disk_stall", json!(report.and_then(|report| report.stall.as_ref()))),
         ("songs_missing", json!(report.map(|report| report.songs_missing))),
         ("clock_error_ns", json!(report.and_then(|report| report.clock_error_ns))),
         ("round_trip_ns", json!(report.and_then(|report| report.round_trip_ns))),

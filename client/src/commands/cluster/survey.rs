@@ -99,6 +99,7 @@ impl Member<'_> {
         match self.report {
             None if self.refuses => Some("refuses calls"),
             None => (!self.node.alive).then_some("not answering"),
+            Some(report) if report.stall.is_some() => Some("can't write its log"),
             Some(report) if !report.hears_leader => Some("hears no leader"),
             Some(report) if !report.has_caught_up => Some("catching up"),
             Some(report) => report.clock_error_ns.is_none().then_some("no shared time"),

@@ -10,7 +10,7 @@ use super::super::contact::Lease;
 use super::super::types::{SnapshotMeta, Types, Vote};
 
 /// What the first message of a snapshot says.
-#[derive(Serialize, serde::Deserialize)]
+#[derive(Debug, Serialize, serde::Deserialize)]
 pub struct SnapshotHead {
     /// Of the leader that sends it.
     pub vote: Vote,

@@ -100,6 +100,16 @@ impl Disk for FileSystem {
         Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 
+    fn rewrite_database(&self, folder: &Path) -> io::Result<()> {
+        let db = folder.join("db");
+        if !db.try_exists()? {
+            return Ok(());
+        }
+        // sled holds this lock until its last thread has written.
+        let _lock = self.lock(&db)?.ok_or(io::ErrorKind::ResourceBusy)?;
+        super::rewrite_files(self, folder)
+    }
+
     #[cfg(feature = "sled")]
     fn database(&self, folder: &Path, cache_bytes: u64) -> io::Result<Arc<dyn Database>> {
         Ok(Arc::new(super::sled::Sled::open(folder, cache_bytes)?))

@@ -6,6 +6,8 @@
 //!
 //! It takes a snapshot of its own that it could not finish (the disk was full, the process was killed) for its newest one,
 //! finds it corrupted, and opens no more. So what is half-made is removed before it looks.
+//!
+//! It takes a read error at its start for the end of its log, and clears what follows. So its file is read once before it looks.
 
 use std::fs::File;
 use std::io;
@@ -37,9 +39,12 @@ impl Drop for Released {
 
 impl Sled {
     pub(super) fn open(folder: &Path, cache_bytes: u64) -> io::Result<Self> {
-        let fresh = !folder.join("db").exists();
+        let fresh = !folder.join("db").try_exists()?;
         std::fs::create_dir_all(folder)?;
         remove_unfinished(folder)?;
+        if !fresh {
+            io::copy(&mut File::open(folder.join("db"))?, &mut io::sink())?;
+        }
         let opened = ::sled::Config::new().path(folder).cache_capacity(cache_bytes).open();
         let db = opened.map_err(plain)?;
         let path = folder.join("db");
@@ -110,9 +115,14 @@ impl Database for Sled {
 /// The system's own errors as they are; all others say that what was read makes no sense.
 fn plain(error: ::sled::Error) -> io::Error {
     match error {
-        ::sled::Error::Io(error) => error,
+        ::sled::Error::Io(error) => os_code(&error).map_or(error, io::Error::from_raw_os_error),
         damaged => io::Error::new(io::ErrorKind::InvalidData, damaged),
     }
+}
+
+/// sled repeats an error as its `Debug` text: `Os { code: 28, … }`.
+fn os_code(error: &io::Error) -> Option<i32> {
+    error.to_string().split_once("Os { code: ")?.1.split_once(',')?.0.parse().ok()
 }
 
 #[cfg(test)]

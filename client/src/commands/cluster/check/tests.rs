@@ -42,7 +42,8 @@ fn each_trouble_of_a_node_is_found_and_nothing_else() {
         |survey: &mut Survey| survey.reports.iter_mut().for_each(|it| it.now_unix = 1 << 20);
     assert_eq!(found(later), [(Kind::BackupOld, None)]);
     type Trouble = fn(&mut NodeReport);
-    let troubles: [(Kind, Trouble); 10] = [
+    let troubles: [(Kind, Trouble); 11] = [
+        (Kind::DiskStalled, |node| node.stall = Some("no space".to_owned())),
         (Kind::NodeCutOff, |node| node.hears_leader = false),
         (Kind::NodeBehind, |node| node.has_caught_up = false),
         (Kind::DiskSilent, |node| node.disk = None),
