@@ -48,6 +48,7 @@ pub use scrub::Pace;
 
 pub use serve::peer_service;
 pub use slots::Origin;
+pub(crate) use store::SONGS;
 pub(crate) use store::has_hash;
 pub use store::{Store, UNFINISHED_KEPT};
 pub use upload::{Added, Received};

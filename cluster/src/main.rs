@@ -1,6 +1,7 @@
 //! `jamd`: reads its settings, runs one node, and says in one sentence why it could not.
 
 mod allocator;
+mod network_folder;
 mod settings;
 mod systemd;
 mod tools;
@@ -66,6 +67,7 @@ fn run(args: Args, log: &LogLines) -> Result<(), (u8, String)> {
         ConfigError::Usage(sentence) => (WRONG_USAGE, sentence),
         ConfigError::File(sentence) => (FAILURE, sentence),
     })?;
+    network_folder::refuse(&config.data).map_err(|sentence| (FAILURE, sentence))?;
     if only_checks {
         node::check(&config, &world).map_err(failed)?;
         println!("The settings of node {} are in order.", config.place);

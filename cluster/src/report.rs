@@ -16,7 +16,7 @@ use jam_world::{Disk, World};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
-use crate::blobs::Blobs;
+use crate::blobs::{Blobs, SONGS};
 use crate::certificates::Certificates;
 use crate::disk_room::FLOOR_BYTES;
 use crate::identity::RAFT;
@@ -113,7 +113,9 @@ impl Reporter {
 
 /// Blocks.
 fn look_at(disk: &dyn Disk, data: &Path) -> io::Result<DiskReport> {
-    let free_bytes = disk.free_bytes(data)?;
+    // The songs may be on another disk.
+    let free_bytes =
+        disk.free_bytes(data)?.min(disk.free_bytes(&data.join(SONGS)).unwrap_or(u64::MAX));
     Ok(DiskReport {
         free_bytes,
         is_full: free_bytes < FLOOR_BYTES,

@@ -4,6 +4,8 @@
 //! whatever has such a name is right and survives a power cut. `uploads/<hash>.part` and
 //! `.pull` are on their way from a client and from another node; nobody sees them, they can be gone on
 //! with, and they go a day after the last write. So does `.aside`, a damaged song that could not be repaired.
+//!
+//! No file can be renamed to another file system. So where `songs` is on another disk than the data folder, `uploads` lies within it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -21,6 +23,10 @@ use super::lock::{BlobLock, LockKind};
 use super::slots::Origin;
 use crate::disk_room::DiskRoom;
 use crate::temp_file::TempFiles;
+
+/// The folder of whole songs, within the data folder.
+pub const SONGS: &str = "songs";
+const UPLOADS: &str = "uploads";
 
 /// How long an unfinished file is kept after the last write to it.
 pub const UNFINISHED_KEPT: Duration = Duration::from_secs(24 * 3600);
@@ -80,8 +86,12 @@ impl Store {
     /// Opens the folder within a node's data folder, and makes it if it is not there. `room`: on its disk.
     pub fn open(world: &World, data: &Path, room: DiskRoom) -> io::Result<Self> {
         let disk = world.disk.as_ref();
-        let (songs, uploads) = (data.join("songs"), data.join("uploads"));
-        disk.make_folder(&songs)?;
+        let songs = data.join(SONGS);
+        make_songs_folder(disk, &songs)?;
+        let (uploads, room) = match is_on_another_disk(disk, data, &songs) {
+            true => (songs.join(UPLOADS), DiskRoom::new(world, &songs)),
+            false => (data.join(UPLOADS), room),
+        };
         disk.make_folder(&uploads)?;
         disk.sync_folder(data)?;
         let held = scan(disk, &songs)?;
@@ -221,6 +231,22 @@ pub(crate) fn has_hash(file: &Arc<dyn File>, id: &ContentHash) -> io::Result<boo
 
 pub(super) fn has_expired(meta: &Meta, now: SystemTime) -> bool {
     now.duration_since(meta.modified).is_ok_and(|age| age > UNFINISHED_KEPT)
+}
+
+fn make_songs_folder(disk: &dyn Disk, songs: &Path) -> io::Result<()> {
+    disk.make_folder(songs).map_err(|error| match error.kind() {
+        io::ErrorKind::AlreadyExists => io::Error::other(format!(
+            "{} is no folder, or a link that leads nowhere; mount the disk with the songs",
+            songs.display()
+        )),
+        _ => error,
+    })
+}
+
+/// Linux compares the mounts of a rename before it looks for the file. So this needs no file, and no room for one.
+fn is_on_another_disk(disk: &dyn Disk, data: &Path, songs: &Path) -> bool {
+    let renamed = disk.rename(&data.join("no-such-file"), &songs.join("no-such-file"));
+    renamed.is_err_and(|error| error.kind() == io::ErrorKind::CrossesDevices)
 }
 
 fn scan(disk: &dyn Disk, songs: &Path) -> io::Result<Holdings> {

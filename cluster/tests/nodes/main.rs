@@ -11,6 +11,7 @@ mod cut_off;
 mod disks;
 mod doors;
 mod figures;
+mod folders;
 mod forgetting;
 mod jam;
 mod limits;
