@@ -148,4 +148,17 @@ mod tests {
         assert_eq!(world.disk.read(&path)?, b"one\ntw\nthree\n");
         Ok(())
     }
+
+    #[test]
+    fn two_files_are_kept_however_many_were_full() -> io::Result<()> {
+        let (world, folder) = (World::real(), tempfile::tempdir()?);
+        let (disk, path) = (world.disk.as_ref(), folder.path().join(FILE));
+        for _ in 0..3 {
+            disk.open(&path, Open::Make)?.write_at(b"\n", BYTES_MAX - 1)?;
+            append(disk, &path, b"line\n")?;
+        }
+        let sizes: Vec<u64> = disk.list(folder.path())?.iter().map(|(_, file)| file.len).collect();
+        assert_eq!(sizes, [5, BYTES_MAX]);
+        Ok(())
+    }
 }

@@ -4,6 +4,7 @@
 mod flaky;
 mod formats;
 mod stalls;
+mod year;
 
 use std::io;
 use std::path::Path;
