@@ -10,6 +10,7 @@ pub(crate) mod config;
 pub(crate) mod contact;
 pub mod fault;
 pub(crate) mod figures;
+pub mod format;
 pub mod handle;
 pub(crate) mod incoming;
 pub mod incoming_snapshot;

@@ -21,8 +21,8 @@ use std::sync::Arc;
 use jam_world::{Disk, File, Open};
 use serde::{Deserialize, Serialize};
 
-use super::layout;
 use super::types::{LogId, Vote};
+use super::{format, layout};
 
 /// A generation ends with the first record beyond it. Both files are this long from the start, so
 /// that a sync writes data only, and no metadata of the file system.
@@ -40,22 +40,24 @@ pub enum Step<'a> {
     /// Adds an entry at the end.
     Append {
         /// Its id.
+        #[serde(with = "format")]
         id: LogId,
         /// Its encoding.
         #[serde(borrow)]
         entry: &'a [u8],
     },
     /// Keeps a vote.
-    Vote(Vote),
+    Vote(#[serde(with = "format")] Vote),
     /// Removes the entries from `from` to the end.
     Truncate {
         /// The first one to go.
         from: u64,
         /// The last log id afterwards.
+        #[serde(with = "format")]
         last: Option<LogId>,
     },
     /// Removes the entries up to this one.
-    Purge(LogId),
+    Purge(#[serde(with = "format")] LogId),
 }
 
 /// Why what a journal holds can't be relied on.

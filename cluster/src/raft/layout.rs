@@ -13,6 +13,7 @@
 use std::io;
 use std::ops::RangeInclusive;
 
+use super::format;
 use super::types::Entry;
 
 /// 20 of these and their keys stay under sled's 128 KiB.
@@ -78,7 +79,7 @@ pub fn chunk_generation(key: &[u8]) -> io::Result<u64> {
 
 /// An entry's encoding; cut into parts of [`VALUE_BYTES_MAX`] it lies in sled.
 pub fn encode_entry(entry: &Entry) -> io::Result<Vec<u8>> {
-    let bytes = postcard::to_stdvec(entry).map_err(io::Error::other)?;
+    let bytes = format::to_bytes(entry).map_err(io::Error::other)?;
     if bytes.len() > usize::from(u16::MAX) * VALUE_BYTES_MAX {
         let size = bytes.len();
         return Err(io::Error::other(format!("a log entry of {size} bytes is too large to store")));
@@ -88,7 +89,7 @@ pub fn encode_entry(entry: &Entry) -> io::Result<Vec<u8>> {
 
 /// An entry from its parts, joined. A missing part shows as an error.
 pub fn decode_entry(joined: &[u8]) -> io::Result<Entry> {
-    postcard::from_bytes(joined).map_err(|_| damaged("a log entry"))
+    format::from_bytes(joined).map_err(|_| damaged("a log entry"))
 }
 
 /// An error about what has the right checksum and can't be read: a newer build wrote it.

@@ -23,8 +23,6 @@ use openraft::raft::{
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
@@ -32,6 +30,7 @@ use tonic::{Code, Status};
 
 use super::bounds::{Bounds, TellsTerm};
 use super::contact::Lease;
+use super::format::Format;
 use super::link::{Link, RaftChannels, Traffic};
 use super::open::Open;
 use super::reach::Reach;
@@ -118,7 +117,7 @@ impl Peer {
     }
 
     /// What an answer says, if it can be: a node whose term was forged would hand it on with its answers.
-    fn read<A: DeserializeOwned + TellsTerm>(&self, answer: &RaftMessage) -> Result<A, Status> {
+    fn read<A: Format + TellsTerm>(&self, answer: &RaftMessage) -> Result<A, Status> {
         let answer: A = decode(answer)?;
         let bounds = Bounds { from: self.target, own_term: (self.own_term)(), committed: None };
         answer.term().map_or(Ok(()), |term| bounds.term(term))?;
@@ -131,7 +130,7 @@ impl Peer {
     }
 
     /// One call and its answer, within `ttl`.
-    async fn call<Q: Serialize, A: DeserializeOwned + TellsTerm>(
+    async fn call<Q: Format, A: Format + TellsTerm>(
         &self,
         action: RPCTypes,
         method: Method,

@@ -4,6 +4,7 @@ use std::io;
 
 use jam_world::Database;
 
+use super::format::{self, Format};
 use super::journal::Step;
 use super::layout;
 
@@ -61,6 +62,6 @@ impl Pending {
 }
 
 /// A small value for a key under `m`.
-pub fn encode<T: serde::Serialize>(value: &T) -> io::Result<Vec<u8>> {
-    postcard::to_stdvec(value).map_err(io::Error::other)
+pub fn encode<T: Format>(value: &T) -> io::Result<Vec<u8>> {
+    format::to_bytes(value).map_err(io::Error::other)
 }

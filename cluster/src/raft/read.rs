@@ -3,8 +3,8 @@
 use std::io;
 
 use jam_world::Database;
-use serde::de::DeserializeOwned;
 
+use super::format::{self, Format};
 use super::layout;
 use super::types::Entry;
 
@@ -39,8 +39,8 @@ pub fn walk(
 }
 
 /// A value under `m`.
-pub fn meta<T: DeserializeOwned>(db: &dyn Database, key: &[u8]) -> io::Result<Option<T>> {
+pub fn meta<T: Format>(db: &dyn Database, key: &[u8]) -> io::Result<Option<T>> {
     let value = db.get(key)?;
-    let parsed = value.map(|bytes| postcard::from_bytes(&bytes)).transpose();
+    let parsed = value.map(|bytes| format::from_bytes(&bytes)).transpose();
     parsed.map_err(|_| layout::damaged(&String::from_utf8_lossy(key)))
 }

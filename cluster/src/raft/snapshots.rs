@@ -13,6 +13,7 @@ use jam_world::Database;
 use serde::{Deserialize, Serialize};
 use tokio::sync;
 
+use super::format::{self, Format};
 use super::layout::{self, VALUE_BYTES_MAX};
 use super::pending::encode;
 use super::read::meta;
@@ -30,9 +31,22 @@ struct Pointer {
     crc: u32,
 }
 
+impl Format for Pointer {
+    type Record = Self;
+
+    fn to_record(&self) -> Self {
+        *self
+    }
+
+    fn from_record(record: Self) -> Option<Self> {
+        Some(record)
+    }
+}
+
 /// A snapshot as its chunks hold it.
 #[derive(Serialize, Deserialize)]
 struct Stored {
+    #[serde(with = "format")]
     meta: SnapshotMeta,
     body: Bytes,
 }

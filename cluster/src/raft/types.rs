@@ -6,7 +6,7 @@ use bytes::Bytes;
 use jam_proto::shard::Outcome;
 use jam_proto::wire::log::v1::{LogBatch, LogEntry};
 use prost::Message;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::addresses::Addresses;
 
@@ -81,20 +81,6 @@ impl fmt::Display for Proposal {
 /// What an applied proposal answers, entry by entry; nothing for Raft's own.
 #[derive(Clone, Debug, Default)]
 pub struct Answer(pub Vec<Outcome>);
-
-// Openraft asks for serde on every type, and never sends an answer. A node that passed a proposal on gets its outcome by
-// `forward.proto`.
-impl Serialize for Answer {
-    fn serialize<S: Serializer>(&self, _: S) -> Result<S::Ok, S::Error> {
-        Err(serde::ser::Error::custom("answers stay in the process"))
-    }
-}
-
-impl<'de> Deserialize<'de> for Answer {
-    fn deserialize<D: Deserializer<'de>>(_: D) -> Result<Self, D::Error> {
-        Err(serde::de::Error::custom("answers stay in the process"))
-    }
-}
 
 /// What the membership knows of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use jam_world::{Disk, File, Open};
 use serde::{Deserialize, Serialize};
 
+use super::format;
 use super::types::{LogId, Vote};
 
 /// A slot per 4 KiB: the largest sector that disks write as one.
@@ -28,8 +29,10 @@ const HEADER_BYTES: usize = 12;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Promise {
     /// The last vote it gave, term included.
+    #[serde(with = "format")]
     pub vote: Option<Vote>,
     /// The last log entry it stored.
+    #[serde(with = "format")]
     pub last: Option<LogId>,
     /// All that the journal held up to this generation is in sled.
     pub journal: u64,

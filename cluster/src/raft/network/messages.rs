@@ -2,27 +2,41 @@
 
 use jam_proto::wire::peer::v1::RaftMessage;
 use openraft::raft::AppendEntriesRequest;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use tonic::Status;
 
 use super::super::contact::Lease;
+use super::super::format::{self, Format};
 use super::super::types::{SnapshotMeta, Types, Vote};
 
 /// What the first message of a snapshot says.
-#[derive(Debug, Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SnapshotHead {
     /// Of the leader that sends it.
+    #[serde(with = "format")]
     pub vote: Vote,
     /// What it covers.
+    #[serde(with = "format")]
     pub meta: SnapshotMeta,
     /// Bytes that follow.
     pub bytes: u64,
 }
 
+impl Format for SnapshotHead {
+    type Record = Self;
+
+    fn to_record(&self) -> Self {
+        self.clone()
+    }
+
+    fn from_record(record: Self) -> Option<Self> {
+        Some(record)
+    }
+}
+
 /// A message's body.
-pub fn encode<T: Serialize>(message: &T) -> Result<RaftMessage, Status> {
-    let body = postcard::to_stdvec(message).map_err(|error| Status::internal(error.to_string()))?;
+pub fn encode<T: Format>(message: &T) -> Result<RaftMessage, Status> {
+    let body = format::to_bytes(message).map_err(|error| Status::internal(error.to_string()))?;
     Ok(RaftMessage { body: body.into(), leader_lacks_lease: false })
 }
 
@@ -35,8 +49,8 @@ pub fn encode_append(
 }
 
 /// What a message's body says.
-pub fn decode<T: DeserializeOwned>(message: &RaftMessage) -> Result<T, Status> {
-    postcard::from_bytes(&message.body).map_err(|error| {
+pub fn decode<T: Format>(message: &RaftMessage) -> Result<T, Status> {
+    format::from_bytes(&message.body).map_err(|error| {
         Status::invalid_argument(format!("a Raft message that can't be read: {error}"))
     })
 }

@@ -1,0 +1,242 @@
+//! The records of Raft's requests and answers.
+
+use openraft::raft::{
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
+    StreamAppendResult, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
+};
+use serde::{Deserialize, Serialize};
+
+use super::{EntryRecord, Format, VoteRecord};
+use crate::raft::format;
+use crate::raft::types::{Entry, LogId, Types, Vote};
+
+/// A leader's entries, or its heartbeat.
+#[derive(Serialize, Deserialize)]
+pub struct Append {
+    #[serde(with = "format")]
+    vote: Vote,
+    #[serde(with = "format")]
+    previous: Option<LogId>,
+    entries: Vec<EntryRecord>,
+    #[serde(with = "format")]
+    committed: Option<LogId>,
+}
+
+impl Format for AppendEntriesRequest<Types> {
+    type Record = Append;
+
+    fn to_record(&self) -> Append {
+        Append {
+            vote: self.vote,
+            previous: self.prev_log_id,
+            entries: self.entries.iter().map(Entry::to_record).collect(),
+            committed: self.leader_commit,
+        }
+    }
+
+    fn from_record(Append { vote, previous, entries, committed }: Append) -> Option<Self> {
+        let entries = entries.into_iter().map(Entry::from_record).collect::<Option<_>>()?;
+        Some(Self { vote, prev_log_id: previous, entries, leader_commit: committed })
+    }
+}
+
+/// The answer to an [`Append`] that is a call of its own.
+#[derive(Serialize, Deserialize)]
+pub enum Appended {
+    All,
+    UpTo(#[serde(with = "format")] Option<LogId>),
+    Conflict,
+    HigherVote(#[serde(with = "format")] Vote),
+}
+
+impl Format for AppendEntriesResponse<Types> {
+    type Record = Appended;
+
+    fn to_record(&self) -> Appended {
+        match self {
+            Self::Success => Appended::All,
+            Self::PartialSuccess(last) => Appended::UpTo(*last),
+            Self::Conflict => Appended::Conflict,
+            Self::HigherVote(vote) => Appended::HigherVote(*vote),
+        }
+    }
+
+    fn from_record(record: Appended) -> Option<Self> {
+        Some(match record {
+            Appended::All => Self::Success,
+            Appended::UpTo(last) => Self::PartialSuccess(last),
+            Appended::Conflict => Self::Conflict,
+            Appended::HigherVote(vote) => Self::HigherVote(vote),
+        })
+    }
+}
+
+/// The answer to an [`Append`] in a stream.
+#[derive(Serialize, Deserialize)]
+pub enum Streamed {
+    UpTo(#[serde(with = "format")] Option<LogId>),
+    Refused(StreamRefusal),
+}
+
+/// Why a stream's entries were not taken.
+#[derive(Serialize, Deserialize)]
+pub enum StreamRefusal {
+    Conflict(#[serde(with = "format")] LogId),
+    HigherVote(#[serde(with = "format")] Vote),
+}
+
+impl Format for StreamAppendResult<Types> {
+    type Record = Streamed;
+
+    fn to_record(&self) -> Streamed {
+        Streamed::Refused(match self {
+            Ok(last) => return Streamed::UpTo(*last),
+            Err(StreamAppendError::Conflict(id)) => StreamRefusal::Conflict(*id),
+            Err(StreamAppendError::HigherVote(vote)) => StreamRefusal::HigherVote(*vote),
+        })
+    }
+
+    fn from_record(record: Streamed) -> Option<Self> {
+        Some(match record {
+            Streamed::UpTo(last) => Ok(last),
+            Streamed::Refused(StreamRefusal::Conflict(id)) => Err(StreamAppendError::Conflict(id)),
+            Streamed::Refused(StreamRefusal::HigherVote(vote)) => {
+                Err(StreamAppendError::HigherVote(vote))
+            }
+        })
+    }
+}
+
+/// A candidate asks for a vote, or whether it would get one.
+#[derive(Serialize, Deserialize)]
+pub struct Candidacy {
+    #[serde(with = "format")]
+    vote: Vote,
+    #[serde(with = "format")]
+    last: Option<LogId>,
+    /// The leader has asked it to take over.
+    is_heir: bool,
+}
+
+impl Format for VoteRequest<Types> {
+    type Record = Candidacy;
+
+    fn to_record(&self) -> Candidacy {
+        Candidacy { vote: self.vote, last: self.last_log_id, is_heir: self.leadership_transfer }
+    }
+
+    fn from_record(Candidacy { vote, last, is_heir }: Candidacy) -> Option<Self> {
+        Some(Self { vote, last_log_id: last, leadership_transfer: is_heir })
+    }
+}
+
+/// The answer to a [`Candidacy`].
+#[derive(Serialize, Deserialize)]
+pub struct Ballot {
+    #[serde(with = "format")]
+    vote: Vote,
+    is_granted: bool,
+    #[serde(with = "format")]
+    last: Option<LogId>,
+}
+
+impl Format for VoteResponse<Types> {
+    type Record = Ballot;
+
+    fn to_record(&self) -> Ballot {
+        Ballot { vote: self.vote, is_granted: self.vote_granted, last: self.last_log_id }
+    }
+
+    fn from_record(Ballot { vote, is_granted, last }: Ballot) -> Option<Self> {
+        Some(Self { vote, vote_granted: is_granted, last_log_id: last })
+    }
+}
+
+/// A snapshot is answered with the vote of the node that took it.
+impl Format for SnapshotResponse<Types> {
+    type Record = VoteRecord;
+
+    fn to_record(&self) -> VoteRecord {
+        self.vote.to_record()
+    }
+
+    fn from_record(record: VoteRecord) -> Option<Self> {
+        Vote::from_record(record).map(Self::new)
+    }
+}
+
+/// The leader hands over.
+#[derive(Serialize, Deserialize)]
+pub struct Transfer {
+    #[serde(with = "format")]
+    leader: Vote,
+    to: u64,
+    #[serde(with = "format")]
+    last: Option<LogId>,
+}
+
+impl Format for TransferLeaderRequest<Types> {
+    type Record = Transfer;
+
+    fn to_record(&self) -> Transfer {
+        let last = self.last_log_id().copied();
+        Transfer { leader: *self.from_leader(), to: *self.to_node_id(), last }
+    }
+
+    fn from_record(Transfer { leader, to, last }: Transfer) -> Option<Self> {
+        Some(Self::new(leader, to, last))
+    }
+}
+
+/// The answer to a [`Transfer`].
+#[derive(Serialize, Deserialize)]
+pub enum Transferred {
+    Taken,
+    Refused(TransferRefusal),
+}
+
+/// Why a node does not take over.
+#[derive(Serialize, Deserialize)]
+pub enum TransferRefusal {
+    VoteChanged {
+        #[serde(with = "format")]
+        expected: Vote,
+        #[serde(with = "format")]
+        actual: Vote,
+    },
+    LogBehind {
+        #[serde(with = "format")]
+        expected: Option<LogId>,
+        #[serde(with = "format")]
+        actual: Option<LogId>,
+    },
+}
+
+impl Format for TransferLeaderResponse<Types> {
+    type Record = Transferred;
+
+    fn to_record(&self) -> Transferred {
+        Transferred::Refused(match *self {
+            Ok(()) => return Transferred::Taken,
+            Err(TransferLeaderError::VoteChanged { expected, actual }) => {
+                TransferRefusal::VoteChanged { expected, actual }
+            }
+            Err(TransferLeaderError::LogNotFlushed { expected, actual }) => {
+                TransferRefusal::LogBehind { expected, actual }
+            }
+        })
+    }
+
+    fn from_record(record: Transferred) -> Option<Self> {
+        let Transferred::Refused(refusal) = record else { return Some(Ok(())) };
+        Some(Err(match refusal {
+            TransferRefusal::VoteChanged { expected, actual } => {
+                TransferLeaderError::VoteChanged { expected, actual }
+            }
+            TransferRefusal::LogBehind { expected, actual } => {
+                TransferLeaderError::LogNotFlushed { expected, actual }
+            }
+        }))
+    }
+}
