@@ -38,6 +38,7 @@ mod stand_down;
 pub(crate) mod status;
 pub mod store;
 pub(crate) mod store_error;
+pub mod stored_snapshot;
 pub(crate) mod transfers;
 pub mod types;
 pub(crate) mod unfinished;

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use jam_cluster::raft::read::walk;
 use jam_cluster::raft::recover::Opened;
-use jam_cluster::raft::{layout, snapshots};
+use jam_cluster::raft::{layout, stored_snapshot};
 use jam_fuzz::{Memory, world};
 use jam_world::Database;
 use libfuzzer_sys::arbitrary::{self, Arbitrary};
@@ -44,7 +44,7 @@ fuzz_target!(|input: Input| {
             *byte ^= new;
         }
     });
-    let _ = snapshots::load_from(&disk.database);
+    let _ = stored_snapshot::load_from(&disk.database);
     for entry in walk(&disk.database, 0, u64::MAX) {
         let _ = entry;
     }

@@ -13,8 +13,8 @@ use super::layout;
 use super::pending::encode;
 use super::read::walk;
 use super::recover::{CACHE_BYTES, Opened, SLED};
-use super::snapshots::{generation_in, load_from};
 use super::store_error::StoreError;
+use super::stored_snapshot::{generation_in, load_from};
 use super::types::LogId;
 
 const KEYS_PER_WRITE: usize = 64;

@@ -13,8 +13,8 @@ use super::layout;
 use super::memory::Memory;
 use super::pending::Pending;
 use super::read::{meta, walk};
-use super::snapshots::load_from;
 use super::store_error::StoreError;
+use super::stored_snapshot::load_from;
 use super::types::{LogId, after};
 use super::vote_file::{Promise, VoteFile, VoteFileError};
 
