@@ -40,6 +40,8 @@ pub const NODE_ADDED: &str = "node added";
 pub const NODE_DRAINED: &str = "node drained";
 /// The feature level rose from one that had been in force.
 pub const UPGRADED: &str = "feature level raised after an upgrade";
+/// The log of a node stalled for its disk, and the same process went on with it.
+pub const LOG_RESUMED: &str = "a stalled log went on without a restart";
 /// A song's file was damaged on one node, and every node served the song whole in the end.
 pub const SONG_REPAIRED: &str = "song repaired";
 /// The files of a node's certificate were replaced by wrong ones, and it went on with those before.

@@ -66,16 +66,23 @@ pub(super) async fn ready(
     answer(status, text)
 }
 
-fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 5] {
+fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 6] {
     let check = |name, holds, fault, reason| Check { name, holds, fault, reason };
     let (intake, contact) = (*pages.intake.borrow(), pages.group.contact());
     let (stops, drained) = ("it is stopping", "an operator has drained it");
     let behind = "it has not applied what was committed when it started";
     let no_time = "it has no shared time yet";
+    let (stall, stalled) = (pages.group.stall(), "it can't write its log");
     let has_time = epoch > 0 && pages.clock.epoch() == epoch;
     [
         check("running", intake != Intake::Stopping, stops, stops.to_owned()),
         check("takes clients", intake != Intake::Drained, drained, drained.to_owned()),
+        check(
+            "disk",
+            stall.is_none(),
+            stalled,
+            format!("{stalled}: {}", stall.unwrap_or_default()),
+        ),
         check(
             "quorum",
             contact.is_live(),

@@ -126,6 +126,39 @@ fn append(disk: &dyn Disk, path: &Path, line: &[u8]) -> io::Result<()> {
         disk.rename(path, &path.with_extension("log.1"))?;
     }
     let file = disk.open(path, Open::Make)?;
-    file.write_at(line, file.len()?)?;
+    let (end, mut last) = (file.len()?, *b"\n");
+    file.read_at(&mut last, end.saturating_sub(1))?;
+    // A full disk may have cut the last line short. That must not spoil this one.
+    let start: &[u8] = if last == *b"\n" { b"" } else { b"\n" };
+    file.write_at(&[start, line].concat(), end)?;
     file.sync_data()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_that_was_cut_short_spoils_no_other() -> io::Result<()> {
+        let (world, folder) = (World::real(), tempfile::tempdir()?);
+        let path = folder.path().join(FILE);
+        for line in ["one\n", "tw", "three\n"] {
+            append(world.disk.as_ref(), &path, line.as_bytes())?;
+        }
+        assert_eq!(world.disk.read(&path)?, b"one\ntw\nthree\n");
+        Ok(())
+    }
+
+    #[test]
+    fn two_files_are_kept_however_many_were_full() -> io::Result<()> {
+        let (world, folder) = (World::real(), tempfile::tempdir()?);
+        let (disk, path) = (world.disk.as_ref(), folder.path().join(FILE));
+        for _ in 0..3 {
+            disk.open(&path, Open::Make)?.write_at(b"\n", BYTES_MAX - 1)?;
+            append(disk, &path, b"line\n")?;
+        }
+        let sizes: Vec<u64> = disk.list(folder.path())?.iter().map(|(_, file)| file.len).collect();
+        assert_eq!(sizes, [5, BYTES_MAX]);
+        Ok(())
+    }
 }

@@ -1,5 +1,6 @@
 //! A running Raft, started from a store. What other nodes ask of it is in [`super::incoming`].
 
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -138,6 +139,8 @@ pub struct Handle {
     pub transfers: Transfers,
     /// Whether an operator has drained this process.
     pub drained: watch::Sender<bool>,
+    /// See [`super::stand_down`].
+    pub(super) stood_down_in: AtomicU64,
     /// What was not passed to Raft.
     pub refusals: Refusals,
 }
@@ -204,6 +207,7 @@ impl Handle {
             snapshots,
             transfers: Transfers::default(),
             drained: watch::Sender::default(),
+            stood_down_in: AtomicU64::default(),
             refusals: Refusals::default(),
         })
     }
@@ -216,7 +220,9 @@ impl Handle {
         loop {
             if rare.borrow_watched().state.is_leader() {
                 pause.tick().await;
-                if self.raft.trigger().heartbeat().await.is_err() {
+                let term = rare.borrow_watched().vote.leader_id.term;
+                // Without heartbeats the others elect, also if the transfer never reached them.
+                if !self.has_stood_down(term) && self.raft.trigger().heartbeat().await.is_err() {
                     return;
                 }
             } else if rare.changed().await.is_err() {

@@ -21,8 +21,8 @@ use std::sync::Arc;
 use jam_world::{Disk, File, Open};
 use serde::{Deserialize, Serialize};
 
-use super::layout;
 use super::types::{LogId, Vote};
+use super::{format, layout};
 
 /// A generation ends with the first record beyond it. Both files are this long from the start, so
 /// that a sync writes data only, and no metadata of the file system.
@@ -40,22 +40,24 @@ pub enum Step<'a> {
     /// Adds an entry at the end.
     Append {
         /// Its id.
+        #[serde(with = "format")]
         id: LogId,
         /// Its encoding.
         #[serde(borrow)]
         entry: &'a [u8],
     },
     /// Keeps a vote.
-    Vote(Vote),
+    Vote(#[serde(with = "format")] Vote),
     /// Removes the entries from `from` to the end.
     Truncate {
         /// The first one to go.
         from: u64,
         /// The last log id afterwards.
+        #[serde(with = "format")]
         last: Option<LogId>,
     },
     /// Removes the entries up to this one.
-    Purge(LogId),
+    Purge(#[serde(with = "format")] LogId),
 }
 
 /// Why what a journal holds can't be relied on.
@@ -165,15 +167,6 @@ impl Journal {
         let mut journal =
             Self { files, file_bytes, generation, records, at: 0, record, unsealed: false };
         journal.next_generation()?;
-        Ok(journal)
-    }
-
-    /// One that can't be written, as on a disk that failed.
-    #[cfg(test)]
-    pub fn broken(disk: &dyn Disk, folder: &Path) -> io::Result<Self> {
-        let mut journal = Self::create(disk, folder, FILE_BYTES)?;
-        let open = |slot| disk.open(&path(folder, slot), Open::Read);
-        journal.files = [open(0)?, open(1)?];
         Ok(journal)
     }
 

@@ -8,9 +8,11 @@ mod browsers;
 mod clock_files;
 mod cluster;
 mod cut_off;
+mod disks;
 mod doors;
 mod draining;
 mod figures;
+mod folders;
 mod forgetting;
 mod jam;
 mod limits;
@@ -33,3 +35,4 @@ mod tokens;
 #[cfg(feature = "otlp")]
 mod traces;
 mod upgrading;
+mod volume;

@@ -101,6 +101,7 @@ impl Member<'_> {
             None if self.refuses => Some("refuses calls"),
             _ if self.node.is_drained => Some("drained"),
             None => (!self.node.alive).then_some("not answering"),
+            Some(report) if report.stall.is_some() => Some("can't write its log"),
             Some(report) if !report.hears_leader => Some("hears no leader"),
             Some(report) if !report.has_caught_up => Some("catching up"),
             Some(report) => report.clock_error_ns.is_none().then_some("no shared time"),
