@@ -23,7 +23,6 @@ use tonic::{Request, Response, Status};
 use tracing::field::display;
 
 use super::replace;
-use super::transfer::TRANSFER_TIMEOUT;
 use crate::api_error::ApiError;
 use crate::blobs::Blobs;
 use crate::forward::{Forwarder, Leader, LeaderEndpoint, RequestKind};
@@ -34,6 +33,7 @@ use crate::report::Reporter;
 use crate::request;
 use crate::shard::Group;
 
+pub(super) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A backup's state or songs, on their way out.
@@ -201,14 +201,14 @@ impl Cluster for ClusterService {
         &self,
         request: Request<RaiseLevelRequest>,
     ) -> Result<Response<RaiseLevelReply>, Status> {
-        super::level::raise(self, request).await
+        self.raise_at_leader(request).await
     }
 
     async fn hold_level(
         &self,
         request: Request<HoldLevelRequest>,
     ) -> Result<Response<HoldLevelReply>, Status> {
-        super::level::hold(self, request).await
+        self.hold_at_leader(request).await
     }
 
     async fn lost_songs(

@@ -1,21 +1,17 @@
 //! For operators: another node leads, and a node is drained.
 
-use std::time::Duration;
-
 use jam_proto::error_code::never_sent;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::{DrainReply, DrainRequest};
 use tokio::time::{Instant, timeout};
 use tonic::Code;
 
-use super::cluster::ClusterService;
+use super::cluster::{ClusterService, TRANSFER_TIMEOUT};
 use super::replace::no_such_node;
 use crate::api_error::ApiError;
 use crate::forward::Asked;
 use crate::links::judge;
 use crate::shard::{Heir, TransferError};
-
-pub(super) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ClusterService {
     /// Hands over to the voter `to`, a place or a node id; 0: to the best one. Answers who leads then.
