@@ -7,16 +7,19 @@ use crate::jam::Jam;
 
 const SONG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/tunes/slow-tide.opus");
 
+/// The `--id`s of the members, if a node names them and all of them vote.
+fn voters(jam: &Jam) -> Option<Vec<usize>> {
+    let place = |it: &Value| it["place"].as_u64().filter(|_| it["role"] != "learner");
+    let members = jam.lines(&["cluster", "members"]);
+    let places = members.iter().map(|member| place(member).map(|place| place as usize));
+    let mut places: Vec<usize> = places.collect::<Option<_>>()?;
+    places.sort_unstable();
+    Some(places).filter(|places| !places.is_empty())
+}
+
 /// Waits until the members are just these, and all of them vote.
 async fn expect_voters(jam: &Jam, places: &[usize]) {
-    wait(&format!("the voters {places:?}"), async || {
-        let members = jam.lines(&["cluster", "members"]);
-        let place = |it: &Value| it["place"].as_u64().filter(|_| it["role"] != "learner");
-        let mut found: Vec<u64> = members.iter().map(place).collect::<Option<_>>()?;
-        found.sort_unstable();
-        found.iter().map(|place| *place as usize).eq(places.iter().copied()).then_some(())
-    })
-    .await;
+    wait(&format!("the voters {places:?}"), async || (voters(jam)? == places).then_some(())).await;
 }
 
 /// The `--id` of the node that leads.
@@ -209,12 +212,15 @@ async fn operators_who_remove_every_node_at_once_leave_a_cluster_that_works() {
     jam.all_ready().await;
 
     let codes = at_once(&cluster, &["1", "2", "3", "4", "5"].map(|node| ["remove", node]));
-    let refused: Vec<usize> = (1..=5).filter(|node| codes[node - 1] != 0).collect();
-    assert!(
-        codes.iter().all(|code| [0, 1].contains(code)) && (1..5).contains(&refused.len()),
-        "{codes:?}"
-    );
-    let jam = Jam::at(&cluster, &refused);
-    expect_voters(&jam, &refused).await;
-    jam.done(&["create", "Friday"]).await;
+    // Who asks through a node that is removed meanwhile may lose the answer. That outcome is unknown, and the node may stay or go.
+    let (done, refused, unknown) = (0, 1, 3);
+    assert!(codes.iter().all(|code| [done, refused, unknown].contains(code)), "{codes:?}");
+    assert!(codes.contains(&done), "{codes:?}");
+    let agrees = |voters: &Vec<usize>| {
+        let never = |node| if voters.contains(&node) { done } else { refused };
+        (1..).zip(&codes).all(|(node, code)| *code != never(node))
+    };
+    let staying =
+        wait(&format!("voters for {codes:?}"), async || voters(&jam).filter(agrees)).await;
+    Jam::at(&cluster, &staying).done(&["create", "Friday"]).await;
 }
