@@ -35,6 +35,8 @@ pub struct Segments {
     blobs: Arc<Blobs>,
     packs: Arc<PackStore>,
     cache: SegmentCache,
+    /// Segments as gRPC's messages. The listeners of a room ask for the same ones, and share these bytes.
+    messages: SegmentCache,
     decoded: Arc<Decoded>,
     /// With the bytes that they are of.
     opened: Mutex<LruCache<Rendition, (ContentHash, Arc<Pack>)>>,
@@ -49,6 +51,8 @@ const OPENED_MAX: NonZeroUsize = NonZeroUsize::new(128).expect("it is not 0");
 const TURNS: usize = 16;
 /// Packs that are made at once: it takes the disk, and a core.
 const CUT_AT_ONCE: usize = 2;
+/// One in so many of the bytes in memory are for messages.
+const MESSAGES_SHARE: u64 = 4;
 
 impl Segments {
     /// Of the songs of `blobs`, with packs in `packs`, and so many bytes of segments in memory.
@@ -62,7 +66,8 @@ impl Segments {
             world: world.clone(),
             blobs,
             packs,
-            cache: SegmentCache::new(hot_bytes_max),
+            cache: SegmentCache::new(hot_bytes_max - hot_bytes_max / MESSAGES_SHARE),
+            messages: SegmentCache::new(hot_bytes_max / MESSAGES_SHARE),
             decoded: Arc::default(),
             opened: Mutex::new(LruCache::new(OPENED_MAX)),
             turns: std::array::from_fn(|_| tokio::sync::Mutex::default()),
@@ -182,6 +187,22 @@ impl Segments {
         Err(SongError::NotHere(of.track.into()))
     }
 
+    /// The messages of the segment that has `hash`, from memory or from `make`.
+    fn messages(
+        &self,
+        of: Rendition,
+        index: usize,
+        hash: &[u8],
+        make: impl FnOnce() -> Bytes,
+    ) -> Bytes {
+        let Ok(hash) = hash.try_into() else { return make() };
+        self.messages.find(of, index, &hash).unwrap_or_else(|| {
+            let messages = make();
+            self.messages.keep(of, index, hash, messages.clone());
+            messages
+        })
+    }
+
     /// A listener is given a segment, or a part of one.
     pub fn count_served(&self, of: Rendition) {
         self.served.with_label_values(&[of.quality.to_string()]).inc();
@@ -192,7 +213,7 @@ impl Segments {
         let (packs, bytes) = self.packs.total();
         page.gauge("jam_packs", "Packs of segments on the disk.", packs as f64);
         page.gauge("jam_packs_bytes", "Bytes of these packs.", bytes as f64);
-        let cache = self.cache.bytes() as f64;
+        let cache = (self.cache.bytes() + self.messages.bytes()) as f64;
         page.gauge("jam_hot_segments_bytes", "Bytes of segments in memory.", cache);
         page.add(&self.served);
         self.decoded.tell(page);

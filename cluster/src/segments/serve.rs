@@ -1,6 +1,5 @@
 //! Segments for clients, over gRPC.
 
-use std::future::ready;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -15,7 +14,7 @@ use jam_proto::wire::v1::{
 use tonic::{Request, Response, Status};
 
 use super::Segments;
-use crate::answers::{attach_pieces, framed_all};
+use crate::answers::{attach_pieces, framed, framed_all};
 use crate::blobs::SongError;
 use crate::lines::Lines;
 use crate::packs::Rendition;
@@ -25,10 +24,8 @@ use crate::server::RemoteAddress;
 /// Bytes of one message: a listener measures its line by what has come, and sees only whole ones. With the 8 bytes in front of them they
 /// fill one frame of HTTP/2.
 const CHUNK_BYTES: usize = (16 << 10) - 8;
-/// What is around them.
-const AROUND_BYTES: usize = 96;
-/// Messages that are given to the connection together. Each piece costs a turn of its task, and a system call.
-const CHUNKS_PER_PIECE: usize = 3;
+/// What is given to the connection at once. Each piece costs a turn of its task, and a system call.
+const PIECE_BYTES: usize = 128 << 10;
 
 /// Makes what goes with the last bytes of a segment, to show that sound was fetched.
 pub type Receipt = Arc<dyn Fn() -> Vec<u8> + Send + Sync>;
@@ -83,32 +80,41 @@ impl segments_server::Segments for Service {
         let track = TrackId::from_wire(&request.track).map_err(SongError::from)?;
         who.expect_hear(track).await?;
         let of = Rendition { track, quality: Quality::from_wire(request.kbps) };
+        let (index, offset) = (request.index as usize, request.offset as usize);
         // It is in memory until the last of it is taken.
-        let source = line.source(self.segments.length(of, request.index as usize).await?).await;
-        let bytes = self.segments.segment(of, request.index as usize, &request.hash).await?;
-        let offset = request.offset as usize;
+        let source = line.source(self.segments.length(of, index).await?).await;
+        let bytes = self.segments.segment(of, index, &request.hash).await?;
         if offset > bytes.len() {
             let length = bytes.len();
             let message = format!("the segment has {length} bytes; there are none at {offset}");
             return Err(SongError::Invalid(message).into());
         }
         self.segments.count_served(of);
-        let receipt = Bytes::from((self.receipt)());
-        let pieces = stream::unfold((bytes.slice(offset..), source), move |(mut left, source)| {
-            ready(next_piece(&mut left, &receipt).map(|piece| (Ok(piece), (left, source))))
+        let mut data = bytes.slice(offset..);
+        let last = data.split_off(data.len().saturating_sub(1) / CHUNK_BYTES * CHUNK_BYTES);
+        let mut messages = match offset {
+            0 => self.segments.messages(of, index, &request.hash, || messages_of(&data)),
+            _ => messages_of(&data),
+        };
+        let mut pieces = Vec::new();
+        while !messages.is_empty() {
+            pieces.push(messages.split_to(messages.len().min(PIECE_BYTES)));
+        }
+        if !last.is_empty() {
+            pieces.push(framed(&SegmentChunk { data: last, receipt: (self.receipt)().into() }));
+        }
+        let sending = (pieces.into_iter(), line, source);
+        let pieces = stream::unfold(sending, async |(mut pieces, line, source)| {
+            let piece = line.whole_sound(pieces.next()?).await;
+            Some((Ok(piece), (pieces, line, source)))
         });
-        let piece_bytes = CHUNKS_PER_PIECE * (CHUNK_BYTES + AROUND_BYTES);
-        Ok(attach_pieces(stream::empty(), line.sound(piece_bytes, pieces)))
+        Ok(attach_pieces(stream::empty(), pieces))
     }
 }
 
-/// The next messages of what is left of a segment. The last one has the receipt.
-fn next_piece(left: &mut Bytes, receipt: &Bytes) -> Option<Bytes> {
-    let mut chunks = Vec::with_capacity(CHUNKS_PER_PIECE);
-    while !left.is_empty() && chunks.len() < CHUNKS_PER_PIECE {
-        let data = left.split_to(left.len().min(CHUNK_BYTES));
-        let receipt = if left.is_empty() { receipt.clone() } else { Bytes::new() };
-        chunks.push(SegmentChunk { data, receipt });
-    }
-    (!chunks.is_empty()).then(|| framed_all(chunks.iter()))
+/// The messages for bytes of a segment, but for the last one, which has the receipt.
+fn messages_of(data: &Bytes) -> Bytes {
+    let chunk = |data| SegmentChunk { data, receipt: Bytes::new() };
+    let chunks: Vec<_> = data.chunks(CHUNK_BYTES).map(|it| chunk(data.slice_ref(it))).collect();
+    framed_all(chunks.iter())
 }
