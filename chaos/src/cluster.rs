@@ -8,7 +8,7 @@ mod terminal;
 
 use std::ffi::OsStr;
 use std::fs::{self, File};
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -293,12 +293,19 @@ impl Drop for LocalCluster {
     }
 }
 
-/// Ports that were free a moment ago.
+/// Ports of 127.0.0.1 that Linux gives to nobody else for a minute, unless it is asked for them by number.
+///
+/// A port that is merely closed may be the next one that a link gets. So each is left in TCP's state TIME-WAIT.
 pub(crate) fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
-    // Held until all are known, so that no two get the same.
-    let held: Vec<TcpListener> =
-        (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<_, _>>()?;
-    Ok(held.iter().map(|held| Ok(held.local_addr()?.port())).collect::<std::io::Result<_>>()?)
+    let reserve = |_| {
+        let listener = TcpListener::bind("127.0.0.1:0")?;
+        let address = listener.local_addr()?;
+        let _dialled = TcpStream::connect(address)?;
+        // The end that closes first is the one that waits.
+        drop(listener.accept()?);
+        Ok(address.port())
+    };
+    (0..count).map(reserve).collect()
 }
 
 /// Looks again and again until there is something to see, or [`TIMEOUT`] is over.

@@ -21,6 +21,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::runtime::{Builder, Runtime};
 
+use crate::ports::free_ports;
+
 /// Enough for a machine that does ten other things.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -120,15 +122,8 @@ pub struct Cluster {
 
 impl Cluster {
     pub fn new(places: u64) -> Self {
-        // All bound at once, so that no two get the same port; free again when this returns.
-        let bound: Vec<_> = (0..places)
-            .map(|_| std::net::TcpListener::bind("127.0.0.1:0").expect("a port"))
-            .collect();
-        let address = |listener: &std::net::TcpListener| {
-            listener.local_addr().expect("an address").to_string()
-        };
-        let peers =
-            bound.iter().enumerate().map(|(at, listener)| (at as u64 + 1, address(listener)));
+        let addresses = free_ports(places as usize).into_iter().map(|it| format!("127.0.0.1:{it}"));
+        let peers = (1..).zip(addresses);
         Self {
             folder: tempfile::tempdir().expect("a folder"),
             peers: peers.collect(),

@@ -8,6 +8,8 @@ mod changing;
 mod cluster;
 mod forged;
 mod levels;
+#[path = "../common/ports.rs"]
+mod ports;
 mod replacing;
 mod unique;
 

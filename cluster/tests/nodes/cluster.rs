@@ -1,7 +1,7 @@
 //! Starts, kills and asks real nodes.
 
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -21,6 +21,8 @@ use tokio::time::{Instant, sleep};
 use tonic::Status;
 use tonic::transport::Channel;
 
+use crate::ports::free_ports;
+
 /// Far more than anything here takes: it only ends a test that hangs.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -28,13 +30,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub fn channel(address: &str) -> Channel {
     let address = Address::parse(address).expect("an address");
     jam_link::channel(&World::real(), &address, Options::default())
-}
-
-/// Ports that were free a moment ago.
-pub fn free_ports(count: usize) -> Vec<u16> {
-    let held: Vec<TcpListener> =
-        (0..count).map(|_| TcpListener::bind("127.0.0.1:0").expect("a port")).collect();
-    held.iter().map(|listener| listener.local_addr().expect("bound").port()).collect()
 }
 
 /// `jamd` processes, numbered from 1. They are killed with it.
@@ -50,27 +45,9 @@ pub struct Cluster {
 impl Cluster {
     /// Starts `size` nodes and waits until they have a leader that takes edits.
     pub async fn start(size: usize, flags: &[&str]) -> Self {
-        loop {
-            let mut cluster = Self::start_without_waiting(size, flags);
-            let formed = tokio::select! {
-                _ = cluster.leader() => true,
-                () = cluster.one_lost_its_port() => false,
-            };
-            if formed {
-                return cluster;
-            }
-            cluster.up().into_iter().for_each(|node| cluster.kill(node));
-        }
-    }
-
-    /// A port that the system gave out is not ours until the node listens on it.
-    async fn one_lost_its_port(&self) {
-        wait("a lost port", async || {
-            let lost =
-                self.up().into_iter().any(|node| self.log(node).contains("Address already in use"));
-            lost.then_some(())
-        })
-        .await;
+        let cluster = Self::start_without_waiting(size, flags);
+        cluster.leader().await;
+        cluster
     }
 
     /// What a node has logged so far.

@@ -8,7 +8,8 @@ use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::{ClusterStatusRequest, ListRoomsRequest, TransferRequest};
 use tonic::{Code, Request};
 
-use crate::cluster::{Cluster, Session, channel, create, free_ports, wait};
+use crate::cluster::{Cluster, Session, channel, create, wait};
+use crate::ports::free_ports;
 
 /// The flags of a node whose other nodes dial these ports.
 pub fn flags(node: usize, ports: &[u16]) -> Vec<String> {

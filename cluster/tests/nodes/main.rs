@@ -23,6 +23,8 @@ mod members;
 mod moving;
 mod operators;
 mod people;
+#[path = "../common/ports.rs"]
+mod ports;
 mod proxy;
 mod rooms;
 mod settings;

@@ -2,8 +2,9 @@
 
 use jam_proto::command::Command;
 
-use crate::cluster::{Cluster, Session, create, free_ports, wait};
+use crate::cluster::{Cluster, Session, create, wait};
 use crate::jam::Jam;
+use crate::ports::free_ports;
 
 #[tokio::test]
 async fn nodes_that_have_all_moved_find_each_other_by_their_flags() {

@@ -5,7 +5,8 @@ use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::{ListRoomsRequest, TransferRequest};
 use tonic::Code;
 
-use crate::cluster::{Cluster, channel, free_ports, wait};
+use crate::cluster::{Cluster, channel, wait};
+use crate::ports::free_ports;
 
 #[tokio::test]
 async fn operators_are_served_at_their_own_port_and_nowhere_else() {

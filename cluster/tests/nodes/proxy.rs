@@ -29,7 +29,8 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 use tower::ServiceExt;
 
-use crate::cluster::{Cluster, TIMEOUT, free_ports, wait};
+use crate::cluster::{Cluster, TIMEOUT, wait};
+use crate::ports::free_ports;
 use crate::rooms::read;
 use crate::tls::{DAY, Files};
 

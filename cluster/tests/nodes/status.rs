@@ -2,8 +2,9 @@
 
 use serde_json::Value;
 
-use crate::cluster::{Cluster, free_ports, wait};
+use crate::cluster::{Cluster, wait};
 use crate::jam::Jam;
+use crate::ports::free_ports;
 
 /// Waits until `jam cluster check` finds just these errors, in this order.
 async fn expect_errors(jam: &Jam, expected: &[(&str, Option<u64>)]) {

@@ -3,8 +3,9 @@
 use std::os::unix::net::UnixDatagram;
 use std::process::{Command, Stdio};
 
-use crate::cluster::{TIMEOUT, free_ports};
+use crate::cluster::TIMEOUT;
 use crate::jam::Ran;
+use crate::ports::free_ports;
 
 const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/package.d/jamd.toml");
 

@@ -12,8 +12,9 @@ use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_world::World;
 use tempfile::TempDir;
 
-use crate::cluster::{Cluster, Session, create, free_ports, wait};
+use crate::cluster::{Cluster, Session, create, wait};
 use crate::doors;
+use crate::ports::free_ports;
 
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
 

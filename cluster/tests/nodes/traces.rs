@@ -12,9 +12,10 @@ use prost::Message;
 use tokio::net::TcpListener;
 
 use crate::backups::party;
-use crate::cluster::{Cluster, free_ports, wait};
+use crate::cluster::{Cluster, wait};
 use crate::figures::figure;
 use crate::jam::Jam;
+use crate::ports::free_ports;
 
 type Bodies = Arc<Mutex<Vec<Bytes>>>;
 
