@@ -1,0 +1,237 @@
+//! The parts of a node, and the tasks that they run once it belongs to a cluster.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use jam_store::StoreUrl;
+use jam_world::{LostLines, World};
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use super::services::Joined;
+use super::stamps::LeaderStamps;
+use crate::blobs::{Blobs, Mirror, Pace};
+use crate::browsers::WebOrigins;
+use crate::certificates::Certificates;
+use crate::config::{BackupSchedule, Config};
+use crate::credential::{Credential, PeerTokens};
+use crate::expiry::Expiry;
+use crate::forgetting::forget_unused;
+use crate::formation::Local;
+use crate::forward::Forwarder;
+use crate::idle_pause::pause_idle_rooms;
+use crate::leader_changes::LeaderChanges;
+use crate::lines::Lines;
+use crate::links::NodeChannels;
+use crate::lost::mark_lost_songs;
+use crate::metrics::Metrics;
+use crate::observer::NodeObserver;
+use crate::on_runtime;
+use crate::packs::PackStore;
+use crate::people::{self, Directory};
+use crate::presence::Presence;
+use crate::rendering::Rendering;
+use crate::routing::Served;
+use crate::segments::Segments;
+use crate::shard::Group;
+use crate::slow::drop_slow;
+use crate::songs::{Applied, SongCluster};
+use crate::time::clock::NodeClock;
+use crate::time::follow::Follower;
+use crate::time::leadership::open_leaderships;
+use crate::time::leadership_log::log_leadership;
+use crate::time::saver::ClockSaver;
+use crate::time::voters::Voters;
+use crate::time_marks::mark_time;
+use crate::watch::WatchHub;
+
+/// What a node is made of, but for its group.
+pub(super) struct Parts {
+    pub world: World,
+    pub observer: NodeObserver,
+    pub data: PathBuf,
+    pub clock_saver: ClockSaver,
+    pub clock: Arc<NodeClock>,
+    pub hub: Arc<WatchHub>,
+    pub applied: Arc<Applied>,
+    pub presence: Arc<Presence>,
+    pub metrics: Arc<Metrics>,
+    pub moves: Arc<LeaderChanges>,
+    pub links: Arc<NodeChannels>,
+    pub lines: Arc<Lines>,
+    pub peer_tokens: Option<PeerTokens>,
+    pub stopping: watch::Receiver<bool>,
+    pub unheard: Duration,
+    pub scrub: Pace,
+    pub ladder: Vec<u32>,
+    pub packs_bytes: u64,
+    pub hot_bytes: u64,
+    pub forget_after: Duration,
+    pub expiry: Expiry,
+    pub makes_private_rooms: bool,
+    pub needs_login: bool,
+    pub web_origins: WebOrigins,
+    pub songs_store: Option<StoreUrl>,
+    pub backups: Option<BackupSchedule>,
+    pub certificates: Arc<Certificates>,
+    pub people: people::Settings,
+    /// This process founds the cluster.
+    pub is_founder: bool,
+    /// Of the log.
+    pub lost_lines: Option<LostLines>,
+}
+
+impl Parts {
+    pub(super) fn new(
+        config: &Config,
+        credential: Credential,
+        world: World,
+        observer: NodeObserver,
+        clock_saver: ClockSaver,
+        lines: Arc<Lines>,
+        stopping: watch::Receiver<bool>,
+    ) -> Self {
+        let hub = Arc::<WatchHub>::default();
+        let metrics = Arc::<Metrics>::default();
+        Self {
+            data: config.data.clone(),
+            clock: clock_saver.clock(),
+            applied: Arc::new(Applied::new(
+                clock_saver.clock(),
+                hub.clone(),
+                observer.log.clone(),
+                metrics.clone(),
+            )),
+            clock_saver,
+            observer,
+            hub,
+            presence: Arc::default(),
+            metrics,
+            moves: Arc::default(),
+            links: Arc::new(NodeChannels::new(&world, credential)),
+            peer_tokens: config.access.peer_tokens.clone(),
+            world,
+            lines,
+            stopping,
+            unheard: Duration::from_millis(config.pause_idle_ms),
+            scrub: Pace::mb_per_s(config.scrub_mb_per_s),
+            ladder: config.renditions.clone(),
+            packs_bytes: config.packs_bytes,
+            hot_bytes: config.hot_bytes,
+            forget_after: config.forget_after,
+            expiry: Expiry::after(config.expire_rooms_after),
+            makes_private_rooms: config.access.requires_login,
+            needs_login: config.access.requires_login || config.access.token.is_some(),
+            web_origins: config.access.web_origins.clone(),
+            songs_store: config.songs_store.clone(),
+            backups: config.backups.clone(),
+            certificates: Arc::default(),
+            people: config.access.people.clone(),
+            is_founder: false,
+            lost_lines: None,
+        }
+    }
+
+    /// Joins or founds the cluster.
+    pub(super) async fn start(&self, runtime: &Handle, local: Arc<Local>) -> anyhow::Result<Group> {
+        let stamper = LeaderStamps {
+            clock: Arc::clone(&self.clock),
+            presence: Arc::clone(&self.presence),
+            metrics: Arc::clone(&self.metrics),
+        };
+        let applied = self.applied.clone();
+        let holds_songs = Arc::new(move || applied.holds_songs());
+        let sink = self.applied.clone();
+        let starting = async move { local.start(Arc::new(stamper), sink, holds_songs).await };
+        Ok(on_runtime::run(runtime, starting).await?)
+    }
+
+    /// Finds out whether the songs' store can be used, if there is to be one.
+    pub(super) async fn mirror(&self, group: &Group) -> anyhow::Result<Option<Mirror>> {
+        let Some(store) = &self.songs_store else { return Ok(None) };
+        Mirror::open(store, &self.world, &self.data, &group.cluster_id().to_string()).await
+    }
+
+    /// Starts what runs besides the group, and opens the doors for clients. What keeps the time runs on Raft's `runtime`, where no
+    /// client holds it up.
+    pub(super) fn open(
+        &self,
+        group: &Group,
+        (tasks, runtime): (&mut JoinSet<()>, &Handle),
+        served: &Served,
+        mirror: Option<Mirror>,
+    ) -> anyhow::Result<()> {
+        let cluster_id = group.cluster_id().0.to_vec();
+        let (clock, presence) = (&self.clock, &self.presence);
+        tasks.spawn(self.clock_saver.clone().run());
+        tasks.spawn(self.certificates.clone().run(self.world.clone()));
+        tasks.spawn(drop_slow(self.hub.clone(), self.lines.clone(), self.metrics.clone()));
+        let voters =
+            Voters { group: group.clone(), links: self.links.clone(), clock: clock.clone() };
+        tasks.spawn_on(open_leaderships(voters, presence.clone()), runtime);
+        tasks.spawn(log_leadership(group.clone()));
+        tasks.spawn(mark_time(group.clone(), clock.clone()));
+        let (moves, moving) = (self.moves.clone(), group.clone());
+        tasks.spawn(async move { moves.count(moving).await });
+        tasks.spawn(pause_idle_rooms(group.clone(), presence.clone(), clock.clone(), self.unheard));
+        tasks.spawn(forget_unused(group.clone(), clock.clone(), self.forget_after));
+        tasks.spawn(self.expiry.run(group.clone(), presence.clone(), clock.clone()));
+        let follower = Follower {
+            group: group.clone(),
+            clock: clock.clone(),
+            links: self.links.clone(),
+            metrics: self.metrics.clone(),
+            cluster_id: cluster_id.clone(),
+        };
+        tasks.spawn_on(follower.run(), runtime);
+
+        let (links, metrics) = (self.links.clone(), self.metrics.clone());
+        let forwarder = Forwarder::new(group.clone(), links, metrics, cluster_id.clone());
+        let cluster = SongCluster { group: group.clone(), forwarder: forwarder.clone() };
+        let open = || -> std::io::Result<_> {
+            let packs =
+                PackStore::open(&self.world, &self.data, self.packs_bytes, group.disk_room())?;
+            let cluster = Arc::new(cluster);
+            let blobs =
+                Blobs::open(&self.world, &self.data, cluster, packs.clone(), self.scrub, mirror)?;
+            Ok((packs, blobs))
+        };
+        let (packs, blobs) =
+            open().with_context(|| format!("can't open the songs in {}", self.data.display()))?;
+        let segments = Segments::new(&self.world, blobs.clone(), packs, self.hot_bytes);
+        self.applied.connect(group, &blobs);
+        tasks.spawn(blobs.clone().run());
+        tasks.spawn(mark_lost_songs(group.clone(), blobs.clone()));
+        let (world, ladder) = (self.world.clone(), self.ladder.clone());
+        let rendering = Rendering { group: group.clone(), blobs: blobs.clone(), world, ladder };
+        tasks.spawn(rendering.run());
+        let people = self.open_people(group, &forwarder, tasks);
+        // Set once: `run` calls this once.
+        let _ = served.people.set(people.clone());
+        let intake = served.intake.clone();
+        let joined = Joined { group, forwarder, blobs, segments, people, cluster_id, intake };
+        let _ = served.main.set(self.routes(&joined, tasks)?);
+        (self.observer.started)(group, &self.clock);
+        Ok(())
+    }
+
+    fn open_people(
+        &self,
+        group: &Group,
+        forwarder: &Forwarder,
+        tasks: &mut JoinSet<()>,
+    ) -> Arc<Directory> {
+        let (settings, forwarder, clock) =
+            (self.people.clone(), forwarder.clone(), self.clock.clone());
+        let people =
+            Directory::new(&self.world, &self.data, settings, group.clone(), forwarder, clock);
+        let people = Arc::new(people);
+        let founder = self.is_founder.then(|| self.observer.claim.clone());
+        tasks.spawn(people::keep_files(people.clone(), founder));
+        tasks.spawn(people::erase_forgotten(group.clone()));
+        people
+    }
+}
