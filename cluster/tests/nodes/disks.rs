@@ -175,6 +175,22 @@ async fn a_lone_node_with_a_full_disk_refuses_edits_and_waits_for_room_also_at_i
     editor.expect_all_at(&cluster, 1).await;
 }
 
+#[tokio::test]
+async fn a_node_waits_for_the_disk_of_its_songs() {
+    let Some(volume) = Volume::mount("a full disk of songs at the start") else { return };
+    let mut cluster = Cluster::start(1, FLAGS).await;
+    let editor = Editor::new(&cluster).await;
+    cluster.kill(1);
+    let songs = cluster.data(1).join("songs");
+    std::fs::remove_dir_all(&songs).expect("it has none yet");
+    volume.hold(&songs);
+    volume.fill();
+    cluster.run(1);
+    wait("its complaint", async || cluster.log(1).contains("tries again").then_some(())).await;
+    volume.free();
+    editor.expect_all_at(&cluster, 1).await;
+}
+
 /// Makes a system call fail on some files of a node's log, until it is dropped.
 struct Injection(Child);
 
