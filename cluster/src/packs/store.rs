@@ -164,3 +164,37 @@ fn name(of: Rendition) -> String {
         Quality::Opus(kbps) => format!("{}.{kbps}", of.track),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PACK_BYTES: usize = 1000;
+    const PACKS_MAX: usize = 50;
+
+    #[test]
+    fn a_year_of_songs_and_restarts_leaves_no_more_packs_than_the_bound() -> io::Result<()> {
+        let (world, data) = (World::real(), tempfile::tempdir()?);
+        let bytes_max = (PACKS_MAX * PACK_BYTES) as u64;
+        let song = |week, number| {
+            let mut id = [week; 32];
+            id[0] = number;
+            Rendition { track: TrackId(id), quality: Quality::Original }
+        };
+        for week in 0..52 {
+            let room = DiskRoom::new(&world, data.path());
+            let store = PackStore::open(&world, data.path(), bytes_max, room)?;
+            for number in 0..100 {
+                let mut draft = store.temp_files.begin()?;
+                draft.write(&[7; PACK_BYTES])?;
+                store.install(song(week, number), draft)?;
+            }
+            store.remove_all(&song(week, 99).track)?;
+            assert_eq!(world.disk.list(&store.folder)?.len(), PACKS_MAX - 1, "in week {week}");
+            assert_eq!(store.total(), (PACKS_MAX - 1, bytes_max - PACK_BYTES as u64));
+            // The process dies while it writes one.
+            std::mem::forget(store.temp_files.begin()?);
+        }
+        Ok(())
+    }
+}
