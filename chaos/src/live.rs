@@ -8,7 +8,7 @@
 //! | who takes part | [`stage`], [`managed_node`], [`listener_process`], [`stuck`], [`impostor`], `backups`, [`attackers`] with [`crate::attack`], and [`crate::workload`] |
 //! | who breaks it | [`director`], by [`proxy_mesh`], [`links`] and [`machine`] |
 //! | who leads | [`status_poller`] |
-//! | one history of it all | [`gather`], [`fetch`] |
+//! | one history of it all | [`gather`] |
 //! | how it stands | [`verdict`], [`figures`], [`under_attack`], and [`crate::promises`] |
 //! | the command line | [`command`], [`batch`] and its [`totals`], [`selftest`] |
 
@@ -19,7 +19,6 @@ pub mod batch;
 pub mod command;
 pub mod director;
 pub mod fault;
-pub mod fetch;
 pub mod figures;
 pub mod gather;
 pub mod impostor;

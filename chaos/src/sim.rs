@@ -21,6 +21,7 @@
 //! were. What the process draws from the operating system is taken over by [`entropy`], and time goes on by [`SimHosts::step`]
 //! only.
 
+mod backups;
 pub mod clock;
 pub mod command;
 mod director;

@@ -3,12 +3,14 @@
 
 mod client;
 pub mod coded_listener;
+pub mod fetch;
 pub mod guest;
 mod host;
 mod in_process_listener;
 mod member;
 mod operator;
 mod party;
+pub mod restored;
 mod watcher;
 
 use std::path::PathBuf;

@@ -6,29 +6,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use jam_link::Options;
-use jam_proto::wire::v1::rooms_client::RoomsClient;
-use jam_proto::wire::v1::watch_message::Kind;
-use jam_proto::wire::v1::{ListRoomsRequest, WatchRequest};
 use jam_world::World;
-use prost::Message;
 use serde_json::Value;
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep, timeout};
-use tonic::transport::Channel;
+use tokio::time::sleep;
 
-use super::fetch::{fetch_all, kept};
 use super::machine::journal::{Journal, MARK};
 use super::managed_node::{ManagedNode, NodeOptions};
 use crate::cluster::{free_ports, program};
-use crate::history::{Hex, Restore, Restored, RestoredRoom, What};
+use crate::history::{Restore, Restored, What};
 use crate::promises::sometimes;
-use crate::reach;
-use crate::workload::WorkloadContext;
+use crate::workload::fetch::kept;
+use crate::workload::{WorkloadContext, restored};
 
 const PAUSE: Duration = Duration::from_secs(1);
-/// For a new cluster to form and to answer.
-const RESTORE_TIMEOUT: Duration = Duration::from_secs(30);
 const NODES: usize = 3;
 
 /// The operator who takes the backups.
@@ -67,8 +58,7 @@ impl Backups {
                 continue;
             };
             let dir = self.dir.join(round.to_string());
-            let restored = timeout(RESTORE_TIMEOUT, self.restore(place, &dir, &songs)).await;
-            let restored = restored.context("the new cluster does not answer").flatten();
+            let restored = self.restore(place, &dir, &songs).await;
             let restored = restored.map_err(|error| format!("{error:#}; see {}", dir.display()));
             if restored.is_ok() {
                 recorder.sometimes(sometimes::BACKUP_RESTORED);
@@ -103,23 +93,7 @@ impl Backups {
             self.jam(&["restore", place, "--data", &nodes[0].data().to_string_lossy()]).await?;
         ensure!(said["error"].is_null(), "{}", said["error"]["message"]);
         nodes.iter_mut().try_for_each(ManagedNode::start)?;
-        // Nodes answer errors until they have formed and caught up.
-        let give_up = Instant::now() + RESTORE_TIMEOUT / 2;
-        let rooms = loop {
-            match rooms(&addresses).await {
-                Err(_) if Instant::now() < give_up => sleep(PAUSE / 10).await,
-                rooms => break rooms?,
-            }
-        };
-        let mut whole = songs.clone();
-        for (node, address) in (1..).zip(&addresses) {
-            for fetched in fetch_all(&World::real(), node, address, songs).await {
-                if let What::Fetched { track, wrong: Some(_), .. } = fetched {
-                    whole.remove(&track.0);
-                }
-            }
-        }
-        Ok(Restored { rooms, songs: whole.into_iter().map(Hex).collect() })
+        restored::inspect(&World::real(), &addresses, songs).await
     }
 
     fn nodes(&self, dir: &Path, addresses: &[String]) -> anyhow::Result<Vec<ManagedNode>> {
@@ -139,47 +113,5 @@ impl Backups {
             ManagedNode::new(place, flags, &options)
         };
         (1..).zip(addresses).map(node).collect()
-    }
-}
-
-/// The rooms of a new cluster, whose founder comes first.
-async fn rooms(addresses: &[String]) -> anyhow::Result<Vec<RestoredRoom>> {
-    let client =
-        |at: &String| RoomsClient::new(reach::node(&World::real(), at, Options::default()));
-    let mut nodes: Vec<_> = addresses.iter().map(client).collect();
-    let mut rooms = Vec::new();
-    for summary in nodes[0].list_rooms(ListRoomsRequest {}).await?.into_inner().rooms {
-        let (code, mut snapshots, mut events) = (summary.code, Vec::new(), Vec::new());
-        let mut revision = 0;
-        for node in &mut nodes {
-            if let Kind::Snapshot(room) = first_after(node, &code, 0).await? {
-                revision = revision.max(room.revision);
-                snapshots.push(Hex(room.encode_to_vec()));
-            }
-        }
-        ensure!(snapshots.len() == nodes.len(), "a node sends no snapshot of room {code}");
-        // The founder keeps the events that it has applied itself, and sends a snapshot for all before.
-        while let Kind::Events(batch) = first_after(&mut nodes[0], &code, revision - 1).await? {
-            events.splice(..0, batch.events.iter().map(|event| Hex(event.encode_to_vec())));
-            revision -= 1;
-        }
-        rooms.push(RestoredRoom { code, snapshots, events });
-    }
-    Ok(rooms)
-}
-
-/// What a watcher with this revision is sent first of a room.
-async fn first_after(
-    node: &mut RoomsClient<Channel>,
-    room: &str,
-    after_revision: u64,
-) -> anyhow::Result<Kind> {
-    let request = WatchRequest { cluster_id: Vec::new(), room: room.to_owned(), after_revision };
-    let mut stream = node.watch(request).await?.into_inner();
-    loop {
-        let message = stream.message().await?.context("the node ended the stream")?;
-        if let Some(kind @ (Kind::Snapshot(_) | Kind::Events(_))) = message.kind {
-            return Ok(kind);
-        }
     }
 }

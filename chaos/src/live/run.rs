@@ -9,7 +9,6 @@ use futures_util::future::join_all;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use super::attackers::Attacked;
-use super::fetch::{fetch_all, kept};
 use super::gather;
 use super::machine::journal::{Journal, folder};
 use super::schedule::{Due, Schedule};
@@ -19,6 +18,7 @@ use crate::history::{Answer, History, Phase, What};
 use crate::history_recorder::{HistoryRecorder, TrueTime};
 use crate::promises::report::{self, Report, report};
 use crate::stall_detector::StallDetector;
+use crate::workload::fetch::{fetch_all, kept};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Between two lines about how it goes.

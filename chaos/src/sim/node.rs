@@ -1,5 +1,6 @@
 //! A node of the simulation: the real one, on a simulated machine, looked at from the outside.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
@@ -85,21 +86,13 @@ impl SimNode {
         plan: &Plan,
         certificates: Option<Arc<Certificates>>,
     ) -> anyhow::Result<Self> {
-        let timing = Timing {
-            heartbeat_ms: plan.heartbeat_ms,
-            election_ms_min: plan.election_ms.0,
-            election_ms_max: plan.election_ms.1,
-            snapshot_every: plan.snapshot_every,
-            keep_entries: plan.keep_entries,
-            journal_bytes: JOURNAL_BYTES,
-        };
         machine.disk().set_pace(PACE);
         let empty = Self {
             place,
             machine,
             recorder,
             orders,
-            timing,
+            timing: timing(plan),
             seed: plan.seed,
             nodes: plan.nodes,
             level_max: Arc::new(AtomicU32::new(plan.level.unwrap_or(FeatureLevel::CURRENT.0))),
@@ -217,29 +210,57 @@ impl SimNode {
         let has_tls = self.certificates.is_some();
         let port = if has_tls { PEER_PORT } else { PORT };
         let peer_address = |place| format!("{}:{port}", node_name(place));
+        let peers = (1..=self.nodes).map(|place| (place, peer_address(place))).collect();
         Config {
-            place: self.place,
-            data: self.data(),
-            listen: SocketAddr::from(([0, 0, 0, 0], PORT)),
-            advertise: address(self.place),
             peer_listen: has_tls.then(|| SocketAddr::from(([0, 0, 0, 0], port))),
-            admin_listen: None,
-            peer_advertise: peer_address(self.place),
-            peers: (1..=self.nodes).map(|place| (place, peer_address(place))).collect(),
             access: access(has_tls),
-            timing: self.timing,
             level_max: FeatureLevel(self.level_max.load(Ordering::Relaxed)),
-            workers: 1,
-            pause_idle_ms: 60_000,
-            scrub_mb_per_s: 4,
-            renditions: Vec::new(),
-            packs_bytes: 1 << 30,
-            hot_bytes: 1 << 20,
-            expire_rooms_after: Duration::from_secs(90 * 24 * 3600),
-            forget_after: Duration::from_secs(7 * 24 * 3600),
-            songs_store: None,
-            backups: None,
+            ..base_config(self.place, self.data(), peers, self.timing)
         }
+    }
+}
+
+/// Raft's times and sizes in a run.
+pub(super) fn timing(plan: &Plan) -> Timing {
+    Timing {
+        heartbeat_ms: plan.heartbeat_ms,
+        election_ms_min: plan.election_ms.0,
+        election_ms_max: plan.election_ms.1,
+        snapshot_every: plan.snapshot_every,
+        keep_entries: plan.keep_entries,
+        journal_bytes: JOURNAL_BYTES,
+    }
+}
+
+/// The settings of a node with one port and a peer token.
+pub(super) fn base_config(
+    place: u64,
+    data: PathBuf,
+    peers: BTreeMap<u64, String>,
+    timing: Timing,
+) -> Config {
+    Config {
+        place,
+        data,
+        listen: SocketAddr::from(([0, 0, 0, 0], PORT)),
+        advertise: address(place),
+        peer_listen: None,
+        admin_listen: None,
+        peer_advertise: peers[&place].clone(),
+        peers,
+        access: access(false),
+        timing,
+        level_max: FeatureLevel::CURRENT,
+        workers: 1,
+        pause_idle_ms: 60_000,
+        scrub_mb_per_s: 4,
+        renditions: Vec::new(),
+        packs_bytes: 1 << 30,
+        hot_bytes: 1 << 20,
+        expire_rooms_after: Duration::from_secs(90 * 24 * 3600),
+        forget_after: Duration::from_secs(7 * 24 * 3600),
+        songs_store: None,
+        backups: None,
     }
 }
 

@@ -81,6 +81,9 @@ pub struct Plan {
     /// Somebody logs in and out all the time, and the listeners are guests.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub people: bool,
+    /// Somebody takes backups all the time, and restores each into a new cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub backups: bool,
     /// A bug that is there on purpose.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub planted: Option<String>,
@@ -296,6 +299,7 @@ impl Plan {
             faults: Vec::new(),
             tls: false,
             people: seed.is_multiple_of(2),
+            backups: false,
             planted: None,
         };
         let every_ms = match profile {

@@ -9,10 +9,11 @@ use anyhow::Context;
 use futures_util::future::{join, join_all};
 use jam_proto::ids::RoomCode;
 
+use super::backups::{Backups, SPARE};
 use super::director::Director;
 use super::hosts::SimHosts;
 use super::machine::Machine;
-use super::node::{SimNode, address};
+use super::node::{SimNode, address, timing};
 use super::plan::{
     CLIENTS, DESKS, LISTENERS, OFFICE, Plan, WATCH, WATCHERS, desk_name, listener_name, node_name,
 };
@@ -45,7 +46,13 @@ const CONCERT_RATE: u32 = 48_000;
 pub fn run(plan: &Plan, time: &Arc<Time>) -> anyhow::Result<History> {
     let recorder = HistoryRecorder::new(time.clone());
     let mut sim_hosts = SimHosts::new(plan.seed, (plan.latency_ms_min, plan.latency_ms_max), time);
-    let mut director = populate(&mut sim_hosts, plan, time, &recorder)?;
+    let context = context(plan, &recorder);
+    let mut backups = plan.backups.then(|| {
+        let machine = Machine::new(plan.seed, SPARE, time);
+        sim_hosts.add(&machine);
+        Backups::new(machine, context.clone(), timing(plan))
+    });
+    let mut director = populate(&mut sim_hosts, plan, time, context)?;
     recorder.note(What::Phase(Phase::Safety));
     for at_ms in 0..plan.for_ms {
         // First what ends, so that a fault that begins now finds a healed world.
@@ -65,6 +72,9 @@ pub fn run(plan: &Plan, time: &Arc<Time>) -> anyhow::Result<History> {
         sim_hosts.step()?;
         director.burn(&mut sim_hosts);
         director.supervise(&mut sim_hosts)?;
+        if let Some(backups) = &mut backups {
+            backups.go_on(&mut sim_hosts)?;
+        }
     }
     director.tell_states();
     Ok(recorder.take())
@@ -74,8 +84,9 @@ fn populate(
     sim_hosts: &mut SimHosts,
     plan: &Plan,
     time: &Arc<Time>,
-    recorder: &HistoryRecorder,
+    context: WorkloadContext,
 ) -> anyhow::Result<Director> {
+    let recorder = &context.recorder;
     let mut wire = |name: &str| {
         let machine = Machine::new(plan.seed, name, time);
         sim_hosts.add(&machine);
@@ -99,7 +110,6 @@ fn populate(
 
     let mut director = Director::new(recorder, sim_nodes, orders.clone());
     director.start_nodes(sim_hosts)?;
-    let context = context(plan, recorder);
     for (desk, machine) in (0..).zip(desks) {
         let (context, lives) = (context.clone(), Cell::new(0));
         let name = machine.name().to_owned();

@@ -13,6 +13,8 @@ pub enum Change {
     Members,
     /// One node after the other is upgraded from an earlier feature level
     Upgrade,
+    /// Backups are taken all the time, and each one founds a new cluster
+    Backups,
 }
 
 impl Plan {
@@ -24,6 +26,8 @@ impl Plan {
         match change {
             Change::Members => plan.change_members(&mut draws),
             Change::Upgrade => plan.upgrade(&mut draws),
+            // A restore drops the logins, and with them the right to look at the rooms.
+            Change::Backups => (plan.backups, plan.people) = (true, false),
         }
         plan.faults.sort_by_key(|fault| fault.at_ms);
         plan
