@@ -26,6 +26,7 @@ const OWN: &[(&str, &str)] = &[
     ("lost-replacement", include_str!("../../scenarios/lost-replacement.toml")),
     ("majorities", include_str!("../../scenarios/majorities.toml")),
     ("members", include_str!("../../scenarios/members.toml")),
+    ("members-everything", include_str!("../../scenarios/members-everything.toml")),
     ("network", include_str!("../../scenarios/network.toml")),
     ("operations", include_str!("../../scenarios/operations.toml")),
     ("outage", include_str!("../../scenarios/outage.toml")),
