@@ -340,6 +340,8 @@ impl Director {
     async fn rolling_restart(&mut self) -> anyhow::Result<()> {
         let places: Vec<u64> = self.managed_nodes.keys().copied().collect();
         for place in places {
+            // A node that was removed meanwhile has ended, and needs an empty folder first.
+            self.look()?.iter().for_each(|said| tracing::info!("{said}"));
             let managed = self.managed_nodes.get_mut(&place).context("there is no such node")?;
             tokio::task::block_in_place(|| managed.stop())?;
             if managed.down.is_empty() {
