@@ -82,7 +82,13 @@ impl Round {
         let (began_ns, songs) = (recorder.now_ns(), recorder.look(kept));
         let node = Nodes::new(&self.world, &self.context.addresses, turn).current();
         let backed_up = timeout(BACKUP_TIMEOUT, back_up(node, self.machine.disk())).await;
-        let Ok(Ok(index)) = backed_up else { return recorder.sometimes(BACKUP_FAILED) };
+        let index = match backed_up.context("no answer in time").flatten() {
+            Ok(index) => index,
+            Err(error) => {
+                tracing::warn!("a backup failed: {error:#}");
+                return recorder.sometimes(BACKUP_FAILED);
+            }
+        };
         let restored = self.restore(&songs).await.map_err(|error| format!("{error:#}"));
         if restored.is_ok() {
             recorder.sometimes(BACKUP_RESTORED);

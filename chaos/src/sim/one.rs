@@ -15,6 +15,7 @@ use super::time::Time;
 use crate::history::{History, What};
 use crate::page::{self, Facts, Link};
 use crate::promises::all::{Bounds, Judged, judge};
+use crate::promises::backups;
 use crate::promises::sometimes::Counters;
 
 /// A log's line of a panic begins so.
@@ -116,7 +117,7 @@ impl Run {
             .iter()
             .filter(|record| matches!(record.what, What::Answered { .. }))
             .count();
-        outcome.ending = ending(&judged);
+        outcome.ending = ending(&judged, outcome.plan.backups && !backups::is_told(&history));
         outcome.explained = judged.explain(&history);
         outcome.counters = judged.counters.clone();
         outcome.judged = Some((history, judged));
@@ -201,9 +202,13 @@ fn bounds() -> Bounds {
     bounds
 }
 
-fn ending(judged: &Judged) -> Ending {
+/// `lacks_backups`: backups were planned, and none was taken.
+fn ending(judged: &Judged, lacks_backups: bool) -> Ending {
     if judged.broken() {
         return Ending::Broken;
+    }
+    if lacks_backups {
+        return Ending::Open("backups: none was taken; JAM_LOG=warn logs why".to_owned());
     }
     let open = judged.promises.iter().find(|one| !one.verdict.is_held());
     open.map_or(Ending::Held, |one| Ending::Open(format!("{}: {}", one.promise, one.verdict)))
