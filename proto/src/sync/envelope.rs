@@ -7,8 +7,13 @@
 //! Measurements", INFOCOM 1999, for one way). What it can't tell is by how much the quickest way there is longer than the quickest
 //! way back.
 
+mod floors;
+#[cfg(test)]
+mod tests;
+
 use std::collections::VecDeque;
 
+use self::floors::Floors;
 use super::filter::Probe;
 use super::map::SharedMap;
 use crate::time::Flicks;
@@ -133,14 +138,23 @@ impl Envelope {
         let best = hulls.furthest_apart();
         let (_, gap) = self.settled(hulls.levels(best), best);
         let (least, most) = hulls.as_good_as(best, SLACK * gap);
-        let slope = hulls.likely_slope(best, gap);
+        let floors = Floors::of(
+            self.points.iter().map(|point| (point.out_s, point.out_ns)),
+            self.points.iter().map(|point| (point.back_s, point.back_ns)),
+            best,
+        );
+        let slope = likely_slope(&floors, hulls.as_good_as(best, WEIGHED_SLACK * gap), gap);
         let ((out, back), gap) = self.settled(hulls.levels(slope), slope);
+        let (out_floor, back_floor) = floors.levels(slope);
+        let level_ns = (out_floor + back_floor) / 2.0;
+        // The truth lies between the envelopes, so the bound must reach from this line to both.
+        let gap = gap.hypot(level_ns - (out + back) / 2.0);
         let span_s = span_ns as f64 * 1e-9;
         // What is usual may choose the slope, but only the exchanges say how well it is known.
         let drift_sigma = ((most - least) / 2.0).hypot(slope - (least + most) / 2.0);
         let walk = WALK_NS_PER_S * (span_s.powi(3) / 12.0).sqrt();
         let at_s = (last.raw_ns - base.raw_ns) as f64 * 1e-9;
-        let offset_ns = (out + back) / 2.0 + slope * at_s;
+        let offset_ns = level_ns + slope * at_s;
         Some(Fit {
             map: SharedMap {
                 raw_ns: last.raw_ns,
@@ -206,20 +220,6 @@ impl Hulls {
         (low + high) / 2.0
     }
 
-    /// The mean of the slopes, each weighed by how likely it is (the posterior mean). Where points lie `gap` apart, a slope that leaves a
-    /// strip of that width empty is e times less likely. In the first seconds all slopes fit, and the usual ones count most.
-    fn likely_slope(&self, best: f64, gap: f64) -> f64 {
-        let (least, most) = self.as_good_as(best, WEIGHED_SLACK * gap);
-        let (step, furthest) = ((most - least) / f64::from(SLOPES_WEIGHED), self.apart(best));
-        let (mut sum, mut weights) = (0.0, 0.0);
-        for slope in (0..=SLOPES_WEIGHED).map(|number| least + f64::from(number) * step) {
-            let weight = ((self.apart(slope) - furthest) / gap - slope.abs() / SLOPE_USUAL).exp();
-            sum += weight * slope;
-            weights += weight;
-        }
-        if weights > 0.0 { sum / weights } else { best }
-    }
-
     /// From which to which slope the envelopes lie nearly as far apart as at the best one.
     fn as_good_as(&self, best: f64, less_by: f64) -> (f64, f64) {
         let enough = self.apart(best) - less_by;
@@ -246,6 +246,26 @@ impl Hulls {
     }
 }
 
+/// The mean of the slopes in a range, each weighed by how likely it is (the posterior mean). Where points lie `gap` apart, a slope that
+/// leaves a strip of that width empty is e times less likely. In the first seconds all slopes fit, and the usual ones count most.
+fn likely_slope(floors: &Floors, (least, most): (f64, f64), gap: f64) -> f64 {
+    let step = (most - least) / f64::from(SLOPES_WEIGHED);
+    let weighed = |number| {
+        let slope = least + f64::from(number) * step;
+        let (out, back) = floors.levels(slope);
+        (slope, (out - back) / gap - slope.abs() / SLOPE_USUAL)
+    };
+    let slopes: Vec<(f64, f64)> = (0..=SLOPES_WEIGHED).map(weighed).collect();
+    let highest = slopes.iter().map(|(_, log)| *log).fold(f64::NEG_INFINITY, f64::max);
+    let (mut sum, mut weights) = (0.0, 0.0);
+    for (slope, log) in slopes {
+        let weight = (log - highest).exp();
+        sum += weight * slope;
+        weights += weight;
+    }
+    sum / weights
+}
+
 /// The lower convex hull, from left to right (Andrew's monotone chain, 1979).
 fn lower_hull(mut points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     points.sort_unstable_by(|one, other| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
@@ -268,109 +288,4 @@ fn spacing(above: impl Iterator<Item = f64>) -> f64 {
     let place = LOWEST.min(above.len() - 1);
     let (_, value, _) = above.select_nth_unstable_by(place, f64::total_cmp);
     *value / place.max(1) as f64
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::time::SharedTime;
-
-    /// In 0..1, without an order.
-    fn dice(n: u64) -> f64 {
-        let mixed = (n ^ 0x51_7C_C1).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let mixed = (mixed ^ mixed >> 31).wrapping_mul(0x94D0_49BB_1331_11EB);
-        (mixed >> 11) as f64 / (1u64 << 53) as f64
-    }
-
-    /// A path of 20 ms each way, give or take 10, to a clock that is fast by `ppm` and ahead by 7 s.
-    fn probes(ppm: f64, every_ns: i64, count: u64, seed: u64) -> Vec<Probe> {
-        let shared = |true_ns: i64| {
-            let ns = 7_000_000_000.0 + true_ns as f64 * (1.0 + ppm * 1e-6);
-            SharedTime(Flicks::from_nanos(ns.round() as i64).0)
-        };
-        let delay = |n: u64| (10e6 + 20e6 * dice(seed.wrapping_mul(7919) + n)) as i64;
-        (0..count)
-            .map(|n| {
-                let sent_ns = 1_000_000_000 + n as i64 * every_ns;
-                let there_ns = sent_ns + delay(2 * n);
-                let back_ns = there_ns + 50_000 + delay(2 * n + 1);
-                let (received, replied) = (shared(there_ns), shared(there_ns + 50_000));
-                Probe { sent_ns, received, replied, back_ns }
-            })
-            .collect()
-    }
-
-    #[test]
-    fn a_path_that_scatters_by_20_ms_is_seen_through_to_a_tenth_of_one() {
-        let (mut within, mut worst) = (0, 0.0f64);
-        for seed in 0..200 {
-            let ppm = 200.0 * dice(seed + 77) - 100.0;
-            let taken = probes(ppm, 60_000_000, 1000, seed);
-            let mut envelope = Envelope::default();
-            taken.chunks(8).for_each(|burst| envelope.observe(burst));
-            envelope.draw();
-            let fit = envelope.fit().expect("there is enough");
-            let raw_ns = taken[999].back_ns;
-            let truth = 7_000_000_000.0 + raw_ns as f64 * (1.0 + ppm * 1e-6);
-            let error = fit.map.at(raw_ns).as_nanos() as f64 - truth;
-            within += u32::from(error.abs() <= 2.0 * fit.sigma_at(raw_ns));
-            worst = worst.max(error.abs());
-            assert!((fit.floor_ns - 20e6).abs() < 1e6, "{fit:?}");
-            assert!((fit.map.drift * 1e6 - ppm).abs() < 10.0, "{ppm}: {fit:?}");
-        }
-        eprintln!("within 2 sigma: {within} of 200; worst {worst} ns");
-        assert!(within >= 190 && worst < 300e3, "{within} of 200, worst {worst} ns");
-    }
-
-    /// The root mean square of the error after so many exchanges, ns, and the share of errors within two sigmas.
-    fn error_after(count: u64, ppm: f64) -> (f64, f64) {
-        let (mut squares, mut within) = (0.0, 0.0);
-        for seed in 0..200 {
-            let mut envelope = Envelope::default();
-            envelope.observe(&probes(ppm, 45_000_000, count, seed));
-            envelope.draw();
-            let fit = envelope.fit().expect("there is enough");
-            let truth = 7_000_000_000.0 + fit.map.raw_ns as f64 * (1.0 + ppm * 1e-6);
-            let error = fit.map.shared.as_nanos() as f64 - truth;
-            squares += error * error / 200.0;
-            within += f64::from(error.abs() <= 2.0 * fit.sigma_ns) / 200.0;
-        }
-        (f64::sqrt(squares), within)
-    }
-
-    #[test]
-    fn the_first_seconds_tell_much_and_an_unusual_crystal_is_within_the_sigma() {
-        for (count, ppm, most_ns) in
-            [(25, 20.0, 800e3), (220, 0.0, 100e3), (220, 20.0, 120e3), (220, 150.0, 450e3)]
-        {
-            let (error_ns, within) = error_after(count, ppm);
-            eprintln!("{count} exchanges, {ppm} ppm: {error_ns:.0} ns, {within:.2} within 2 sigma");
-            assert!(error_ns < most_ns && within >= 0.95);
-        }
-    }
-
-    #[test]
-    fn an_envelope_touches_the_hull_and_nothing_else() {
-        let mut envelope = Envelope::default();
-        envelope.observe(&probes(80.0, 60_000_000, 500, 3));
-        let hulls = Hulls::of(&envelope.points);
-        assert!(hulls.out.len() < 50 && hulls.back.len() < 50, "{}", hulls.out.len());
-        for slope in [-200e3, -3.0, 0.0, 80e3, 80_001.0, 200e3] {
-            let out = envelope.points.iter().map(|point| point.out_ns - slope * point.out_s);
-            let back = envelope.points.iter().map(|point| point.back_ns - slope * point.back_s);
-            let all = (out.fold(f64::INFINITY, f64::min), back.fold(f64::NEG_INFINITY, f64::max));
-            assert_eq!(hulls.levels(slope), all);
-        }
-    }
-
-    #[test]
-    fn with_too_little_there_is_no_line() {
-        let mut envelope = Envelope::default();
-        envelope.observe(&probes(0.0, 60_000_000, 12, 1));
-        envelope.draw();
-        assert!(envelope.fit().is_none());
-        envelope.observe(&probes(0.0, 1_000_000, 200, 1));
-        envelope.draw();
-        assert!(envelope.fit().is_none());
-    }
 }
