@@ -69,7 +69,7 @@ export class Rendition {
       return this.isPcm ? this.#copyPcm(index, from, into) : this.#copyOpus(index, from, into);
     });
     const version = `${this.path} ${this.isPcm}`;
-    return copied.every(Boolean) ? { sampleRate: this.manifest.sample_rate, first, channels, version } : null;
+    return copied.every(Boolean) ? { sampleRate: this.manifest.sample_rate, first, channels, isOpus: !this.isPcm, version } : null;
   }
 
   /** @param {number} index @param {number} from @param {Float32Array[]} into */

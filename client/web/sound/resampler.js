@@ -6,15 +6,18 @@ const PHASES = 256;
 /** Of the lower of both Nyquist frequencies. The filter falls off around it, and is flat to 18 kHz. */
 const CUTOFF = 0.96;
 
+/** Opus has 48 kHz, and no sound above 20 kHz (RFC 6716, 2). So its filter may take from there to 28 kHz to fall off, and is short. */
+const OPUS = { topHz: 20_000, halfTaps: 16, cutoff: 1 };
+
 /** What `resample` needs of a song before the first position and behind the last one, at rates from 8 kHz on. */
 export const MARGIN_NS = 3.5e6;
 
 /**
  * A stretch of a song. `first` is the song's frame at which it begins. Outside the song it is silent.
- * @typedef {{sampleRate: number, first: number, channels: Float32Array[]}} Samples
+ * @typedef {{sampleRate: number, first: number, channels: Float32Array[], isOpus?: boolean}} Samples
  */
 
-/** By the song's rate and the output's. @type {Map<string, {half: number, table: Float32Array}>} */
+/** By the song's kind and rate, and the output's rate. @type {Map<string, {half: number, table: Float32Array}>} */
 const filters = new Map();
 
 /**
@@ -26,8 +29,8 @@ const filters = new Map();
  * @param {number} wanted.frames
  * @param {number} wanted.gain
  */
-export function resample({ sampleRate, first, channels: [left, right] }, { rate, positionNs, stepNs, frames, gain }) {
-  const { half, table } = filterFor(sampleRate, rate);
+export function resample({ sampleRate, first, channels: [left, right], isOpus = false }, { rate, positionNs, stepNs, frames, gain }) {
+  const { half, table } = filterFor(sampleRate, rate, isOpus);
   const [taps, outLeft, outRight] = [2 * half, new Float32Array(frames), new Float32Array(frames)];
   const [start, step] = [(positionNs * sampleRate) / 1e9 - first, (stepNs * sampleRate) / 1e9];
   for (let frame = 0; frame < frames; frame += 1) {
@@ -51,22 +54,25 @@ export function resample({ sampleRate, first, channels: [left, right] }, { rate,
   return [outLeft, outRight];
 }
 
-/** @param {number} songRate @param {number} outputRate */
-function filterFor(songRate, outputRate) {
-  const key = `${songRate} ${outputRate}`;
-  const filter = filters.get(key) ?? design(Math.min(1, outputRate / songRate));
+/** @param {number} songRate @param {number} outputRate @param {boolean} isOpus */
+function filterFor(songRate, outputRate, isOpus) {
+  const [key, bandwidth] = [`${isOpus} ${songRate} ${outputRate}`, Math.min(1, outputRate / songRate)];
+  const general = { halfTaps: Math.ceil(HALF_TAPS / bandwidth), cutoff: bandwidth * CUTOFF };
+  const filter = filters.get(key) ?? design(isOpus && outputRate >= 2 * OPUS.topHz ? OPUS : general);
   filters.set(key, filter);
   return filter;
 }
 
-/** A row of taps for each phase, and one more to interpolate towards. Blackman's window. @param {number} bandwidth */
-function design(bandwidth) {
-  const half = Math.ceil(HALF_TAPS / bandwidth);
+/**
+ * A row of taps for each phase, and one more to interpolate towards. Blackman's window.
+ * @param {{halfTaps: number, cutoff: number}} shape The cutoff is a share of the song's Nyquist frequency.
+ */
+function design({ halfTaps: half, cutoff }) {
   const table = new Float32Array((PHASES + 1) * 2 * half);
   for (let phase = 0; phase <= PHASES; phase += 1) {
     const row = Array.from({ length: 2 * half }, (_, tap) => {
       const distance = tap - half + 1 - phase / PHASES;
-      const [angle, turn] = [Math.PI * distance * bandwidth * CUTOFF, (Math.PI * distance) / half];
+      const [angle, turn] = [Math.PI * distance * cutoff, (Math.PI * distance) / half];
       return (angle === 0 ? 1 : Math.sin(angle) / angle) * (0.42 + 0.5 * Math.cos(turn) + 0.08 * Math.cos(2 * turn));
     });
     const sum = row.reduce((sum, weight) => sum + weight);
