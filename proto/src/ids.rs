@@ -1,5 +1,6 @@
 //! Names for things, as types that can't be wrong once parsed.
 
+use std::cmp::Ordering;
 use std::fmt;
 
 use crate::limits;
@@ -22,7 +23,7 @@ pub struct TrackId(pub [u8; 32]);
 pub struct ContentHash(pub [u8; 32]);
 
 /// A client's session: 128 random bits, known to that client and the cluster only.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct SessionId(pub [u8; 16]);
 
 /// Where a client came from: a digest of its address, which nothing but equality can be learned from without the address.
@@ -30,11 +31,11 @@ pub struct SessionId(pub [u8; 16]);
 pub struct Origin(pub [u8; 8]);
 
 /// An account or a guest.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct PersonId(pub [u8; 16]);
 
 /// One login of a person. It is a hash of the part that all refresh tokens of the login share.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct DeviceId(pub [u8; 16]);
 
 /// An invite. It is a hash of the invite's secret.
@@ -85,36 +86,35 @@ impl RoomCode {
     const SYMBOLS: usize = 12;
 
     /// From random bits: 12 symbols of 31, which is 59 bits.
-    pub fn from_random(mut bits: u64) -> Self {
-        let mut code = String::with_capacity(Self::SYMBOLS + 2);
-        for symbol in 0..Self::SYMBOLS {
-            if symbol > 0 && symbol % 4 == 0 {
-                code.push('-');
-            }
-            code.push(char::from(Self::ALPHABET[(bits % 31) as usize]));
-            bits /= 31;
-        }
-        Self(code)
+    pub fn from_random(bits: u64) -> Self {
+        let digits = (0..Self::SYMBOLS as u32).map(|place| bits / 31u64.pow(place) % 31);
+        Self::in_groups(digits.map(|digit| Self::ALPHABET[digit as usize]))
     }
 
     /// Parses a code as a person may type or paste it: any case, with or without the dashes, with blanks.
     pub fn parse(text: &str) -> Result<Self, InvalidName> {
-        let symbols: Vec<u8> = text
+        let symbols = text
             .chars()
             .filter(|symbol| !symbol.is_whitespace() && !matches!(symbol, '-' | '‐'..='―'))
             // What is no ASCII is in no code.
-            .map(|symbol| u8::try_from(symbol).unwrap_or_default().to_ascii_uppercase())
-            .collect();
-        let known = symbols.iter().all(|symbol| Self::ALPHABET.contains(symbol));
-        if symbols.len() != Self::SYMBOLS || !known {
+            .map(|symbol| u8::try_from(symbol).unwrap_or_default().to_ascii_uppercase());
+        let is_known = |symbol| Self::ALPHABET.contains(&symbol);
+        if symbols.clone().count() != Self::SYMBOLS || !symbols.clone().all(is_known) {
             let shown: String = text.chars().take(40).collect();
             return Err(InvalidName::RoomCode(shown.escape_default().to_string()));
         }
-        let groups: Vec<&str> = symbols
-            .chunks(4)
-            .map(|group| std::str::from_utf8(group).expect("the alphabet is ASCII"))
-            .collect();
-        Ok(Self(groups.join("-")))
+        Ok(Self::in_groups(symbols))
+    }
+
+    fn in_groups(symbols: impl Iterator<Item = u8>) -> Self {
+        let mut code = String::with_capacity(Self::SYMBOLS + 2);
+        for (place, symbol) in symbols.enumerate() {
+            if place > 0 && place % 4 == 0 {
+                code.push('-');
+            }
+            code.push(char::from(symbol));
+        }
+        Self(code)
     }
 
     /// As shown to people: `ABCD-EFGH-JKMN`.
@@ -125,10 +125,16 @@ impl RoomCode {
 
 /// Checks a text that people chose: not empty, not too long, nothing that would garble a terminal.
 pub fn check_text(what: &'static str, limit: usize, text: &str) -> Result<(), InvalidName> {
-    if text.trim().is_empty() || text.len() > limit || text.chars().any(char::is_control) {
+    if text.trim().is_empty() || text.len() > limit || has_control(text) {
         return Err(InvalidName::Text { what, limit });
     }
     Ok(())
+}
+
+/// Each node asks this of each name in the log. Most are plain ASCII, which the first pass sees many bytes at a time.
+fn has_control(text: &str) -> bool {
+    let is_plain = text.bytes().fold(true, |is_plain, byte| is_plain & matches!(byte, b' '..=b'~'));
+    !is_plain && text.chars().any(char::is_control)
 }
 
 /// Checks a room's name.
@@ -140,6 +146,27 @@ pub fn check_room_name(name: &str) -> Result<(), InvalidName> {
 pub fn check_user_name(name: &str) -> Result<(), InvalidName> {
     check_text("a user's name", limits::USER_NAME_BYTES_MAX, name)
 }
+
+/// The order of the bytes, as one comparison of numbers. The derived one calls `memcmp`, dozens of times for each command.
+macro_rules! ordered_as_number {
+    ($($name:ident),*) => {$(
+        impl Ord for $name {
+            #[inline]
+            fn cmp(&self, other: &Self) -> Ordering {
+                u128::from_be_bytes(self.0).cmp(&u128::from_be_bytes(other.0))
+            }
+        }
+
+        impl PartialOrd for $name {
+            #[inline]
+            fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+                Some(self.cmp(other))
+            }
+        }
+    )*};
+}
+
+ordered_as_number!(SessionId, PersonId, DeviceId);
 
 macro_rules! byte_id {
     ($name:ident, $len:literal, $what:literal) => {
@@ -242,6 +269,22 @@ mod tests {
         for dash in ["", " ", " – ", "\u{a0}-\n"] {
             let sloppy = code.as_str().to_lowercase().replace('-', dash);
             assert_eq!(RoomCode::parse(&sloppy).as_ref(), Ok(&code), "{sloppy}");
+        }
+    }
+
+    #[test]
+    fn ids_are_in_the_order_of_their_bytes() {
+        let ids = (0..16).map(|place| std::array::from_fn(|at| if at == place { 200 } else { 7 }));
+        let ids: Vec<[u8; 16]> = ids.collect();
+        for (one, other) in ids.iter().flat_map(|one| ids.iter().map(move |other| (one, other))) {
+            assert_eq!(SessionId(*one).cmp(&SessionId(*other)), one.cmp(other));
+        }
+    }
+
+    #[test]
+    fn a_control_character_is_found_in_any_script() {
+        for (text, has) in [("a ~", false), ("Zoë", false), ("a\x7f", true), ("ë\u{85}a", true)] {
+            assert_eq!(has_control(text), has, "{text:?}");
         }
     }
 
