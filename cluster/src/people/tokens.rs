@@ -5,6 +5,7 @@ mod ed25519;
 use std::num::NonZeroUsize;
 use std::sync::{Mutex, PoisonError};
 
+use constant_time_eq::constant_time_eq;
 use jam_proto::ids::{DeviceId, PersonId, PublicKey, TrackId};
 use jam_proto::people::Denial;
 use jam_proto::people::rights::Claims;
@@ -22,6 +23,8 @@ pub const LIFETIME_SECS: u32 = 600;
 /// How every JWT begins.
 pub const PREFIX: &str = "eyJ";
 const BYTES_MAX: usize = 1024;
+/// A token ends with its signature: 64 bytes in base64.
+const SIGNATURE_BYTES: usize = 86;
 /// The signatures of so many tokens need no second check.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 
@@ -116,8 +119,16 @@ impl SigningKey {
 pub struct Verifier {
     cluster: Id,
     validation: Validation,
-    /// By the hash of a token: what it says, and the key that it fits.
-    verified: Mutex<LruCache<blake3::Hash, (Payload, PublicKey)>>,
+    /// By the part of a token that is signed, which is no secret.
+    verified: Mutex<LruCache<Box<[u8]>, Verified>>,
+}
+
+/// A token whose signature fitted a key.
+#[derive(Clone, Copy)]
+struct Verified {
+    payload: Payload,
+    key: PublicKey,
+    signature: [u8; SIGNATURE_BYTES],
 }
 
 /// Why a token was not taken.
@@ -145,14 +156,15 @@ impl Verifier {
         token: &[u8],
         key_of: impl Fn(u64) -> Option<PublicKey>,
     ) -> Result<Payload, TokenError> {
-        if token.len() > BYTES_MAX {
-            return Err(TokenError::Foreign);
-        }
+        let parts = token.split_last_chunk().filter(|_| token.len() <= BYTES_MAX);
+        let (signed, signature) = parts.ok_or(TokenError::Foreign)?;
         let verified = || self.verified.lock().unwrap_or_else(PoisonError::into_inner);
-        let hash = blake3::hash(token);
-        let known = verified().get(&hash).copied();
-        if let Some((payload, _)) = known.filter(|(known, key)| key_of(known.node) == Some(*key)) {
-            return Ok(payload);
+        let known = verified().get(signed).copied();
+        if let Some(known) = known
+            && constant_time_eq(&known.signature, signature)
+            && key_of(known.payload.node) == Some(known.key)
+        {
+            return Ok(known.payload);
         }
         let said = insecure_decode_claims::<Payload>(token).ok();
         let said = said.filter(|said| said.aud == self.cluster).ok_or(TokenError::Foreign)?;
@@ -160,7 +172,7 @@ impl Verifier {
         let decoded =
             jsonwebtoken::decode(token, &DecodingKey::from_ed_der(&key.0), &self.validation);
         let payload = decoded.map_err(|_| TokenError::BadSignature(said))?.claims;
-        verified().put(hash, (payload, key));
+        verified().put(signed.into(), Verified { payload, key, signature: *signature });
         Ok(payload)
     }
 }
@@ -194,6 +206,7 @@ mod tests {
         let (key, verifier) = (SigningKey::new(&[7; 32]), Verifier::new(CLUSTER));
         let token = key.sign(&PAYLOAD);
         let is_taken = |token: &[u8]| verifier.verify(token, |_| Some(key.public)).is_ok();
+        assert!(is_taken(token.as_bytes()), "and is remembered from now on");
         for at in 0..token.len() {
             let mut changed = token.clone().into_bytes();
             changed[at] ^= 1;
