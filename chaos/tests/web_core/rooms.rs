@@ -219,6 +219,20 @@ fn the_long_buffers_of_a_hidden_page_stay_in_step() {
 }
 
 #[test]
+fn opus_packets_of_one_kind_are_joined_as_rfc_6716_says() {
+    let alike = [251, 252, 1275, 3, 3, 3, 3].map(|length| (0xfc, length));
+    let others = [(0xf8, 3), (0xfd, 4), (0xfd, 4)];
+    let wanted = json!([
+        [[0xff, 0x86, 251, 252, 0, 255, 255, 3, 3], 9 + 251 + 252 + 1275 + 9, 5760],
+        [[0xfc], 4, 6720],
+        [[0xf8], 4, 7680],
+        [[0xfd], 5, 8640],
+        [[0xfd], 5, 9600],
+    ]);
+    assert_eq!(call("packets", &json!([&alike[..], &others].concat())), wanted);
+}
+
+#[test]
 fn the_head_of_the_next_song_outlasts_a_pause() {
     let mut story = Story::of(&[(10_000, 8_000), (10_000, 8_000)]);
     story.then(1_000, EventKind::Paused { nobody_listening: false });

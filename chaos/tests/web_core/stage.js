@@ -2,6 +2,7 @@
 
 import { Clock } from '../../../client/web/sound/clock.js';
 import { ClockFilter, sharedAt } from '../../../client/web/sound/filter.js';
+import { joined } from '../../../client/web/sound/packets.js';
 import { Scheduler } from '../../../client/web/sound/scheduler.js';
 import { Songs } from '../../../client/web/sound/songs.js';
 import { StampLine } from '../../../client/web/sound/stamps.js';
@@ -39,6 +40,12 @@ export function frames({ spans, instants }) {
     const span = spanAt(spans, ns);
     return span?.song ? [span.song.entry, Math.floor((positionAt(span, ns) * span.song.sample_rate) / 1e9)] : null;
   });
+}
+
+/** Opus packets of 20 ms, each given by its first byte and the length of the rest. Of each joined one: its head, its bytes, its end. */
+export function packets(shapes) {
+  const all = shapes.map(([toc, length], n) => ({ data: Uint8Array.of(toc, ...Array(length).fill(1)), first: 960 * n, end: 960 * (n + 1) }));
+  return joined(all).map(({ data, end }) => [[...data.subarray(0, data.indexOf(1))], data.length, end]);
 }
 
 /** What a sound card gets. Each song is a sine of `hz`, and each turn says what the page knows by then. */

@@ -1,22 +1,36 @@
 // Decodes Opus segments by WebCodecs, which browsers have on secure origins only.
 
+import { join, joined, packetsOf } from './packets.js';
+
 /** @import {Segment} from '../api.js' */
+/** @import {Packet} from './packets.js' */
 
 const CONFIG = { codec: 'opus', sampleRate: 48_000, numberOfChannels: 2 };
 /** What a decoder hears before a frame in the middle of a segment: twice what RFC 7845, 4.6, asks for. */
 const PREROLL_FRAMES = 7_680;
 /** So much is decoded first, by itself: 250 ms. */
 const FIRST_FRAMES = 12_000;
-/** A segment of one packet: 20 ms of silence in stereo. */
-const TRIAL = { bytes: Uint8Array.of(1, 6, 0xc0, 0x07, 0xfc, 0xff, 0xfe), frames: 960 };
+/** Segments of one packet, with silence in stereo: 20 ms of it, and six times that. */
+const TRIALS = {
+  single: { bytes: Uint8Array.of(1, 6, 0xc0, 0x07, 0xfc, 0xff, 0xfe), frames: 960 },
+  joined: { bytes: Uint8Array.of(1, 38, 0x80, 0x2d, ...join(Array(6).fill(Uint8Array.of(0xfc, 0xff, 0xfe)))), frames: 5_760 },
+};
 const TRIAL_TIMEOUT_MS = 2_000;
 
-/** Whether this browser decodes a known packet rightly. Some say that they can, and stay silent. @returns {Promise<boolean>} */
-export function decodesOpus() {
-  if (typeof AudioDecoder !== 'function') return Promise.resolve(false);
+/** The browser takes as long to pass a packet around as to decode it. So it gets them joined, once it has shown that it can. */
+let takesJoined = false;
+
+/** Whether this browser decodes a known packet rightly. Some say that they can, and stay silent. */
+export async function decodesOpus() {
+  if (typeof AudioDecoder !== 'function' || !(await passes(TRIALS.single))) return false;
+  passes(TRIALS.joined).then((hasPassed) => (takesJoined = hasPassed));
+  return true;
+}
+
+/** @param {{bytes: Uint8Array, frames: number}} trial @returns {Promise<boolean>} */
+function passes({ bytes, frames }) {
   return new Promise((resolve) => {
-    const segment = { hash: '', first_frame: 0, frames: TRIAL.frames, preroll_frames: 0 };
-    new Decoding(TRIAL.bytes, segment, 0, resolve);
+    new Decoding(bytes, { hash: '', first_frame: 0, frames, preroll_frames: 0 }, 0, resolve);
     setTimeout(() => resolve(false), TRIAL_TIMEOUT_MS);
   });
 }
@@ -67,30 +81,9 @@ export class Decoding {
     };
     packets.filter((packet) => packet.first < soon).forEach(feed);
     await new Promise((resolve) => decoder.addEventListener('dequeue', resolve, { once: true }));
-    packets.filter((packet) => packet.first >= soon).forEach(feed);
+    const later = packets.filter((packet) => packet.first >= soon);
+    (takesJoined ? joined(later) : later).forEach(feed);
     await decoder.flush();
     decoder.close();
   }
-}
-
-/** `first` and `end` are frames of the song. @typedef {{data: Uint8Array, first: number, end: number}} Packet */
-
-/** The format is described in proto/media/src/segments.rs. @param {Uint8Array} bytes @param {number} first */
-function packetsOf(bytes, first) {
-  let at = 1;
-  const number = () => {
-    let value = 0;
-    for (let scale = 1; ; scale *= 128) {
-      value += (bytes[at] & 127) * scale;
-      if (!(bytes[at++] & 128)) return value;
-    }
-  };
-  /** @type {Packet[]} */
-  const packets = [];
-  for (let frames = 0; at < bytes.length; first += frames) {
-    const head = number();
-    if (head % 2 === 0) frames = number();
-    packets.push({ data: bytes.subarray(at, (at += head >> 1)), first, end: first + frames });
-  }
-  return packets;
 }
