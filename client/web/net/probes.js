@@ -7,6 +7,8 @@ import { Socket } from './socket.js';
 const BURST_PROBES = 8;
 /** The first bursts follow each other closely, so that the music begins in step. A node takes 256 probes in a second. */
 const QUICK_BURSTS = 16;
+/** Ten seconds later the drift is known. */
+const SETTLED_BURSTS = QUICK_BURSTS + 10;
 const BURST_EVERY_MS = { quick: 100, usual: 1_000 };
 /** Of readings that are taken to find the step of the page's clock. */
 const RESOLUTION_STEPS = 3;
@@ -24,6 +26,7 @@ export function clockResolutionNs() {
 export class Probes {
   /** @type {import('../sound/filter.js').Probe[]} */
   #burst = [];
+  #wanted = BURST_PROBES;
   #sentNs = 0;
   #seq = 0;
   #timer = 0;
@@ -63,7 +66,9 @@ export class Probes {
   }
 
   #begin() {
-    this.#burst = [];
+    // A hidden page saves its battery: as in `jam join`, every other burst is a single probe.
+    const saves = document.hidden && this.#clock.bursts >= SETTLED_BURSTS && this.#wanted > 1;
+    [this.#burst, this.#wanted] = [[], saves ? 1 : BURST_PROBES];
     this.#probe();
   }
 
@@ -76,7 +81,7 @@ export class Probes {
   /** @param {TimeReply} reply @param {number} backNs */
   #take(reply, backNs) {
     this.#burst.push({ sentNs: this.#sentNs, receivedNs: reply.received_ns, repliedNs: reply.sent_ns, backNs });
-    if (this.#burst.length < BURST_PROBES) return this.#probe();
+    if (this.#burst.length < this.#wanted) return this.#probe();
     if (reply.bound_ns !== null) this.#clock.observe(this.#burst, reply.epoch, reply.bound_ns);
     this.#player.turn();
     if (this.#device || this.#player.state !== 'remote') {

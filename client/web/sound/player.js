@@ -11,7 +11,7 @@ import { lengthOf, positionAt, sounding, spanAt } from './timeline.js';
 /** @import {Span} from '../api.js' */
 
 /** In the background, the end of each buffer brings a turn as well. */
-const TURN_MS = { visible: 50, hidden: 150 };
+const TURN_MS = { visible: 50, hidden: 300 };
 /** While its stamps may have stepped, the page takes each new one. */
 const DOUBT_TURN_MS = 10;
 const PLAN_MS = 1_000;
