@@ -8,7 +8,7 @@ const BURST_PROBES = 8;
 /** The first bursts follow each other closely, so that the music begins in step. A node takes 256 probes in a second. */
 const QUICK_BURSTS = 16;
 /** Ten seconds later the drift is known. */
-const SETTLED_BURSTS = QUICK_BURSTS + 10;
+const SAVING_FROM_BURSTS = QUICK_BURSTS + 10;
 const BURST_EVERY_MS = { quick: 100, usual: 1_000 };
 /** Of readings that are taken to find the step of the page's clock. */
 const RESOLUTION_STEPS = 3;
@@ -67,7 +67,7 @@ export class Probes {
 
   #begin() {
     // A hidden page saves its battery: as in `jam join`, every other burst is a single probe.
-    const saves = document.hidden && this.#clock.bursts >= SETTLED_BURSTS && this.#wanted > 1;
+    const saves = document.hidden && this.#clock.bursts >= SAVING_FROM_BURSTS && this.#wanted > 1;
     [this.#burst, this.#wanted] = [[], saves ? 1 : BURST_PROBES];
     this.#probe();
   }

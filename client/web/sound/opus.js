@@ -1,6 +1,6 @@
 // Decodes Opus segments by WebCodecs, which browsers have on secure origins only.
 
-import { join, joined, packetsOf } from './packets.js';
+import { joined, mergedPacket, packetsOf } from './packets.js';
 
 /** @import {Segment} from '../api.js' */
 /** @import {Packet} from './packets.js' */
@@ -13,7 +13,7 @@ const FIRST_FRAMES = 12_000;
 /** Segments of one packet, with silence in stereo: 20 ms of it, and six times that. */
 const TRIALS = {
   single: { bytes: Uint8Array.of(1, 6, 0xc0, 0x07, 0xfc, 0xff, 0xfe), frames: 960 },
-  joined: { bytes: Uint8Array.of(1, 38, 0x80, 0x2d, ...join(Array(6).fill(Uint8Array.of(0xfc, 0xff, 0xfe)))), frames: 5_760 },
+  joined: { bytes: Uint8Array.of(1, 38, 0x80, 0x2d, ...mergedPacket(Array(6).fill(Uint8Array.of(0xfc, 0xff, 0xfe)))), frames: 5_760 },
 };
 const TRIAL_TIMEOUT_MS = 2_000;
 

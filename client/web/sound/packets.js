@@ -42,13 +42,13 @@ export function joined(packets) {
     else runs.push([packet]);
   }
   return runs.map((run) => {
-    const data = run.length === 1 ? run[0].data : join(run.map((packet) => packet.data));
+    const data = run.length === 1 ? run[0].data : mergedPacket(run.map((packet) => packet.data));
     return { data, first: run[0].first, end: run[run.length - 1].end };
   });
 }
 
 /** One packet for several that have the same first byte, and one Opus frame each. @param {Uint8Array[]} packets */
-export function join(packets) {
+export function mergedPacket(packets) {
   const frames = packets.map((packet) => packet.subarray(1));
   const lengths = frames.slice(0, -1).flatMap(({ length }) => (length < LONG ? [length] : [LONG + (length & 3), (length - LONG) >> 2]));
   const parts = [[packets[0][0] | CODE, VBR | frames.length, ...lengths], ...frames];
