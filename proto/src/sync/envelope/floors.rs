@@ -1,4 +1,4 @@
-//! The least delays of both ways, from the dozen quickest exchanges and not from the quickest one alone.
+//! The least delays of both ways, from several of the quickest exchanges and not from the quickest one alone.
 //!
 //! A real path has no hard floor. A probe that met no queue still waits until a processor wakes for it, now 50 µs and now 300. Then
 //! the quickest one was mostly lucky, and those just above it say as much as it does.
