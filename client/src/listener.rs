@@ -24,6 +24,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Fuse};
 use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::event::Entry;
 use jam_proto::ids::RoomCode;
 use jam_proto::quality::Quality;
 use jam_proto::room::Room;
@@ -226,12 +227,14 @@ impl Listener {
         }
         self.report.send_replace(Some(self.own_report(&status, clock.as_deref())));
         let current = room.as_deref().zip(status.entry).and_then(|(room, entry)| room.entry(entry));
-        let song_here = current.is_some_and(|entry| {
-            let enough = status.frame + u64::from(entry.sample_rate);
-            self.songs.has(&entry.track, status.frame, enough)
-        });
+        let song_here = current.is_some_and(|entry| self.has_sound(&entry, status.frame));
         let followed = self.followed.load().as_deref().copied();
         ListenerSnapshot { room, followed, clock, now, raw_ns, status, song_here }
+    }
+
+    /// Whether an entry's song is on this machine, for a second at least from one of its frames on.
+    pub fn has_sound(&self, entry: &Entry, frame: u64) -> bool {
+        self.songs.has(&entry.track, frame, frame + u64::from(entry.sample_rate))
     }
 
     /// What plays, to change its volume.
