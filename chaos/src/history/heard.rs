@@ -65,6 +65,6 @@ pub struct ListenerSample {
     pub unheard_ns: Option<i64>,
     /// What it does, as in a trace.
     pub state: String,
-    /// The current song is on its disk.
+    /// The current song is on its disk; in a simulation also the one that is due at the next sample.
     pub song_here: bool,
 }

@@ -7,12 +7,15 @@ use std::time::Duration;
 use jam_client::audio::{OutputSpec, PlayerConfig, Sink, Trims, VIRTUAL_RATE, VirtualSpec};
 use jam_client::connection::{ClusterConnection, Dialer};
 use jam_client::error::Failure;
-use jam_client::listener::{Listener, ListenerConfig, ListenerSnapshot};
+use jam_client::listener::{Listener, ListenerConfig};
 use jam_client::news::News;
 use jam_client::songs::disk::DiskCache;
 use jam_client::songs::quality::QualityLimit;
 use jam_link::{Address, Bearer};
+use jam_proto::event::Entry;
 use jam_proto::ids::RoomCode;
+use jam_proto::room::Room;
+use jam_proto::time::{Flicks, SharedTime};
 use jam_world::World;
 use tokio::time::{Instant, sleep};
 
@@ -121,7 +124,7 @@ impl InProcessListener {
                     Err(failure) => return self.leave(listener, &ear, failure).await,
                 }
             }
-            self.note(world, life, &listener.look(), &ear);
+            self.note(world, life, &listener, &ear);
             // It stood still: nobody looks at what it was.
             next = next.max(Instant::now());
         }
@@ -134,7 +137,10 @@ impl InProcessListener {
         Err(why)
     }
 
-    fn note(&self, world: &World, life: u32, look: &ListenerSnapshot, ear: &Device) {
+    fn note(&self, world: &World, life: u32, listener: &Listener, ear: &Device) {
+        let look = listener.look();
+        let due = look.room.as_deref().zip(look.now).and_then(|(room, now)| due_next(room, now));
+        let has_due = due.is_none_or(|(entry, frame)| listener.has_sound(&entry, frame));
         let clock = look.clock.as_deref();
         // Readings take some of the step.
         let raw_ns = world.clock.raw_ns();
@@ -150,7 +156,7 @@ impl InProcessListener {
             bound_ns: clock.map_or(i64::MAX, |clock| clock.bound_ns),
             unheard_ns: clock.map(|clock| (raw_ns - clock.standing.heard_raw_ns).max(0)),
             state: look.status.state.as_str().to_owned(),
-            song_here: look.song_here || look.status.entry.is_none(),
+            song_here: has_due && (look.song_here || look.status.entry.is_none()),
         }));
         self.tell(ear);
     }
@@ -170,6 +176,16 @@ impl InProcessListener {
             begun: None,
         }
     }
+}
+
+/// The entry that is to sound at the next look, and its frame then.
+///
+/// A player names its song once a turn. A short wait for the next song may be over by then, so its word is not enough.
+fn due_next(room: &Room, now: SharedTime) -> Option<(Entry, u64)> {
+    let sounding = room.at(now + Flicks::from_millis(POLL_INTERVAL.as_millis() as i64));
+    let entry = sounding.entry.filter(|_| sounding.playing)?;
+    let frame = u64::try_from(sounding.position.as_frames(entry.sample_rate)).ok()?;
+    Some((entry, frame))
 }
 
 /// What the device hands its sound to.
@@ -203,5 +219,31 @@ impl Sink for Device {
         let Some((frame, at_mono_ns)) = self.begun else { return };
         let since_ns = (first_frame - frame) as f64 * self.mono_frame_ns;
         self.hear(at_mono_ns + since_ns as i64, &vec![0.0; frames as usize * 2]);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::ids::EntryId;
+
+    use super::*;
+    use crate::promises::story::{Story, code};
+
+    #[test]
+    fn the_next_song_is_asked_for_one_look_before_it_begins() {
+        let mut story = Story::begin();
+        story.enqueue("ann");
+        story.enqueue("ann");
+        story.play("ann");
+        story.wait_ms(5_000);
+        let room = story.shard.room(&code()).expect("it was created");
+        let seam = room.at(SharedTime(story.shared())).until.expect("the first song ends");
+        let due = |millis| {
+            let now = seam + Flicks::from_millis(millis);
+            due_next(room, now).map(|(entry, frame)| (entry.id, frame == 0))
+        };
+        assert_eq!(due(-51), Some((EntryId(1), false)));
+        assert_eq!(due(-50), Some((EntryId(2), true)));
+        assert_eq!(due(3_600_000), None, "the queue is dry");
     }
 }
