@@ -180,7 +180,7 @@ impl InProcessListener {
 
 /// The entry that is to sound at the next look, and its frame then.
 ///
-/// A player names its song once a turn. A short wait for the next song may be over by then, so its word is not enough.
+/// The player updates its status only every 80 ms. So the status can miss a shorter wait for the next song.
 fn due_next(room: &Room, now: SharedTime) -> Option<(Entry, u64)> {
     let sounding = room.at(now + Flicks::from_millis(POLL_INTERVAL.as_millis() as i64));
     let entry = sounding.entry.filter(|_| sounding.playing)?;
