@@ -1,14 +1,15 @@
 //! Names for things, as types that can't be wrong once parsed.
 
 use std::cmp::Ordering;
-use std::fmt;
+use std::{array, fmt};
 
 use crate::limits;
 
 /// The code of a room: what people pass on to let others in. Unguessable, since whoever
 /// knows it may listen and edit.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct RoomCode(String);
+// Its text, and zeros behind it: each command parses, copies and compares one many times.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct RoomCode([u8; 16]);
 
 /// A song in a room's queue. Counted up per room from 1; never used again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -87,39 +88,41 @@ impl RoomCode {
 
     /// From random bits: 12 symbols of 31, which is 59 bits.
     pub fn from_random(bits: u64) -> Self {
-        let digits = (0..Self::SYMBOLS as u32).map(|place| bits / 31u64.pow(place) % 31);
-        Self::in_groups(digits.map(|digit| Self::ALPHABET[digit as usize]))
+        let digit = |place: usize| bits / 31u64.pow(place as u32) % 31;
+        Self::in_groups(array::from_fn(|place| Self::ALPHABET[digit(place) as usize]))
     }
 
     /// Parses a code as a person may type or paste it: any case, with or without the dashes, with blanks.
     pub fn parse(text: &str) -> Result<Self, InvalidName> {
-        let symbols = text
+        let mut typed = text
             .chars()
             .filter(|symbol| !symbol.is_whitespace() && !matches!(symbol, '-' | '‐'..='―'))
             // What is no ASCII is in no code.
             .map(|symbol| u8::try_from(symbol).unwrap_or_default().to_ascii_uppercase());
-        let is_known = |symbol| Self::ALPHABET.contains(&symbol);
-        if symbols.clone().count() != Self::SYMBOLS || !symbols.clone().all(is_known) {
+        let symbols = array::from_fn(|_| typed.next().unwrap_or_default());
+        if typed.next().is_some() || !symbols.into_iter().all(Self::is_symbol) {
             let shown: String = text.chars().take(40).collect();
             return Err(InvalidName::RoomCode(shown.escape_default().to_string()));
         }
         Ok(Self::in_groups(symbols))
     }
 
-    fn in_groups(symbols: impl Iterator<Item = u8>) -> Self {
-        let mut code = String::with_capacity(Self::SYMBOLS + 2);
-        for (place, symbol) in symbols.enumerate() {
-            if place > 0 && place % 4 == 0 {
-                code.push('-');
-            }
-            code.push(char::from(symbol));
+    fn is_symbol(byte: u8) -> bool {
+        // Without a branch, the compiler compares with many at a time.
+        Self::ALPHABET.iter().fold(false, |is_known, symbol| is_known | (*symbol == byte))
+    }
+
+    fn in_groups(symbols: [u8; Self::SYMBOLS]) -> Self {
+        let mut code = *b"....-....-....\0\0";
+        for (place, symbol) in symbols.into_iter().enumerate() {
+            code[place + place / 4] = symbol;
         }
         Self(code)
     }
 
     /// As shown to people: `ABCD-EFGH-JKMN`.
     pub fn as_str(&self) -> &str {
-        &self.0
+        str::from_utf8(&self.0[..Self::SYMBOLS + 2]).expect("the alphabet is ASCII")
     }
 }
 
@@ -166,7 +169,7 @@ macro_rules! ordered_as_number {
     )*};
 }
 
-ordered_as_number!(SessionId, PersonId, DeviceId);
+ordered_as_number!(RoomCode, SessionId, PersonId, DeviceId);
 
 macro_rules! byte_id {
     ($name:ident, $len:literal, $what:literal) => {
@@ -204,7 +207,13 @@ byte_id!(PublicKey, 32, "a public key");
 
 impl fmt::Display for RoomCode {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.0)
+        out.write_str(self.as_str())
+    }
+}
+
+impl fmt::Debug for RoomCode {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.debug_tuple("RoomCode").field(&self.as_str()).finish()
     }
 }
 
