@@ -96,11 +96,12 @@ impl People {
 impl Person {
     /// The person's role in a room, or why they may not enter.
     pub(crate) fn role_in(&self, room: &Room) -> Result<Role, Denial> {
-        let role = room.role_of(&self.author);
+        let as_member = room.member_role(&self.author);
+        let role = room.role_given(&self.author, as_member);
         match self.kind {
             Kind::Operator if !room.has_verified_owner() => Ok(Role::Owner),
             // A link to one room opens no other one.
-            Kind::Guest => role.and(room.member_role(&self.author).ok_or(Denial::NotInvited)),
+            Kind::Guest => role.and(as_member.ok_or(Denial::NotInvited)),
             Kind::Account | Kind::Operator => role,
         }
     }

@@ -42,7 +42,11 @@ impl Room {
 
     /// The role of somebody who knows the code, or why they may not enter.
     pub fn role_of(&self, person: &Author) -> Result<Role, Denial> {
-        let role = self.member_role(person);
+        self.role_given(person, self.member_role(person))
+    }
+
+    /// As [`Self::role_of`], where [`Self::member_role`] is known to be `role`.
+    pub(crate) fn role_given(&self, person: &Author, role: Option<Role>) -> Result<Role, Denial> {
         match self.settings().access {
             _ if self.rules.banned.contains(person) => Err(Denial::Banned),
             // Anybody can claim a name.

@@ -35,7 +35,7 @@ impl Shard {
             }
             (_, _, None) => self.may_enter(user.id(), code),
             (_, _, Some(room)) => {
-                let role = self.role(user, room)?;
+                let role = person.map_or_else(|| room.role_of(user), |it| it.role_in(room))?;
                 room::may(
                     user,
                     role,
