@@ -91,18 +91,9 @@ impl Requester {
     pub async fn expect_send(&self, sent: &RoomCommand, now: SharedTime) -> Result<(), ApiError> {
         self.take_turn()?;
         self.require(&|state, person| {
-            // A repeat gets its first reply, also if the sender has lost the right since.
-            let Some(sender) = person.filter(|_| !state.is_settled(sent)) else { return Ok(()) };
-            state.may(&sender.author, &sent.room, &sent.command, now)?;
-            match &sent.command {
-                Command::Enqueue { track, .. } => hears(state, person, *track),
-                // Among people with logins, a name that nobody has is a slip.
-                Command::Member { person: whom, .. }
-                    if whom.id().is_none()
-                        && state.room(&sent.room).is_some_and(|room| !room.mentions(whom)) =>
-                {
-                    Err(Denial::PersonUnknown)
-                }
+            match person.map(|sender| may_send(state, sender, sent, now)) {
+                // A repeat gets its first reply, also if the sender has lost the right since.
+                Some(Err(denial)) if !state.is_settled(sent) => Err(denial),
                 _ => Ok(()),
             }
         })
@@ -151,6 +142,26 @@ impl Requester {
 
 /// Judges a person; `None`: an unverified one.
 type Rule<'a> = &'a (dyn Fn(&Shard, Option<&Person>) -> Result<(), Denial> + Sync);
+
+fn may_send(
+    state: &Shard,
+    sender: &Person,
+    sent: &RoomCommand,
+    now: SharedTime,
+) -> Result<(), Denial> {
+    state.may(&sender.author, &sent.room, &sent.command, now)?;
+    match &sent.command {
+        Command::Enqueue { track, .. } => hears(state, Some(sender), *track),
+        // Among people with logins, a name that nobody has is a slip.
+        Command::Member { person: whom, .. }
+            if whom.id().is_none()
+                && state.room(&sent.room).is_some_and(|room| !room.mentions(whom)) =>
+        {
+            Err(Denial::PersonUnknown)
+        }
+        _ => Ok(()),
+    }
+}
 
 /// Who may not hear a track does not learn whether the cluster has it.
 fn hears(state: &Shard, person: Option<&Person>, track: TrackId) -> Result<(), Denial> {
