@@ -147,7 +147,9 @@ impl Journal {
     /// Makes the files of a new store, in their first generation. The caller syncs the folder.
     pub fn create(disk: &dyn Disk, folder: &Path, file_bytes: usize) -> io::Result<Self> {
         for slot in 0..2 {
-            jam_world::write_and_sync(disk, &path(folder, slot), &vec![0; file_bytes])?;
+            let file = disk.open(&path(folder, slot), Open::Anew)?;
+            file.write_zeros(0..file_bytes as u64)?;
+            file.sync_all()?;
         }
         Self::go_on(disk, folder, 0, 0, file_bytes)
     }
@@ -209,7 +211,7 @@ impl Journal {
     pub fn erase_earlier_generations(&self) -> io::Result<()> {
         for (number, file) in self.files.iter().enumerate() {
             let from = if number == slot(self.generation) { self.at as u64 } else { 0 };
-            file.write_at(&vec![0; file.len()?.saturating_sub(from) as usize], from)?;
+            file.write_zeros(from..file.len()?)?;
             file.sync_data()?;
         }
         Ok(())

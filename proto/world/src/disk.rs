@@ -6,7 +6,7 @@ mod sled;
 
 use std::fmt::Debug;
 use std::io::{self, Read, Seek, SeekFrom};
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -100,6 +100,10 @@ pub trait File: Debug + Send + Sync {
             offset += count as u64;
         }
         Ok(())
+    }
+    /// Writes zeros over a range that many small writes will fill.
+    fn write_zeros(&self, range: Range<u64>) -> io::Result<()> {
+        self.write_at(&vec![0; range.end.saturating_sub(range.start) as usize], range.start)
     }
     /// Whether it holds nothing.
     fn is_empty(&self) -> io::Result<bool> {

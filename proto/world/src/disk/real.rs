@@ -2,6 +2,7 @@
 
 use std::fs::{self, OpenOptions};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::Arc;
@@ -128,6 +129,14 @@ impl File for fs::File {
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         self.write_all_at(bytes, offset)
+    }
+
+    /// In small pieces. Linux caches a large write as large folios, and each later write and sync walks all blocks of its folio.
+    fn write_zeros(&self, range: Range<u64>) -> io::Result<()> {
+        const PIECE: &[u8] = &[0; 16 << 10];
+        range.clone().step_by(PIECE.len()).try_for_each(|at| {
+            self.write_all_at(&PIECE[..(range.end - at).min(PIECE.len() as u64) as usize], at)
+        })
     }
 
     fn len(&self) -> io::Result<u64> {
