@@ -69,7 +69,8 @@ impl RaftLogStorage<Types> for Log {
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
         let Some(committed) = committed else { return Ok(()) };
         self.memory().committed = Some(committed);
-        self.shared.send(Op::Committed(committed))
+        self.shared.committed.send_replace(Some(committed));
+        Ok(())
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, io::Error> {

@@ -5,14 +5,14 @@ use std::sync::{Arc, Mutex};
 
 use jam_world::{Database, World};
 use tokio::sync::mpsc::UnboundedSender;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use super::checkpoint::Job;
 use super::figures::StoreFigures;
 use super::memory::Memory;
 use super::read::walk;
 use super::reopen::Files;
-use super::types::Entry;
+use super::types::{Entry, LogId};
 use super::writer::Op;
 
 /// The way to the workers, the database and what is in memory.
@@ -23,6 +23,8 @@ pub struct Shared {
     pub files: Arc<Files>,
     /// To the writer.
     pub queue: UnboundedSender<Op>,
+    /// How far the log is committed, for the writer.
+    pub committed: watch::Sender<Option<LogId>>,
     /// The log as known without the disk.
     pub memory: Mutex<Memory>,
     /// What is counted.

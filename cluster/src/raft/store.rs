@@ -22,7 +22,7 @@ use super::snapshots::Snapshots;
 use super::status::LogExtent;
 pub use super::store_error::StoreError;
 use super::types::after;
-use super::writer::{Op, Writer};
+use super::writer::{Inbox, Op, Writer};
 
 /// An open store.
 #[derive(Clone)]
@@ -58,11 +58,11 @@ impl Store {
     fn start(files: Arc<Files>, opened: Opened) -> io::Result<Self> {
         let Opened { db, vote_file, journal, memory, promise } = opened;
         let (world, figures) = (files.world.clone(), StoreFigures::default());
-        let (queue, ops) = unbounded_channel();
+        let ((queue, ops), (committed, commits)) = (unbounded_channel(), watch::channel(None));
         let writer = Writer::new(files.clone(), journal, promise, figures.syncs.clone());
         files.start(db, vote_file)?;
-        world.worker("raft-store", Box::pin(writer.run(ops)))?;
-        let shared = Shared { world, files, queue, memory: Mutex::new(memory), figures };
+        world.worker("raft-store", Box::pin(writer.run(Inbox { ops, commits })))?;
+        let shared = Shared { world, files, queue, committed, memory: Mutex::new(memory), figures };
         Ok(Self { shared: Arc::new(shared) })
     }
 

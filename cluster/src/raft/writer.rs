@@ -8,69 +8,33 @@
 //!
 //! When the store has stalled, this worker opens it again. The callbacks wait meanwhile, so Raft sees a disk that is slow.
 
+mod inbox;
+
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::entry::RaftEntry;
 use prometheus::Histogram;
-use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::Receiver;
 use tokio::time::{Instant, sleep};
 
+pub use self::inbox::{Inbox, Op};
 use super::checkpoint::{Change, Job, pace};
 use super::fault::Done;
 use super::journal::{Journal, Step};
 use super::layout;
 use super::reopen::{Files, ended};
-use super::types::{Entry, LogId, Types, Vote};
+use super::types::{LogId, Types};
 use super::vote_file::Promise;
 
-/// Operations in one batch at most: bounds how long the first one waits for the rest.
-const BATCH_OPS_MAX: usize = 4096;
 /// With nothing to write for this long, the journal's last record is sealed, and sled hears of all.
 const IDLE_AFTER: Duration = Duration::from_millis(20);
 /// sled hears of changes once they have so many bytes, or are so old: one by one they would cost it a
 /// multiple.
 const UNTOLD_BYTES_MAX: usize = 256 << 10;
 const UNTOLD_AGE_MAX: Duration = Duration::from_millis(250);
-
-/// Something to write. They are written in the order in which they were sent.
-pub enum Op {
-    /// Adds entries at the end.
-    Append {
-        /// The entries, in order. Never empty.
-        entries: Vec<Entry>,
-        /// Openraft's callback.
-        done: openraft::storage::IOFlushed<Types>,
-    },
-    /// Keeps a vote.
-    SaveVote {
-        /// The vote.
-        vote: Vote,
-        /// When it is durable.
-        done: Done,
-    },
-    /// Removes the entries from `from` to the end.
-    Truncate {
-        /// The first one to go.
-        from: u64,
-        /// The last log id afterwards.
-        last: Option<LogId>,
-        /// When it is durable.
-        done: Done,
-    },
-    /// Removes the entries up to `upto`. Nobody waits: a snapshot holds what they did.
-    Purge {
-        /// The last one to go.
-        upto: LogId,
-    },
-    /// Keeps how far the log is committed. Nobody waits: it saves work after a restart, no more.
-    Committed(LogId),
-    /// Ends the worker once all before it is durable.
-    Close(Done),
-}
 
 enum Waiting {
     Append(openraft::storage::IOFlushed<Types>),
@@ -180,31 +144,36 @@ impl Writer {
     }
 
     /// Runs until the store is closed or dropped.
-    pub async fn run(mut self, mut queue: UnboundedReceiver<Op>) {
+    pub async fn run(mut self, mut inbox: Inbox) {
         let mut health = self.files.fault.subscribe();
         loop {
             self.resume(&[]).await;
             let busy = self.journal.is_unsealed() || !self.untold.changes.is_empty();
             let busy = busy && self.files.fault.check().is_ok();
             let mut ops = Vec::new();
-            tokio::select! {
+            let is_idle = tokio::select! {
                 biased;
-                count = queue.recv_many(&mut ops, BATCH_OPS_MAX) => if count == 0 { return },
-                _ = health.changed() => continue,
-                () = sleep(IDLE_AFTER), if busy => {
-                    self.attempt(Self::tidy);
-                    continue;
+                op = inbox.ops.recv() => {
+                    let Some(op) = op else { return };
+                    ops.push(op);
+                    false
                 }
-            }
+                _ = health.changed() => continue,
+                () = sleep(IDLE_AFTER), if busy => true,
+                // A busy writer finds each commit soon enough, and is not woken for it.
+                Ok(()) = inbox.commits.changed(), if !busy => {
+                    inbox.commits.mark_changed();
+                    false
+                }
+            };
             pace(&self.files.world).await;
             // What came meanwhile is written with it.
-            while ops.len() < BATCH_OPS_MAX
-                && let Ok(op) = queue.try_recv()
-            {
-                ops.push(op);
-            }
+            inbox.take(&mut ops);
             if let Some(done) = self.write(ops).await {
                 return self.close(done).await;
+            }
+            if is_idle {
+                self.attempt(Self::tidy);
             }
         }
     }

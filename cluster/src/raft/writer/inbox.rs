@@ -1,0 +1,95 @@
+//! What the writer is asked to do.
+
+use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::sync::watch;
+
+use crate::raft::fault::Done;
+use crate::raft::types::{Entry, LogId, Types, Vote};
+
+/// Operations in one batch at most: bounds how long the first one waits for the rest.
+const BATCH_OPS_MAX: usize = 4096;
+
+/// Something to write. They are written in the order in which they were sent.
+pub enum Op {
+    /// Adds entries at the end.
+    Append {
+        /// The entries, in order. Never empty.
+        entries: Vec<Entry>,
+        /// Openraft's callback.
+        done: openraft::storage::IOFlushed<Types>,
+    },
+    /// Keeps a vote.
+    SaveVote {
+        /// The vote.
+        vote: Vote,
+        /// When it is durable.
+        done: Done,
+    },
+    /// Removes the entries from `from` to the end.
+    Truncate {
+        /// The first one to go.
+        from: u64,
+        /// The last log id afterwards.
+        last: Option<LogId>,
+        /// When it is durable.
+        done: Done,
+    },
+    /// Removes the entries up to `upto`. Nobody waits: a snapshot holds what they did.
+    Purge {
+        /// The last one to go.
+        upto: LogId,
+    },
+    /// Keeps how far the log is committed. Nobody waits: it saves work after a restart, no more.
+    Committed(LogId),
+    /// Ends the worker once all before it is durable.
+    Close(Done),
+}
+
+/// The writer's ends of both channels. Commits have their own, so that they need not wake it.
+pub struct Inbox {
+    /// All operations but [`Op::Committed`].
+    pub ops: UnboundedReceiver<Op>,
+    /// How far the log is committed.
+    pub commits: watch::Receiver<Option<LogId>>,
+}
+
+impl Inbox {
+    /// Adds what waits to a batch. A commit comes behind all that was sent before it, and so behind the entries that it covers.
+    pub fn take(&mut self, batch: &mut Vec<Op>) {
+        let committed = {
+            let commit = self.commits.borrow_and_update();
+            commit.filter(|_| commit.has_changed())
+        };
+        while batch.len() < BATCH_OPS_MAX {
+            match self.ops.try_recv() {
+                Ok(op) => batch.push(op),
+                Err(_) => return batch.extend(committed.map(Op::Committed)),
+            }
+        }
+        self.commits.mark_changed();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use openraft::testing::log_id;
+    use tokio::sync::mpsc::unbounded_channel;
+
+    use super::*;
+
+    #[test]
+    fn a_commit_overtakes_nothing_and_is_taken_once() {
+        let ((queue, ops), (committed, commits)) = (unbounded_channel(), watch::channel(None));
+        let (mut inbox, id) = (Inbox { ops, commits }, log_id::<Types>(1, 1, 1));
+        assert!((0..=BATCH_OPS_MAX).all(|_| queue.send(Op::Purge { upto: id }).is_ok()));
+        committed.send_replace(Some(id));
+        let [full, rest, none] = [(); 3].map(|()| {
+            let mut batch = Vec::new();
+            inbox.take(&mut batch);
+            batch
+        });
+        assert!(full.iter().all(|op| matches!(op, Op::Purge { .. })));
+        assert!(matches!(rest[..], [Op::Purge { .. }, Op::Committed(_)]));
+        assert!(none.is_empty());
+    }
+}
