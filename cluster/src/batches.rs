@@ -3,6 +3,11 @@
 //! With one caller a batch is one item and nothing waits. With many, the items of a batch share its
 //! cost, and the batches grow just as large as the load makes them. Each caller is served in its turn: a batch takes as long as its
 //! items do, so one origin may fill batches only where nobody else has anything to send.
+//!
+//! A batch goes beside one that is under way only if it is as large. Otherwise the first few who have their answers would take
+//! the free place, and all others would wait behind a batch that costs nearly as much as a full one.
+
+use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
@@ -51,44 +56,38 @@ pub async fn run_batches<C: BatchSink>(
     let limits = C::LIMITS;
     let mut waiting = FairQueue::new(limits.each);
     let mut under_way = FuturesUnordered::new();
+    let (mut latest_items, mut is_open) = (0, true);
     loop {
-        let is_full = under_way.len() >= limits.in_flight;
-        match waiting.wait(Instant::now()) {
-            None => tokio::select! {
-                came = queue.recv(), if !is_full => match came {
-                    Some((sender, item)) => waiting.push(sender, item, Instant::now()),
-                    None => break,
-                },
-                Some(()) = under_way.next() => continue,
-            },
-            Some(_) if is_full => {
-                under_way.next().await;
-            }
-            Some(rest) if !rest.is_zero() => tokio::select! {
-                () = sleep(rest) => {}
-                Some((sender, item)) = queue.recv() => waiting.push(sender, item, Instant::now()),
-                Some(()) = under_way.next() => {}
-            },
-            Some(_) => {}
-        }
+        let (now, has_place) = (Instant::now(), under_way.len() < limits.in_flight);
         // All of it: who came last may have its turn first.
-        let now = Instant::now();
-        while let Ok((sender, item)) = queue.try_recv() {
+        while has_place && let Ok((sender, item)) = queue.try_recv() {
             waiting.push(sender, item, now);
         }
-        let (mut items, mut bytes) = (0, 0);
-        let fits = |item: &C::Item| {
-            items += 1;
-            bytes += C::size(item);
-            items <= limits.items && bytes <= limits.bytes
-        };
-        let batch = waiting.take(fits, now);
-        if !batch.is_empty() {
+        let may_go = under_way.is_empty() || (has_place && waiting.count() >= latest_items);
+        let rest = if may_go { waiting.wait(now) } else { None };
+        if rest == Some(Duration::ZERO) {
+            let (mut items, mut bytes) = (0, 0);
+            let fits = |item: &C::Item| {
+                items += 1;
+                bytes += C::size(item);
+                items <= limits.items && bytes <= limits.bytes
+            };
+            let batch = waiting.take(fits, now);
+            latest_items = batch.len();
             let handed_over = sink.hand_over(batch).await;
             under_way.push(handed_over);
+            continue;
+        }
+        tokio::select! {
+            Some(()) = under_way.next() => {}
+            () = sleep(rest.unwrap_or_default()), if rest.is_some() => {}
+            came = queue.recv(), if has_place && is_open => match came {
+                Some((sender, item)) => waiting.push(sender, item, Instant::now()),
+                None => is_open = false,
+            },
+            else => return,
         }
     }
-    while under_way.next().await.is_some() {}
 }
 
 #[cfg(test)]
@@ -113,11 +112,11 @@ mod tests {
         drop(first);
     }
 
-    struct Recorder(Started);
+    struct Recorder<const IN_FLIGHT: usize>(Started);
 
-    impl BatchSink for Recorder {
+    impl<const IN_FLIGHT: usize> BatchSink for Recorder<IN_FLIGHT> {
         type Item = u32;
-        const LIMITS: Limits = Limits { in_flight: 1, items: 100, each: 3, bytes: 50 };
+        const LIMITS: Limits = Limits { in_flight: IN_FLIGHT, items: 100, each: 3, bytes: 50 };
 
         fn size(_: &u32) -> usize {
             10
@@ -130,16 +129,37 @@ mod tests {
         }
     }
 
+    async fn settle() {
+        for _ in 0..10 {
+            tokio::task::yield_now().await;
+        }
+    }
+
+    #[tokio::test]
+    async fn a_batch_goes_beside_another_only_if_it_is_as_large() {
+        let (sender, queue) = mpsc::unbounded_channel();
+        let started = Started::default();
+        tokio::spawn(run_batches(Recorder::<2>(started.clone()), queue));
+        let sizes_after = async |sent: u32| {
+            assert!((0..sent).all(|item| sender.send((Sender::Nodes, item)).is_ok()));
+            settle().await;
+            sizes(&started)
+        };
+        assert_eq!(sizes_after(3).await, [3]);
+        assert_eq!(sizes_after(2).await, [3]);
+        assert_eq!(sizes_after(1).await, [3, 3]);
+        end_first(&started);
+        assert_eq!(sizes_after(1).await, [3, 3]);
+        end_first(&started);
+        assert_eq!(sizes_after(0).await, [3, 3, 1], "nothing else is under way");
+        assert_eq!(sizes_after(1).await, [3, 3, 1, 1]);
+    }
+
     #[tokio::test]
     async fn what_comes_meanwhile_goes_together() {
         let (sender, queue) = mpsc::unbounded_channel();
         let started = Started::default();
-        let task = tokio::spawn(run_batches(Recorder(started.clone()), queue));
-        let settle = async || {
-            for _ in 0..10 {
-                tokio::task::yield_now().await;
-            }
-        };
+        let task = tokio::spawn(run_batches(Recorder::<1>(started.clone()), queue));
         let send = |item| assert!(sender.send((Sender::Nodes, item)).is_ok());
         send(1);
         settle().await;

@@ -83,6 +83,7 @@ pub struct FairQueue<T> {
     company: Company<Line>,
     /// What those had whose span is not over.
     had: BTreeMap<Line, Had>,
+    count: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -95,7 +96,12 @@ impl<T> FairQueue<T> {
     /// Nothing waits. While others are there, `each` of one origin are taken in 16 ms.
     pub fn new(each: usize) -> Self {
         let (lines, turns) = (BTreeMap::new(), VecDeque::new());
-        Self { each, lines, turns, company: Company::default(), had: BTreeMap::new() }
+        Self { each, lines, turns, company: Company::default(), had: BTreeMap::new(), count: 0 }
+    }
+
+    /// How many items wait.
+    pub fn count(&self) -> usize {
+        self.count
     }
 
     /// Something comes.
@@ -109,6 +115,7 @@ impl<T> FairQueue<T> {
             Rotation::default()
         });
         waiting.push(sender.session(), item);
+        self.count += 1;
     }
 
     /// After how long anything may be taken; `None`: nothing waits.
@@ -154,6 +161,7 @@ impl<T> FairQueue<T> {
             self.had.entry(line).or_insert(Had { since: now, count: 0 }).count += 1;
         }
         self.turns.extend(resting);
+        self.count -= taken.len();
         taken
     }
 }
@@ -177,7 +185,8 @@ impl<K: Copy + Ord, T> Rotation<K, T> {
     }
 
     fn push(&mut self, key: K, item: T) {
-        let items = self.waiting.entry(key).or_default();
+        // Most sessions have one command under way.
+        let items = self.waiting.entry(key).or_insert_with(|| VecDeque::with_capacity(1));
         if items.is_empty() {
             self.turns.push_back(key);
         }
