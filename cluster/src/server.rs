@@ -23,6 +23,8 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::response::Response;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use http::{Extensions, Request};
 use hyper::body::Incoming;
 use hyper::service::{Service, service_fn};
@@ -40,7 +42,7 @@ use crate::lines::{Line, Lines};
 use connection::Connection;
 use door::Door;
 use tasks::Shares;
-use visit::Visit;
+use visit::{End, Visit};
 
 pub use connection::Caller;
 pub use descriptors::reserve_descriptors;
@@ -194,21 +196,33 @@ impl Server {
         let protocols = protocols(tasks);
         let serving = protocols.serve_connection_with_upgrades(TokioIo::new(connection), service);
         tokio::pin!(serving);
-        let grace = tokio::select! {
+        // In a set, this is polled only when it is woken itself, and not with each request.
+        let mut farewell = FuturesUnordered::from_iter([async {
+            tokio::select! {
+                end = visit.ended() => match end {
+                    End::Gone => Farewell::Patient,
+                    end => Farewell::Within(end),
+                },
+                () = closing.notified() => Farewell::Cut,
+                _ = stop.wait_for(|stop| *stop) => Farewell::Patient,
+            }
+        }]);
+        let farewell = tokio::select! {
             _ = serving.as_mut() => return,
-            end = visit.ended() => Some(end).filter(|end| *end != visit::End::Gone),
-            // It takes nothing, not even that it must go.
-            () = closing.notified() => return visit.cut(),
-            _ = stop.wait_for(|stop| *stop) => None,
+            farewell = farewell.select_next_some() => farewell,
         };
-        serving.as_mut().graceful_shutdown();
-        match grace {
-            Some(end) => {
+        match farewell {
+            Farewell::Patient => {
+                serving.as_mut().graceful_shutdown();
+                drop(serving.await);
+            }
+            Farewell::Within(end) => {
                 tracing::debug!(?end, "a connection must go");
+                serving.as_mut().graceful_shutdown();
                 let _ = timeout(end.grace(), serving).await;
                 visit.cut();
             }
-            None => drop(serving.await),
+            Farewell::Cut => visit.cut(),
         }
     }
 
@@ -236,6 +250,16 @@ impl Server {
             }
         })
     }
+}
+
+/// How a connection is ended.
+enum Farewell {
+    /// What is under way may take its time.
+    Patient,
+    /// What is under way has the grace of this reason.
+    Within(End),
+    /// It takes nothing, not even that it must go.
+    Cut,
 }
 
 /// How connections are served. Extended CONNECT (RFC 8441) is not offered: with it, browsers would open WebSockets as streams of HTTP/2.
