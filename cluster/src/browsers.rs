@@ -29,11 +29,11 @@ impl HostNames {
     }
 
     fn allow(&self, authority: &Authority) -> bool {
-        let host = authority.host().to_ascii_lowercase();
+        let host = authority.host();
         let literal = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
-        literal.unwrap_or(&host).parse::<IpAddr>().is_ok()
-            || host == "localhost"
-            || self.0.contains(&host)
+        literal.unwrap_or(host).parse::<IpAddr>().is_ok()
+            || host.eq_ignore_ascii_case("localhost")
+            || self.0.contains(&host.to_ascii_lowercase())
     }
 }
 
@@ -157,11 +157,8 @@ pub fn has_grpc_content(headers: &HeaderMap) -> bool {
 fn check_host<B>(request: &Request<B>, names: &HostNames) -> Result<(), (StatusCode, String)> {
     let named = request.headers().get_all(header::HOST).into_iter();
     let named = named.map(|host| Authority::try_from(host.as_bytes()).ok());
-    let asked: Vec<Option<Authority>> =
-        named.chain(request.uri().authority().cloned().map(Some)).collect();
-    let allowed =
-        |asked: &Option<Authority>| asked.as_ref().is_some_and(|asked| names.allow(asked));
-    if !asked.is_empty() && asked.iter().all(allowed) {
+    let mut asked = named.chain(request.uri().authority().cloned().map(Some)).peekable();
+    if asked.peek().is_some() && asked.all(|asked| asked.is_some_and(|asked| names.allow(&asked))) {
         return Ok(());
     }
     let sentence = "this node does not know the host name that it was asked for by; ask by its IP address, or start jamd \

@@ -5,10 +5,10 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Request, State};
 use axum::response::Response;
 use futures_util::stream;
-use http::{Extensions, HeaderMap, StatusCode, header};
+use http::{Extensions, HeaderMap, HeaderValue, StatusCode, header};
 use jam_media::{SegmentInfo, picture_type, song_type};
 use jam_proto::error_code::METADATA_KEY;
 use jam_proto::ids::TrackId;
@@ -23,6 +23,8 @@ use crate::server::RemoteAddress;
 
 /// The media type of what only Jam reads.
 const UNNAMED: &str = "application/octet-stream";
+/// Of an answer, with those that later layers add.
+const HEADERS_MAX: usize = 12;
 /// What a segment takes in a manifest in JSON, at most.
 const SEGMENT_JSON_BYTES: usize = 160;
 
@@ -115,12 +117,11 @@ pub(super) async fn manifest_json(
 pub(super) async fn segment(
     State(pages): State<Arc<Pages>>,
     Path((name, quality, index, hash)): Path<(String, String, usize, String)>,
-    extensions: Extensions,
-    headers: HeaderMap,
+    request: Request,
 ) -> Response {
     let Some(of) = parse_rendition(&name, &quality) else { return no_rendition() };
     let Some(wanted) = parse_hash(&hash) else { return no_rendition() };
-    let line = pages.lines.of(RemoteAddress::of(&extensions));
+    let line = pages.lines.of(RemoteAddress::of(request.extensions()));
     let found = async {
         // It is in memory from then on until it is taken.
         let source = line.source(pages.segments.length(of, index).await?).await;
@@ -130,7 +131,7 @@ pub(super) async fn segment(
         Ok(found) => found,
         Err(error) => return refused(error),
     };
-    match Part::of(&headers, bytes.len() as u64) {
+    match Part::of(request.headers(), bytes.len() as u64) {
         Ok(part) => {
             pages.segments.count_served(of);
             let bytes = bytes.slice(part.first as usize..part.end as usize);
@@ -251,16 +252,22 @@ impl Part {
     }
 
     /// It never changes under its name.
-    fn respond(&self, body: Body, kind: &str, name: &str) -> Response {
+    fn respond(&self, body: Body, kind: &'static str, name: &str) -> Response {
         let Self { first, end, total, is_range } = *self;
         let mut response = Response::new(body);
-        insert(&mut response, header::CONTENT_LENGTH, &(end - first).to_string());
-        insert(&mut response, header::CONTENT_TYPE, kind);
-        // A browser that guessed could take what strangers have sent for a page of this node.
-        insert(&mut response, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
-        insert(&mut response, header::ACCEPT_RANGES, "bytes");
-        insert(&mut response, header::ETAG, &format!("\"{name}\""));
-        insert(&mut response, header::CACHE_CONTROL, "private, max-age=31536000, immutable");
+        let headers = response.headers_mut();
+        headers.reserve(HEADERS_MAX);
+        headers.insert(header::CONTENT_LENGTH, (end - first).into());
+        for (name, value) in [
+            (header::CONTENT_TYPE, kind),
+            // A browser that guessed could take what strangers have sent for a page of this node.
+            (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+            (header::ACCEPT_RANGES, "bytes"),
+            (header::CACHE_CONTROL, "private, max-age=31536000, immutable"),
+        ] {
+            headers.insert(name, HeaderValue::from_static(value));
+        }
+        insert(&mut response, header::ETAG, &["\"", name, "\""].concat());
         if is_range {
             *response.status_mut() = StatusCode::PARTIAL_CONTENT;
             let range = format!("bytes {first}-{}/{total}", end - 1);

@@ -89,7 +89,8 @@ impl Parts {
         let web = Web::new(settings, rooms.clone(), time.clone(), people.clone(), blobs.clone());
         tasks.spawn(web.clone().relay());
         let time = TimeServer::new(time).max_decoding_message_size(limit);
-        let routes = Routes::new(RoomsServer::new(rooms).max_decoding_message_size(limit))
+        let rooms = RoomsServer::new(rooms).max_decoding_message_size(limit);
+        let routes = Routes::new(rooms.clone())
             .add_service(CommandsServer::new(commands).max_decoding_message_size(limit))
             .add_service(time)
             .add_service(auth.max_decoding_message_size(auth::REQUEST_BYTES_MAX))
@@ -104,6 +105,8 @@ impl Parts {
             .add_service(segments::service(segments.clone(), receipt.clone(), self.lines.clone()))
             .into_axum_router()
             .layer(map_response(answers::put_in_place))
+            // The most frequent call needs neither that layer nor the parameters of a path.
+            .route_service("/jam.v1.Rooms/Submit", rooms)
             .merge(router(self.pages(joined, reporter, receipt)))
             .merge(web.router())
             .fallback(unknown_path);

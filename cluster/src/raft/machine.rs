@@ -128,8 +128,9 @@ impl RaftStateMachine<Types> for Machine {
             if let EntryPayload::Membership(membership) = &entry.payload {
                 state.membership = StoredMembership::new(Some(entry.log_id()), membership.clone());
             }
-            let mut answer = Answer::default();
+            let mut answer = Answer(Vec::with_capacity(decoded.len()));
             let mut done = AppliedEntry::new(term, index, payload);
+            done.events.reserve(decoded.len());
             for operation in &decoded {
                 let applied = state.shard.apply(term, operation);
                 if let Outcome::Track(track) = &applied.outcome {
