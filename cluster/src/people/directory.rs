@@ -151,6 +151,7 @@ impl Directory {
     ) -> Result<Person, ApiError> {
         // Before the leader is asked: a flood of logins shall cost it nothing.
         self.passwords.expect_room()?;
+        self.limits.expect_turn(from)?;
         self.expect_level().await?;
         // A password that nobody looks at is no wrong one.
         self.passwords.expect_room()?;
@@ -158,7 +159,10 @@ impl Directory {
         let person = self.group.read(|shard| shard.people().named(folded).cloned());
         let hashed = person.as_ref().map(|person| person.password.clone()).unwrap_or_default();
         let is_right = self.passwords.verify(password, hashed).await?;
-        let person = person.filter(|_| is_right).ok_or(Denial::WrongPassword)?;
+        let Some(person) = person.filter(|_| is_right) else {
+            self.limits.password_was_wrong(from);
+            return Err(Denial::WrongPassword.into());
+        };
         self.limits.password_was_right(folded, from);
         Ok(person)
     }

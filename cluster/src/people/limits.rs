@@ -21,6 +21,8 @@ use crate::metrics::{Page, counters};
 /// So many wrong passwords cost no time. Each further one doubles the wait, from a second on.
 const FREE_FAILURES: u32 = 3;
 const WAIT_MAX: Duration = Duration::from_secs(300);
+/// An address counts as guessing for so long after a wrong password, under any name.
+const GUESSING_FOR: Duration = Duration::from_secs(60);
 const FAILURES_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 
 /// An IPv4 address or an IPv6 /64; `None`: the request came over no connection.
@@ -45,6 +47,10 @@ pub struct Limits {
     /// Passwords that are tried for one name, from all addresses.
     guesses: Limit<blake3::Hash>,
     failures: Mutex<Failures>,
+    /// Passwords that are tried by all addresses that are guessing. A hash takes some 30 ms, so they get less than a tenth of a core.
+    guessers: Limit<()>,
+    /// By address: when its last wrong password was checked.
+    wrong: Mutex<LruCache<Address, Instant>>,
     limited: IntCounterVec,
 }
 
@@ -65,16 +71,29 @@ impl Default for Limits {
             own_walks: Limit::new("renames and exports by you", count("walks"), 6, 60_000),
             guesses: Limit::new("logins under this name", count("name"), 30, 2000),
             failures: Mutex::new(LruCache::new(FAILURES_KEPT)),
+            guessers: Limit::new("wrong passwords at this node", count("guessers"), 20, 500),
+            wrong: Mutex::new(LruCache::new(FAILURES_KEPT)),
             limited,
         }
     }
 }
 
 impl Limits {
+    /// Whether an address may try a password now. Those that are guessing share one limit, and leave the rest to the others.
+    pub fn expect_turn(&self, from: Address) -> Result<(), ApiError> {
+        let is_guessing =
+            lock(&self.wrong).get(&from).is_some_and(|at| at.elapsed() < GUESSING_FOR);
+        if is_guessing { self.guessers.take(()) } else { Ok(()) }
+    }
+
+    pub fn password_was_wrong(&self, from: Address) {
+        lock(&self.wrong).put(from, Instant::now());
+    }
+
     /// A password is about to be checked. It counts as wrong until [`Self::password_was_right`], so tries at the same time gain nothing.
     pub fn try_password(&self, folded: &str, from: Address) -> Result<(), ApiError> {
         let (name, now) = (blake3::hash(folded.as_bytes()), Instant::now());
-        let mut failures = self.failures();
+        let mut failures = lock(&self.failures);
         let (count, next) = failures.get_or_insert_mut((name, from), || (0, now));
         if now < *next {
             self.counter("wrong_password").inc();
@@ -89,7 +108,7 @@ impl Limits {
     }
 
     pub fn password_was_right(&self, folded: &str, from: Address) {
-        self.failures().pop(&(blake3::hash(folded.as_bytes()), from));
+        lock(&self.failures).pop(&(blake3::hash(folded.as_bytes()), from));
     }
 
     /// Forgets those who have not asked for a while.
@@ -110,10 +129,10 @@ impl Limits {
     pub fn tell(&self, page: &mut Page) {
         page.add(&self.limited);
     }
+}
 
-    fn failures(&self) -> MutexGuard<'_, Failures> {
-        self.failures.lock().unwrap_or_else(PoisonError::into_inner)
-    }
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// One limit, for each key by itself.
@@ -179,6 +198,16 @@ mod tests {
         advance(Duration::from_secs(1)).await;
         assert_eq!(limits.address.take(from(1)), Ok(()));
         assert_eq!(limits.address.refused.get(), 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn addresses_that_guess_share_a_limit_that_binds_nobody_else() {
+        let limits = Limits::default();
+        [1, 2].into_iter().for_each(|last| limits.password_was_wrong(from(last)));
+        assert!((0..20).all(|_| limits.expect_turn(from(1)).is_ok()));
+        assert_eq!([2, 3].map(|last| wait_ms(limits.expect_turn(from(last)))), [500, 0]);
+        advance(GUESSING_FOR).await;
+        assert!((0..100).all(|_| limits.expect_turn(from(1)).is_ok()), "it was forgiven");
     }
 
     #[tokio::test(start_paused = true)]
