@@ -219,6 +219,22 @@ fn the_long_buffers_of_a_hidden_page_stay_in_step() {
 }
 
 #[test]
+fn each_filter_resamples_all_that_is_heard_to_within_60_db() {
+    for (song_rate, rate, is_opus, top_hz) in [
+        (48_000, 48_000, true, 20_000),
+        (48_000, 44_100, true, 20_000),
+        (44_100, 48_000, false, 18_000),
+        (48_000, 44_100, false, 18_000),
+    ] {
+        for hz in [100, 1_000, 10_000, top_hz] {
+            let sine = json!({"hz": hz, "sampleRate": song_rate, "rate": rate, "isOpus": is_opus});
+            let error = call("resampled", &sine).as_f64().expect("a number");
+            assert!(error < 1e-3, "{sine}: {error}");
+        }
+    }
+}
+
+#[test]
 fn opus_packets_of_one_kind_are_joined_as_rfc_6716_says() {
     let alike = [251, 252, 1275, 3, 3, 3, 3].map(|length| (0xfc, length));
     let others = [(0xf8, 3), (0xfd, 4), (0xfd, 4)];

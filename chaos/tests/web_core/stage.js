@@ -3,6 +3,7 @@
 import { Clock } from '../../../client/web/sound/clock.js';
 import { ClockFilter, sharedAt } from '../../../client/web/sound/filter.js';
 import { joined } from '../../../client/web/sound/packets.js';
+import { resample } from '../../../client/web/sound/resampler.js';
 import { Scheduler } from '../../../client/web/sound/scheduler.js';
 import { Songs } from '../../../client/web/sound/songs.js';
 import { StampLine } from '../../../client/web/sound/stamps.js';
@@ -48,6 +49,16 @@ export function packets(shapes) {
   return joined(all).map(({ data, end }) => [[...data.subarray(0, data.indexOf(1))], data.length, end]);
 }
 
+/** The largest error of a sine at full scale, resampled for an output that is 500 ppm off. The right channel is the inverse. */
+export function resampled({ hz, sampleRate, rate, isOpus }) {
+  const sine = (secs) => Math.sin(2 * Math.PI * hz * secs);
+  const left = Float32Array.from({ length: 6_000 }, (_, frame) => sine(frame / sampleRate));
+  const [positionNs, stepNs, into] = [5e6, 1.0005e9 / rate, [new Float32Array(2_100), new Float32Array(2_100)]];
+  resample({ sampleRate, first: 0, channels: [left, left.map((sample) => -sample)], isOpus }, { rate, positionNs, stepNs, gain: 1 }, into);
+  const due = (frame) => sine((positionNs + frame * stepNs) / 1e9);
+  return Math.max(...into[0].map((sample, frame) => Math.abs(sample - due(frame))), ...into[1].map((sample, frame) => Math.abs(sample + due(frame))));
+}
+
 /** What a sound card gets. Each song is a sine of `hz`, and each turn says what the page knows by then. */
 export function play({ rate, length, hz, aheadSecs, turns }) {
   const buffers = [];
@@ -57,7 +68,7 @@ export function play({ rate, length, hz, aheadSecs, turns }) {
     earliest: () => earliest,
     play(from, [samples]) {
       if (from < earliest) throw new Error(`frame ${from} is past`);
-      const buffer = { from, samples, fadesFrom: Infinity, fade: 1 };
+      const buffer = { from, samples: samples.slice(), fadesFrom: Infinity, fade: 1 };
       buffers.push(buffer);
       return {
         stop: () => buffers.splice(buffers.indexOf(buffer), 1),

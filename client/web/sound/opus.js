@@ -1,6 +1,7 @@
 // Decodes Opus segments by WebCodecs, which browsers have on secure origins only.
 
 import { joined, mergedPacket, packetsOf } from './packets.js';
+import { Scratch } from './scratch.js';
 
 /** @import {Segment} from '../api.js' */
 /** @import {Packet} from './packets.js' */
@@ -37,13 +38,17 @@ function passes({ bytes, frames }) {
 
 /** One segment from some frame on, while it is decoded. The song's frames from `from` to before `until` are there. */
 export class Decoding {
+  /** Its memory, once the decoder writes there no more. Whoever drops this may use it again. @type {Scratch | undefined} */
+  spare;
+
   /**
    * @param {Uint8Array} bytes
    * @param {Segment} segment
    * @param {number} from The first of the song's frames that is wanted.
    * @param {(succeeds: boolean) => void} tell Called when the first 250 ms are there, at the end, and on a failure.
+   * @param {Scratch} memory Where the samples go.
    */
-  constructor(bytes, segment, from, tell) {
+  constructor(bytes, segment, from, tell, memory = new Scratch()) {
     const all = packetsOf(bytes, segment.first_frame - segment.preroll_frames);
     const packets = from > segment.first_frame ? all.filter((packet) => packet.end > from - PREROLL_FRAMES) : all;
     this.from = from;
@@ -51,9 +56,12 @@ export class Decoding {
     this.first = packets[0].first;
     this.until = this.first;
     const end = packets[packets.length - 1].end;
-    this.channels = [0, 1].map(() => new Float32Array(end - this.first));
+    this.channels = memory.take(end - this.first);
     this.#decode(packets, end, tell).then(
-      () => tell(this.until === end),
+      () => {
+        this.spare = memory;
+        tell(this.until === end);
+      },
       () => tell(false),
     );
   }

@@ -2,6 +2,7 @@
 
 import { Decoding } from './opus.js';
 import { MARGIN_NS } from './resampler.js';
+import { Scratch } from './scratch.js';
 
 /** @import {Manifest} from '../api.js' */
 
@@ -9,6 +10,9 @@ import { MARGIN_NS } from './resampler.js';
 const DECODED_MAX = 3;
 /** A decoding begins 20 ms before what is asked for, since a cross-fade asks for a little more. */
 const EARLIER_FRAMES = 960;
+
+/** Of all renditions. */
+const lastRead = new Scratch();
 
 export class Rendition {
   /** By the segment's index. @type {Map<number, ArrayBuffer>} */
@@ -58,10 +62,10 @@ export class Rendition {
     return this.#indices(first, end).every((index) => this.held.has(index));
   }
 
-  /** Null while it is being decoded. @param {number} fromNs @param {number} toNs */
+  /** The samples last until the next read. Null while they are being decoded. @param {number} fromNs @param {number} toNs */
   read(fromNs, toNs) {
     const { first, end } = this.#around(fromNs, toNs);
-    const channels = [0, 1].map(() => new Float32Array(end - first));
+    const channels = lastRead.take(end - first).map((channel) => channel.fill(0));
     const copied = this.#indices(first, end).map((index) => {
       const segment = this.manifest.segments[index];
       const [from, to] = [Math.max(first, segment.first_frame), Math.min(end, segment.first_frame + segment.frames)];
@@ -89,7 +93,8 @@ export class Rendition {
     if (!decoding || decoding.from > from) {
       const segment = this.manifest.segments[index];
       const begin = Math.max(segment.first_frame, from - EARLIER_FRAMES);
-      decoding = new Decoding(new Uint8Array(this.#bytes(index)), segment, begin, this.#tell);
+      const dropped = decoding ?? [...this.#decoded.values()].at(-DECODED_MAX);
+      decoding = new Decoding(new Uint8Array(this.#bytes(index)), segment, begin, this.#tell, dropped?.spare);
     }
     this.#decoded.delete(index);
     this.#decoded = new Map([...this.#decoded.set(index, decoding)].slice(-DECODED_MAX));

@@ -17,7 +17,7 @@ export const MARGIN_NS = 3.5e6;
  * @typedef {{sampleRate: number, first: number, channels: Float32Array[], isOpus?: boolean}} Samples
  */
 
-/** By the song's kind and rate, and the output's rate. @type {Map<string, {half: number, table: Float32Array}>} */
+/** By the song's kind and rate, and the output's rate. @type {Map<string, {half: number, table: Float64Array}>} */
 const filters = new Map();
 
 /**
@@ -26,57 +26,68 @@ const filters = new Map();
  * @param {number} wanted.rate The output's nominal rate.
  * @param {number} wanted.positionNs Of the first output frame, in the song.
  * @param {number} wanted.stepNs From one output frame to the next, in the song.
- * @param {number} wanted.frames
  * @param {number} wanted.gain
+ * @param {Float32Array[]} into Two channels, which are filled.
  */
-export function resample({ sampleRate, first, channels: [left, right], isOpus = false }, { rate, positionNs, stepNs, frames, gain }) {
+export function resample({ sampleRate, first, channels: [left, right], isOpus = false }, { rate, positionNs, stepNs, gain }, into) {
   const { half, table } = filterFor(sampleRate, rate, isOpus);
-  const [taps, outLeft, outRight] = [2 * half, new Float32Array(frames), new Float32Array(frames)];
+  const [taps, frames, outLeft, outRight] = [2 * half, into[0].length, into[0], into[1]];
   const [start, step] = [(positionNs * sampleRate) / 1e9 - first, (stepNs * sampleRate) / 1e9];
   for (let frame = 0; frame < frames; frame += 1) {
     const position = start + frame * step;
     const whole = Math.floor(position);
     const phase = (position - whole) * PHASES;
     const between = phase - Math.floor(phase);
-    const row = Math.floor(phase) * taps;
-    const from = whole - half + 1;
+    let cell = Math.floor(phase) * 2 * taps;
     let sumLeft = 0;
     let sumRight = 0;
-    for (let tap = 0; tap < taps; tap += 1) {
-      const below = table[row + tap];
-      const weight = below + between * (table[row + taps + tap] - below);
-      sumLeft += weight * left[from + tap];
-      sumRight += weight * right[from + tap];
+    // Four taps a round take a third less time.
+    for (let at = whole - half + 1; at <= whole + half; at += 4, cell += 8) {
+      const w0 = table[cell] + between * table[cell + 1];
+      const w1 = table[cell + 2] + between * table[cell + 3];
+      const w2 = table[cell + 4] + between * table[cell + 5];
+      const w3 = table[cell + 6] + between * table[cell + 7];
+      sumLeft += w0 * left[at] + w1 * left[at + 1] + (w2 * left[at + 2] + w3 * left[at + 3]);
+      sumRight += w0 * right[at] + w1 * right[at + 1] + (w2 * right[at + 2] + w3 * right[at + 3]);
     }
     outLeft[frame] = gain * sumLeft;
     outRight[frame] = gain * sumRight;
   }
-  return [outLeft, outRight];
 }
 
 /** @param {number} songRate @param {number} outputRate @param {boolean} isOpus */
 function filterFor(songRate, outputRate, isOpus) {
   const [key, bandwidth] = [`${isOpus} ${songRate} ${outputRate}`, Math.min(1, outputRate / songRate)];
-  const general = { halfTaps: Math.ceil(HALF_TAPS / bandwidth), cutoff: bandwidth * CUTOFF };
+  const general = { halfTaps: 2 * Math.ceil(HALF_TAPS / bandwidth / 2), cutoff: bandwidth * CUTOFF };
   const filter = filters.get(key) ?? design(isOpus && outputRate >= 2 * OPUS.topHz ? OPUS : general);
   filters.set(key, filter);
   return filter;
 }
 
 /**
- * A row of taps for each phase, and one more to interpolate towards. Blackman's window.
- * @param {{halfTaps: number, cutoff: number}} shape The cutoff is a share of the song's Nyquist frequency.
+ * A row for each phase. It has two numbers for each tap: its weight, and by how much that grows towards the next phase.
+ * @param {{halfTaps: number, cutoff: number}} shape `halfTaps` is even. The cutoff is a share of the song's Nyquist frequency.
  */
 function design({ halfTaps: half, cutoff }) {
-  const table = new Float32Array((PHASES + 1) * 2 * half);
-  for (let phase = 0; phase <= PHASES; phase += 1) {
-    const row = Array.from({ length: 2 * half }, (_, tap) => {
-      const distance = tap - half + 1 - phase / PHASES;
-      const [angle, turn] = [Math.PI * distance * cutoff, (Math.PI * distance) / half];
-      return (angle === 0 ? 1 : Math.sin(angle) / angle) * (0.42 + 0.5 * Math.cos(turn) + 0.08 * Math.cos(2 * turn));
+  const rows = Array.from({ length: PHASES + 1 }, (_, phase) => weights(half, cutoff, phase / PHASES));
+  const table = new Float64Array(PHASES * 4 * half);
+  let cell = 0;
+  for (let phase = 0; phase < PHASES; phase += 1) {
+    rows[phase].forEach((weight, tap) => {
+      table[cell++] = weight;
+      table[cell++] = rows[phase + 1][tap] - weight;
     });
-    const sum = row.reduce((sum, weight) => sum + weight);
-    table.set(row.map((weight) => weight / sum), phase * 2 * half);
   }
   return { half, table };
+}
+
+/** A sinc under Blackman's window, `offset` frames late. @param {number} half @param {number} cutoff @param {number} offset */
+function weights(half, cutoff, offset) {
+  const row = Array.from({ length: 2 * half }, (_, tap) => {
+    const distance = tap - half + 1 - offset;
+    const [angle, turn] = [Math.PI * distance * cutoff, (Math.PI * distance) / half];
+    return (angle === 0 ? 1 : Math.sin(angle) / angle) * (0.42 + 0.5 * Math.cos(turn) + 0.08 * Math.cos(2 * turn));
+  });
+  const sum = row.reduce((sum, weight) => sum + weight);
+  return row.map((weight) => weight / sum);
 }

@@ -4,14 +4,14 @@
 // slower, so that this time stays near the one at which the frame really sounds.
 
 import { resample } from './resampler.js';
+import { Scratch } from './scratch.js';
 import { endOf, firstDifference, playsToEnd, positionAt, sounding, spanAt } from './timeline.js';
 
 /** @import {Song, Span} from '../api.js' */
 /** @import {Samples} from './resampler.js' */
 
-/** Each buffer costs the browser time until it has ended. So they grow to a third of what is scheduled, up to the second of these. */
-const BUFFER_SECS = { min: 0.25, max: 1 };
-const BUFFERS_AHEAD = 3;
+/** Each buffer costs the browser time until it has ended. So they grow to nearly half of what is scheduled, up to `max`. */
+const BUFFER_SECS = { min: 0.25, max: 2 };
 /** The first buffer after a cut is short, so that it is ready sooner. */
 const FIRST_BUFFER_SECS = 0.1;
 const BUFFERS_A_TURN = 2;
@@ -21,8 +21,8 @@ const FADE_SECS = 0.005;
 const RING_SECS = 0.003;
 /** If the next buffer is still missing so shortly before it is due, the sound fades out. It is more than one turn. */
 const STARVING_SECS = 0.08;
-/** An error is steered away in about a second, at 500 ppm at most, which is 0.9 cents. */
-const STEER_NS = 1e9;
+/** An error is steered away in about a second, or in one longer buffer. At 500 ppm at most, which is 0.9 cents. */
+const STEER_SECS = 1;
 const STEER_MAX = 500e-6;
 /** An echo is heard from here on, and to steer it away would take too long. */
 const JUMP_NS = 2e6;
@@ -32,10 +32,10 @@ const JUMP_NS = 2e6;
  * @typedef {object} Sink
  * @property {number} rate Frames a second.
  * @property {() => number} earliest The first frame that can still be changed.
- * @property {(frame: number, channels: Float32Array[]) => Playing | null} play Null if it is too late for that frame.
+ * @property {(frame: number, channels: Float32Array[]) => Playing | null} play Copies the channels. Null if it is too late for that frame.
  */
 /**
- * `read` gives null while the samples are on their way. `version` tells the qualities of a song apart.
+ * `read` gives null while the samples are on their way. They last until the next read. `version` tells the qualities of a song apart.
  * @typedef {{read(song: Song, fromNs: number, toNs: number): (Samples & {version: string}) | null}} Source
  */
 /**
@@ -47,6 +47,7 @@ const JUMP_NS = 2e6;
 export class Scheduler {
   #sink;
   #fade;
+  #scratch = new Scratch();
   /** @type {Span[]} */
   #spans = [];
   /** @type {Line} */
@@ -162,9 +163,11 @@ export class Scheduler {
   /** @param {Source} source @param {Span} span @param {Song} song */
   #render(source, span, song) {
     const [from, opens, ring] = [this.#frame, !this.#version, this.#frames(RING_SECS)];
-    const stepNs = this.#line.stepNs * (1 + Math.max(-STEER_MAX, Math.min(STEER_MAX, this.errorNs / STEER_NS)));
+    const secs = opens ? FIRST_BUFFER_SECS : this.#bufferSecs();
+    const steer = this.errorNs / 1e9 / Math.max(STEER_SECS, secs);
+    const stepNs = this.#line.stepNs * (1 + Math.max(-STEER_MAX, Math.min(STEER_MAX, steer)));
     const left = Math.ceil((endOf(span) - this.#sharedNs) / stepNs);
-    const own = Math.min(left, this.#frames(opens ? FIRST_BUFFER_SECS : this.#bufferSecs()));
+    const own = Math.min(left, this.#frames(secs));
     const beginsSong = opens && positionAt(span, this.#sharedNs) < 2 * stepNs;
     const before = beginsSong ? Math.max(0, Math.min(ring, from - this.#sink.earliest())) : 0;
     const frames = before + own + (own < left ? 0 : playsToEnd(span) ? ring : this.#fade);
@@ -175,7 +178,8 @@ export class Scheduler {
     if (!samples) return;
     if (!opens && samples.version !== this.#version) return this.#backUp();
     const gain = 10 ** (song.gain_mb / 2000);
-    const channels = resample(samples, { rate: this.#sink.rate, positionNs, stepNs, frames, gain });
+    const channels = this.#scratch.take(frames);
+    resample(samples, { rate: this.#sink.rate, positionNs, stepNs, gain }, channels);
     if (opens && !beginsSong) channels.forEach((channel) => fadeIn(channel, this.#fade));
     const playing = this.#sink.play(from - before, channels);
     if (!playing) return this.#restart(this.#sink.earliest());
@@ -190,7 +194,7 @@ export class Scheduler {
 
   #bufferSecs() {
     const scheduledSecs = (this.#frame - this.#sink.earliest()) / this.#sink.rate;
-    return Math.max(BUFFER_SECS.min, Math.min(BUFFER_SECS.max, scheduledSecs / BUFFERS_AHEAD));
+    return Math.max(BUFFER_SECS.min, Math.min(BUFFER_SECS.max, (scheduledSecs - BUFFER_SECS.min) / 2));
   }
 
   /** @param {number} frame */

@@ -30,12 +30,12 @@ macro_rules! files {
 }
 
 /// The document comes first.
-static FILES: [File; 37] = files![
+static FILES: [File; 38] = files![
     "index.html" "icon.svg" "style.css" "kept.js" "main.js" "texts.js"
     "net/failure.js" "net/nodes.js" "net/probes.js" "net/random.js" "net/room.js" "net/socket.js" "net/upload.js"
     "sound/clicks.js" "sound/clock.js" "sound/filter.js" "sound/opus.js" "sound/output.js" "sound/packets.js" "sound/phone.js"
-    "sound/plan.js" "sound/player.js" "sound/rendition.js" "sound/resampler.js" "sound/scheduler.js" "sound/songs.js"
-    "sound/stamps.js" "sound/timeline.js"
+    "sound/plan.js" "sound/player.js" "sound/rendition.js" "sound/resampler.js" "sound/scheduler.js" "sound/scratch.js"
+    "sound/songs.js" "sound/stamps.js" "sound/timeline.js"
     "views/adding.js" "views/dom.js" "views/door.js" "views/invite.js" "views/now.js" "views/page.js" "views/people.js"
     "views/queue.js" "views/sound.js"
 ];
