@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use futures_util::future::try_join_all;
 use jam_link::Bearer;
 use jam_proto::ids::RoomCode;
 use jam_proto::people::{Purpose, Role};
@@ -54,35 +53,37 @@ pub async fn run(args: &People, output: Output) -> anyhow::Result<()> {
     let mut stage = Stage::start(&args.song, 1, &["--renditions", "none"]).await?;
     let rooms: Arc<[String]> = stage.make_rooms(1).await?.into();
     stage.settle().await?;
-    let (guests, token) = invite(&stage, &rooms[0]).await?;
-    // A session that is opened before the feature level is raised has no origin, and the guests would take turns with it.
-    let (world, leader) = (&stage.cluster.world, stage.cluster.address(stage.leader));
-    let mut ids = Stream::new(0, "unverified");
-    let unverified = (0..CLIENTS).map(|_| Client::open(world, &leader, ids.draw().into()));
-    let mut sides = [(try_join_all(unverified).await?, Bearer::default()), (guests, token)];
+    // Sessions are opened after this. One from before the feature level is raised has no origin, and the guests would take turns with it.
+    let tokens = invite(&stage, &rooms[0]).await?;
     let mut figures: BTreeMap<String, [Vec<f64>; 2]> = BTreeMap::new();
     let mut add = |what: String, side: usize, figure: f64| {
         figures.entry(what).or_default()[side].push(figure);
     };
-    let trials = usize::from(args.trials);
-    for count in [1, CLIENTS] {
+    let (trials, mut sessions) = (usize::from(args.trials), Stream::new(0, "sessions"));
+    let (leader, all) = (vec![stage.leader], stage.cluster.running().collect());
+    for (count, nodes, place) in
+        [(1, &leader, "the leader"), (CLIENTS, &leader, "the leader"), (CLIENTS, &all, "all nodes")]
+    {
+        let mut sides = open(&stage, &tokens[..count], nodes, &mut sessions).await?;
         for side in turns(trials) {
             let before_us = cpu_us(stage.cluster.pids())?;
-            let rate = load(&mut sides[side].0, count, &rooms, TURN).await?;
+            let rate = load(&mut sides[side], &rooms, TURN).await?;
             let each_us = (cpu_us(stage.cluster.pids())? - before_us) / rate.commands as f64;
-            add(format!("logins, {count} writing: commands/s"), side, rate.per_sec);
-            add(format!("logins, {count} writing: CPU of all nodes a command, µs"), side, each_us);
+            let what = format!("logins, {count} writing at {place}");
+            add(format!("{what}: commands/s"), side, rate.per_sec);
+            add(format!("{what}: CPU of all nodes a command, µs"), side, each_us);
         }
     }
+    let watchers = [Bearer::default(), tokens[0].clone()];
     for side in turns(trials) {
-        let taken_ms = time_commands(&mut stage, &sides[side].1, &rooms[0]).await?;
+        let taken_ms = time_commands(&mut stage, &watchers[side], &rooms[0]).await?;
         let what = format!("logins: to the last of {WATCHERS} watchers, ms");
         add(what, side, percentile(&taken_ms, 50));
     }
     for side in turns(trials.div_ceil(TRIALS_PER_FLOOD)) {
         let flood = (side == 1).then(|| flood(&stage.cluster.address(stage.leader))).transpose()?;
         sleep(2 * FLOOD_PAUSE).await;
-        let rate = load(&mut stage.clients, 1, &rooms, FLOOD_TURN).await?;
+        let rate = load(&mut stage.clients, &rooms, FLOOD_TURN).await?;
         add("wrong passwords at the leader: p99 of one writer, ms".to_owned(), side, rate.p99_ms);
         drop(flood);
         sleep(FLOOD_PAUSE).await;
@@ -102,8 +103,8 @@ fn turns(trials: usize) -> impl Iterator<Item = usize> {
     (0..2 * trials).map(|turn| turn.div_ceil(2) % 2)
 }
 
-/// DJs of a room, each with a session at the leader, and the token of one of them.
-async fn invite(stage: &Stage, room: &str) -> anyhow::Result<(Vec<Client>, Bearer)> {
+/// The tokens of DJs of a room.
+async fn invite(stage: &Stage, room: &str) -> anyhow::Result<Vec<Bearer>> {
     let (world, address) = (&stage.cluster.world, stage.cluster.address(stage.leader));
     let (node, mut draws) = (dial(world, &address).await?, Stream::new(0, "guests"));
     let (invite, guest) =
@@ -111,27 +112,43 @@ async fn invite(stage: &Stage, room: &str) -> anyhow::Result<(Vec<Client>, Beare
     AccountsClient::new(node.clone())
         .invite(InviteRequest { uses: CLIENTS as u32, ..invite })
         .await?;
-    let (mut guests, mut token) = (Vec::new(), Bearer::default());
+    let mut tokens = Vec::new();
     for _ in 0..CLIENTS {
         let guest =
             Credentials { refresh_token: drawn::<48>(&mut draws).to_vec(), ..guest.clone() };
         let login = AuthClient::new(node.clone()).enter(guest).await?.into_inner();
-        token = Bearer::new(Some(&login.access_token))?;
-        guests.push(Client::open_as(token.clone(), world, &address, draws.draw().into()).await?);
+        tokens.push(Bearer::new(Some(&login.access_token))?);
     }
-    Ok((guests, token))
+    Ok(tokens)
 }
 
-/// So many of the clients send commands.
+/// For each token an unverified client and one that presents it, shared out among `nodes`. Both sides are opened alike.
+async fn open(
+    stage: &Stage,
+    tokens: &[Bearer],
+    nodes: &[usize],
+    sessions: &mut Stream,
+) -> anyhow::Result<[Vec<Client>; 2]> {
+    let mut sides = [Vec::new(), Vec::new()];
+    for (token, node) in tokens.iter().zip(nodes.iter().cycle()) {
+        let (world, address) = (&stage.cluster.world, stage.cluster.address(*node));
+        for (side, token) in sides.iter_mut().zip([Bearer::default(), token.clone()]) {
+            side.push(Client::open_as(token, world, &address, sessions.draw().into()).await?);
+        }
+    }
+    Ok(sides)
+}
+
+/// The clients send commands.
 async fn load(
     clients: &mut Vec<Client>,
-    count: usize,
     rooms: &Arc<[String]>,
     lasts: Duration,
 ) -> anyhow::Result<Rate> {
-    let script = |at| Seeks { rooms: rooms.clone(), at, stride: count };
-    let (rate, lent) = closed_loop(clients.split_off(clients.len() - count), lasts, script).await?;
-    clients.extend(lent);
+    let stride = clients.len();
+    let script = |at| Seeks { rooms: rooms.clone(), at, stride };
+    let (rate, lent) = closed_loop(std::mem::take(clients), lasts, script).await?;
+    *clients = lent;
     Ok(rate)
 }
 
