@@ -1,0 +1,101 @@
+"""builds.py --peers DIR --bin DIR --targets FILE,FILE --song FILE [--runs N] [--secs S]: writes, watchers and segments of two builds.
+
+Both clusters run all the time, and are loaded in short turns, so that the machine's changes of speed fall on both. Prints a Markdown
+table. DIR is the harness's folder. --bin has jamd, jam and jam-chaos.
+"""
+import argparse, itertools, json, os, statistics, subprocess, sys
+
+parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+parser.add_argument("--peers", required=True)
+parser.add_argument("--bin", required=True)
+parser.add_argument("--targets", required=True, help="what the harness is told of this build, and of the other one")
+parser.add_argument("--song", required=True)
+parser.add_argument("--runs", type=int, default=20, help="turns of each build for each figure, from 2 on")
+parser.add_argument("--secs", type=float, default=0.5, help="of a turn")
+parser.add_argument("--only", default="", help="measures only what has this in its name")
+parser.add_argument("--dir", help="parent of the scratch folders")
+options = parser.parse_args()
+if options.runs < 2:
+    parser.error("--runs is a number from 2 on")
+sys.path.insert(0, options.peers)
+from common import Target, dig, loader
+
+WRITERS, WATCHERS, FETCHERS = (1, 16, 64, 256), (1, 100, 1000), (1, 16, 64)
+# One more turn warms up. The loader numbers its writes from the start each time, so each turn has sessions of its own.
+TURNS = options.runs + 1
+SESSIONS = TURNS * (sum(WRITERS) + len(WATCHERS))
+
+
+def output_of(command):
+    return json.loads(subprocess.run([str(word) for word in command], stdout=subprocess.PIPE, check=True).stdout.splitlines()[-1])
+
+
+def load(*arguments):
+    run = output_of([loader(), *arguments])
+    if run.get("errors") or run.get("lost"):
+        raise SystemExit(f"builds: a turn had errors: {run}")
+    return run
+
+
+def put(jam, count, session):
+    return load("grpc-unary", *jam.unary(), "--clients", count, "--salt", session, "--warmup", 0.1, "--secs", options.secs)
+
+
+def watch(jam, count, session):
+    writes = [word.replace("{c}", str(session)) for word in jam.unary()]
+    return load("grpc-fanout", *writes, *jam.watch(), "--subs", count, "--events", int(options.secs * 20), "--rate", 20, "--publish-to", 0)
+
+
+def by_grpc(jam, count, _session):
+    fields = ["--field", f"1=x:{segment['track']}", "--field", f"3=u:{segment['index']}", "--field", f"4=x:{segment['hash']}"]
+    return fetch(count, "grpc-stream", "--addrs", ",".join(jam.addrs), "--path", "/jam.v1.Segments/Segment", *fields)
+
+
+def by_http(jam, count, _session):
+    path, size = f"/audio/{segment['track']}/original/{segment['index']}/{segment['hash']}", segment["bytes"]
+    return fetch(count, "http-range", "--addr", jam.addrs[0], "--path", path, "--range", size, "--file-bytes", size)
+
+
+def fetch(count, *arguments):
+    return load(*arguments, "--clients", count, "--warmup", 0.1, "--secs", options.secs)
+
+
+def figure_of(jam, measure, count, session, key):
+    """The first client is at the leader, wherever that is by now."""
+    jam.addrs = [jam.fill(address) for address in jam.d["addrs"]]
+    leader = jam.leader()
+    jam.addrs = jam.addrs[leader:] + jam.addrs[:leader]
+    return dig(measure(jam, count, session), key)
+
+
+CASES = [
+    ("writes/s", WRITERS, put, "ops_s"),
+    ("send to the last watcher, p50, ms", WATCHERS, watch, "send_to_last_ms.p50"),
+    ("segments by gRPC, MB/s", FETCHERS, by_grpc, "MB_s"),
+    ("segments by HTTP, MB/s", FETCHERS, by_http, "MB_s"),
+]
+song = os.path.abspath(options.song)
+segment = output_of([f"{options.bin}/jam-chaos", "bench", "segment", song])
+jams = [Target(spec, {"bin": options.bin, "sessions": f"0-{SESSIONS},900000-900002"}) for spec in options.targets.split(",")]
+try:
+    for jam in jams:
+        # Renditions would be made during the first turns.
+        jam.d["nodes"] = [node + ["--renditions", "none"] for node in jam.d["nodes"]]
+        jam.d["setup"].append(["{bin}/jam", "--servers", "{servers}", "--state-dir", "{dir}/host", "add", "{room}", song])
+        jam.start(options.dir)
+    print(f"| | clients | {jams[0].name} | {jams[1].name} | the first over the second, turn by turn: median (quartiles) |")
+    print("| --- | --- | --- | --- | --- |")
+    session = 0
+    for name, counts, measure, key in (case for case in CASES if options.only in case[0]):
+        for count in counts:
+            turns = []
+            for order in itertools.islice(itertools.cycle([(0, 1), (1, 0)]), TURNS):
+                turns.append({which: figure_of(jams[which], measure, count, session, key) for which in order})
+                session += {put: count, watch: 1}.get(measure, 0)
+            ours, theirs = (statistics.median(turn[which] for turn in turns[1:]) for which in (0, 1))
+            low, ratio, high = statistics.quantiles(turn[0] / turn[1] for turn in turns[1:])
+            print(f"| {name} | {count} | {ours:.5g} | {theirs:.5g} | {ratio:.2f} ({low:.2f}–{high:.2f}) |", flush=True)
+finally:
+    for jam in jams:
+        if jam.procs:
+            jam.close()
