@@ -7,7 +7,7 @@ import { Rendition } from './rendition.js';
 /** @import {Song, Span} from '../api.js' */
 /** @import {Want} from './plan.js' */
 
-/** One quality must hold all of a buffer, so two qualities overlap by more than that. */
+/** One quality must hold all of a buffer, so two qualities overlap by more than a short one. A long one shrinks while it waits. */
 const OVERLAP_NS = 400e6;
 /** A buffer may begin a little before the position that is wanted. */
 const BEFORE_NS = 20e6;
