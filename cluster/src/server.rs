@@ -12,6 +12,7 @@ mod frames;
 mod proxies;
 mod proxy_header;
 mod slots;
+mod streams;
 mod tasks;
 mod visit;
 
@@ -41,6 +42,7 @@ use crate::credential::LogLimit;
 use crate::lines::{Line, Lines};
 use connection::Connection;
 use door::Door;
+use streams::{Driver, Executor};
 use tasks::Shares;
 use visit::{End, Visit};
 
@@ -193,7 +195,8 @@ impl Server {
         mut stop: watch::Receiver<bool>,
     ) {
         let (closing, service) = (line.closing(), self.service(connection.caller(tasks.clone())));
-        let protocols = protocols(tasks);
+        let mut driver = Driver::new(tasks);
+        let protocols = protocols(driver.executor());
         let serving = protocols.serve_connection_with_upgrades(TokioIo::new(connection), service);
         tokio::pin!(serving);
         // In a set, this is polled only when it is woken itself, and not with each request.
@@ -208,18 +211,18 @@ impl Server {
             }
         }]);
         let farewell = tokio::select! {
-            _ = serving.as_mut() => return,
+            () = driver.drive(serving.as_mut()) => return,
             farewell = farewell.select_next_some() => farewell,
         };
         match farewell {
             Farewell::Patient => {
                 serving.as_mut().graceful_shutdown();
-                drop(serving.await);
+                driver.drive(serving).await;
             }
             Farewell::Within(end) => {
                 tracing::debug!(?end, "a connection must go");
                 serving.as_mut().graceful_shutdown();
-                let _ = timeout(end.grace(), serving).await;
+                let _ = timeout(end.grace(), driver.drive(serving)).await;
                 visit.cut();
             }
             Farewell::Cut => visit.cut(),
@@ -263,8 +266,8 @@ enum Farewell {
 }
 
 /// How connections are served. Extended CONNECT (RFC 8441) is not offered: with it, browsers would open WebSockets as streams of HTTP/2.
-fn protocols(tasks: Tasks) -> Builder<Tasks> {
-    let mut protocols = Builder::new(tasks);
+fn protocols(executor: Executor) -> Builder<Executor> {
+    let mut protocols = Builder::new(executor);
     // With its clock HTTP/1 gives headers 30 s to come.
     protocols.http1().timer(TokioTimer::new());
     protocols

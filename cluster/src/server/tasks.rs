@@ -182,12 +182,6 @@ impl Tasks {
     }
 }
 
-impl<F: Future<Output = ()> + Send + 'static> hyper::rt::Executor<F> for Tasks {
-    fn execute(&self, work: F) {
-        tokio::spawn(self.task(work));
-    }
-}
-
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     // Nothing that holds one can panic half-way through a change that matters.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
