@@ -22,7 +22,7 @@ use crate::formation::Local;
 use crate::http_error::HttpError;
 use crate::intake::Intake;
 use crate::people::Directory;
-use crate::server::Who;
+use crate::server::{Handler, Who};
 
 /// What is there once the node belongs to a cluster.
 #[derive(Default)]
@@ -36,7 +36,7 @@ pub struct Served {
 }
 
 /// All that a node serves, behind who may come in.
-pub fn routes(local: &Local, served: &Served, admission: Admission) -> Router {
+pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
     let raft = Routes::new(local.peer_service()).into_axum_router();
     let disk = local.disk_wait.clone();
     let waiting =

@@ -22,11 +22,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
+use axum::body::Body;
 use axum::response::Response;
 use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
-use http::{Extensions, Request};
+use http::{Extensions, Method, Request};
 use hyper::body::Incoming;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -36,7 +37,6 @@ use jam_world::{Clock, Listener};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
-use tower::ServiceExt;
 
 use crate::credential::LogLimit;
 use crate::lines::{Line, Lines};
@@ -62,6 +62,9 @@ const PING_TIMEOUT: Duration = Duration::from_secs(5);
 /// After a failed accept, which most often means that the process has no file descriptor left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
+/// Answers a request, given who sent it.
+pub type Handler = Arc<dyn Fn(Request<Body>, Caller) -> BoxFuture<'static, Response> + Send + Sync>;
+
 /// What a door asks of connections.
 #[derive(Clone, Debug, Default)]
 pub struct Rules {
@@ -77,15 +80,15 @@ pub struct Rules {
 /// measured by.
 pub async fn serve(
     listener: Box<dyn Listener>,
-    router: Router,
+    handler: Handler,
     lines: Arc<Lines>,
     rules: Rules,
     clock: Arc<dyn Clock>,
     mut stop: watch::Receiver<bool>,
 ) {
     let door = Arc::new(Door::new(rules.strangers_per_address, rules.proxies.clone()));
-    let (router, shares) = (router.with_state(()), Arc::new(Shares::new(clock)));
-    let server = Arc::new(Server { router, lines, rules, shares, refusals: LogLimit::default() });
+    let shares = Arc::new(Shares::new(clock));
+    let server = Arc::new(Server { handler, lines, rules, shares, refusals: LogLimit::default() });
     let mut served = JoinSet::new();
     loop {
         let (connection, visit) = tokio::select! {
@@ -102,7 +105,7 @@ pub async fn serve(
 
 /// What the connections of a door share.
 struct Server {
-    router: Router,
+    handler: Handler,
     lines: Arc<Lines>,
     rules: Rules,
     shares: Arc<Shares>,
@@ -239,17 +242,20 @@ impl Server {
         Error = Infallible,
         Future: Send + 'static,
     > + use<> {
-        let (router, proxies) = (self.router.clone(), self.rules.proxies.clone());
+        let (handler, proxies) = (self.handler.clone(), self.rules.proxies.clone());
         let is_proxy = proxies.trusts(caller.from.ip());
-        service_fn(move |mut request: Request<Incoming>| {
+        service_fn(move |request: Request<Incoming>| {
             let client = is_proxy.then(|| caller.of_request(&proxies, request.headers()));
             let tasks = client.as_ref().map(|client| client.tasks.clone());
-            request.extensions_mut().insert(client.unwrap_or_else(|| caller.clone()));
-            let answer = router.clone().oneshot(request);
+            // Hyper drops the body for HTTP/1 alone.
+            let is_head = request.method() == Method::HEAD;
+            let answer = handler(request.map(Body::new), client.unwrap_or_else(|| caller.clone()));
             async move {
-                let Some(tasks) = tasks else { return answer.await };
-                let answer = tasks.part(answer).await?;
-                Ok(answer.map(|body| tasks.body(body)))
+                let answer = match tasks {
+                    Some(tasks) => tasks.part(answer).await.map(|body| tasks.body(body)),
+                    None => answer.await,
+                };
+                Ok(if is_head { answer.map(|_| Body::empty()) } else { answer })
             }
         })
     }

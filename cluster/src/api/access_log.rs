@@ -37,19 +37,34 @@ pub(super) async fn serve<F: Future<Output = Response>>(
     if path.starts_with(RAFT_PATHS) {
         return next(request).await;
     }
-    let (began, path) = (Instant::now(), shown(path).to_owned());
+    let (began, uri) = (Instant::now(), request.uri().clone());
     let passed_on = (who == Who::Node).then(|| request::of(request.headers())).flatten();
     let id = passed_on.unwrap_or_else(|| ids.next());
     let response = request::scope(Some(id), next(request)).await;
-    let (id, took_ms) = (display(id), began.elapsed().as_millis() as u64);
+    // Most lines are not written.
+    let (id, path, took_ms) =
+        (display(id), || shown(uri.path()), || began.elapsed().as_millis() as u64);
     let (status, headers) = (response.status().as_u16(), response.headers());
     let text = |key: &str| headers.get(key).and_then(|value| value.to_str().ok());
     match text(error_code::METADATA_KEY) {
         // Said by the node where a client asked; the others only pass it on.
         Some(code) if who == Who::Client => {
-            tracing::info!(request = id, path, code, took_ms, "a request was refused");
+            tracing::info!(
+                request = id,
+                path = path(),
+                code,
+                took_ms = took_ms(),
+                "a request was refused"
+            );
         }
-        code => tracing::debug!(request = id, path, status, code, took_ms, "answered"),
+        code => tracing::debug!(
+            request = id,
+            path = path(),
+            status,
+            code,
+            took_ms = took_ms(),
+            "answered"
+        ),
     }
     response
 }

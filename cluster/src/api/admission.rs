@@ -8,7 +8,6 @@ mod token;
 use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};
 
-use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
@@ -17,7 +16,6 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use jam_proto::people::Denial;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
-use tower::service_fn;
 
 use self::client::Pass;
 pub(crate) use self::entrance::{Entered, Entrance};
@@ -34,7 +32,7 @@ use crate::http_error::HttpError;
 use crate::links::FORWARDED_KEY;
 use crate::people::Directory;
 use crate::request::RequestIds;
-use crate::server::{Answer, Caller, Full, RemoteAddress, Who};
+use crate::server::{Answer, Caller, Full, Handler, RemoteAddress, Who};
 
 /// The layer: what a node asks of requests.
 pub struct Admission {
@@ -102,22 +100,22 @@ impl Admission {
     }
 
     /// Has `serve` answer the requests that may come in.
-    pub fn guard<F>(self, serve: impl Fn(Request) -> F + Send + Sync + 'static) -> Router
+    pub fn guard<F>(self, serve: impl Fn(Request) -> F + Send + Sync + 'static) -> Handler
     where
         F: Future<Output = Result<Response, Infallible>> + Send + 'static,
     {
         let door = Arc::new((Arc::new(self), serve));
-        Router::new().fallback_service(service_fn(move |request| {
+        Arc::new(move |request, caller| {
             let door = door.clone();
-            async move {
+            Box::pin(async move {
                 let next = |request| door.1(request).map(|Ok(response)| response);
-                Ok(check_origin(&door.0, request, next).await)
-            }
-        }))
+                check_origin(&door.0, request, caller, next).await
+            })
+        })
     }
 
-    fn judge(&self, request: &Request, caller: Option<&Caller>) -> Result<(Who, Pass), ApiError> {
-        let from_loopback = caller.is_some_and(|caller| RemoteAddress(caller.from).is_loopback());
+    fn judge(&self, request: &Request, caller: &Caller) -> Result<(Who, Pass), ApiError> {
+        let from_loopback = RemoteAddress(caller.from).is_loopback();
         let is_forwarded = request.headers().contains_key(FORWARDED_KEY);
         let path = request.uri().path();
         let is_shut = self.requires_login && !self.token.is_set();
@@ -144,7 +142,7 @@ impl Admission {
                     .as_ref()
                     .is_some_and(|token| token.admits(request.headers())),
                 peer_token: self.peer_token(request.headers()),
-                has_certificate: caller.is_some_and(|caller| caller.node.is_some()),
+                has_certificate: caller.node.is_some(),
             },
         );
         if let Err(ApiError::PeerToken(reason)) = judged
@@ -191,12 +189,13 @@ impl Admission {
 async fn check_origin<F: Future<Output = Response>>(
     admission: &Arc<Admission>,
     request: Request,
+    caller: Caller,
     next: impl FnOnce(Request) -> F,
 ) -> Response {
     let verdict = browsers::check(&request, &admission.host_names, || admission.origins());
     let origin = request.headers().get(header::ORIGIN).filter(|_| verdict.is_ok()).cloned();
     let is_web = browsers::is_for_pages(request.uri().path());
-    let mut response = check(admission, verdict, request, next).await;
+    let mut response = check(admission, verdict, request, caller, next).await;
     if is_web {
         browsers::share(response.headers_mut(), origin);
     }
@@ -209,16 +208,14 @@ async fn check<F: Future<Output = Response>>(
     admission: &Arc<Admission>,
     verdict: Result<(), (StatusCode, String)>,
     mut request: Request,
+    caller: Caller,
     next: impl FnOnce(Request) -> F,
 ) -> Response {
-    let caller = request.extensions_mut().remove::<Caller>();
-    let from = caller.as_ref().map(|caller| RemoteAddress(caller.from));
     let wants_upgrade = request.headers().contains_key(header::UPGRADE);
-    let upgrading = caller.clone().filter(|_| wants_upgrade);
     let is_grpc = has_grpc_content(request.headers());
     // Nobody else may say what a certificate said.
     request.headers_mut().remove(CERTIFIED_PLACE_KEY);
-    if let Some(node) = caller.as_ref().and_then(|caller| caller.node.as_ref()) {
+    if let Some(node) = &caller.node {
         request.headers_mut().insert(CERTIFIED_PLACE_KEY, node.place.into());
     }
     let (who, pass) = match verdict {
@@ -227,30 +224,25 @@ async fn check<F: Future<Output = Response>>(
         Ok(()) if request.method() == Method::OPTIONS => {
             (Who::Stranger, Err(browsers::preflight()))
         }
-        Ok(()) => match admission.judge(&request, caller.as_ref()) {
+        Ok(()) => match admission.judge(&request, &caller) {
             Ok((who, pass)) => (who, Ok(pass)),
             Err(refusal) => (Who::Stranger, Err(admission.refuse(refusal, is_grpc))),
         },
     };
-    let open = match caller.map(|caller| caller.visit.enter(who, price(request.uri().path()))) {
-        None => None,
-        Some(Ok((open, wait))) => {
-            if !wait.is_zero() {
-                sleep(wait).await;
-            }
-            Some(open)
-        }
-        Some(Err(Full)) => return admission.refuse(full(), is_grpc),
+    let (open, wait) = match caller.visit.enter(who, price(request.uri().path())) {
+        Ok(entered) => entered,
+        Err(Full) => return admission.refuse(full(), is_grpc),
     };
+    if !wait.is_zero() {
+        sleep(wait).await;
+    }
     let response = match pass {
         Err(refusal) => refusal,
         Ok(pass) => {
             let extensions = request.extensions_mut();
             extensions.insert(who);
-            if let Some(from) = from {
-                extensions.insert(from);
-            }
-            if let Some(caller) = upgrading {
+            extensions.insert(RemoteAddress(caller.from));
+            if wants_upgrade {
                 extensions.insert(caller.tasks.clone());
                 extensions.insert(Entrance { admission: admission.clone(), caller });
             }
@@ -266,10 +258,7 @@ async fn check<F: Future<Output = Response>>(
                 .await
         }
     };
-    match open {
-        Some(open) => response.map(|body| Answer::holding(body, open)),
-        None => response,
-    }
+    response.map(|body| Answer::holding(body, open))
 }
 
 fn full() -> ApiError {

@@ -29,7 +29,7 @@ pub struct Connection {
     node: Option<NodeName>,
 }
 
-/// Who is at the other end of a request's connection: an extension of each request that came over one.
+/// Who is at the other end of a request's connection.
 #[derive(Clone)]
 pub struct Caller {
     /// Where it connects from.

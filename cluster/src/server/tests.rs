@@ -2,6 +2,7 @@
 
 use std::io;
 
+use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::routing::{get, post};
 use futures_util::FutureExt;
@@ -183,7 +184,7 @@ async fn is_served(client: &Channel) -> bool {
 }
 
 /// The pages, behind who may come in.
-fn guarded(pages: Router, access: &Access) -> Router {
+fn guarded(pages: Router, access: &Access) -> Handler {
     Admission::new(access, Serves::ALL).guard(move |request| pages.clone().oneshot(request))
 }
 

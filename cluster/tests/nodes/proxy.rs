@@ -5,14 +5,12 @@ use std::path::Path;
 use std::process::{Child, Command as Process, Stdio};
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
 use axum::response::Response;
-use axum::routing::get;
 use hyper::upgrade;
 use hyper_util::rt::TokioIo;
-use jam_cluster::server::{Caller, Rules, serve};
+use jam_cluster::server::{Caller, Handler, Rules, serve};
 use jam_link::{Address, Bearer, Options, ProbeStream, connect};
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::ids::{RoomCode, SessionId};
@@ -178,8 +176,7 @@ async fn a_stream_through_nginx_outlives_its_reload() {
 }
 
 /// Says where a request comes from, and sends back what comes after it.
-async fn echo(mut request: Request) -> Response {
-    let caller = request.extensions().get::<Caller>().expect("of its connection").clone();
+async fn echo(mut request: Request, caller: Caller) -> Response {
     let upgrading = upgrade::on(&mut request);
     tokio::spawn(caller.tasks.task(async move {
         let stream = TokioIo::new(upgrading.await.expect("another protocol"));
@@ -203,8 +200,8 @@ async fn an_upgrade_passes_nginx_which_says_whose_it_is() {
     let rules = Rules { proxies, ..Rules::default() };
     let listener = world.net.listen(at).await.expect("a port");
     let (_stop, stopped) = watch::channel(false);
-    let router = Router::new().route("/echo", get(echo));
-    tokio::spawn(serve(listener, router, Arc::default(), rules, world.clock, stopped));
+    let handler: Handler = Arc::new(|request, caller| Box::pin(echo(request, caller)));
+    tokio::spawn(serve(listener, handler, Arc::default(), rules, world.clock, stopped));
 
     let client = wait("nginx", async || {
         let socket = TcpSocket::new_v4().expect("a socket");

@@ -43,7 +43,7 @@ impl Entrance {
             request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
         }
         let request = request.body(Body::empty()).map_err(|_| ApiError::WrongToken)?;
-        let (who, pass) = self.admission.judge(&request, Some(&self.caller))?;
+        let (who, pass) = self.admission.judge(&request, &self.caller)?;
         let principal = match pass {
             Pass::Own(principal) => principal,
             Pass::Shared | Pass::Address { .. } => Principal::Unverified,
