@@ -54,6 +54,7 @@ pub use store::{Store, UNFINISHED_KEPT};
 pub use upload::{Added, Received};
 
 use crate::packs::PackStore;
+use crate::packs::Rendition;
 use gone::{Gone, Want};
 use lock::LockKind;
 use metrics::BlobMetrics;
@@ -82,6 +83,10 @@ pub trait NodeContext: Send + Sync + 'static {
     fn members(&self) -> Vec<Neighbour>;
     /// The committed track, as far as this node has applied the log.
     fn track(&self, id: &TrackId) -> Option<Track>;
+    /// The committed bytes that hold a track at one of its qualities.
+    fn bytes_of(&self, of: Rendition) -> Option<ContentHash> {
+        Blobs::bytes_in(&self.track(&of.track)?, of)
+    }
     /// The length of committed bytes: a track's own, or what was made of one.
     fn blob(&self, hash: &ContentHash) -> Option<u64> {
         self.track(&hash.track()).map(|track| track.bytes)

@@ -30,6 +30,7 @@ use crate::shard::Group;
 use crate::time::clock::NodeClock;
 use crate::watch::WatchHub;
 pub use audio::{Range, parse_range, parse_track};
+pub(crate) use audio::{is_segment_fetch, segment};
 
 /// What the pages show.
 pub struct Pages {
@@ -66,7 +67,7 @@ pub struct Pages {
 }
 
 /// The pages.
-pub fn router(pages: Pages) -> Router {
+pub fn router(pages: Arc<Pages>) -> Router {
     Router::new()
         .route("/livez", get(|| async { "ok\n" }))
         .route("/readyz", get(ready::ready))
@@ -78,7 +79,7 @@ pub fn router(pages: Pages) -> Router {
         .route("/audio/{track}/{quality}/manifest.json", get(audio::manifest_json))
         .route("/audio/{track}/{quality}/{index}/{hash}", get(audio::segment))
         .route("/audio/{track}/{quality}/{index}/{hash}/pcm", get(audio::pcm))
-        .with_state(Arc::new(pages))
+        .with_state(pages)
 }
 
 /// What no service and no page has.

@@ -6,8 +6,9 @@ use std::sync::{Arc, OnceLock};
 
 use axum::Router;
 use axum::body::Body;
-use axum::extract::Request;
+use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
+use futures_util::FutureExt;
 use http::StatusCode;
 use tokio::sync::watch;
 use tonic::Status;
@@ -19,6 +20,7 @@ use crate::api::admission::Admission;
 use crate::api_error::ApiError;
 use crate::browsers::has_grpc_content;
 use crate::formation::Local;
+use crate::http::{Pages, is_segment_fetch, segment};
 use crate::http_error::HttpError;
 use crate::intake::Intake;
 use crate::people::Directory;
@@ -29,10 +31,18 @@ use crate::server::{Handler, Who};
 pub struct Served {
     /// Is set first, so that no request reaches a service without being judged.
     pub people: Arc<OnceLock<Arc<Directory>>>,
-    /// All services but Raft's.
-    pub main: Arc<OnceLock<Router>>,
+    /// What a request then reaches.
+    pub main: Arc<OnceLock<Services>>,
     /// Whether clients are taken.
     pub intake: watch::Sender<Intake>,
+}
+
+/// All services but Raft's.
+pub struct Services {
+    /// Answers any request.
+    pub router: Router,
+    /// Segments are fetched from these directly. To route their long paths takes longer than to find them.
+    pub pages: Arc<Pages>,
 }
 
 /// All that a node serves, behind who may come in.
@@ -48,9 +58,18 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
         let router = match request.uri().path() {
             path if path.starts_with(RAFT_PATHS) => &raft,
             path if intake.borrow().refuses(path) && is_client() => &drained,
-            _ => main.get().unwrap_or(&waiting),
+            _ => match main.get() {
+                Some(main) if is_segment_fetch(&request) => {
+                    return segment(State(main.pages.clone()), request)
+                        .map(Ok)
+                        .boxed()
+                        .left_future();
+                }
+                Some(main) => &main.router,
+                None => &waiting,
+            },
         };
-        router.clone().oneshot(request)
+        router.clone().oneshot(request).right_future()
     })
 }
 

@@ -86,22 +86,21 @@ impl Segments {
     /// If there is no such song or rendition, or this node does not have it yet.
     pub async fn pack(&self, of: Rendition) -> Result<Arc<Pack>, SongError> {
         // Only what is committed is given away.
-        let track = self.blobs.committed(&of.track).await?;
-        let blob = match of.quality {
-            Quality::Original => of.track.into(),
-            quality => {
-                Blobs::derived(&track, &quality.to_string()).ok_or(SongError::ManifestChanged)?
-            }
-        };
-        if let Some(pack) = self.opened(of, &blob) {
-            return Ok(pack);
+        match self.blobs.bytes_of(of).and_then(|blob| self.opened(of, &blob)) {
+            Some(pack) => Ok(pack),
+            // Seldom needed and large: each request for a segment would carry it along.
+            None => Box::pin(self.open_in_turn(of)).await,
         }
+    }
+
+    async fn open_in_turn(&self, of: Rendition) -> Result<Arc<Pack>, SongError> {
+        let track = self.blobs.committed(&of.track).await?;
+        let blob = Blobs::bytes_in(&track, of).ok_or(SongError::ManifestChanged)?;
         let _turn = self.turns[usize::from(of.track.0[0]) % TURNS].lock().await;
         if let Some(pack) = self.opened(of, &blob) {
             return Ok(pack);
         }
-        // Seldom needed and large: each request for a segment would carry it along.
-        let pack = Arc::new(Box::pin(self.open(of, blob, &track)).await?);
+        let pack = Arc::new(self.open(of, blob, &track).await?);
         self.lock_opened().put(of, (blob, pack.clone()));
         Ok(pack)
     }

@@ -17,6 +17,7 @@ use crate::api_error::ApiError;
 use crate::blobs::{Blobs, Neighbour, NodeContext};
 use crate::forward::Forwarder;
 use crate::metrics::Metrics;
+use crate::packs::Rendition;
 use crate::raft::observer::{AppliedEntry, ApplyObserver, SongChange};
 use crate::shard::{Group, Member};
 use crate::time::clock::NodeClock;
@@ -53,6 +54,10 @@ impl NodeContext for SongCluster {
 
     fn track(&self, id: &TrackId) -> Option<Track> {
         self.group.read(|shard| shard.track(id).cloned())
+    }
+
+    fn bytes_of(&self, of: Rendition) -> Option<ContentHash> {
+        self.group.read(|shard| Blobs::bytes_in(shard.track(&of.track)?, of))
     }
 
     fn blob(&self, hash: &ContentHash) -> Option<u64> {

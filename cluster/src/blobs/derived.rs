@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 use jam_proto::ids::{ContentHash, TrackId};
+use jam_proto::quality::Quality;
 use jam_proto::wire::v1::{Derived, Track};
 
 use super::lock::LockKind;
 use super::{Blobs, SongError};
 use crate::disk_room::Promise;
 use crate::media::{self, Found};
+use crate::packs::Rendition;
 use crate::temp_file::TempFile;
 
 impl Blobs {
@@ -79,5 +81,18 @@ impl Blobs {
     pub(crate) fn derived(track: &Track, name: &str) -> Option<ContentHash> {
         let found = track.derived.iter().find(|one| one.name == name)?;
         ContentHash::from_wire(&found.id).ok()
+    }
+
+    /// The bytes that hold a track at one of its qualities.
+    pub(crate) fn bytes_in(track: &Track, of: Rendition) -> Option<ContentHash> {
+        match of.quality {
+            Quality::Original => Some(of.track.into()),
+            quality => Self::derived(track, &quality.to_string()),
+        }
+    }
+
+    /// The same, as far as this node has applied the log.
+    pub(crate) fn bytes_of(&self, of: Rendition) -> Option<ContentHash> {
+        self.cluster.bytes_of(of)
     }
 }

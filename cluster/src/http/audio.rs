@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
 use futures_util::stream;
-use http::{Extensions, HeaderMap, HeaderValue, StatusCode, header};
+use http::{Extensions, HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use jam_media::{SegmentInfo, picture_type, song_type};
 use jam_proto::error_code::METADATA_KEY;
 use jam_proto::ids::TrackId;
@@ -23,6 +23,7 @@ use crate::server::RemoteAddress;
 
 /// The media type of what only Jam reads.
 const UNNAMED: &str = "application/octet-stream";
+const RECEIPT: HeaderName = HeaderName::from_static("jam-receipt");
 /// Of an answer, with those that later layers add.
 const HEADERS_MAX: usize = 12;
 /// What a segment takes in a manifest in JSON, at most.
@@ -113,21 +114,28 @@ pub(super) async fn manifest_json(
     response
 }
 
+/// Whether [`segment`] is what answers a request.
+pub fn is_segment_fetch(request: &Request) -> bool {
+    request.method() == Method::GET && segment_path(request.uri().path()).is_some()
+}
+
 /// A segment's bytes, whole or from a range.
-pub(super) async fn segment(
-    State(pages): State<Arc<Pages>>,
-    Path((name, quality, index, hash)): Path<(String, String, usize, String)>,
-    request: Request,
-) -> Response {
-    let Some(of) = parse_rendition(&name, &quality) else { return no_rendition() };
-    let Some(wanted) = parse_hash(&hash) else { return no_rendition() };
+pub async fn segment(State(pages): State<Arc<Pages>>, request: Request) -> Response {
+    let Some([name, quality, index, hash]) = segment_path(request.uri().path()) else {
+        return no_rendition();
+    };
+    let (Some(of), Ok(index), Some(wanted)) =
+        (parse_rendition(name, quality), index.parse(), parse_hash(hash))
+    else {
+        return no_rendition();
+    };
     let line = pages.lines.of(RemoteAddress::of(request.extensions()));
     let found = async {
-        // It is in memory from then on until it is taken.
-        let source = line.source(pages.segments.length(of, index).await?).await;
-        Ok((pages.segments.segment(of, index, &wanted).await?, source))
+        // All of it is in memory until it is taken, also for a range.
+        let room = line.piece(pages.segments.length(of, index).await?).await;
+        Ok((pages.segments.segment(of, index, &wanted).await?, room))
     };
-    let (bytes, _source) = match found.await {
+    let (bytes, room) = match found.await {
         Ok(found) => found,
         Err(error) => return refused(error),
     };
@@ -135,11 +143,19 @@ pub(super) async fn segment(
         Ok(part) => {
             pages.segments.count_served(of);
             let bytes = bytes.slice(part.first as usize..part.end as usize);
-            let body = Body::from(line.whole_sound(bytes).await);
-            with_receipt(&pages, part.respond(body, UNNAMED, &hash))
+            let body = Body::from(line.give_sound(bytes, room));
+            with_receipt(&pages, part.respond(body, UNNAMED, hash))
         }
         Err(refusal) => *refusal,
     }
+}
+
+/// The parts of `/audio/TRACK/QUALITY/INDEX/HASH`.
+fn segment_path(path: &str) -> Option<[&str; 4]> {
+    let mut parts =
+        path.strip_prefix("/audio/")?.split('/').map(|it| Some(it).filter(|it| !it.is_empty()));
+    let named = [parts.next()??, parts.next()??, parts.next()??, parts.next()??];
+    parts.next().is_none().then_some(named)
 }
 
 /// The same segment, decoded: stereo, 16 bits, little-endian, at the manifest's rate and with exactly its frames.
@@ -171,8 +187,11 @@ pub(super) async fn pcm(
 
 /// A page's reports show by the receipt that it has fetched sound.
 fn with_receipt(pages: &Pages, mut response: Response) -> Response {
-    let receipt = hex::encode((pages.receipt)());
-    insert(&mut response, header::HeaderName::from_static("jam-receipt"), &receipt);
+    let receipt = (pages.receipt)();
+    // `hex::encode` goes by characters, and takes several times as long.
+    let mut digits = vec![0; 2 * receipt.len()];
+    hex::encode_to_slice(receipt, &mut digits).expect("two digits for each byte");
+    response.headers_mut().insert(RECEIPT, digits.try_into().expect("hex digits"));
     response
 }
 
@@ -219,7 +238,7 @@ fn refused(error: SongError) -> Response {
         _ => StatusCode::SERVICE_UNAVAILABLE,
     };
     let mut response = answer(status, format!("{error}\n"));
-    insert(&mut response, header::HeaderName::from_static(METADATA_KEY), error.code().as_str());
+    insert(&mut response, HeaderName::from_static(METADATA_KEY), error.code().as_str());
     response
 }
 
@@ -353,6 +372,16 @@ mod tests {
             assert_eq!(parse_range(range, 100), meant, "{range}");
         }
         assert_eq!(parse_range("bytes=0-", 0), Range::Unsatisfiable);
+    }
+
+    #[test]
+    fn only_the_path_of_a_segment_has_its_parts() {
+        assert_eq!(segment_path("/audio/a/160/1/b"), Some(["a", "160", "1", "b"]));
+        for other in
+            ["/audio/a/160/manifest", "/audio/a/160/1/b/pcm", "/audio/a/160/1/", "/a/a/160/1/b"]
+        {
+            assert_eq!(segment_path(other), None, "{other}");
+        }
     }
 
     #[test]

@@ -3,7 +3,6 @@
 use std::io;
 use std::sync::Arc;
 
-use axum::Router;
 use axum::middleware::map_response;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::clocks_server::ClocksServer;
@@ -38,6 +37,7 @@ use crate::intake::{self, Intake};
 use crate::people::Directory;
 use crate::receipts::Receipts;
 use crate::report::Reporter;
+use crate::routing::Services;
 use crate::scheduled_backups::ScheduledBackups;
 use crate::segments::{self, Receipt, Segments};
 use crate::shard::Group;
@@ -56,7 +56,7 @@ pub(super) struct Joined<'a> {
 
 impl Parts {
     /// Everything that is served to clients, and to nodes besides Raft. What runs for it is added to `tasks`.
-    pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> io::Result<Router> {
+    pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> io::Result<Services> {
         let Joined { group, forwarder, blobs, segments, people, cluster_id, intake } = joined;
         tasks.spawn(intake::follow((*group).clone(), self.stopping.clone(), intake.clone()));
         let members = (*group).clone();
@@ -90,7 +90,8 @@ impl Parts {
         tasks.spawn(web.clone().relay());
         let time = TimeServer::new(time).max_decoding_message_size(limit);
         let rooms = RoomsServer::new(rooms).max_decoding_message_size(limit);
-        let routes = Routes::new(rooms.clone())
+        let pages = Arc::new(self.pages(joined, reporter, receipt.clone()));
+        let router = Routes::new(rooms.clone())
             .add_service(CommandsServer::new(commands).max_decoding_message_size(limit))
             .add_service(time)
             .add_service(auth.max_decoding_message_size(auth::REQUEST_BYTES_MAX))
@@ -102,15 +103,15 @@ impl Parts {
             .add_service(ForwardServer::new(forward))
             .add_service(blobs::peer_service(blobs.clone()))
             .add_service(songs::service(blobs.clone(), self.lines.clone()))
-            .add_service(segments::service(segments.clone(), receipt.clone(), self.lines.clone()))
+            .add_service(segments::service(segments.clone(), receipt, self.lines.clone()))
             .into_axum_router()
             .layer(map_response(answers::put_in_place))
             // The most frequent call needs neither that layer nor the parameters of a path.
             .route_service("/jam.v1.Rooms/Submit", rooms)
-            .merge(router(self.pages(joined, reporter, receipt)))
+            .merge(router(pages.clone()))
             .merge(web.router())
             .fallback(unknown_path);
-        Ok(routes)
+        Ok(Services { router, pages })
     }
 
     fn schedule_backups(&self, source: &ClusterService, tasks: &mut JoinSet<()>) -> io::Result<()> {
