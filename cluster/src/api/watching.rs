@@ -4,16 +4,18 @@
 //! that asks for nothing more has enough to do with what it was given, and is dropped in the end.
 
 use std::collections::VecDeque;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use futures_util::{Stream, stream};
 use jam_proto::denial::Denial;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::watch_message::Kind;
 use jam_proto::wire::v1::{Progress, WatchHello, WatchMessage};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, Sleep, sleep, timeout_at};
 use tonic::Status;
 
 use super::large::{AnswerEncoder, SNAPSHOT_FIELD};
@@ -60,7 +62,7 @@ impl Watcher {
         self,
         hello: WatchHello,
     ) -> impl Stream<Item = Result<Message, Status>> + Send + use<> {
-        let fresh = self.cursor == 0;
+        let (fresh, mut intake) = (self.cursor == 0, self.intake.clone());
         let source = Source {
             watcher: self,
             hello: Some(hello),
@@ -68,8 +70,11 @@ impl Watcher {
             is_closed: false,
             batches: VecDeque::new(),
             progress_at: Instant::now() + PROGRESS_EVERY,
+            timer: Box::pin(sleep(PROGRESS_EVERY)),
+            farewell: Box::pin(async move { intake::closed(&mut intake).await }),
         };
-        stream::unfold(Some(source), |source| async {
+        // Boxed, since it is moved with each message.
+        stream::unfold(Some(Box::new(source)), |source| async {
             let mut source = source?;
             match source.next().await {
                 Ok(message) => Some((Ok(message), Some(source))),
@@ -88,6 +93,11 @@ struct Source {
     is_closed: bool,
     batches: VecDeque<Arc<Batch>>,
     progress_at: Instant,
+    /// Ends at `progress_at` or before. It is kept from message to message, as `farewell` is: to wait for either anew costs more
+    /// than a message does.
+    timer: Pin<Box<Sleep>>,
+    /// Ends when clients have to go.
+    farewell: BoxFuture<'static, ApiError>,
 }
 
 impl Source {
@@ -131,15 +141,17 @@ impl Source {
                 Next::Missed => return self.snapshot().await,
                 Next::Ahead => {
                     let since = *ahead_since.get_or_insert_with(Instant::now);
-                    match timeout_at(since + CATCH_UP_TIMEOUT, self.watcher.changed()).await {
+                    let changed = changed(&mut self.watcher.subscription, &mut self.farewell);
+                    match timeout_at(since + CATCH_UP_TIMEOUT, changed).await {
                         Ok(changed) => changed?,
                         Err(_) => return Err(ApiError::Behind(self.watcher.cursor)),
                     }
                 }
                 Next::UpToDate { applied } => {
                     tokio::select! {
-                        changed = self.watcher.changed() => changed?,
-                        () = sleep_until(self.progress_at) => {
+                        biased;
+                        changed = changed(&mut self.watcher.subscription, &mut self.farewell) => changed?,
+                        () = reached(self.timer.as_mut(), self.progress_at) => {
                             self.progress_at = Instant::now() + PROGRESS_EVERY;
                             let revision = self.watcher.cursor;
                             let stale_ms = self.watcher.group.contact().stale_ms();
@@ -177,11 +189,23 @@ fn of_kind(kind: Kind) -> Message {
     Message::ready(framed(&WatchMessage { kind: Some(kind) }))
 }
 
-impl Watcher {
-    async fn changed(&mut self) -> Result<(), ApiError> {
-        tokio::select! {
-            () = self.subscription.changed() => Ok(()),
-            farewell = intake::closed(&mut self.intake) => Err(farewell),
-        }
+/// Waits for news of the room.
+async fn changed(
+    subscription: &mut Subscription,
+    farewell: &mut BoxFuture<'static, ApiError>,
+) -> Result<(), ApiError> {
+    tokio::select! {
+        biased;
+        () = subscription.changed() => Ok(()),
+        farewell = farewell => Err(farewell),
+    }
+}
+
+/// Waits until `deadline`, by a timer that ends no later.
+async fn reached(mut timer: Pin<&mut Sleep>, deadline: Instant) {
+    timer.as_mut().await;
+    if timer.deadline() < deadline {
+        timer.as_mut().reset(deadline);
+        timer.await;
     }
 }
