@@ -103,6 +103,6 @@ impl Dialer {
 
     /// The services behind a channel.
     pub(crate) fn door(&self, channel: Channel) -> NodeClient {
-        NodeClient(Signed { channel, credential: self.credential.clone() })
+        NodeClient(Signed::new(channel, self.credential.clone()))
     }
 }

@@ -13,7 +13,9 @@ use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
 use futures_util::FutureExt;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use jam_link::TOKEN_TAKEN_HEADER;
 use jam_proto::people::Denial;
+use jam_proto::people::rights::Principal;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
@@ -236,7 +238,12 @@ async fn check<F: Future<Output = Response>>(
     if !wait.is_zero() {
         sleep(wait).await;
     }
-    let response = match pass {
+    // A table of headers tells a right guess from a wrong one (RFC 7541, 7.1). Nobody can guess an access token, but people choose
+    // the token of a cluster.
+    let may_index = is_grpc
+        && request.headers().contains_key(header::AUTHORIZATION)
+        && matches!(pass, Ok(Pass::Own(Principal::Person(_))));
+    let mut response = match pass {
         Err(refusal) => refusal,
         Ok(pass) => {
             let extensions = request.extensions_mut();
@@ -258,6 +265,9 @@ async fn check<F: Future<Output = Response>>(
                 .await
         }
     };
+    if may_index {
+        response.headers_mut().insert(TOKEN_TAKEN_HEADER, HeaderValue::from_static("1"));
+    }
     response.map(|body| Answer::holding(body, open))
 }
 

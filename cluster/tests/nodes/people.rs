@@ -94,6 +94,23 @@ async fn a_stranger_can_only_ask_to_come_in() {
 }
 
 #[tokio::test]
+async fn a_node_offers_the_indexed_header_for_access_tokens_alone() {
+    let site = Site::start(1, &[]).await;
+    let ask = async |header: &'static str, token: &str| {
+        let mut request = tonic::Request::new(wire::ListRoomsRequest::default());
+        request.metadata_mut().insert(header, format!("Bearer {token}").parse().expect("ASCII"));
+        let answer = RoomsClient::new(site.cluster.channel(1)).stale_rooms(request).await;
+        let offers = answer.as_ref().is_ok_and(|it| it.metadata().contains_key("jam-token-taken"));
+        (code(answer), offers)
+    };
+    let admin = site.file(1, "admin-token").await;
+    assert_eq!(ask("authorization", &site.operator).await, ("ok".to_owned(), true));
+    assert_eq!(ask("authorization", &admin).await, ("ok".to_owned(), false));
+    assert_eq!(ask("jam-token", &site.operator).await, ("ok".to_owned(), false));
+    assert_ne!(ask("jam-token", &site.operator.replace('.', ".A")).await.0, "ok");
+}
+
+#[tokio::test]
 async fn only_operators_change_the_cluster() {
     let site = Site::start(1, &["--trusted-proxies=127.0.0.1", "--open-registration"]).await;
     let account = site.admit(&Purpose::Account, credentials("Bobby", vec![])).await.expect("in");

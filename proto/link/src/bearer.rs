@@ -1,12 +1,18 @@
 //! The token that a call carries.
 
-use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
+use http::{HeaderMap, HeaderName, HeaderValue, header};
+use tonic::metadata::MetadataMap;
 use tonic::service::Interceptor;
 use tonic::{Request, Status};
 
+/// Stands for `authorization`. HTTP/2 sends that header whole with each call, and this one once on a connection (RFC 7541, 2.3.2).
+pub const TOKEN_HEADER: HeaderName = HeaderName::from_static("jam-token");
+/// A node answers with this header where the token of a call may come in [`TOKEN_HEADER`] from now on.
+pub const TOKEN_TAKEN_HEADER: HeaderName = HeaderName::from_static("jam-token-taken");
+
 /// The cluster's token, if its operator set one. As an interceptor it puts the token on every request.
 #[derive(Clone, Debug, Default)]
-pub struct Bearer(Option<MetadataValue<Ascii>>);
+pub struct Bearer(Option<HeaderValue>);
 
 /// No header can hold the token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -21,15 +27,28 @@ impl Bearer {
     pub fn new(token: Option<&str>) -> Result<Self, NotAscii> {
         let Some(token) = token else { return Ok(Self(None)) };
         let header = format!("Bearer {}", token.trim());
-        let mut header = header.parse::<MetadataValue<Ascii>>().map_err(|_| NotAscii)?;
+        let mut header = HeaderValue::try_from(header).map_err(|_| NotAscii)?;
         header.set_sensitive(true);
         Ok(Self(Some(header)))
     }
 
     /// Puts it into a call, in place of one that is there.
     pub fn sign(&self, metadata: &mut MetadataMap) {
-        if let Some(header) = &self.0 {
-            metadata.insert("authorization", header.clone());
+        self.sign_headers(metadata.as_mut());
+    }
+
+    /// The same, for any request.
+    pub fn sign_headers(&self, headers: &mut HeaderMap) {
+        if let Some(token) = &self.0 {
+            headers.insert(header::AUTHORIZATION, token.clone());
+        }
+    }
+
+    /// Puts it into [`TOKEN_HEADER`], for a node that has answered with [`TOKEN_TAKEN_HEADER`].
+    pub fn sign_indexed(&self, headers: &mut HeaderMap) {
+        if let Some(mut token) = self.0.clone() {
+            token.set_sensitive(false);
+            headers.insert(TOKEN_HEADER, token);
         }
     }
 }

@@ -49,7 +49,7 @@ pub mod tls;
 
 pub use address::{Address, Addresses, NotAnAddress};
 pub use backoff::Backoff;
-pub use bearer::{Bearer, NotAscii};
+pub use bearer::{Bearer, NotAscii, TOKEN_HEADER, TOKEN_TAKEN_HEADER};
 pub use channel::{KeepAlive, NoAnswer, Options, channel, connect};
 pub use detours::Detours;
 pub use dial::open;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
+use jam_client::connection::Signed;
 use jam_link::{Address, Bearer, Options, connect};
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::command::Kind;
@@ -14,7 +15,6 @@ use jam_proto::wire::v1::{
 };
 use jam_world::World;
 use tokio::task::JoinSet;
-use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
@@ -31,7 +31,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 /// One client.
 pub struct Client {
-    rooms: RoomsClient<InterceptedService<Channel, Bearer>>,
+    rooms: RoomsClient<Signed>,
     session: Vec<u8>,
     number: u64,
 }
@@ -42,14 +42,14 @@ impl Client {
         Self::open_as(Bearer::default(), world, address, id).await
     }
 
-    /// The same with a token.
+    /// The same with a token, which it presents as `jam` does.
     pub async fn open_as(
         token: Bearer,
         world: &World,
         address: &str,
         id: u128,
     ) -> anyhow::Result<Self> {
-        let mut rooms = RoomsClient::with_interceptor(dial(world, address).await?, token);
+        let mut rooms = RoomsClient::new(Signed::new(dial(world, address).await?, token.into()));
         let session = id.to_be_bytes().to_vec();
         let open =
             OpenSessionRequest { session: session.clone(), user: "bench".into(), deadline_ms: 0 };

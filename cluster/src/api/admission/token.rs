@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use http::{HeaderMap, header};
+use http::{HeaderMap, HeaderValue, header};
+use jam_link::TOKEN_HEADER;
 
 /// What requests must present. Kept as its hash, so that comparing takes the same time for all
 /// wrong ones, whatever their length.
@@ -22,7 +23,7 @@ impl Token {
 
     /// Whether these headers hold any token, right or wrong.
     pub(super) fn is_given(headers: &HeaderMap) -> bool {
-        headers.contains_key(header::AUTHORIZATION)
+        presented(headers).is_some()
     }
 
     /// Whether these headers hold it, or none is wanted.
@@ -35,7 +36,11 @@ impl Token {
 
 /// The token that a request presents, of whatever kind.
 pub(super) fn bearer(headers: &HeaderMap) -> Option<&[u8]> {
-    headers.get(header::AUTHORIZATION)?.as_bytes().strip_prefix(b"Bearer ")
+    presented(headers)?.as_bytes().strip_prefix(b"Bearer ")
+}
+
+fn presented(headers: &HeaderMap) -> Option<&HeaderValue> {
+    headers.get(header::AUTHORIZATION).or_else(|| headers.get(TOKEN_HEADER))
 }
 
 #[cfg(test)]
