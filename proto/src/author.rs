@@ -14,12 +14,17 @@ pub const FORGOTTEN_NAME: &str = "someone";
 /// Whoever has logged in has an id, and the name is the one that [`People`](crate::people::People) has for it. An unverified person
 /// is known by the name alone. The default has neither: it is the cluster itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Author(Arc<(Option<PersonId>, Box<str>)>);
+pub struct Author {
+    /// The first half of the id, or 0. It orders two people as their ids do, so a search among members follows one pointer only.
+    prefix: u64,
+    person: Arc<(Option<PersonId>, Box<str>)>,
+}
 
 impl Author {
     /// Of a person with this id, if there is one.
     pub fn new(id: Option<PersonId>, name: &str) -> Self {
-        Self(Arc::new((id, name.into())))
+        let prefix = id.map_or(0, |id| (u128::from_be_bytes(id.0) >> 64) as u64);
+        Self { prefix, person: Arc::new((id, name.into())) }
     }
 
     /// From the two fields that a message has for it.
@@ -29,7 +34,7 @@ impl Author {
 
     /// `None`: an unverified person, or the cluster.
     pub fn id(&self) -> Option<PersonId> {
-        self.0.0
+        self.person.0
     }
 
     /// Empty if there is no id.
@@ -44,7 +49,7 @@ impl Author {
 
     /// As others see it.
     pub fn name(&self) -> &str {
-        &self.0.1
+        &self.person.1
     }
 }
 
@@ -66,5 +71,23 @@ impl Deref for Author {
 impl fmt::Display for Author {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn people_are_ordered_by_id_and_then_by_name() {
+        let ids = [0, 1, 1 << 63, 1 << 64, 1 << 120, u128::MAX]
+            .map(|id| Some(PersonId(id.to_be_bytes())));
+        let people = [None].into_iter().chain(ids).flat_map(|id| [(id, "Ann"), (id, "Bob")]);
+        for (one, other) in people.clone().flat_map(|one| people.clone().map(move |it| (one, it))) {
+            assert_eq!(
+                Author::new(one.0, one.1).cmp(&Author::new(other.0, other.1)),
+                one.cmp(&other)
+            );
+        }
     }
 }

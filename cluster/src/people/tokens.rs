@@ -119,7 +119,7 @@ impl SigningKey {
 pub struct Verifier {
     cluster: Id,
     validation: Validation,
-    /// By the part of a token that is signed, which is no secret.
+    /// By the part of a token that is signed, which is no secret. The oldest goes first, used or not: it expires first, too.
     verified: Mutex<LruCache<Box<[u8]>, Verified>>,
 }
 
@@ -159,7 +159,7 @@ impl Verifier {
         let parts = token.split_last_chunk().filter(|_| token.len() <= BYTES_MAX);
         let (signed, signature) = parts.ok_or(TokenError::Foreign)?;
         let verified = || self.verified.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = verified().get(signed).copied();
+        let known = verified().peek(signed).copied();
         if let Some(known) = known
             && constant_time_eq(&known.signature, signature)
             && key_of(known.payload.node) == Some(known.key)
