@@ -4,15 +4,17 @@
 //! each who asks, all made at once, and kept for as long as nobody takes them. So a call with a large answer attaches that to an
 //! empty one ([`attach`]), and a layer puts it in its place ([`put_in_place`]). On the wire nothing is different.
 
+use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Context, Poll, ready};
 
 use axum::response::Response as HttpResponse;
 use bytes::{BufMut, Bytes, BytesMut};
 use futures_util::{Stream, StreamExt, stream};
 use http::{HeaderMap, HeaderValue};
 use http_body::Frame;
-use http_body_util::StreamBody;
+use pin_project_lite::pin_project;
 use tonic::{Response, Status};
 
 use crate::lines::{Line, Share};
@@ -23,18 +25,23 @@ pub const PIECE_BYTES: usize = 16 << 10;
 const HEADER_BYTES: usize = 5;
 
 /// One message.
-pub struct Message {
+pub struct Message(Form);
+
+enum Form {
+    Ready(Bytes),
+    InPieces(InPieces),
+}
+
+struct InPieces {
     pieces: Box<dyn Iterator<Item = Bytes> + Send>,
-    piece_bytes: usize,
     /// What it needs as long as not all of it is made.
-    _source: Option<Share>,
+    source: Share,
 }
 
 impl Message {
     /// One that is ready, as [`framed`] makes it.
     pub fn ready(framed: Bytes) -> Self {
-        let piece_bytes = framed.len();
-        Self { pieces: Box::new(std::iter::once(framed)), piece_bytes, _source: None }
+        Self(Form::Ready(framed))
     }
 
     /// One of `length` bytes in pieces of about [`PIECE_BYTES`]. Each is made when it is asked for.
@@ -46,13 +53,14 @@ impl Message {
         let mut header = BytesMut::with_capacity(HEADER_BYTES);
         put_header(&mut header, length);
         let pieces = Box::new(std::iter::once(header.freeze()).chain(pieces));
-        Self { pieces, piece_bytes: PIECE_BYTES, _source: Some(source) }
+        Self(Form::InPieces(InPieces { pieces, source }))
     }
 
-    /// The same, of which each piece that is asked for is told.
+    /// The same. If it is in pieces, each that is asked for is told.
     #[must_use]
     pub fn telling(self, tell: impl Fn() + Send + 'static) -> Self {
-        Self { pieces: Box::new(self.pieces.inspect(move |_| tell())), ..self }
+        let Form::InPieces(InPieces { pieces, source }) = self.0 else { return self };
+        Self(Form::InPieces(InPieces { pieces: Box::new(pieces.inspect(move |_| tell())), source }))
     }
 
     /// One that is encoded already: it is there until the last of it is taken.
@@ -119,19 +127,41 @@ pub fn attach_pieces<T>(
     empty: T,
     pieces: impl Stream<Item = Result<Bytes, Status>> + Send + 'static,
 ) -> Response<T> {
-    let frames = stream::unfold(Some(Box::pin(pieces)), |pieces| async {
-        let mut pieces = pieces?;
-        let status = match pieces.next().await {
-            Some(Ok(piece)) => return Some((Ok::<_, Status>(Frame::data(piece)), Some(pieces))),
-            Some(Err(status)) => status,
-            None => Status::ok(""),
-        };
-        Some((Ok(Frame::trailers(trailers(&status))), None))
-    });
-    let body = axum::body::Body::new(StreamBody::new(frames));
+    let body = axum::body::Body::new(Frames { pieces, has_ended: false });
     let mut response = Response::new(empty);
     response.extensions_mut().insert(Attached(Arc::new(Mutex::new(Some(body)))));
     response
+}
+
+pin_project! {
+    /// Pieces, and then the status.
+    struct Frames<S> {
+        #[pin]
+        pieces: S,
+        has_ended: bool,
+    }
+}
+
+impl<S: Stream<Item = Result<Bytes, Status>>> http_body::Body for Frames<S> {
+    type Data = Bytes;
+    type Error = Infallible;
+
+    fn poll_frame(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+        let this = self.project();
+        if *this.has_ended {
+            return Poll::Ready(None);
+        }
+        let status = match ready!(this.pieces.poll_next(context)) {
+            Some(Ok(piece)) => return Poll::Ready(Some(Ok(Frame::data(piece)))),
+            Some(Err(status)) => status,
+            None => Status::ok(""),
+        };
+        *this.has_ended = true;
+        Poll::Ready(Some(Ok(Frame::trailers(trailers(&status)))))
+    }
 }
 
 /// The layer that answers with what is attached.
@@ -148,7 +178,8 @@ pub async fn put_in_place(mut response: HttpResponse) -> HttpResponse {
 struct Sending {
     line: Arc<Line>,
     messages: Messages,
-    message: Option<Message>,
+    /// The one that is under way.
+    message: Option<InPieces>,
 }
 
 impl Sending {
@@ -158,7 +189,11 @@ impl Sending {
             let message = match &mut self.message {
                 Some(message) => message,
                 None => match self.messages.next().await? {
-                    Ok(message) => self.message.insert(message),
+                    Ok(Message(Form::Ready(whole))) => {
+                        let room = self.line.piece(whole.len()).await;
+                        return Some(Ok(self.line.give(whole, room)));
+                    }
+                    Ok(Message(Form::InPieces(message))) => self.message.insert(message),
                     Err(status) => return Some(Err(status)),
                 },
             };
@@ -166,7 +201,7 @@ impl Sending {
                 self.message = None;
                 continue;
             }
-            let room = self.line.piece(message.piece_bytes).await;
+            let room = self.line.piece(PIECE_BYTES).await;
             match message.pieces.next() {
                 Some(piece) => return Some(Ok(self.line.give(piece, room))),
                 None => self.message = None,

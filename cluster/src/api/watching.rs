@@ -73,8 +73,7 @@ impl Watcher {
             timer: Box::pin(sleep(PROGRESS_EVERY)),
             farewell: Box::pin(async move { intake::closed(&mut intake).await }),
         };
-        // Boxed, since it is moved with each message.
-        stream::unfold(Some(Box::new(source)), |source| async {
+        stream::unfold(Some(source), |source| async {
             let mut source = source?;
             match source.next().await {
                 Ok(message) => Some((Ok(message), Some(source))),
@@ -122,7 +121,7 @@ impl Source {
             return Ok(of_kind(Kind::Hello(hello)));
         }
         if std::mem::take(&mut self.fresh) {
-            return self.snapshot().await;
+            return Box::pin(self.snapshot()).await;
         }
         let mut ahead_since = None;
         loop {
@@ -138,7 +137,7 @@ impl Source {
             }
             match next {
                 Next::Batches(batches) => self.batches = batches.into(),
-                Next::Missed => return self.snapshot().await,
+                Next::Missed => return Box::pin(self.snapshot()).await,
                 Next::Ahead => {
                     let since = *ahead_since.get_or_insert_with(Instant::now);
                     let changed = changed(&mut self.watcher.subscription, &mut self.farewell);
@@ -165,7 +164,7 @@ impl Source {
         }
     }
 
-    /// The room as it is: never older than what the watcher has.
+    /// The room as it is: never older than what the watcher has. This future is large and seldom needed, so callers box it.
     async fn snapshot(&mut self) -> Result<Message, ApiError> {
         let Watcher { group, encoder, line, room: code, subscription, cursor, .. } =
             &mut self.watcher;
