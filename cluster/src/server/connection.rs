@@ -1,6 +1,6 @@
 //! A client's connection: its bytes, as its stay allows.
 
-use std::io;
+use std::io::{self, Write};
 use std::mem;
 use std::net::SocketAddr;
 use std::pin::Pin;
@@ -18,6 +18,9 @@ use super::proxy_header;
 use super::slots::Full;
 use super::tasks::Tasks;
 use super::visit::Visit;
+
+/// So many bytes take less time to copy into one buffer than the kernel takes to gather them.
+const GATHERED_BYTES_MAX: usize = 1024;
 
 /// A connection. Its place is free when it is dropped.
 pub struct Connection {
@@ -145,7 +148,13 @@ impl AsyncWrite for Connection {
         context: &mut Context<'_>,
         buffers: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        self.write(context, |stream, context| stream.poll_write_vectored(context, buffers))
+        if buffers.iter().map(|buffer| buffer.len()).sum::<usize>() > GATHERED_BYTES_MAX {
+            return self
+                .write(context, |stream, context| stream.poll_write_vectored(context, buffers));
+        }
+        let mut gathered = [0; GATHERED_BYTES_MAX];
+        let length = gathered.as_mut_slice().write_vectored(buffers)?;
+        self.poll_write(context, &gathered[..length])
     }
 
     fn is_write_vectored(&self) -> bool {
