@@ -9,6 +9,9 @@ const CUTOFF = 0.96;
 /** Opus has 48 kHz, and no sound above 20 kHz (RFC 6716, 2). So its filter may take from there to 28 kHz to fall off, and is short. */
 const OPUS = { topHz: 20_000, halfTaps: 16, cutoff: 1 };
 
+/** Up to so far apart, two rates count as nearly the same: three frames further on, the phase is less than one row further. */
+const SLIP_MAX = 1e-3;
+
 /** What `resample` needs of a song before the first position and behind the last one, at rates from 8 kHz on. */
 export const MARGIN_NS = 3.5e6;
 
@@ -17,7 +20,10 @@ export const MARGIN_NS = 3.5e6;
  * @typedef {{sampleRate: number, first: number, channels: Float32Array[], isOpus?: boolean}} Samples
  */
 
-/** By the song's kind and rate, and the output's rate. @type {Map<string, {half: number, table: Float64Array}>} */
+/** @typedef {{half: number, table: Float64Array}} Filter */
+/** Where the first output frame lies in the samples, and how far the next one is. @typedef {{start: number, step: number, gain: number}} Walk */
+
+/** By the song's kind and rate, and the output's rate. @type {Map<string, Filter>} */
 const filters = new Map();
 
 /**
@@ -29,16 +35,26 @@ const filters = new Map();
  * @param {number} wanted.gain
  * @param {Float32Array[]} into Two channels, which are filled.
  */
-export function resample({ sampleRate, first, channels: [left, right], isOpus = false }, { rate, positionNs, stepNs, gain }, into) {
-  const { half, table } = filterFor(sampleRate, rate, isOpus);
-  const [taps, frames, outLeft, outRight] = [2 * half, into[0].length, into[0], into[1]];
-  const [start, step] = [(positionNs * sampleRate) / 1e9 - first, (stepNs * sampleRate) / 1e9];
-  for (let frame = 0; frame < frames; frame += 1) {
+export function resample({ sampleRate, first, channels, isOpus = false }, { rate, positionNs, stepNs, gain }, into) {
+  const filter = filterFor(sampleRate, rate, isOpus);
+  const walk = { start: (positionNs * sampleRate) / 1e9 - first, step: (stepNs * sampleRate) / 1e9, gain };
+  const frames = into[0].length;
+  const inFours = Math.abs(walk.step - 1) <= SLIP_MAX ? frames - (frames % 4) : 0;
+  filterInFours(filter, channels, walk, into, inFours);
+  filterSingly(filter, channels, walk, into, inFours);
+}
+
+/**
+ * Fills the output from the frame `from` on.
+ * @param {Filter} filter @param {Float32Array[]} channels @param {Walk} walk @param {Float32Array[]} into @param {number} from
+ */
+function filterSingly({ half, table }, [left, right], { start, step, gain }, [outLeft, outRight], from) {
+  for (let frame = from; frame < outLeft.length; frame += 1) {
     const position = start + frame * step;
     const whole = Math.floor(position);
     const phase = (position - whole) * PHASES;
     const between = phase - Math.floor(phase);
-    let cell = Math.floor(phase) * 2 * taps;
+    let cell = Math.floor(phase) * 4 * half;
     let sumLeft = 0;
     let sumRight = 0;
     // Four taps a round take a third less time.
@@ -52,6 +68,38 @@ export function resample({ sampleRate, first, channels: [left, right], isOpus = 
     }
     outLeft[frame] = gain * sumLeft;
     outRight[frame] = gain * sumRight;
+  }
+}
+
+/**
+ * Fills the output up to the frame `to`, where song and output have nearly the same rate. Then four frames in a row have the same row of
+ * the table, and their samples are one apart. So each number is read once for all four.
+ * @param {Filter} filter @param {Float32Array[]} channels @param {Walk} walk @param {Float32Array[]} into @param {number} to
+ */
+function filterInFours({ half, table }, [left, right], { start, step, gain }, [outLeft, outRight], to) {
+  const slip = (step - 1) * PHASES;
+  for (let frame = 0; frame < to; frame += 4) {
+    const position = start + frame * step;
+    const whole = Math.floor(position);
+    const phase = (position - whole) * PHASES;
+    const between = phase - Math.floor(phase);
+    let cell = Math.floor(phase) * 4 * half;
+    let at = whole - half + 1;
+    let l0 = left[at], l1 = left[at + 1], l2 = left[at + 2];
+    let r0 = right[at], r1 = right[at + 1], r2 = right[at + 2];
+    let sumL0 = 0, sumL1 = 0, sumL2 = 0, sumL3 = 0;
+    let sumR0 = 0, sumR1 = 0, sumR2 = 0, sumR3 = 0;
+    for (; at <= whole + half; at += 1, cell += 2) {
+      const l3 = left[at + 3], r3 = right[at + 3];
+      const growth = slip * table[cell + 1];
+      const w0 = table[cell] + between * table[cell + 1], w1 = w0 + growth, w2 = w1 + growth, w3 = w2 + growth;
+      sumL0 += w0 * l0; sumL1 += w1 * l1; sumL2 += w2 * l2; sumL3 += w3 * l3;
+      sumR0 += w0 * r0; sumR1 += w1 * r1; sumR2 += w2 * r2; sumR3 += w3 * r3;
+      l0 = l1; l1 = l2; l2 = l3;
+      r0 = r1; r1 = r2; r2 = r3;
+    }
+    outLeft[frame] = gain * sumL0; outLeft[frame + 1] = gain * sumL1; outLeft[frame + 2] = gain * sumL2; outLeft[frame + 3] = gain * sumL3;
+    outRight[frame] = gain * sumR0; outRight[frame + 1] = gain * sumR1; outRight[frame + 2] = gain * sumR2; outRight[frame + 3] = gain * sumR3;
   }
 }
 
