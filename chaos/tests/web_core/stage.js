@@ -53,7 +53,7 @@ export function packets(shapes) {
 export function resampled({ hz, sampleRate, rate, isOpus }) {
   const sine = (secs) => Math.sin(2 * Math.PI * hz * secs);
   const left = Float32Array.from({ length: 6_000 }, (_, frame) => sine(frame / sampleRate));
-  const [positionNs, stepNs, into] = [5e6, 1.0005e9 / rate, [new Float32Array(2_100), new Float32Array(2_100)]];
+  const [positionNs, stepNs, into] = [5e6, 1.0005e9 / rate, [new Float32Array(2_103), new Float32Array(2_103)]];
   resample({ sampleRate, first: 0, channels: [left, left.map((sample) => -sample)], isOpus }, { rate, positionNs, stepNs, gain: 1 }, into);
   const due = (frame) => sine((positionNs + frame * stepNs) / 1e9);
   return Math.max(...into[0].map((sample, frame) => Math.abs(sample - due(frame))), ...into[1].map((sample, frame) => Math.abs(sample + due(frame))));

@@ -9,6 +9,8 @@ const BURST_PROBES = 8;
 const QUICK_BURSTS = 16;
 /** Ten seconds later the drift is known. */
 const SAVING_FROM_BURSTS = QUICK_BURSTS + 10;
+/** Then a hidden page saves its battery: only one burst in so many is a whole one, and the others are a single probe. */
+const SAVING_WHOLE_EVERY = 4;
 const BURST_EVERY_MS = { quick: 100, usual: 1_000 };
 /** Of readings that are taken to find the step of the page's clock. */
 const RESOLUTION_STEPS = 3;
@@ -27,6 +29,7 @@ export class Probes {
   /** @type {import('../sound/filter.js').Probe[]} */
   #burst = [];
   #wanted = BURST_PROBES;
+  #begun = 0;
   #sentNs = 0;
   #seq = 0;
   #timer = 0;
@@ -66,8 +69,8 @@ export class Probes {
   }
 
   #begin() {
-    // A hidden page saves its battery: as in `jam join`, every other burst is a single probe.
-    const saves = document.hidden && this.#clock.bursts >= SAVING_FROM_BURSTS && this.#wanted > 1;
+    this.#begun += 1;
+    const saves = document.hidden && this.#clock.bursts >= SAVING_FROM_BURSTS && this.#begun % SAVING_WHOLE_EVERY > 0;
     [this.#burst, this.#wanted] = [[], saves ? 1 : BURST_PROBES];
     this.#probe();
   }

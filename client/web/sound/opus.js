@@ -87,10 +87,10 @@ export class Decoding {
       const timestamp = Math.round(((first - this.first) * 1e6) / CONFIG.sampleRate);
       decoder.decode(new EncodedAudioChunk({ type: 'key', timestamp, data }));
     };
-    packets.filter((packet) => packet.first < soon).forEach(feed);
+    const feedAll = (/** @type {Packet[]} */ packets) => (takesJoined ? joined(packets) : packets).forEach(feed);
+    feedAll(packets.filter((packet) => packet.first < soon));
     await new Promise((resolve) => decoder.addEventListener('dequeue', resolve, { once: true }));
-    const later = packets.filter((packet) => packet.first >= soon);
-    (takesJoined ? joined(later) : later).forEach(feed);
+    feedAll(packets.filter((packet) => packet.first >= soon));
     await decoder.flush();
     decoder.close();
   }

@@ -13,8 +13,8 @@ import { peopleView } from './people.js';
 import { QueueView } from './queue.js';
 import { SoundView } from './sound.js';
 
-/** The position moves on by itself. */
-const DRAW_EVERY_MS = 500;
+/** The position moves on by itself. A hidden page only has the lock screen, which a song's end changes even if no node tells. */
+const DRAW_EVERY_MS = { visible: 500, hidden: 3_000 };
 /** To go on at another node takes less, and is not worth a word. */
 const TROUBLE_AFTER_MS = 1_500;
 
@@ -34,13 +34,21 @@ export async function visit({ code, user, secret, isScreen }, nodes, clock, play
   room.addEventListener('change', () => setTimeout(draw));
   // A node that is cut off still answers probes, but can't tell the leader that this page is here.
   room.addEventListener('stale', () => probes.redial());
-  const timer = setInterval(draw, DRAW_EVERY_MS);
+  let timer = 0;
+  const keepDrawing = () => {
+    clearInterval(timer);
+    timer = setInterval(draw, DRAW_EVERY_MS[document.visibilityState]);
+    draw();
+  };
+  document.addEventListener('visibilitychange', keepDrawing);
+  keepDrawing();
   if (isScreen) showWallInvite(room, nodes, secret);
 
   await new Promise((resolve) => {
     room.addEventListener('end', resolve);
     find('leave').onclick = resolve;
   });
+  document.removeEventListener('visibilitychange', keepDrawing);
   clearInterval(timer);
   room.close();
   probes.close();
