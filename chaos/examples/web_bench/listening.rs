@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use jam_chaos::alignment::{Heard, listen};
@@ -28,6 +28,8 @@ const PRESSES: usize = 12;
 /// After the browser's own start, which takes both cores.
 const QUIET: Duration = Duration::from_secs(4);
 const CPU_SPAN: Duration = Duration::from_secs(10);
+/// A page stays hidden for long. Chromium collects all garbage in its first seconds, and a song ends within this time.
+const LONG_CPU_SPAN: Duration = Duration::from_secs(60);
 const LOOP_AT_A_TAP: &str = "addEventListener('click', () => {
     const context = new AudioContext({ latencyHint: 'balanced' });
     const buffer = context.createBuffer(2, context.sampleRate, context.sampleRate);
@@ -50,6 +52,7 @@ fn party(dir: &Path, entries: usize) -> Result<Party> {
 }
 
 /// Two pages at two followers, on cards that are `ppm` fast and slow, and a `jam join`. Half-way, the first page's node is killed.
+/// Where the cards drift, the second page is hidden: it probes less then.
 pub fn together(library: &Path, ppm: i32, figures: &mut Figures) -> Result<()> {
     let (dir, card) = (tempfile::tempdir()?, |ppm| Card::Alsa { library: library.to_owned(), ppm });
     let mut party = party(dir.path(), 2)?;
@@ -67,10 +70,14 @@ pub fn together(library: &Path, ppm: i32, figures: &mut Figures) -> Result<()> {
         one.run(loaded)?.as_f64().context("bytes")?,
     );
     let taps = [one.come_in("One")?, two.come_in("Two")?];
-    sleep(HALF);
-    let lost_ns = monotonic_ns();
-    party.cluster.kill(own)?;
-    sleep(HALF);
+    let mut lose_node = || {
+        sleep(HALF);
+        let lost_ns = monotonic_ns();
+        party.cluster.kill(own)?;
+        sleep(HALF);
+        Ok(lost_ns)
+    };
+    let lost_ns = if ppm == 0 { lose_node()? } else { two.hide(lose_node)? };
     let shown = one.run("parseFloat(document.getElementById('step').textContent.split('±')[1])")?;
     figures.add("the bound that a page shows, ms", shown.as_f64().context("a bound")?);
     let (until_ns, (one, dry), (two, dry_too)) =
@@ -137,8 +144,8 @@ pub fn keys(library: &Path, figures: &mut Figures) -> Result<()> {
             at_ns: page.tap(if key == Key::Skip { "skip" } else { "toggle" })?,
         });
     }
-    measure_cpu(&page, "shown", figures)?;
-    page.hide(|| measure_cpu(&page, "hidden", figures))?;
+    measure_cpu(&page, "shown", &[CPU_SPAN], figures)?;
+    page.hide(|| measure_cpu(&page, "hidden", &[CPU_SPAN, LONG_CPU_SPAN], figures))?;
 
     let heard = listen(&party.reference()?, page.close()?.0);
     let took = presses.iter().map(|press| {
@@ -161,7 +168,7 @@ pub fn bare_page(library: &Path, figures: &mut Figures) -> Result<()> {
     let page = Chromium::open(dir.path(), "bare", card, &party.link(1, "guest")?)?;
     page.run(LOOP_AT_A_TAP)?;
     page.tap("name")?;
-    page.hide(|| measure_cpu(&page, "that only loops a buffer, hidden", figures))
+    page.hide(|| measure_cpu(&page, "that only loops a buffer, hidden", &[CPU_SPAN], figures))
 }
 
 /// By how much `a` sounds later than `b`, look by look.
@@ -183,8 +190,13 @@ fn sorted(figures: impl Iterator<Item = f64>) -> Vec<f64> {
     figures
 }
 
-/// Of all processes of the browser, and of those that run pages.
-fn measure_cpu(page: &Chromium, state: &str, figures: &mut Figures) -> Result<()> {
+/// Of all processes of the browser, and of those that run pages. All `spans` begin together, and the shortest comes first.
+fn measure_cpu(
+    page: &Chromium,
+    state: &str,
+    spans: &[Duration],
+    figures: &mut Figures,
+) -> Result<()> {
     sleep(QUIET);
     let group = page.process.0.id().to_string();
     let read =
@@ -198,15 +210,20 @@ fn measure_cpu(page: &Chromium, state: &str, figures: &mut Figures) -> Result<()
         fs::read_dir("/proc")?.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
     let before: Vec<(u32, f64)> =
         pids.filter(is_in_group).filter_map(|pid| Some((pid, cpu_us([pid]).ok()?))).collect();
-    sleep(CPU_SPAN);
-    for (whose, flag) in [("Chromium's renderers", "--type=renderer"), ("all of Chromium", "")] {
-        let theirs = before.iter().filter(|(pid, _)| read(*pid, "cmdline").contains(flag));
-        let used_us: f64 =
-            theirs.filter_map(|(pid, before)| Some(cpu_us([*pid]).ok()? - before)).sum();
-        figures.add(
-            format!("page {state}: {whose}, % of a core"),
-            used_us / CPU_SPAN.as_micros() as f64 * 100.0,
-        );
+    let began = Instant::now();
+    for span in spans {
+        sleep(span.saturating_sub(began.elapsed()));
+        let lasted_us = began.elapsed().as_micros() as f64;
+        for (whose, flag) in [("Chromium's renderers", "--type=renderer"), ("all of Chromium", "")]
+        {
+            let theirs = before.iter().filter(|(pid, _)| read(*pid, "cmdline").contains(flag));
+            let used_us: f64 =
+                theirs.filter_map(|(pid, before)| Some(cpu_us([*pid]).ok()? - before)).sum();
+            figures.add(
+                format!("page {state}, {} s: {whose}, % of a core", span.as_secs()),
+                used_us / lasted_us * 100.0,
+            );
+        }
     }
     Ok(())
 }
