@@ -15,6 +15,8 @@ export class Clock {
   #filter = new ClockFilter();
   /** What sound is played by. @type {import('./filter.js').TimeMap | null} */
   map = null;
+  /** The map's drift without the correction that it is letting in. */
+  drift = 0;
   /** How often the map has stepped. */
   steps = 0;
   /** Bursts since the filter began. */
@@ -68,7 +70,7 @@ export class Clock {
   steer(localNs, sounds) {
     const estimate = this.#filter.estimate(localNs);
     if (!estimate) return;
-    this.roundTripNs = estimate.roundTripNs;
+    [this.roundTripNs, this.drift] = [estimate.roundTripNs, estimate.map.drift];
     const sharedNs = this.map ? sharedAt(this.map, localNs) : NaN;
     const leftNs = estimate.map.sharedNs - sharedNs;
     const isEarly = this.bursts < SETTLED_BURSTS && Math.abs(leftNs) > AUDIBLE_NS;

@@ -17,6 +17,8 @@ const DOUBT_TURN_MS = 10;
 const PLAN_MS = 1_000;
 /** So much is scheduled ahead. In the background a browser may hold timers back. */
 const AHEAD_SECS = { visible: 0.75, hidden: 4 };
+/** The rates of the clocks are not known at first. So a hidden page looks further ahead by only so much of the time that it has run. */
+const AHEAD_GROWTH = 0.2;
 /** A change counts for the need for so long. */
 const NEED_KEPT_MS = 3_000;
 /** What a change takes besides the way here: commit, decoding and rendering. */
@@ -180,7 +182,8 @@ export class Player {
       return false;
     }
     const [spans, source] = this.clicks ? [CLICK_SPANS, clicks] : [this.#spans, this.#songs];
-    const hasMore = scheduler.turn(spans, source, line, AHEAD_SECS[document.visibilityState]);
+    const aheadSecs = Math.min(AHEAD_SECS[document.visibilityState], AHEAD_SECS.visible + AHEAD_GROWTH * output.context.currentTime);
+    const hasMore = scheduler.turn(spans, source, line, aheadSecs);
     const earliest = output.earliest();
     if (this.#stampNs !== null && scheduler.hasFollowed) {
       this.#needs.push({ ns: line.originNs + earliest * line.stepNs - this.#stampNs, atMs: performance.now() });
@@ -214,9 +217,11 @@ export class Player {
     const [map, output] = [this.#clock.map, this.#sound?.output];
     const firstNs = output?.stamps.localAt(0) ?? null;
     if (!map || !output || firstNs === null) return null;
+    // A correction lasts a second. Carried on for as far as a hidden page looks ahead, it would overshoot several times.
+    const drift = document.hidden ? this.#clock.drift : map.drift;
     return {
-      originNs: sharedAt(map, firstNs + this.#trimNs),
-      stepNs: (1e9 / output.rate) * (1 + output.stamps.drift) * (1 + map.drift),
+      originNs: sharedAt({ ...map, drift }, firstNs + this.#trimNs),
+      stepNs: (1e9 / output.rate) * (1 + output.stamps.drift) * (1 + drift),
       steps: output.stamps.steps + this.#clock.steps + this.#trims,
     };
   }
