@@ -1,9 +1,9 @@
-//! Work on another runtime than the caller's.
+//! Work in another task than the caller's, on its runtime or another one.
 
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
-use crate::charge;
+use crate::{charge, request};
 
 /// Does something on a runtime, at the charge of whom the caller works for. It is called off when nobody waits for it any more.
 pub async fn run<T: Send + 'static>(
@@ -18,6 +18,14 @@ pub async fn run<T: Send + 'static>(
         // The runtime has ended, and the node with it.
         Err(_) => std::future::pending().await,
     }
+}
+
+/// As [`run`], on the caller's runtime: for work that takes a lock or a permit which other clients wait for.
+///
+/// A client's tasks rest when it has used up its share of the processor. If one of them held the permit, or were next in line for it,
+/// all others would rest with it: a priority inversion.
+pub async fn in_own_task<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> T {
+    run(&Handle::current(), request::scope(request::current(), work)).await
 }
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ pub use serve::{Receipt, service};
 
 use crate::blobs::{Blobs, SongError};
 use crate::metrics::{Page, counters};
+use crate::on_runtime::in_own_task;
 use crate::packs::{Pack, PackStore, Rendition, renditions};
 use cache::SegmentCache;
 use pcm::Decoded;
@@ -84,16 +85,16 @@ impl Segments {
     ///
     /// # Errors
     /// If there is no such song or rendition, or this node does not have it yet.
-    pub async fn pack(&self, of: Rendition) -> Result<Arc<Pack>, SongError> {
+    pub async fn pack(self: &Arc<Self>, of: Rendition) -> Result<Arc<Pack>, SongError> {
         // Only what is committed is given away.
         match self.blobs.bytes_of(of).and_then(|blob| self.opened(of, &blob)) {
             Some(pack) => Ok(pack),
             // Seldom needed and large: each request for a segment would carry it along.
-            None => Box::pin(self.open_in_turn(of)).await,
+            None => Box::pin(in_own_task(self.clone().open_in_turn(of))).await,
         }
     }
 
-    async fn open_in_turn(&self, of: Rendition) -> Result<Arc<Pack>, SongError> {
+    async fn open_in_turn(self: Arc<Self>, of: Rendition) -> Result<Arc<Pack>, SongError> {
         let track = self.blobs.committed(&of.track).await?;
         let blob = Blobs::bytes_in(&track, of).ok_or(SongError::ManifestChanged)?;
         let _turn = self.turns[usize::from(of.track.0[0]) % TURNS].lock().await;
@@ -124,7 +125,10 @@ impl Segments {
     ///
     /// # Errors
     /// As [`Segments::pack`], for the original.
-    pub async fn packs(&self, track: TrackId) -> Result<Vec<(Quality, Arc<Pack>)>, SongError> {
+    pub async fn packs(
+        self: &Arc<Self>,
+        track: TrackId,
+    ) -> Result<Vec<(Quality, Arc<Pack>)>, SongError> {
         let original = Rendition { track, quality: Quality::Original };
         let mut packs = vec![(Quality::Original, self.pack(original).await?)];
         for quality in renditions(&self.blobs.committed(&track).await?) {
@@ -140,7 +144,7 @@ impl Segments {
     ///
     /// # Errors
     /// As [`Segments::pack`].
-    pub async fn length(&self, of: Rendition, index: usize) -> Result<usize, SongError> {
+    pub async fn length(self: &Arc<Self>, of: Rendition, index: usize) -> Result<usize, SongError> {
         let pack = self.pack(of).await?;
         Ok(pack.manifest().segments().get(index).map_or(0, |info| info.bytes as usize))
     }
@@ -150,7 +154,7 @@ impl Segments {
     /// # Errors
     /// As [`Segments::pack`]; and if there is no such segment, or its hash is not the one that is asked for.
     pub async fn segment(
-        &self,
+        self: &Arc<Self>,
         of: Rendition,
         index: usize,
         hash: &[u8],
@@ -169,7 +173,7 @@ impl Segments {
                 return Ok(bytes);
             }
             if pack.is_uncached() {
-                Box::pin(self.cut_from(of, index)).await?;
+                Box::pin(in_own_task(self.clone().cut_from(of, index))).await?;
                 if let Some(bytes) = self.cache.find(of, index, &info.hash) {
                     return Ok(bytes);
                 }

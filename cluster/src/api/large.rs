@@ -18,6 +18,7 @@ use crate::answers::{Message, cut};
 use crate::charge::passed_to_thread;
 use crate::expiry::Expiry;
 use crate::lines::Line;
+use crate::on_runtime::in_own_task;
 use crate::presence::Presence;
 
 /// `WatchMessage.snapshot` and `StatusReply.room`.
@@ -96,8 +97,12 @@ impl AnswerEncoder {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> io::Result<T> {
-        let _permit = self.free.acquire().await.map_err(io::Error::other)?;
-        self.world.blocking(passed_to_thread(work)).await
+        let (world, free) = (self.world.clone(), self.free.clone());
+        in_own_task(async move {
+            let _permit = free.acquire().await.map_err(io::Error::other)?;
+            world.blocking(passed_to_thread(work)).await
+        })
+        .await
     }
 }
 
@@ -124,4 +129,26 @@ pub fn list(
 
 fn count(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+    use std::time::Duration;
+
+    use futures_util::FutureExt;
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_client_that_rests_holds_up_nobody() {
+        let encoder = AnswerEncoder::new(&World::real());
+        let busy = encoder.free.acquire().await;
+        let mut rests = pin!(encoder.prepare(|| ()));
+        assert!(rests.as_mut().now_or_never().is_none(), "it is next in line");
+        drop(busy);
+        let other = timeout(Duration::from_secs(60), encoder.prepare(|| 7)).await;
+        assert_eq!(other.expect("it has its turn").expect("a thread"), 7);
+    }
 }

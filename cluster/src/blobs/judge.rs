@@ -76,12 +76,12 @@ impl Blobs {
 
     /// Judges an upload whose bytes are all here.
     pub(super) async fn judge_upload(
-        self: &Arc<Self>,
-        start: &Received,
+        self: Arc<Self>,
+        start: Received,
         lock: BlobLock,
         early: Option<Early>,
     ) -> Result<Judged, SongError> {
-        let (id, bytes, start) = (start.id, start.bytes, start.clone());
+        let (id, bytes) = (start.id, start.bytes);
         let _permit = self.inspecting.acquire().await.map_err(|_| SongError::Busy)?;
         let began = Instant::now();
         let lock = self.heavy(move || lock.verify().map(|()| lock)).await?;

@@ -21,6 +21,7 @@ use super::lock::BlobLock;
 use super::serve::ChunkStream;
 use super::{Blobs, LockKind, Origin, SongError};
 use crate::media::Found;
+use crate::on_runtime::in_own_task;
 use crate::{media, packs, request};
 
 /// In so much time that it was waited for, a client sends at least [`SLOWEST_BYTES`], or is dropped; what it sent stays.
@@ -198,7 +199,8 @@ impl Blobs {
             return Ok((inspected, None));
         }
         let (lock, early) = self.write(start, lock, data).await?;
-        let Judged { lock, song, pack, ahead } = self.judge_upload(start, lock, early).await?;
+        let judging = self.clone().judge_upload(start.clone(), lock, early);
+        let Judged { lock, song, pack, ahead } = in_own_task(judging).await?;
         let (id, bytes) = (start.id, start.bytes);
         lock.finish().await.map_err(|error| SongError::of_write(error, bytes))?;
         let (packs, original) =
@@ -263,17 +265,26 @@ impl Blobs {
     }
 
     /// For bytes that came before, and were not committed then, or were forgotten since.
-    async fn inspect_held(&self, start: &Received) -> Result<Option<(Track, Found)>, SongError> {
-        let hash = ContentHash::from(start.id);
-        if self.store.held(&hash).is_none() {
-            return Ok(None);
+    async fn inspect_held(
+        self: &Arc<Self>,
+        start: &Received,
+    ) -> Result<Option<(Track, Found)>, SongError> {
+        match self.store.held(&start.id.into()) {
+            Some(_) => in_own_task(self.clone().inspect_in_turn(start.clone())).await,
+            None => Ok(None),
         }
+    }
+
+    async fn inspect_in_turn(
+        self: Arc<Self>,
+        start: Received,
+    ) -> Result<Option<(Track, Found)>, SongError> {
+        let hash = ContentHash::from(start.id);
         let _permit = self.inspecting.acquire().await.map_err(|_| SongError::Busy)?;
         let Some(bytes) = self.pin(hash).await? else { return Ok(None) };
         if bytes != start.bytes {
             return Err(SongError::Invalid(format!("the song with this hash has {bytes} bytes")));
         }
-        let start = start.clone();
         let file = self.world.disk.open(&self.store.place(&hash), Open::Read)?;
         let inspect = move || Ok(media::ingest(file, start.id, bytes, &start.file_name)?);
         self.heavy(inspect).await.map(Some)

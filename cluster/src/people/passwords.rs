@@ -9,6 +9,7 @@ use tokio::sync::Semaphore;
 use unicode_normalization::UnicodeNormalization;
 
 use crate::api_error::ApiError;
+use crate::on_runtime::in_own_task;
 
 const CHARS_MIN: usize = 8;
 const BYTES_MAX: usize = 1024;
@@ -76,15 +77,19 @@ impl Passwords {
     ) -> Result<T, ApiError> {
         let _waiting =
             self.waiting.try_acquire().inspect_err(|_| self.refused.inc()).map_err(|_| BUSY)?;
-        let turn = self.working.clone().acquire_owned().await.map_err(|_| BUSY)?;
         // Keyboards differ in how they compose the same letter.
         let password: String = password.nfkc().collect();
-        let done = self.world.heavy(move || {
-            // The work goes on when its caller hangs up, so the turn goes with the work.
-            let _turn = turn;
-            work(password.as_bytes())
-        });
-        done.await.map_err(|error| ApiError::Unavailable(error.to_string()))
+        let (world, working) = (self.world.clone(), self.working.clone());
+        in_own_task(async move {
+            let turn = working.acquire_owned().await.map_err(|_| BUSY)?;
+            let done = world.heavy(move || {
+                // The work goes on when its caller hangs up, so the turn goes with the work.
+                let _turn = turn;
+                work(password.as_bytes())
+            });
+            done.await.map_err(|error| ApiError::Unavailable(error.to_string()))
+        })
+        .await
     }
 }
 

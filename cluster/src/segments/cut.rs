@@ -48,7 +48,11 @@ impl Segments {
     }
 
     /// Cuts a song once more, and keeps some of its segments in memory, from one of them on.
-    pub(super) async fn cut_from(&self, of: Rendition, index: usize) -> Result<(), SongError> {
+    pub(super) async fn cut_from(
+        self: Arc<Self>,
+        of: Rendition,
+        index: usize,
+    ) -> Result<(), SongError> {
         let track = self.blobs.committed(&of.track).await?;
         let file = self.original(of.track).await?;
         let _permit = self.cutting.acquire().await.map_err(|_| SongError::Busy)?;

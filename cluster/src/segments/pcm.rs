@@ -11,6 +11,7 @@ use super::Segments;
 use super::cache::SegmentCache;
 use crate::blobs::SongError;
 use crate::metrics::Page;
+use crate::on_runtime::in_own_task;
 use crate::packs::Rendition;
 
 /// Two channels of 16 bits.
@@ -54,7 +55,11 @@ impl Segments {
     ///
     /// # Errors
     /// As [`Segments::pack`].
-    pub async fn pcm_length(&self, of: Rendition, index: usize) -> Result<usize, SongError> {
+    pub async fn pcm_length(
+        self: &Arc<Self>,
+        of: Rendition,
+        index: usize,
+    ) -> Result<usize, SongError> {
         let pack = self.pack(of).await?;
         let info = pack.manifest().segments().get(index);
         Ok(info.map_or(0, |info| info.frames as usize * FRAME_BYTES))
@@ -65,17 +70,27 @@ impl Segments {
     /// # Errors
     /// As [`Segments::segment`]; and [`SongError::Busy`] while too many wait.
     pub async fn pcm(
-        &self,
+        self: &Arc<Self>,
         of: Rendition,
         index: usize,
         hash: [u8; 32],
     ) -> Result<Bytes, SongError> {
-        let decoded = self.decoded.clone();
-        if let Some(samples) = decoded.cache.find(of, index, &hash) {
+        if let Some(samples) = self.decoded.cache.find(of, index, &hash) {
             return Ok(samples);
         }
         let _waiting = self.decoded.waiting.try_acquire().map_err(|_| SongError::Busy)?;
         let bytes = self.segment(of, index, &hash).await?;
+        in_own_task(self.clone().decode_in_turn(of, index, hash, bytes)).await
+    }
+
+    async fn decode_in_turn(
+        self: Arc<Self>,
+        of: Rendition,
+        index: usize,
+        hash: [u8; 32],
+        bytes: Bytes,
+    ) -> Result<Bytes, SongError> {
+        let decoded = self.decoded.clone();
         let turn = decoded.turns[usize::from(hash[0]) % DECODED_AT_ONCE].clone().lock_owned().await;
         if let Some(samples) = decoded.cache.find(of, index, &hash) {
             return Ok(samples);
