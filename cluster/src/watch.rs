@@ -8,6 +8,7 @@
 //! Lock order: the group's state, then the hub.
 
 mod lag;
+mod waiters;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
@@ -24,6 +25,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::answers::framed;
+use waiters::{Waiter, Waiters};
 
 /// Entries' worth of events that are kept of one room. A watcher that was away for longer gets a snapshot.
 const ROOM_BATCHES_MAX: usize = 512;
@@ -105,8 +107,9 @@ struct RoomFeed {
     base: u64,
     head: u64,
     history: VecDeque<Arc<Batch>>,
-    /// The room's head; what it holds doesn't matter, that it changed does.
-    changed: watch::Sender<u64>,
+    /// How many subscriptions it has.
+    watching: usize,
+    waiters: Waiters,
 }
 
 /// A place in one room's events. Dropping it leaves.
@@ -116,7 +119,7 @@ pub struct Subscription {
     pace: Arc<Mutex<Pace>>,
     room: RoomCode,
     began: Instant,
-    changed: watch::Receiver<u64>,
+    waiter: Waiter,
 }
 
 impl WatchHub {
@@ -160,12 +163,13 @@ impl WatchHub {
         let pace = Arc::<Mutex<Pace>>::default();
         inner.watchers.push(Arc::downgrade(&pace));
         let feed = inner.feeds.entry(room.clone()).or_insert_with(|| RoomFeed::at(revision.0));
+        feed.watching += 1;
         Subscription {
             hub: Arc::clone(self),
             pace,
             room: room.clone(),
             began: Instant::now(),
-            changed: feed.changed.subscribe(),
+            waiter: feed.waiters.join(),
         }
     }
 
@@ -198,7 +202,7 @@ impl WatchHub {
         inner.feeds.retain(|code, feed| {
             let revision = state.room(code).map_or(0, |room| room.revision().0);
             feed.start_over(revision);
-            feed.changed.receiver_count() > 0
+            feed.watching > 0
         });
         drop(inner);
         self.applied.send_replace(index);
@@ -240,7 +244,7 @@ impl Inner {
         debug_assert_eq!(feed.head, batch.after, "revisions are contiguous");
         feed.head = batch.last;
         feed.history.push_back(batch);
-        feed.changed.send_replace(feed.head);
+        feed.waiters.wake();
         self.order.push_back(room.clone());
         if feed.history.len() > ROOM_BATCHES_MAX {
             feed.drop_oldest();
@@ -261,9 +265,8 @@ impl Inner {
     }
 
     fn drop_unused(&mut self, room: &RoomCode) {
-        let unused = |feed: &RoomFeed| {
-            feed.history.iter().all(|batch| batch.closes) && feed.changed.receiver_count() == 0
-        };
+        let unused =
+            |feed: &RoomFeed| feed.watching == 0 && feed.history.iter().all(|batch| batch.closes);
         if self.feeds.get(room).is_some_and(unused) {
             self.feeds.remove(room);
         }
@@ -275,7 +278,7 @@ impl RoomFeed {
     fn start_over(&mut self, revision: u64) {
         self.history.clear();
         (self.base, self.head) = (revision, revision);
-        self.changed.send_replace(revision);
+        self.waiters.wake();
     }
 
     fn at(revision: u64) -> Self {
@@ -283,7 +286,8 @@ impl RoomFeed {
             base: revision,
             head: revision,
             history: VecDeque::new(),
-            changed: watch::Sender::new(revision),
+            watching: 0,
+            waiters: Waiters::default(),
         }
     }
 
@@ -298,7 +302,7 @@ impl Subscription {
     /// What comes after `cursor`; at most `count` batches.
     pub fn next(&mut self, cursor: u64, count: usize) -> Next {
         let inner = self.hub.lock();
-        self.changed.mark_unchanged();
+        self.waiter.mark_seen();
         let Some(feed) = inner.feeds.get(&self.room) else { return Next::Missed };
         if cursor == feed.head {
             return Next::UpToDate { applied: self.hub.applied_index() };
@@ -346,18 +350,15 @@ impl Subscription {
 
     /// Waits until there is something that the last look at [`Self::next`] did not see.
     pub async fn changed(&mut self) {
-        // The hub, and so the sender, lives as long as this.
-        let _ = self.changed.changed().await;
+        self.waiter.changed().await;
     }
 }
 
 impl Drop for Subscription {
     fn drop(&mut self) {
-        // The receiver must be gone before the feed is looked at.
-        let (_, placeholder) = watch::channel(0);
-        drop(std::mem::replace(&mut self.changed, placeholder));
         let mut inner = self.hub.lock();
         inner.watching -= 1;
+        inner.feeds.get_mut(&self.room).into_iter().for_each(|feed| feed.watching -= 1);
         inner.drop_unused(&self.room);
     }
 }

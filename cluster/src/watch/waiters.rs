@@ -1,0 +1,127 @@
+//! Wakes the watchers of a room in the order in which they came.
+//!
+//! What a message costs is mostly cache misses: each watcher has some dozen small objects, here and in the kernel. Those of watchers
+//! that came one after the other lie side by side. Tokio's `watch` wakes its receivers in a new random order each time.
+
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::mem;
+use std::sync::{Arc, Mutex};
+use std::task::{Poll, Waker};
+
+use super::lock;
+
+/// All who wait for news of one room.
+#[derive(Debug, Default)]
+pub struct Waiters(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// How often there was news.
+    version: u64,
+    /// How many have come.
+    joined: u64,
+    /// By the number of their [`Waiter`].
+    wakers: BTreeMap<u64, Waker>,
+}
+
+/// One of them.
+#[derive(Debug)]
+pub struct Waiter {
+    state: Arc<Mutex<State>>,
+    number: u64,
+    seen: u64,
+}
+
+impl Waiters {
+    /// One more, who has seen all news so far.
+    pub fn join(&self) -> Waiter {
+        let mut state = lock(&self.0);
+        state.joined += 1;
+        Waiter { state: self.0.clone(), number: state.joined, seen: state.version }
+    }
+
+    /// There is news.
+    pub fn wake(&self) {
+        let wakers = {
+            let mut state = lock(&self.0);
+            state.version += 1;
+            mem::take(&mut state.wakers)
+        };
+        wakers.into_values().for_each(Waker::wake);
+    }
+}
+
+impl Waiter {
+    /// It has seen all news so far.
+    pub fn mark_seen(&mut self) {
+        self.seen = lock(&self.state).version;
+    }
+
+    /// Waits for news that it has not seen. It may be called off, and called again.
+    pub async fn changed(&mut self) {
+        poll_fn(|context| {
+            let mut state = lock(&self.state);
+            if mem::replace(&mut self.seen, state.version) != state.version {
+                return Poll::Ready(());
+            }
+            state.wakers.insert(self.number, context.waker().clone());
+            Poll::Pending
+        })
+        .await;
+    }
+}
+
+impl Drop for Waiter {
+    fn drop(&mut self) {
+        lock(&self.state).wakers.remove(&self.number);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+    use std::sync::mpsc::{Sender, channel};
+    use std::task::{Context, Wake};
+
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    struct Tells(usize, Sender<usize>);
+
+    impl Wake for Tells {
+        fn wake(self: Arc<Self>) {
+            self.1.send(self.0).expect("the test listens");
+        }
+    }
+
+    #[test]
+    fn who_came_first_is_woken_first_and_who_has_left_is_not() {
+        let (waiters, (tell, woken)) = (Waiters::default(), channel());
+        let mut all: Vec<_> = (0..4).map(|_| waiters.join()).collect();
+        for number in [2, 0, 3, 1, 0] {
+            let waker = Waker::from(Arc::new(Tells(number, tell.clone())));
+            assert!(
+                pin!(all[number].changed()).poll(&mut Context::from_waker(&waker)).is_pending()
+            );
+        }
+        all.pop();
+        waiters.wake();
+        assert_eq!(Vec::from_iter(woken.try_iter()), [0, 1, 2]);
+    }
+
+    #[test]
+    fn news_is_kept_until_it_was_seen() {
+        let waiters = Waiters::default();
+        waiters.wake();
+        let mut waiter = waiters.join();
+        assert!(waiter.changed().now_or_never().is_none(), "that was before it came");
+        waiters.wake();
+        assert!(waiter.changed().now_or_never().is_some());
+        assert!(waiter.changed().now_or_never().is_none());
+        waiters.wake();
+        waiter.mark_seen();
+        assert!(waiter.changed().now_or_never().is_none());
+    }
+}
