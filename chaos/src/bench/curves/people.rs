@@ -41,8 +41,11 @@ const TRIALS_PER_FLOOD: usize = 5;
 #[derive(clap::Args)]
 pub struct People {
     /// How often each figure is taken; all of them within the ten minutes of a token
-    #[arg(long, default_value_t = 40, value_parser = clap::value_parser!(u8).range(1..=100))]
-    trials: u8,
+    #[arg(long, default_value_t = 40, value_parser = clap::value_parser!(u16).range(1..=1000))]
+    trials: u16,
+    /// Takes only the figures that have this in their name
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+    only: String,
     /// The song that the nodes store
     #[arg(long, value_name = "FILE", default_value = "docs/tunes/lantern-street.mp3")]
     song: PathBuf,
@@ -59,35 +62,45 @@ pub async fn run(args: &People, output: Output) -> anyhow::Result<()> {
     let mut add = |what: String, side: usize, figure: f64| {
         figures.entry(what).or_default()[side].push(figure);
     };
-    let (trials, mut sessions) = (usize::from(args.trials), Stream::new(0, "sessions"));
+    let trials = |what: &str| if what.contains(&args.only) { usize::from(args.trials) } else { 0 };
+    let (nobody, mut sessions) = (vec![Bearer::default(); CLIENTS], Stream::new(0, "sessions"));
     let (leader, all) = (vec![stage.leader], stage.cluster.running().collect());
-    for (count, nodes, place) in
-        [(1, &leader, "the leader"), (CLIENTS, &leader, "the leader"), (CLIENTS, &all, "all nodes")]
-    {
-        let mut sides = open(&stage, &tokens[..count], nodes, &mut sessions).await?;
-        for side in turns(trials) {
+    for (what, tokens, nodes) in [
+        ("logins, 1 writing at the leader".to_owned(), &tokens[..1], &leader),
+        (format!("logins, {CLIENTS} writing at the leader"), &tokens, &leader),
+        (format!("logins, {CLIENTS} writing at all nodes"), &tokens, &all),
+        // Both sides are alike, so what differs is noise.
+        (format!("no logins, {CLIENTS} writing at the leader"), &nobody, &leader),
+    ] {
+        let mut sides = open(&stage, tokens, nodes, &mut sessions).await?;
+        for side in turns(trials(&what)) {
             let before_us = cpu_us(stage.cluster.pids())?;
             let rate = load(&mut sides[side], &rooms, TURN).await?;
             let each_us = (cpu_us(stage.cluster.pids())? - before_us) / rate.commands as f64;
-            let what = format!("logins, {count} writing at {place}");
             add(format!("{what}: commands/s"), side, rate.per_sec);
             add(format!("{what}: CPU of all nodes a command, µs"), side, each_us);
         }
     }
     let watchers = [Bearer::default(), tokens[0].clone()];
-    for side in turns(trials) {
+    let what = format!("logins: to the last of {WATCHERS} watchers, ms");
+    for side in turns(trials(&what)) {
         let taken_ms = time_commands(&mut stage, &watchers[side], &rooms[0]).await?;
-        let what = format!("logins: to the last of {WATCHERS} watchers, ms");
-        add(what, side, percentile(&taken_ms, 50));
+        add(what.clone(), side, percentile(&taken_ms, 50));
     }
-    for side in turns(trials.div_ceil(TRIALS_PER_FLOOD)) {
+    let what = "wrong passwords at the leader: p99 of one writer, ms";
+    for side in turns(trials(what).div_ceil(TRIALS_PER_FLOOD)) {
         let flood = (side == 1).then(|| flood(&stage.cluster.address(stage.leader))).transpose()?;
         sleep(2 * FLOOD_PAUSE).await;
         let rate = load(&mut stage.clients, &rooms, FLOOD_TURN).await?;
-        add("wrong passwords at the leader: p99 of one writer, ms".to_owned(), side, rate.p99_ms);
+        add(what.to_owned(), side, rate.p99_ms);
         drop(flood);
         sleep(FLOOD_PAUSE).await;
     }
+    anyhow::ensure!(
+        !figures.is_empty(),
+        "no figure has {:?} in its name; try \"leader\"",
+        args.only
+    );
     let rows = figures.iter().map(|(what, [without, with])| {
         let percents = with.iter().zip(without).map(|(with, without)| 100.0 * with / without);
         let spread = |figures: &[f64]| Spread::of(figures.iter().copied()).to_string();
