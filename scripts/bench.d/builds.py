@@ -1,22 +1,24 @@
 """builds.py --peers DIR --bin DIR --targets FILE,FILE --song FILE [--runs N] [--secs S]: writes, watchers and segments of two builds.
 
-Both clusters run all the time, and are loaded in short turns, so that the machine's changes of speed fall on both. Prints a Markdown
-table. DIR is the harness's folder. --bin has jamd, jam and jam-chaos.
+Both clusters run at the same time, and are loaded in short turns, so that the machine's changes of speed fall on both. Two clusters of
+one build also differ by a few percent, so they are started several times, each first in turn. Prints a Markdown table. DIR is the
+harness's folder. --bin has jamd, jam and jam-chaos.
 """
-import argparse, itertools, json, os, statistics, subprocess, sys
+import argparse, contextlib, itertools, json, math, os, statistics, subprocess, sys
 
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
 parser.add_argument("--peers", required=True)
 parser.add_argument("--bin", required=True)
 parser.add_argument("--targets", required=True, help="what the harness is told of this build, and of the other one")
 parser.add_argument("--song", required=True)
-parser.add_argument("--runs", type=int, default=20, help="turns of each build for each figure, from 2 on")
+parser.add_argument("--runs", type=int, default=10, help="turns of each build for each figure and start, from 2 on")
+parser.add_argument("--starts", type=int, default=4, help="how often both clusters are started")
 parser.add_argument("--secs", type=float, default=0.5, help="of a turn")
 parser.add_argument("--only", default="", help="measures only what has this in its name")
 parser.add_argument("--dir", help="parent of the scratch folders")
 options = parser.parse_args()
-if options.runs < 2:
-    parser.error("--runs is a number from 2 on")
+if options.runs < 2 or options.starts < 1:
+    parser.error("--runs is a number from 2 on, and --starts from 1 on")
 sys.path.insert(0, options.peers)
 from common import Target, dig, loader
 
@@ -43,7 +45,7 @@ def put(jam, count, session):
 
 def watch(jam, count, session):
     writes = [word.replace("{c}", str(session)) for word in jam.unary()]
-    return load("grpc-fanout", *writes, *jam.watch(), "--subs", count, "--events", int(options.secs * 20), "--rate", 20, "--publish-to", 0)
+    return load("grpc-fanout", *writes, *jam.watch(), "--subs", count, "--events", int(options.secs * 20), "--skip", 2, "--rate", 20, "--publish-to", 0)
 
 
 def by_grpc(jam, count, _session):
@@ -74,28 +76,52 @@ CASES = [
     ("segments by gRPC, MB/s", FETCHERS, by_grpc, "MB_s"),
     ("segments by HTTP, MB/s", FETCHERS, by_http, "MB_s"),
 ]
+
+
+def cluster(spec):
+    jam = Target(spec, {"bin": options.bin, "sessions": f"0-{SESSIONS},900000-900002"})
+    # Renditions would be made during the first turns.
+    jam.d["nodes"] = [node + ["--renditions", "none"] for node in jam.d["nodes"]]
+    jam.d["setup"].append(["{bin}/jam", "--servers", "{servers}", "--state-dir", "{dir}/host", "add", "{room}", song])
+    return jam
+
+
+def take_turns(jams, orders):
+    """Yields what was measured, for how many clients, and the figure of each build."""
+    session = 0
+    for name, counts, measure, key in cases:
+        for count in counts:
+            for turn, order in zip(range(TURNS), itertools.cycle(orders)):
+                figures = {which: figure_of(jams[which], measure, count, session, key) for which in order}
+                session += {put: count, watch: 1}.get(measure, 0)
+                if turn > 0:
+                    yield name, count, figures
+
+
+def median_with_interval(values):
+    """The median, and its 95 % confidence interval by ranks."""
+    values = sorted(values)
+    outside = max(0, round((len(values) - 1.96 * math.sqrt(len(values))) / 2) - 1)
+    return f"{statistics.median(values):.2f} ({values[outside]:.2f}–{values[-1 - outside]:.2f})"
+
+
+cases = [case for case in CASES if options.only in case[0]]
+if not cases:
+    parser.error(f"no figure has {options.only!r} in its name; try writes, watcher or segments")
 song = os.path.abspath(options.song)
 segment = output_of([f"{options.bin}/jam-chaos", "bench", "segment", song])
-jams = [Target(spec, {"bin": options.bin, "sessions": f"0-{SESSIONS},900000-900002"}) for spec in options.targets.split(",")]
-try:
-    for jam in jams:
-        # Renditions would be made during the first turns.
-        jam.d["nodes"] = [node + ["--renditions", "none"] for node in jam.d["nodes"]]
-        jam.d["setup"].append(["{bin}/jam", "--servers", "{servers}", "--state-dir", "{dir}/host", "add", "{room}", song])
-        jam.start(options.dir)
-    print(f"| | clients | {jams[0].name} | {jams[1].name} | the first over the second, turn by turn: median (quartiles) |")
-    print("| --- | --- | --- | --- | --- |")
-    session = 0
-    for name, counts, measure, key in (case for case in CASES if options.only in case[0]):
-        for count in counts:
-            turns = []
-            for order in itertools.islice(itertools.cycle([(0, 1), (1, 0)]), TURNS):
-                turns.append({which: figure_of(jams[which], measure, count, session, key) for which in order})
-                session += {put: count, watch: 1}.get(measure, 0)
-            ours, theirs = (statistics.median(turn[which] for turn in turns[1:]) for which in (0, 1))
-            low, ratio, high = statistics.quantiles(turn[0] / turn[1] for turn in turns[1:])
-            print(f"| {name} | {count} | {ours:.5g} | {theirs:.5g} | {ratio:.2f} ({low:.2f}–{high:.2f}) |", flush=True)
-finally:
-    for jam in jams:
-        if jam.procs:
-            jam.close()
+rows = {}
+for start in range(options.starts):
+    jams = [cluster(spec) for spec in options.targets.split(",")]
+    first = start % 2
+    orders = [(first, 1 - first), (1 - first, first)]
+    with contextlib.ExitStack() as running:
+        for which in orders[0]:
+            running.callback(jams[which].start(options.dir).close)
+        for name, count, figures in take_turns(jams, orders):
+            rows.setdefault((name, count), []).append(figures)
+print(f"| | clients | {jams[0].name} | {jams[1].name} | the first over the second, turn by turn: median (95 % interval) |")
+print("| --- | --- | --- | --- | --- |")
+for (name, count), turns in rows.items():
+    ours, theirs = (statistics.median(turn[which] for turn in turns) for which in (0, 1))
+    print(f"| {name} | {count} | {ours:.5g} | {theirs:.5g} | {median_with_interval(turn[0] / turn[1] for turn in turns)} |")
