@@ -1,5 +1,6 @@
 //! Who did something in a room.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ pub const FORGOTTEN_NAME: &str = "someone";
 ///
 /// Whoever has logged in has an id, and the name is the one that [`People`](crate::people::People) has for it. An unverified person
 /// is known by the name alone. The default has neither: it is the cluster itself.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Author {
     /// The first half of the id, or 0. It orders two people as their ids do, so a search among members follows one pointer only.
     prefix: u64,
@@ -50,6 +51,24 @@ impl Author {
     /// As others see it.
     pub fn name(&self) -> &str {
         &self.person.1
+    }
+}
+
+impl Ord for Author {
+    /// By id, and then by name. Two clones are equal without a look at either.
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.prefix.cmp(&other.prefix).then_with(|| {
+            match Arc::ptr_eq(&self.person, &other.person) {
+                true => Ordering::Equal,
+                false => self.person.cmp(&other.person),
+            }
+        })
+    }
+}
+
+impl PartialOrd for Author {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 

@@ -38,7 +38,8 @@ pub struct People {
     // The rest are indexes of `people`.
     /// The folded form and the skeletons of the name of each account.
     names: OrdMap<String, PersonId>,
-    devices: OrdMap<DeviceId, PersonId>,
+    /// Each command looks up its sender here.
+    devices: OrdMap<DeviceId, Arc<Person>>,
     by_last_seen: OrdSet<(SharedTime, DeviceId)>,
     uploads: OrdSet<(TrackId, PersonId)>,
     guests: usize,
@@ -91,7 +92,7 @@ impl People {
 
     /// Whose a device is, while it is logged in.
     pub fn of_device(&self, device: DeviceId) -> Option<&Person> {
-        self.get(*self.devices.get(&device)?)
+        self.devices.get(&device).map(Arc::as_ref)
     }
 
     /// Whether somebody has claimed the cluster.
@@ -152,18 +153,19 @@ impl People {
     }
 
     fn insert(&mut self, person: Person) {
+        let person = Arc::new(person);
         self.names.extend(person.reserved_names().map(|form| (form.clone(), person.id)));
         for (id, device) in &person.devices {
-            self.devices.insert(*id, person.id);
+            self.devices.insert(*id, person.clone());
             self.by_last_seen.insert((device.seen, *id));
         }
         self.guests += usize::from(person.kind == Kind::Guest);
         self.operators += usize::from(person.kind == Kind::Operator);
-        self.people.insert(person.id, Arc::new(person));
+        self.people.insert(person.id, person);
     }
 
     fn take(&mut self, id: PersonId) -> Option<Person> {
-        let person = Arc::unwrap_or_clone(self.people.remove(&id)?);
+        let person = self.people.remove(&id)?;
         for form in person.reserved_names() {
             self.names.remove(form);
         }
@@ -173,7 +175,7 @@ impl People {
         }
         self.guests -= usize::from(person.kind == Kind::Guest);
         self.operators -= usize::from(person.kind == Kind::Operator);
-        Some(person)
+        Some(Arc::unwrap_or_clone(person))
     }
 }
 

@@ -11,7 +11,7 @@ use governor::middleware::NoOpMiddleware;
 use governor::state::keyed::HashMapStateStore;
 use governor::{Quota, RateLimiter};
 use jam_proto::ids::{DeviceId, PersonId};
-use lru::LruCache;
+use lru::{DefaultHasher, LruCache};
 use prometheus::{IntCounter, IntCounterVec};
 use tokio::time::Instant;
 
@@ -139,7 +139,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub struct Limit<K: Hash + Eq + Clone> {
     what: &'static str,
     refused: IntCounter,
-    limiter: RateLimiter<K, HashMapStateStore<K>, Since, NoOpMiddleware<Duration>>,
+    limiter: RateLimiter<K, HashMapStateStore<K, DefaultHasher>, Since, NoOpMiddleware<Duration>>,
 }
 
 impl<K: Hash + Eq + Clone> Limit<K> {
@@ -147,8 +147,10 @@ impl<K: Hash + Eq + Clone> Limit<K> {
     fn new(what: &'static str, refused: IntCounter, burst: u32, every_ms: u64) -> Self {
         let quota = Quota::with_period(Duration::from_millis(every_ms)).zip(NonZeroU32::new(burst));
         let (quota, burst) = quota.expect("neither is 0");
+        // Seeded at random, as the standard one is, and quicker: each command of a person takes from a limit.
+        let (clock, hasher) = (Since(Instant::now()), DefaultHasher::default());
         let limiter =
-            RateLimiter::hashmap_with_clock(quota.allow_burst(burst), Since(Instant::now()));
+            RateLimiter::hashmap_with_clock_and_hasher(quota.allow_burst(burst), clock, hasher);
         Self { what, refused, limiter }
     }
 

@@ -149,7 +149,7 @@ fn may_send(
     sent: &RoomCommand,
     now: SharedTime,
 ) -> Result<(), Denial> {
-    state.may(&sender.author, &sent.room, &sent.command, now)?;
+    state.may(Some(sender), &sender.author, &sent.room, &sent.command, now)?;
     match &sent.command {
         Command::Enqueue { track, .. } => hears(state, Some(sender), *track),
         // Among people with logins, a name that nobody has is a slip.

@@ -62,10 +62,9 @@ pub struct Circumstances {
 impl People {
     /// Whose a token is, as long as its login lasts. Open streams are judged by this alone.
     pub fn holder(&self, claims: &Claims) -> Result<&Person, Denial> {
-        let person = self.get(claims.person).filter(|person| {
-            person.generation == claims.generation && person.devices.contains_key(&claims.device)
-        });
-        person.ok_or(Denial::LoggedOut)
+        self.of_device(claims.device)
+            .filter(|person| person.id == claims.person && person.generation == claims.generation)
+            .ok_or(Denial::LoggedOut)
     }
 
     /// Judges a request.

@@ -26,7 +26,8 @@ impl Shard {
         let request = RoomCommand::from_wire(logged)?;
         let device = DeviceId::optional(&logged.device)?;
         self.sessions.expire(times.aged, Some(request.session));
-        let user = match self.admit(&request, device) {
+        let (admission, sender) = self.admit(&request, device);
+        let user = match admission {
             Admission::New(user) => user,
             Admission::Repeated(reply) => return Ok(Applied::only(Outcome::Command(reply))),
             Admission::Refused(rejection) => {
@@ -35,7 +36,8 @@ impl Shard {
             }
         };
         let (code, command) = (&request.room, &request.command);
-        let (reply, events) = match (self.may(&user, code, command, times.audible), command) {
+        let allowed = self.may(sender, &user, code, command, times.audible);
+        let (reply, events) = match (allowed, command) {
             (Err(denial), _) => (self.unchanged(code, Some(denial.into()), times), Vec::new()),
             (Ok(()), Command::Create { name }) => {
                 let settings =

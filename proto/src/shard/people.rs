@@ -8,7 +8,7 @@ use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, PublicKey, RoomCode};
 use crate::limits;
-use crate::people::{Change, Denial, Kind, NameChange, People, Purpose, Request};
+use crate::people::{Change, Denial, Kind, NameChange, People, Person, Purpose, Request};
 use crate::rules::{MemberChange, Role};
 use crate::wire::log::v1 as log;
 
@@ -36,15 +36,22 @@ impl Shard {
     }
 
     /// A session takes commands from its own person only, by a device that is logged in. For all others it is not there.
-    pub(super) fn admit(&self, request: &RoomCommand, device: Option<DeviceId>) -> Admission {
+    /// Also says whose the device is.
+    pub(super) fn admit(
+        &self,
+        request: &RoomCommand,
+        device: Option<DeviceId>,
+    ) -> (Admission, Option<&Person>) {
         let sender = device.and_then(|device| self.people.of_device(device));
         let owner = self.sessions.user(&request.session).and_then(Author::id);
         if owner != sender.map(|sender| sender.id) || device.is_some() && sender.is_none() {
-            return Admission::Refused(Rejection::SessionExpired);
+            return (Admission::Refused(Rejection::SessionExpired), None);
         }
         match (self.sessions.admit(request), sender) {
-            (Admission::New(_), Some(sender)) => Admission::New(sender.author.clone()),
-            (admission, _) => admission,
+            (Admission::New(_), Some(sender)) => {
+                (Admission::New(sender.author.clone()), Some(sender))
+            }
+            admitted => admitted,
         }
     }
 

@@ -67,18 +67,23 @@ impl Shard {
         kind: &EventKind,
         user: &Author,
     ) -> Result<(), Denial> {
-        let quota = user.id().and_then(|id| Some((id, self.quota_of(self.people.get(id)?)?)));
+        // Most events count for no quota, and need not look it up.
+        let quota = || user.id().and_then(|id| Some((id, self.quota_of(self.people.get(id)?)?)));
         let made = || self.holdings.rooms_of(user);
-        match (kind, quota) {
-            (EventKind::Created { .. }, Some((_, quota))) if made().count() >= quota.rooms => {
-                Err(Denial::OverQuota("rooms", quota.rooms))
-            }
-            (EventKind::Enqueued { .. }, Some((id, quota)))
-                if self.holdings.entries.get(&id) >= Some(&quota.entries) =>
-            {
-                Err(Denial::OverQuota("entries in all rooms", quota.entries))
-            }
-            (EventKind::Configured(Setting::Switch(Switch::Personal, true)), _) => {
+        match kind {
+            EventKind::Created { .. } => match quota() {
+                Some((_, quota)) if made().count() >= quota.rooms => {
+                    Err(Denial::OverQuota("rooms", quota.rooms))
+                }
+                _ => Ok(()),
+            },
+            EventKind::Enqueued { .. } => match quota() {
+                Some((id, quota)) if self.holdings.entries.get(&id) >= Some(&quota.entries) => {
+                    Err(Denial::OverQuota("entries in all rooms", quota.entries))
+                }
+                _ => Ok(()),
+            },
+            EventKind::Configured(Setting::Switch(Switch::Personal, true)) => {
                 let is_first =
                     made().any(|own| own == code) && !made().any(|own| self.is_personal(own));
                 if is_first { Ok(()) } else { Err(Denial::OnePersonalRoom) }

@@ -15,15 +15,16 @@ use crate::rules::{Access, Role, Switch};
 use crate::time::SharedTime;
 
 impl Shard {
-    /// Whether a user may send a command that would take effect at `at`.
+    /// Whether a user may send a command that would take effect at `at`. `person`: who that is; `None`: an unverified one.
     pub fn may(
         &self,
+        person: Option<&Person>,
         user: &Author,
         code: &RoomCode,
         command: &Command,
         at: SharedTime,
     ) -> Result<(), Denial> {
-        let (person, room) = (self.person(user.id())?, self.room(code).map(AsRef::as_ref));
+        let room = self.room(code).map(AsRef::as_ref);
         if !self.has_rules() {
             let is_allowed = person.is_none_or(|person| person.invite_allows(command, room));
             return if is_allowed { Ok(()) } else { Err(Denial::NotInInvite) };
