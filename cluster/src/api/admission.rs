@@ -125,7 +125,8 @@ impl Admission {
         let is_local = from_loopback || self.serves == Serves::OPERATORS;
         let pass = match has_token && self.token.is_set() {
             true => Pass::Shared,
-            false => match Pass::of(self.people.get(), request, is_local) {
+            false => match Pass::of(self.people.get(), request, &caller.visit.last_token, is_local)
+            {
                 Err(_) if is_public(path) => Pass::Shared,
                 pass => pass?,
             },

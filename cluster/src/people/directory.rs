@@ -24,7 +24,7 @@ use super::audit::{Audit, Record};
 use super::files;
 use super::limits::Limits;
 use super::passwords::Passwords;
-use super::tokens::{Grant, Payload, SigningKey, TokenError, Verifier};
+use super::tokens::{Grant, Payload, SigningKey, TokenError, Verified, Verifier};
 use crate::api_error::ApiError;
 use crate::forward::Forwarder;
 use crate::metrics::{Page, counters};
@@ -94,8 +94,7 @@ impl Directory {
     }
 
     /// Whose an access token is.
-    pub fn identify(&self, token: &[u8]) -> Result<Principal, ApiError> {
-        let payload = self.verify(token)?;
+    pub fn identify(&self, Verified { payload, .. }: Verified) -> Result<Principal, ApiError> {
         let claims = payload.claims().ok_or(ApiError::WrongToken)?;
         self.group.read(|shard| match shard.people().holder(&claims) {
             Ok(_) => Ok(Principal::Person(claims)),
@@ -105,7 +104,7 @@ impl Directory {
 
     /// For how many more seconds a signed address opens a track.
     pub fn check_address(&self, token: &[u8], track: TrackId) -> Result<i64, ApiError> {
-        let payload = self.verify(token)?;
+        let payload = self.verify(token)?.payload;
         let left = payload.exp.saturating_sub(self.now_unix());
         match payload.opens(track) && left >= -LEEWAY_SECS {
             true => Ok(left.max(0)),
@@ -115,7 +114,13 @@ impl Directory {
         }
     }
 
-    fn verify(&self, token: &[u8]) -> Result<Payload, Denial> {
+    /// Whether a token that was verified earlier still counts.
+    pub fn still_trusts(&self, token: &Verified) -> bool {
+        token.holds(|node| self.group.read(|shard| shard.key_of(node)))
+    }
+
+    /// Checks the signature of a token.
+    pub fn verify(&self, token: &[u8]) -> Result<Verified, Denial> {
         let key_of = |node| self.group.read(|shard| shard.key_of(node));
         self.verifier.verify(token, key_of).map_err(|why| match why {
             TokenError::Foreign => Denial::LoggedOut,
@@ -133,11 +138,17 @@ impl Directory {
 
     /// Judges a request by what this node has applied.
     pub fn allows(&self, principal: &Principal, need: Need) -> Result<(), ApiError> {
-        let has_quorum = self.group.contact().is_live();
-        let node = Circumstances { now_unix: self.now_unix(), has_quorum };
-        match self.group.read(|shard| shard.people().allows(principal, need, node)) {
-            // A new token is not to be had, and would not help.
-            Err(Denial::TokenExpired) if !has_quorum => Err(ApiError::NoQuorum),
+        let judge = |has_quorum| {
+            let node = Circumstances { now_unix: self.now_unix(), has_quorum };
+            self.group.read(|shard| shard.people().allows(principal, need, node))
+        };
+        // The quorum matters only to a token that has expired.
+        match judge(true) {
+            Err(Denial::TokenExpired) if !self.group.contact().is_live() => match judge(false) {
+                // A new token is not to be had, and would not help.
+                Err(Denial::TokenExpired) => Err(ApiError::NoQuorum),
+                judged => Ok(judged?),
+            },
             judged => Ok(judged?),
         }
     }

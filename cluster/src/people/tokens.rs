@@ -1,6 +1,7 @@
 //! Tokens that a node signs, and that any node checks by itself: JWTs with EdDSA and no other algorithm.
 
 mod ed25519;
+mod last;
 
 use std::num::NonZeroUsize;
 use std::sync::{Mutex, PoisonError};
@@ -17,6 +18,8 @@ use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde::{Deserialize, Serialize};
 
 use crate::identity::Id;
+
+pub use last::LastToken;
 
 /// How long an access token lasts.
 pub const LIFETIME_SECS: u32 = 600;
@@ -120,15 +123,25 @@ pub struct Verifier {
     cluster: Id,
     validation: Validation,
     /// By the part of a token that is signed, which is no secret. The oldest goes first, used or not: it expires first, too.
-    verified: Mutex<LruCache<Box<[u8]>, Verified>>,
+    verified: Mutex<LruCache<Box<[u8]>, Signed>>,
 }
 
+/// A token and its signature.
+type Signed = (Verified, [u8; SIGNATURE_BYTES]);
+
 /// A token whose signature fitted a key.
-#[derive(Clone, Copy)]
-struct Verified {
-    payload: Payload,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Verified {
+    /// What it says.
+    pub payload: Payload,
     key: PublicKey,
-    signature: [u8; SIGNATURE_BYTES],
+}
+
+impl Verified {
+    /// Whether `key_of` still has that key for its node.
+    pub fn holds(&self, key_of: impl Fn(u64) -> Option<PublicKey>) -> bool {
+        key_of(self.payload.node) == Some(self.key)
+    }
 }
 
 /// Why a token was not taken.
@@ -155,16 +168,16 @@ impl Verifier {
         &self,
         token: &[u8],
         key_of: impl Fn(u64) -> Option<PublicKey>,
-    ) -> Result<Payload, TokenError> {
+    ) -> Result<Verified, TokenError> {
         let parts = token.split_last_chunk().filter(|_| token.len() <= BYTES_MAX);
         let (signed, signature) = parts.ok_or(TokenError::Foreign)?;
         let verified = || self.verified.lock().unwrap_or_else(PoisonError::into_inner);
         let known = verified().peek(signed).copied();
-        if let Some(known) = known
-            && constant_time_eq(&known.signature, signature)
-            && key_of(known.payload.node) == Some(known.key)
+        if let Some((known, its_signature)) = known
+            && constant_time_eq(&its_signature, signature)
+            && known.holds(&key_of)
         {
-            return Ok(known.payload);
+            return Ok(known);
         }
         let said = insecure_decode_claims::<Payload>(token).ok();
         let said = said.filter(|said| said.aud == self.cluster).ok_or(TokenError::Foreign)?;
@@ -172,8 +185,8 @@ impl Verifier {
         let decoded =
             jsonwebtoken::decode(token, &DecodingKey::from_ed_der(&key.0), &self.validation);
         let payload = decoded.map_err(|_| TokenError::BadSignature(said))?.claims;
-        verified().put(signed.into(), Verified { payload, key, signature: *signature });
-        Ok(payload)
+        verified().put(signed.into(), (Verified { payload, key }, *signature));
+        Ok(Verified { payload, key })
     }
 }
 
@@ -190,8 +203,10 @@ mod tests {
         let (key, verifier) = (SigningKey::new(&[7; 32]), Verifier::new(CLUSTER));
         let token = key.sign(&PAYLOAD);
         assert!(token.starts_with(PREFIX));
-        assert_eq!(verifier.verify(token.as_bytes(), |_| Some(key.public)), Ok(PAYLOAD));
+        let verified = verifier.verify(token.as_bytes(), |_| Some(key.public)).expect("it fits");
+        assert_eq!(verified.payload, PAYLOAD);
         for now in [None, Some(SigningKey::new(&[8; 32]).public)] {
+            assert!(!verified.holds(|_| now));
             assert_eq!(
                 verifier.verify(token.as_bytes(), |_| now),
                 Err(TokenError::BadSignature(PAYLOAD))
@@ -219,6 +234,18 @@ mod tests {
                 assert!(!is_taken([header, parts[1], signature].join(".").as_bytes()));
             }
         }
+    }
+
+    #[test]
+    fn a_connection_recalls_only_the_header_that_was_verified() {
+        let header = |text: &str| http::HeaderValue::from_str(text).expect("a header");
+        let (last, good) = (LastToken::default(), header("good"));
+        let verified = Verified { payload: PAYLOAD, key: SigningKey::new(&[7; 32]).public };
+        assert_eq!(last.recall(&good), None);
+        last.keep(&good, verified);
+        assert_eq!(last.recall(&good.clone()), Some(verified));
+        drop(good);
+        assert_eq!(last.recall(&header("evil")), None, "it can't take the other's place in memory");
     }
 
     #[test]

@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep_until};
 use super::bucket::Bucket;
 use super::door::Door;
 use super::slots::{Full, Slot, Who};
+use crate::people::tokens::LastToken;
 
 /// A stranger must have shown by then that it may come in.
 const STRANGER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -86,6 +87,8 @@ impl End {
 
 /// A connection's stay.
 pub struct Visit {
+    /// The access token that it has shown last.
+    pub last_token: LastToken,
     door: Arc<Door>,
     state: Mutex<State>,
     changed: Notify,
@@ -127,6 +130,7 @@ impl Visit {
             end: None,
         };
         Self {
+            last_token: LastToken::default(),
             door,
             state: Mutex::new(state),
             changed: Notify::new(),

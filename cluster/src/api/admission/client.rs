@@ -4,18 +4,19 @@ use std::sync::Arc;
 
 use axum::extract::Request;
 use axum::response::Response;
-use http::{HeaderValue, header};
+use http::{HeaderValue, Version, header};
 use jam_proto::error_code::METADATA_KEY;
 use jam_proto::ids::TrackId;
 use jam_proto::people::Denial;
 use jam_proto::people::rights::{Need, Principal};
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 
-use super::token::bearer;
+use super::token::{bearer, presented};
 use crate::api::access_log::shown;
 use crate::api_error::ApiError;
 use crate::http::parse_track;
-use crate::people::{Directory, Requester, tokens};
+use crate::people::tokens::{self, LastToken};
+use crate::people::{Directory, Requester};
 
 /// The one call of operators that works without a quorum: it concerns this node alone.
 const SNAPSHOT_PATH: &str = "/jam.v1.Cluster/Snapshot";
@@ -32,10 +33,11 @@ pub(super) enum Pass {
 }
 
 impl Pass {
-    /// `is_local`: the request comes from this machine, or through the port for operators.
+    /// `is_local`: the request comes from this machine, or through the port for operators. `last`: of its connection.
     pub(super) fn of(
         people: Option<&Arc<Directory>>,
         request: &Request,
+        last: &LastToken,
         is_local: bool,
     ) -> Result<Self, ApiError> {
         let people = people.ok_or(Denial::Behind);
@@ -47,9 +49,21 @@ impl Pass {
                 secs_left: people?.check_address(token.as_bytes(), track?)?,
             });
         }
-        match bearer(request.headers()) {
+        let Some(header) = presented(request.headers()) else { return Ok(Self::Shared) };
+        if let (Ok(people), Some(known)) = (&people, last.recall(header))
+            && people.still_trusts(&known)
+        {
+            return people.identify(known).map(Self::Own);
+        }
+        match bearer(header) {
             Some(token) if token.starts_with(tokens::PREFIX.as_bytes()) => {
-                people?.identify(token).map(Self::Own)
+                let people = people?;
+                let verified = people.verify(token)?;
+                // A header of HTTP/1 never comes twice, and would keep the buffer that it lies in.
+                if request.version() == Version::HTTP_2 {
+                    last.keep(header, verified);
+                }
+                people.identify(verified).map(Self::Own)
             }
             Some(token) if token.starts_with(ADMIN_TOKEN_PREFIX.as_bytes()) => {
                 if is_local && people?.is_admin_token(token) {

@@ -30,16 +30,17 @@ impl Token {
     pub(super) fn admits(&self, headers: &HeaderMap) -> bool {
         let Some(wanted) = &self.0 else { return true };
         // Comparing two blake3 hashes takes constant time.
-        bearer(headers).is_some_and(|given| blake3::hash(given) == **wanted)
+        presented(headers).and_then(bearer).is_some_and(|given| blake3::hash(given) == **wanted)
     }
 }
 
-/// The token that a request presents, of whatever kind.
-pub(super) fn bearer(headers: &HeaderMap) -> Option<&[u8]> {
-    presented(headers)?.as_bytes().strip_prefix(b"Bearer ")
+/// The token in a header, of whatever kind.
+pub(super) fn bearer(header: &HeaderValue) -> Option<&[u8]> {
+    header.as_bytes().strip_prefix(b"Bearer ")
 }
 
-fn presented(headers: &HeaderMap) -> Option<&HeaderValue> {
+/// The header in which a request presents its token.
+pub(super) fn presented(headers: &HeaderMap) -> Option<&HeaderValue> {
     headers.get(header::AUTHORIZATION).or_else(|| headers.get(TOKEN_HEADER))
 }
 
