@@ -24,9 +24,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::response::Response;
-use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
-use futures_util::stream::FuturesUnordered;
 use http::{Extensions, Method, Request};
 use hyper::body::Incoming;
 use hyper::service::{Service, service_fn};
@@ -202,8 +200,7 @@ impl Server {
         let protocols = protocols(driver.executor());
         let serving = protocols.serve_connection_with_upgrades(TokioIo::new(connection), service);
         tokio::pin!(serving);
-        // In a set, this is polled only when it is woken itself, and not with each request.
-        let mut farewell = FuturesUnordered::from_iter([async {
+        let farewell = async {
             tokio::select! {
                 end = visit.ended() => match end {
                     End::Gone => Farewell::Patient,
@@ -212,11 +209,8 @@ impl Server {
                 () = closing.notified() => Farewell::Cut,
                 _ = stop.wait_for(|stop| *stop) => Farewell::Patient,
             }
-        }]);
-        let farewell = tokio::select! {
-            () = driver.drive(serving.as_mut()) => return,
-            farewell = farewell.select_next_some() => farewell,
         };
+        let Some(farewell) = driver.drive_until(serving.as_mut(), farewell).await else { return };
         match farewell {
             Farewell::Patient => {
                 serving.as_mut().graceful_shutdown();

@@ -4,7 +4,7 @@
 //! connection writes it. With 1,000 watchers, all messages would be made before the first one goes out.
 
 use std::future::poll_fn;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
@@ -89,6 +89,27 @@ impl Driver {
         poll_fn(|context| self.poll(connection.as_mut(), context)).await;
     }
 
+    /// As [`Self::drive`], until `end` comes first: then with its output. It is polled only when it is woken itself, and not with each
+    /// message.
+    pub async fn drive_until<T>(
+        &mut self,
+        mut connection: Pin<&mut impl Future>,
+        end: impl Future<Output = T>,
+    ) -> Option<T> {
+        let (mut end, for_end) = (pin!(end), Signal::new());
+        for_end.waker.wake_by_ref();
+        self.for_connection.waker.wake_by_ref();
+        poll_fn(|context| {
+            if self.poll(connection.as_mut(), context).is_ready() {
+                return Poll::Ready(None);
+            }
+            let polled = for_end.take().map(|mut context| end.as_mut().poll(&mut context));
+            for_end.attach(context.waker());
+            polled.unwrap_or(Poll::Pending).map(Some)
+        })
+        .await
+    }
+
     fn poll(&mut self, mut connection: Pin<&mut impl Future>, context: &Context<'_>) -> Poll<()> {
         // The two wake each other with each message, and the task need not hear of that.
         self.for_connection.detach();
@@ -171,7 +192,6 @@ impl Signal {
 #[cfg(test)]
 mod tests {
     use std::future::pending;
-    use std::pin::pin;
 
     use hyper::rt::Executor as _;
     use jam_world::World;
@@ -229,6 +249,18 @@ mod tests {
         driver.drive(pin!(connection)).await;
         drop(driver);
         assert!(dropped.await.is_err(), "it ends with the connection");
+    }
+
+    #[tokio::test]
+    async fn the_end_comes_while_a_connection_is_busy() {
+        let (mut driver, (end, ended)) = (driver(), oneshot::channel());
+        let busy = poll_fn(|context| {
+            context.waker().wake_by_ref();
+            Poll::<()>::Pending
+        });
+        tokio::spawn(async move { end.send(7) });
+        assert_eq!(driver.drive_until(pin!(busy), ended).await, Some(Ok(7)));
+        assert_eq!(driver.drive_until(pin!(async {}), pending::<()>()).await, None);
     }
 
     #[tokio::test]
