@@ -56,8 +56,8 @@ pub struct Batch {
 /// What a watcher with some cursor is to be sent next.
 #[derive(Debug, PartialEq)]
 pub enum Next {
-    /// These, in order.
-    Batches(Vec<Arc<Batch>>),
+    /// The events that follow.
+    Batch(Arc<Batch>),
     /// It has all that is applied here, up to this log index.
     UpToDate {
         /// Log index.
@@ -299,8 +299,8 @@ impl RoomFeed {
 }
 
 impl Subscription {
-    /// What comes after `cursor`; at most `count` batches.
-    pub fn next(&mut self, cursor: u64, count: usize) -> Next {
+    /// What comes after `cursor`.
+    pub fn next(&mut self, cursor: u64) -> Next {
         let inner = self.hub.lock();
         self.waiter.mark_seen();
         let Some(feed) = inner.feeds.get(&self.room) else { return Next::Missed };
@@ -313,10 +313,20 @@ impl Subscription {
         let from = feed.history.partition_point(|batch| batch.after < cursor);
         match feed.history.get(from) {
             Some(batch) if cursor >= feed.base && batch.after == cursor => {
-                Next::Batches(feed.history.iter().skip(from).take(count).cloned().collect())
+                Next::Batch(batch.clone())
             }
             _ => Next::Missed,
         }
+    }
+
+    /// All batches after `cursor`, as far as they are kept.
+    pub fn all_after(&mut self, mut cursor: u64) -> Vec<Arc<Batch>> {
+        let mut batches = Vec::new();
+        while let Next::Batch(batch) = self.next(cursor) {
+            cursor = batch.last;
+            batches.push(batch);
+        }
+        batches
     }
 
     /// The watcher asks for its next message. False: it was dropped meanwhile.

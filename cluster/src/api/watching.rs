@@ -3,7 +3,6 @@
 //! A message is made when the connection asks for it, so that a watcher costs no task and no queue. One
 //! that asks for nothing more has enough to do with what it was given, and is dropped in the end.
 
-use std::collections::VecDeque;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,10 +25,8 @@ use crate::lines::Line;
 use crate::people::Requester;
 use crate::shard::Group;
 use crate::time::clock::NodeClock;
-use crate::watch::{Batch, Next, Subscription};
+use crate::watch::{Next, Subscription};
 
-/// Batches taken from the hub in one look.
-const BATCHES_PER_LOOK: usize = 64;
 /// How long a watcher that knows more than this node waits for it to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 const PROGRESS_EVERY: Duration = Duration::from_secs(1);
@@ -68,7 +65,6 @@ impl Watcher {
             hello: Some(hello),
             fresh,
             is_closed: false,
-            batches: VecDeque::new(),
             progress_at: Instant::now() + PROGRESS_EVERY,
             timer: Box::pin(sleep(PROGRESS_EVERY)),
             farewell: Box::pin(async move { intake::closed(&mut intake).await }),
@@ -90,7 +86,6 @@ struct Source {
     fresh: bool,
     /// The last event of the room was taken.
     is_closed: bool,
-    batches: VecDeque<Arc<Batch>>,
     progress_at: Instant,
     /// Ends at `progress_at` or before. It is kept from message to message, as `farewell` is: to wait for either anew costs more
     /// than a message does.
@@ -125,18 +120,17 @@ impl Source {
         }
         let mut ahead_since = None;
         loop {
-            if let Some(batch) = self.batches.pop_front() {
-                (self.watcher.cursor, self.is_closed) = (batch.last, batch.closes);
-                self.progress_at = Instant::now() + PROGRESS_EVERY;
-                self.watcher.subscription.deliver(&batch);
-                return Ok(Message::ready(batch.message.clone()));
-            }
-            let next = self.watcher.subscription.next(self.watcher.cursor, BATCHES_PER_LOOK);
+            let next = self.watcher.subscription.next(self.watcher.cursor);
             if next != Next::Ahead {
                 ahead_since = None;
             }
             match next {
-                Next::Batches(batches) => self.batches = batches.into(),
+                Next::Batch(batch) => {
+                    (self.watcher.cursor, self.is_closed) = (batch.last, batch.closes);
+                    self.progress_at = Instant::now() + PROGRESS_EVERY;
+                    self.watcher.subscription.deliver(&batch);
+                    return Ok(Message::ready(batch.message.clone()));
+                }
                 Next::Missed => return Box::pin(self.snapshot()).await,
                 Next::Ahead => {
                     let since = *ahead_since.get_or_insert_with(Instant::now);

@@ -16,7 +16,7 @@ use super::messages::encode;
 use super::view::{Here, RoomView, Spans};
 use crate::api::rooms::RoomsService;
 use crate::server::bucket::Bucket;
-use crate::watch::{Next, Subscription};
+use crate::watch::Subscription;
 
 /// Songs end, and renditions are made, without an event. A feed looks so often for that.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -83,10 +83,7 @@ impl Feeds {
         let (mut revision, mut spans) = (0, Spans::default());
         let mut budget = Bucket::new(BYTES_BURST, BYTE_EVERY, Instant::now());
         while self.keeps(&code, &feed) {
-            let batches = match events.next(revision, usize::MAX) {
-                Next::Batches(batches) => batches,
-                Next::UpToDate { .. } | Next::Ahead | Next::Missed => Vec::new(),
-            };
+            let batches = events.all_after(revision);
             let last = batches.last().map(|batch| (batch.last, batch.stamp));
             let now = self.rooms.clock.now();
             let view = self.rooms.group.read(|shard| {
