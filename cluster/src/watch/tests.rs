@@ -75,7 +75,7 @@ fn a_room_keeps_its_last_entries() {
     let count = ROOM_BATCHES_MAX as u64 + 10;
     (1..=count).for_each(|revision| apply(&hub, revision, 1, revision, 1));
     assert_eq!(watcher.next(9), Next::Missed);
-    assert_eq!(lasts(&mut watcher, 10), [11]);
+    assert_eq!(lasts(&mut watcher, 10), Vec::from_iter(11..=count));
 }
 
 #[test]
