@@ -160,12 +160,13 @@ impl Directory {
         password: &str,
         from: Option<IpAddr>,
     ) -> Result<Person, ApiError> {
+        let is_guessing = self.limits.is_guessing(from);
         // Before the leader is asked: a flood of logins shall cost it nothing.
-        self.passwords.expect_room()?;
+        self.passwords.expect_room(is_guessing)?;
         self.limits.expect_turn(from)?;
         self.expect_level().await?;
         // A password that nobody looks at is no wrong one.
-        self.passwords.expect_room()?;
+        self.passwords.expect_room(is_guessing)?;
         self.limits.try_password(folded, from)?;
         let person = self.group.read(|shard| shard.people().named(folded).cloned());
         let hashed = person.as_ref().map(|person| person.password.clone()).unwrap_or_default();

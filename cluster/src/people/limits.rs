@@ -79,11 +79,14 @@ impl Default for Limits {
 }
 
 impl Limits {
+    /// Whether an address has lately sent a wrong password.
+    pub fn is_guessing(&self, from: Address) -> bool {
+        lock(&self.wrong).get(&from).is_some_and(|at| at.elapsed() < GUESSING_FOR)
+    }
+
     /// Whether an address may try a password now. Those that are guessing share one limit, and leave the rest to the others.
     pub fn expect_turn(&self, from: Address) -> Result<(), ApiError> {
-        let is_guessing =
-            lock(&self.wrong).get(&from).is_some_and(|at| at.elapsed() < GUESSING_FOR);
-        if is_guessing { self.guessers.take(()) } else { Ok(()) }
+        if self.is_guessing(from) { self.guessers.take(()) } else { Ok(()) }
     }
 
     pub fn password_was_wrong(&self, from: Address) {

@@ -1,11 +1,13 @@
-//! Passwords: Argon2id with 19 MiB and two passes, one at a time, where it holds up nothing else.
+//! Passwords: Argon2id with 19 MiB and two passes, one at a time and with pauses, where it holds up nothing else.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use argon2::{Argon2, PasswordHasher, PasswordVerifier};
 use jam_world::World;
 use prometheus::IntCounter;
-use tokio::sync::Semaphore;
+use tokio::sync::{Mutex, Semaphore};
+use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::api_error::ApiError;
@@ -13,17 +15,23 @@ use crate::on_runtime::in_own_task;
 
 const CHARS_MIN: usize = 8;
 const BYTES_MAX: usize = 1024;
-/// So many wait for their turn, for some 30 ms each. Others are told to come again.
-const WAITING_MAX: usize = 24;
-/// So many of those places are kept from whoever only tries a password.
-const RESERVED: usize = 8;
+/// From the start of one hash to the start of the next. A hash takes some 30 ms. On two cores a thread that never pauses doubles
+/// the p99 of commands, however low its priority is.
+const PACE: Duration = Duration::from_millis(150);
+/// So many wait for their turn. Others are told to come again: a client gives up an attempt after 2.5 s.
+const WAITING_MAX: usize = 12;
+/// Whoever tries a password finds room only among so many. The other places are for new passwords.
+const TRYING_MAX: usize = 8;
+/// The same for an address that has lately sent a wrong password: it gives way to all others.
+const GUESSING_MAX: usize = 2;
 const BUSY: ApiError = ApiError::RateLimited { what: "logins at this node", wait_ms: 500 };
 
 /// Hashes and checks passwords.
 pub struct Passwords {
     world: World,
     waiting: Semaphore,
-    working: Arc<Semaphore>,
+    /// Held while a password is hashed. It says when the next hash may start.
+    turn: Arc<Mutex<Instant>>,
     /// Counts those who found the line full.
     refused: IntCounter,
 }
@@ -33,14 +41,15 @@ impl Passwords {
         Self {
             world: world.clone(),
             waiting: Semaphore::new(WAITING_MAX),
-            working: Arc::new(Semaphore::new(1)),
+            turn: Arc::new(Mutex::new(Instant::now())),
             refused,
         }
     }
 
     /// Whether somebody may try a password now.
-    pub fn expect_room(&self) -> Result<(), ApiError> {
-        if self.waiting.available_permits() > RESERVED {
+    pub fn expect_room(&self, is_guessing: bool) -> Result<(), ApiError> {
+        let waiting = WAITING_MAX - self.waiting.available_permits();
+        if waiting < if is_guessing { GUESSING_MAX } else { TRYING_MAX } {
             return Ok(());
         }
         self.refused.inc();
@@ -79,9 +88,11 @@ impl Passwords {
             self.waiting.try_acquire().inspect_err(|_| self.refused.inc()).map_err(|_| BUSY)?;
         // Keyboards differ in how they compose the same letter.
         let password: String = password.nfkc().collect();
-        let (world, working) = (self.world.clone(), self.working.clone());
+        let (world, turn) = (self.world.clone(), self.turn.clone());
         in_own_task(async move {
-            let turn = working.acquire_owned().await.map_err(|_| BUSY)?;
+            let mut turn = turn.lock_owned().await;
+            sleep_until(*turn).await;
+            *turn = Instant::now() + PACE;
             let done = world.heavy(move || {
                 // The work goes on when its caller hangs up, so the turn goes with the work.
                 let _turn = turn;
@@ -101,6 +112,7 @@ fn hash(password: &[u8], salt: &[u8]) -> Result<String, ApiError> {
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt;
     use futures_util::future::join_all;
 
     use super::*;
@@ -121,11 +133,30 @@ mod tests {
     #[tokio::test]
     async fn who_finds_the_line_full_is_told_to_come_again() {
         let passwords = Passwords::new(&World::real(), Limits::default().counter("hashing"));
-        let turn = passwords.working.acquire().await;
+        let turn = passwords.turn.lock().await;
         let mut all = Box::pin(join_all((0..WAITING_MAX).map(|_| passwords.hash("password"))));
-        assert!(futures_util::FutureExt::now_or_never(&mut all).is_none());
+        assert!((&mut all).now_or_never().is_none());
         let refused = passwords.hash("password").await;
         assert!(matches!(refused, Err(ApiError::RateLimited { .. })), "{refused:?}");
         drop((all, turn));
+    }
+
+    #[tokio::test]
+    async fn who_is_guessing_gives_way_to_others() {
+        let passwords = Passwords::new(&World::real(), Limits::default().counter("hashing"));
+        let rooms = [0, GUESSING_MAX, TRYING_MAX].map(|waiting| {
+            let _places = passwords.waiting.try_acquire_many(waiting as u32).expect("places");
+            [true, false].map(|is_guessing| passwords.expect_room(is_guessing).is_ok())
+        });
+        assert_eq!(rooms, [[true, true], [false, true], [false, false]]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn hashes_keep_their_distance() {
+        let passwords = Passwords::new(&World::real(), Limits::default().counter("hashing"));
+        let began = Instant::now();
+        let done = join_all((0..3).map(|_| passwords.in_turn("password", |_| ()))).await;
+        assert!(done.iter().all(Result::is_ok), "{done:?}");
+        assert!(began.elapsed() >= 2 * PACE, "by the clock that this test drives");
     }
 }
