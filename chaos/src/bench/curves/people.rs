@@ -88,8 +88,9 @@ pub async fn run(args: &People, output: Output) -> anyhow::Result<()> {
         add(what.clone(), side, percentile(&taken_ms, 50));
     }
     let what = "wrong passwords at the leader: p99 of one writer, ms";
-    for side in turns(trials(what).div_ceil(TRIALS_PER_FLOOD)) {
-        let flood = (side == 1).then(|| flood(&stage.cluster.address(stage.leader))).transpose()?;
+    for (turn, side) in (1..).zip(turns(trials(what).div_ceil(TRIALS_PER_FLOOD))) {
+        let target = stage.cluster.address(stage.leader);
+        let flood = (side == 1).then(|| flood(&target, turn)).transpose()?;
         sleep(2 * FLOOD_PAUSE).await;
         let rate = load(&mut stage.clients, &rooms, FLOOD_TURN).await?;
         add(what.to_owned(), side, rate.p99_ms);
@@ -165,13 +166,14 @@ async fn load(
     Ok(rate)
 }
 
-/// Strangers try passwords, each under a new name, until this is dropped.
+/// Strangers try passwords, each under a new name, until this is dropped. Each `turn` has new addresses: a node holds back those
+/// that it knows to be guessing, so a flood costs most when it begins.
 #[allow(clippy::disallowed_methods, reason = "attackers choose their own addresses")]
-fn flood(target: &str) -> anyhow::Result<JoinSet<()>> {
+fn flood(target: &str, turn: u16) -> anyhow::Result<JoinSet<()>> {
     let endpoint = Endpoint::from_shared(format!("http://{target}")).context("a node's address")?;
-    let mut strangers = JoinSet::new();
+    let (mut strangers, [high, low]) = (JoinSet::new(), turn.to_be_bytes());
     for number in 1..=FLOOD_ADDRESSES {
-        let from = endpoint.clone().local_address(Some([127, 0, 1, number].into()));
+        let from = endpoint.clone().local_address(Some([127, high, low, number].into()));
         let mut node = AuthClient::new(from.connect_lazy());
         strangers.spawn(async move {
             sleep(FLOOD_PAUSE * u32::from(number) / u32::from(FLOOD_ADDRESSES)).await;
