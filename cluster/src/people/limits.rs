@@ -49,7 +49,7 @@ pub struct Limits {
     failures: Mutex<Failures>,
     /// Passwords that are tried by all addresses that are guessing. A hash takes some 30 ms, so they get less than a tenth of a core.
     guessers: Limit<()>,
-    /// By address: when its last wrong password was checked.
+    /// By address: when its last try ended that was not right.
     wrong: Mutex<LruCache<Address, Instant>>,
     limited: IntCounterVec,
 }
@@ -89,12 +89,8 @@ impl Limits {
         if self.is_guessing(from) { self.guessers.take(()) } else { Ok(()) }
     }
 
-    pub fn password_was_wrong(&self, from: Address) {
-        lock(&self.wrong).put(from, Instant::now());
-    }
-
-    /// A password is about to be checked. It counts as wrong until [`Self::password_was_right`], so tries at the same time gain nothing.
-    pub fn try_password(&self, folded: &str, from: Address) -> Result<(), ApiError> {
+    /// A password is about to be checked. It counts as wrong until [`Try::was_right`], so tries at the same time gain nothing.
+    pub fn try_password(&self, folded: &str, from: Address) -> Result<Try<'_>, ApiError> {
         let (name, now) = (blake3::hash(folded.as_bytes()), Instant::now());
         let mut failures = lock(&self.failures);
         let (count, next) = failures.get_or_insert_mut((name, from), || (0, now));
@@ -107,11 +103,7 @@ impl Limits {
             *next = now + Duration::from_secs(1 << doublings.min(16)).min(WAIT_MAX);
         }
         *count = count.saturating_add(1);
-        Ok(())
-    }
-
-    pub fn password_was_right(&self, folded: &str, from: Address) {
-        lock(&self.failures).pop(&(blake3::hash(folded.as_bytes()), from));
+        Ok(Try { limits: self, name, from, is_right: false })
     }
 
     /// Forgets those who have not asked for a while.
@@ -131,6 +123,31 @@ impl Limits {
 
     pub fn tell(&self, page: &mut Page) {
         page.add(&self.limited);
+    }
+}
+
+/// A password that is being checked. If it ends in any other way than [`Self::was_right`], its address is guessing.
+/// That holds for a caller who hangs up, too: it has taken a place in the line.
+pub struct Try<'a> {
+    limits: &'a Limits,
+    name: blake3::Hash,
+    from: Address,
+    is_right: bool,
+}
+
+impl Try<'_> {
+    pub fn was_right(mut self) {
+        self.is_right = true;
+    }
+}
+
+impl Drop for Try<'_> {
+    fn drop(&mut self) {
+        if self.is_right {
+            lock(&self.limits.failures).pop(&(self.name, self.from));
+        } else {
+            lock(&self.limits.wrong).put(self.from, Instant::now());
+        }
     }
 }
 
@@ -191,7 +208,7 @@ mod tests {
         Some([192, 0, 2, last].into())
     }
 
-    fn wait_ms(taken: Result<(), ApiError>) -> u64 {
+    fn wait_ms<T>(taken: Result<T, ApiError>) -> u64 {
         taken.err().map_or(0, |refusal| refusal.wait_ms().expect("it says when"))
     }
 
@@ -208,7 +225,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn addresses_that_guess_share_a_limit_that_binds_nobody_else() {
         let limits = Limits::default();
-        [1, 2].into_iter().for_each(|last| limits.password_was_wrong(from(last)));
+        [1, 2].into_iter().for_each(|last| drop(limits.try_password("ann", from(last))));
         assert!((0..20).all(|_| limits.expect_turn(from(1)).is_ok()));
         assert_eq!([2, 3].map(|last| wait_ms(limits.expect_turn(from(last)))), [500, 0]);
         advance(GUESSING_FOR).await;
@@ -225,7 +242,20 @@ mod tests {
         }
         assert_eq!(waits, [0, 0, 0, 0, 1000, 0, 2000, 0, 4000]);
         assert_eq!([1, 2].map(|last| wait_ms(limits.try_password("ann", from(last)))), [0, 0]);
-        limits.password_was_right("ann", from(1));
-        assert_eq!(limits.try_password("ann", from(1)), Ok(()));
+        advance(WAIT_MAX).await;
+        limits.try_password("ann", from(1)).expect("it has waited").was_right();
+        assert_eq!(wait_ms(limits.try_password("ann", from(1))), 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn who_hangs_up_before_the_answer_is_guessing() {
+        let limits = Limits::default();
+        let [stays, hangs_up] =
+            [1, 2].map(|last| limits.try_password("ann", from(last)).expect("a first try"));
+        let guessing = || [1, 2].map(|last| limits.is_guessing(from(last)));
+        assert_eq!(guessing(), [false, false], "others behind the same address may log in");
+        stays.was_right();
+        drop(hangs_up);
+        assert_eq!(guessing(), [false, true]);
     }
 }
