@@ -50,9 +50,55 @@ pub async fn ask_as_stranger<T>(
                 false => error.into(),
             });
         }
-        match error.wait {
-            Duration::ZERO => servers.rotate_left(1),
-            wait => sleep(wait).await,
+        sleep(error.wait).await;
+        // Also after a wait: a flood may keep one node's line of passwords full while the others have room.
+        servers.rotate_left(1);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+    use std::net::SocketAddr;
+    use std::sync::{Arc, Mutex};
+
+    use futures_util::FutureExt;
+    use futures_util::future::{BoxFuture, pending, ready};
+    use jam_link::Bearer;
+    use jam_world::{Listener, Net, Stream, World};
+    use tokio::io::{DuplexStream, duplex};
+
+    use super::*;
+
+    /// A network that takes every connection, and keeps its address and its far end.
+    #[derive(Debug, Default)]
+    struct Dialled(Mutex<Vec<(String, DuplexStream)>>);
+
+    impl Net for Dialled {
+        fn dial(&self, address: String) -> BoxFuture<'static, io::Result<Stream>> {
+            let (near, far) = duplex(1024);
+            self.0.lock().expect("no panic").push((address, far));
+            ready(Ok(Box::new(near) as Stream)).boxed()
         }
+        fn listen(&self, _: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>> {
+            pending().boxed()
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn after_a_busy_node_the_next_one_is_asked() {
+        let net = Arc::new(Dialled::default());
+        let dialer = Dialer::new(World { net: net.clone(), ..World::real() }, Bearer::default());
+        let servers = ["busy:1", "idle:1"].map(|it| Address::parse(it).expect("an address"));
+        let log_in = async |_| {
+            if net.0.lock().expect("no panic").last().is_some_and(|(at, _)| at == "idle:1") {
+                return Ok(Response::new(()));
+            }
+            let mut busy = ErrorCode::TooFast.status("the line is full");
+            busy.metadata_mut().insert("jam-wait-ms", 500.into());
+            Err(busy)
+        };
+        let asked = ask_as_stranger(&dialer, servers.into(), Duration::from_secs(10), log_in).await;
+        assert!(asked.is_ok(), "{asked:?}");
     }
 }
