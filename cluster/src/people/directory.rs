@@ -167,12 +167,12 @@ impl Directory {
         self.expect_level().await?;
         // A password that nobody looks at is no wrong one.
         self.passwords.expect_room(is_guessing)?;
-        let tried = self.limits.try_password(folded, from)?;
+        let attempt = self.limits.try_password(folded, from)?;
         let person = self.group.read(|shard| shard.people().named(folded).cloned());
         let hashed = person.as_ref().map(|person| person.password.clone()).unwrap_or_default();
         let is_right = self.passwords.verify(password, hashed).await?;
         let person = person.filter(|_| is_right).ok_or(Denial::WrongPassword)?;
-        tried.was_right();
+        attempt.was_right();
         Ok(person)
     }
 

@@ -21,7 +21,7 @@ use crate::metrics::{Page, counters};
 /// So many wrong passwords cost no time. Each further one doubles the wait, from a second on.
 const FREE_FAILURES: u32 = 3;
 const WAIT_MAX: Duration = Duration::from_secs(300);
-/// An address counts as guessing for so long after a wrong password, under any name.
+/// An address counts as guessing for so long after a failed [`Attempt`], under any name.
 const GUESSING_FOR: Duration = Duration::from_secs(60);
 const FAILURES_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 
@@ -49,7 +49,7 @@ pub struct Limits {
     failures: Mutex<Failures>,
     /// Passwords that are tried by all addresses that are guessing. A hash takes some 30 ms, so they get less than a tenth of a core.
     guessers: Limit<()>,
-    /// By address: when its last try ended that was not right.
+    /// By address: when its last failed [`Attempt`] ended.
     wrong: Mutex<LruCache<Address, Instant>>,
     limited: IntCounterVec,
 }
@@ -79,7 +79,7 @@ impl Default for Limits {
 }
 
 impl Limits {
-    /// Whether an address has lately sent a wrong password.
+    /// Whether an address has lately sent a wrong password, or hung up before the answer.
     pub fn is_guessing(&self, from: Address) -> bool {
         lock(&self.wrong).get(&from).is_some_and(|at| at.elapsed() < GUESSING_FOR)
     }
@@ -89,8 +89,8 @@ impl Limits {
         if self.is_guessing(from) { self.guessers.take(()) } else { Ok(()) }
     }
 
-    /// A password is about to be checked. It counts as wrong until [`Try::was_right`], so tries at the same time gain nothing.
-    pub fn try_password(&self, folded: &str, from: Address) -> Result<Try<'_>, ApiError> {
+    /// A password is about to be checked. It counts as wrong until [`Attempt::was_right`], so tries at the same time gain nothing.
+    pub fn try_password(&self, folded: &str, from: Address) -> Result<Attempt<'_>, ApiError> {
         let (name, now) = (blake3::hash(folded.as_bytes()), Instant::now());
         let mut failures = lock(&self.failures);
         let (count, next) = failures.get_or_insert_mut((name, from), || (0, now));
@@ -103,7 +103,7 @@ impl Limits {
             *next = now + Duration::from_secs(1 << doublings.min(16)).min(WAIT_MAX);
         }
         *count = count.saturating_add(1);
-        Ok(Try { limits: self, name, from, is_right: false })
+        Ok(Attempt { limits: self, name, from, is_right: false })
     }
 
     /// Forgets those who have not asked for a while.
@@ -126,22 +126,22 @@ impl Limits {
     }
 }
 
-/// A password that is being checked. If it ends in any other way than [`Self::was_right`], its address is guessing.
-/// That holds for a caller who hangs up, too: it has taken a place in the line.
-pub struct Try<'a> {
+/// One check of a password. It fails unless [`Self::was_right`] ends it, and its address then counts as guessing.
+/// A caller who hangs up fails, too, because it has taken a place in the line.
+pub struct Attempt<'a> {
     limits: &'a Limits,
     name: blake3::Hash,
     from: Address,
     is_right: bool,
 }
 
-impl Try<'_> {
+impl Attempt<'_> {
     pub fn was_right(mut self) {
         self.is_right = true;
     }
 }
 
-impl Drop for Try<'_> {
+impl Drop for Attempt<'_> {
     fn drop(&mut self) {
         if self.is_right {
             lock(&self.limits.failures).pop(&(self.name, self.from));

@@ -22,7 +22,7 @@ const PACE: Duration = Duration::from_millis(150);
 const WAITING_MAX: usize = 12;
 /// Whoever tries a password finds room only among so many. The other places are for new passwords.
 const TRYING_MAX: usize = 8;
-/// The same for an address that has lately sent a wrong password: it gives way to all others.
+/// The same for an address that is guessing: it gives way to all others.
 const GUESSING_MAX: usize = 2;
 const BUSY: ApiError = ApiError::RateLimited { what: "logins at this node", wait_ms: 500 };
 
