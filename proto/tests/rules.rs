@@ -160,7 +160,7 @@ fn the_table_in_the_docs_is_what_may_says_of_every_command() {
                 "| {name} | {} |\n",
                 Role::ALL.map(|role| cell(&party, role, &command)).join(" | ")
             );
-            assert!(include_str!("../../docs/rooms.md").contains(&row), "{command:?}: {row}");
+            assert!(include_str!("../../docs/guide/rooms.md").contains(&row), "{command:?}: {row}");
             kinds.insert(
                 prost::encoding::decode_key(&mut &command.to_wire().encode_to_vec()[..]).unwrap().0,
             );
