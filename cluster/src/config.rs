@@ -3,6 +3,7 @@
 mod access;
 mod backups;
 mod file;
+mod help;
 mod tls;
 mod values;
 
@@ -32,6 +33,7 @@ use values::{address, admin_address, grace, ladder, resolve};
 /// Every flag can also be set in the environment, as in JAM_DATA for --data, or in the file of --config.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "jamd", version, max_term_width = 100, after_help = EXAMPLE)]
+#[command(mut_args = help::with_heading)]
 pub struct Args {
     /// This node's number in --peers
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=PLACE_MAX))]
