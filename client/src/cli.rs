@@ -5,6 +5,7 @@ mod complete;
 mod config_file;
 mod entries;
 mod finding;
+mod help;
 mod logins;
 mod position;
 mod tls;
@@ -48,7 +49,8 @@ use crate::output::Output;
     version,
     max_term_width = 100,
     propagate_version = true,
-    after_help = "Examples:\n  export JAM_SERVERS=127.0.0.1:7701,127.0.0.1:7702,127.0.0.1:7703\n  jam create \"Friday night\"\n  jam add song.flac album/\n  jam play\n  jam join\n\nA command that names no room is for the room that was used last. `jam use` shows which one that is.\nEvery flag has a variable, such as JAM_USER for --user. Flags that you always need can stand in\n~/.config/jam/config.toml, as in: servers = \"127.0.0.1:7701\"\n\nExit codes:\n  0  done\n  1  refused or failed; the command will never be applied\n  2  wrong usage\n  3  the outcome is unknown; run the same command again, and it is applied at most once\n     (if jam says that the session was closed, look at `jam queue` first)\n  4  done, but the result could not be written to standard output"
+    mut_args = help::with_heading,
+    after_help = "Examples:\n  export JAM_SERVERS=127.0.0.1:7701,127.0.0.1:7702,127.0.0.1:7703\n  jam create \"Friday night\"\n  jam add song.flac album/\n  jam play\n  jam join\n\njam is the client. To run a server, see `jamd --help`.\nWithout a room, a command applies to the room that was used last; `jam use` shows it.\nEvery flag has an environment variable, such as JAM_USER for --user. Set your own defaults in\n~/.config/jam/config.toml, as in: servers = \"127.0.0.1:7701\"\n\nExit codes:\n  0  done\n  1  refused or failed; the command will never be applied\n  2  wrong usage\n  3  the outcome is unknown; run the same command again, and it is applied at most once\n     (if jam says that the session was closed, look at `jam queue` first)\n  4  done, but the result could not be written to standard output"
 )]
 pub struct Cli {
     /// What every command takes.
@@ -167,7 +169,7 @@ impl Cli {
     /// If there is nothing to do.
     pub fn read(program: &Program) -> Result<Self, Unread> {
         let command = config_file::apply(Self::command()).map_err(Unread::Wrong)?;
-        let mut command = program.prepare(command);
+        let mut command = help::with_groups(program.prepare(command));
         let read = command.try_get_matches_from_mut(std::env::args_os()).and_then(|mut matches| {
             let is_room_typed =
                 matches.value_source("default_room") == Some(ValueSource::CommandLine);

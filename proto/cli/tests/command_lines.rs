@@ -115,6 +115,12 @@ fn section<'a>(help: &'a str, heading: &str) -> impl Iterator<Item = &'a str> {
     below.take_while(|line| line.is_empty() || line.starts_with(' '))
 }
 
+/// The lines of all sections whose heading ends in `kind`, such as "Options:" and "TLS options:".
+fn sections<'a>(help: &'a str, kind: &str) -> impl Iterator<Item = &'a str> {
+    let headings = help.lines().filter(move |line| line.to_lowercase().ends_with(kind));
+    headings.flat_map(move |heading| section(help, heading))
+}
+
 /// What a line says that is indented by so many columns; deeper ones go on with what stands above them.
 fn entry(line: &str, indent: usize) -> Option<&str> {
     let text = line.trim_start();
@@ -122,15 +128,23 @@ fn entry(line: &str, indent: usize) -> Option<&str> {
 }
 
 fn commands_in(help: &str) -> Vec<String> {
-    let lines = section(help, "Commands:").filter_map(|line| entry(line, 2));
+    let lines = sections(help, "commands:").filter_map(|line| entry(line, 2));
     let names = lines.filter_map(|line| line.split_whitespace().next());
     names.filter(|name| *name != "help").map(str::to_owned).collect()
 }
 
 /// Each flag of a help text, with all that is said of it.
 fn flags_in(help: &str) -> Vec<(String, String)> {
+    flags_of(sections(help, "options:"))
+}
+
+fn flag_names(help: &str, heading: &str) -> Vec<String> {
+    flags_of(section(help, heading)).into_iter().map(|(name, _)| name).collect()
+}
+
+fn flags_of<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<(String, String)> {
     let mut flags: Vec<(String, String)> = Vec::new();
-    for line in section(help, "Options:") {
+    for line in lines {
         let begins = entry(line, 2).or_else(|| entry(line, 6));
         if let Some(text) = begins.filter(|text| text.starts_with('-')) {
             let long = text.split([' ', ',']).find_map(|word| word.strip_prefix("--"));
@@ -161,6 +175,50 @@ fn every_command_has_help_with_an_example_and_variables() {
             }
         }
     }
+}
+
+#[test]
+fn every_command_of_jam_is_in_exactly_one_group() {
+    let help = JAM.run(&["--help"], &[]).stdout;
+    let mut listed = commands_in(&help);
+    // The manual page lists what the parser accepts, without the table of groups.
+    let manual = JAM.run(&["man"], &[]).stdout.replace("\\-", "-");
+    let pages = manual.lines().filter_map(|line| line.strip_prefix("jam-")?.strip_suffix("(1)"));
+    let mut accepted: Vec<&str> = pages.filter(|name| *name != "help").collect();
+    listed.sort_unstable();
+    accepted.sort_unstable();
+    assert_eq!(listed, accepted, "add each command to GROUPS in the client's cli/help.rs");
+    let skip = section(&help, "Playback commands:").find(|line| line.starts_with("  skip "));
+    assert!(skip.is_some_and(|line| line.ends_with("[alias: next]")), "{help}");
+    assert!(help.contains("`jamd --help`"), "{help}");
+    assert!(!help.contains('\x1b'), "a pipe gets no colours: {help:?}");
+    assert_eq!(JAM.run(&["help"], &[]).stdout, help);
+}
+
+#[test]
+fn the_flags_of_a_command_come_before_the_global_ones() {
+    let global = flag_names(&JAM.run(&["--help"], &[]).stdout, "Global options:");
+    assert!(global.iter().any(|flag| flag == "servers"), "{global:?}");
+    for Verb { words, help, .. } in JAM.verbs() {
+        let mut expected = flag_names(&help.stdout, "Options:");
+        expected.extend(global.iter().cloned());
+        let listed: Vec<String> = flags_in(&help.stdout).into_iter().map(|flag| flag.0).collect();
+        assert_eq!(listed, expected, "{words:?}");
+    }
+    let manual = JAM.run(&["man", "add"], &[]).stdout;
+    let (own, global) = manual.split_once("GLOBAL OPTIONS").expect("a section of global flags");
+    assert!(own.contains(r"\-\-next") && global.contains(r"\-\-servers"), "{manual}");
+}
+
+#[test]
+fn every_optional_setting_of_jamd_is_in_a_group() {
+    let help = JAMD.run(&["--help"], &[]).stdout;
+    assert_eq!(
+        flag_names(&help, "Options:"),
+        ["id", "data", "listen", "peers", "config", "check-config", "print-config"],
+        "add each other flag to GROUPS in the node's config/help.rs"
+    );
+    assert!(flag_names(&help, "TLS options:").iter().any(|flag| flag == "peer-ca"), "{help}");
 }
 
 #[test]

@@ -1,0 +1,50 @@
+//! The layout of `jam --help`. clap has headings for flags but not for commands, so the command list is part of a template.
+
+use clap::{Arg, Command};
+
+const GLOBAL_OPTIONS: &str = "Global options";
+
+/// The commands by task, in the order that the help lists them.
+const GROUPS: &[(&str, &[&str])] = &[
+    ("Room commands", &["create", "rooms", "use", "status", "room", "rename", "close"]),
+    ("Listening commands", &["join", "outputs", "calibrate"]),
+    (
+        "Queue commands",
+        &["add", "queue", "remove", "move", "shuffle", "clear", "note", "history", "export"],
+    ),
+    ("Playback commands", &["play", "pause", "toggle", "seek", "skip", "vote", "back", "repeat"]),
+    ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),
+    ("Account commands", &["register", "login", "logout", "whoami", "passwd", "devices", "me"]),
+    ("Operator commands", &["people", "cluster"]),
+    ("Shell commands", &["wait", "completions", "man", "help"]),
+];
+
+/// Moves a global flag to its own section, which follows each command's own flags.
+pub(super) fn with_heading(arg: Arg) -> Arg {
+    if arg.is_global_set() { arg.help_heading(GLOBAL_OPTIONS) } else { arg }
+}
+
+/// Makes the top-level help list the commands by task.
+pub(super) fn with_groups(jam: Command) -> Command {
+    let (header, literal) = (*jam.get_styles().get_header(), *jam.get_styles().get_literal());
+    let width = jam.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
+    // clap adds this command only when it parses.
+    let help = Command::new("help").about("Print this message, or the help of a command");
+    let mut lines = vec!["{about-with-newline}\n{usage-heading} {usage}".to_owned()];
+    for (heading, names) in GROUPS {
+        lines.push(format!("\n{header}{heading}:{header:#}"));
+        lines.extend(names.iter().filter_map(|name| {
+            let mut commands = jam.get_subcommands().chain([&help]);
+            let command = commands.find(|command| command.get_name() == *name)?;
+            Some(format!("  {literal}{name:width$}{literal:#}  {}", summary(command)))
+        }));
+    }
+    lines.push(format!("\n{header}{GLOBAL_OPTIONS}:{header:#}\n{{options}}{{after-help}}"));
+    jam.help_template(lines.join("\n"))
+}
+
+fn summary(command: &Command) -> String {
+    let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+    let aliases: Vec<&str> = command.get_visible_aliases().collect();
+    if aliases.is_empty() { about } else { format!("{about} [alias: {}]", aliases.join(", ")) }
+}
