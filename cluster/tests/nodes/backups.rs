@@ -113,6 +113,53 @@ async fn accounts_are_restored_and_logins_invites_and_guests_are_not() {
     expect_song(&cluster, 1, &track);
 }
 
+#[tokio::test]
+async fn a_node_that_restarts_on_an_empty_disk_neither_overwrites_nor_hides_backups() {
+    let store = tempfile::tempdir().expect("a folder");
+    let url = format!("file://{}", text(store.path()));
+    let mut cluster = Cluster::start(
+        1,
+        &["--backup-store", &url, "--backup-every=6h", "--backup-keep=1", FLAGS[0]],
+    )
+    .await;
+    let jam = Jam::at(&cluster, &[1]);
+    let restore = ["cluster", "restore", &url, "--data", "restored"];
+    wait("a scheduled backup", async || stored(store.path()).pop_first()).await;
+    assert!(jam.refusal(&restore).1.contains("is empty"));
+    party(&jam).await;
+    let mut written = Vec::new();
+    for target in ["file.jam", "folder/", &url] {
+        written.push(jam.done(&["cluster", "backup", target, "--songs"]).await);
+    }
+
+    cluster.kill(1);
+    fs::remove_dir_all(cluster.data(1)).expect("the disk is lost");
+    cluster.run(1);
+    wait("a backup of the new cluster", async || (stored(store.path()).len() == 3).then_some(()))
+        .await;
+    for (target, before) in ["file.jam", "folder/"].into_iter().zip(&written) {
+        let (_, message) = jam.refusal(&["cluster", "backup", target]);
+        assert!(
+            message.contains(&format!("another cluster ({}", field(before, "cluster"))),
+            "{message}"
+        );
+        assert_eq!(jam.done(&["cluster", "backup", "check", target]).await, *before);
+    }
+    let (refused, good) = (jam.run(&restore), field(&written[2], "backup"));
+    assert!(
+        refused.code == 1 && refused.stderr.contains(&format!("{good} (1 room")),
+        "{refused:?}"
+    );
+    assert!(!jam.path("restored").exists());
+    assert!(jam.run(&["cluster", "backup", "check", &url]).stderr.contains(good));
+    assert_eq!(jam.done(&["cluster", "restore", good, "--data", "restored"]).await["rooms"], 1);
+
+    fs::rename(jam.path("folder/state.jam"), jam.path("folder/old.jam")).expect("renamed");
+    assert_eq!(jam.done(&["cluster", "backup", "folder/"]).await["empty"], true);
+    let named = jam.run(&["cluster", "restore", "folder/", "--data", "empty"]);
+    assert!(named.stdout.contains("this backup is empty"), "{named:?}");
+}
+
 /// The names of the finished backups in a store.
 fn stored(folder: &Path) -> BTreeSet<String> {
     let names = fs::read_dir(folder).expect("a folder").flatten();

@@ -7,11 +7,11 @@
 //!
 //! A checksum is the beginning of the BLAKE3 hash of the checksum before it and the piece. So a frame fits only in its own place.
 
-use std::io::{self, Read, Write};
+use std::io::{self, Read, Seek, Write};
 
 use bytes::Bytes;
 use jam_proto::limits::CHUNK_BYTES_MAX;
-use jam_proto::wire::v1::BackupPiece;
+use jam_proto::wire::v1::{BackupHead, BackupPiece};
 use prost::Message;
 
 use crate::error::Flaw;
@@ -23,6 +23,8 @@ const FORMAT: u8 = 1;
 const PIECE_BYTES_MAX: usize = 2 * CHUNK_BYTES_MAX;
 const LENGTH_BYTES: usize = 4;
 const CHECKSUM_BYTES: usize = 16;
+/// The first byte of a piece that has a head: field 1, length-delimited. prost encodes fields in the order of their numbers.
+const HEAD_TAG: u8 = 0x0a;
 
 /// The place between two frames.
 #[derive(Clone, Copy, Debug)]
@@ -112,6 +114,27 @@ impl<R: Read> Frames<R> {
             true => Ok(()),
             false => Err(Flaw::Damaged(self.position.offset)),
         }
+    }
+}
+
+/// Finds the head of a backup file. It seeks past the songs, which may be gigabytes, and verifies no checksum.
+pub(crate) fn find_head(mut file: impl Read + Seek) -> Result<BackupHead, Flaw> {
+    Frames::open(&mut file)?;
+    loop {
+        let at = file.stream_position()?;
+        let start: [u8; LENGTH_BYTES + 1] =
+            up_to(&mut file, LENGTH_BYTES + 1)?.try_into().map_err(|_| Flaw::Torn(at))?;
+        let [length @ .., tag] = start;
+        let length = u32::from_be_bytes(length) as usize;
+        if !(1..=PIECE_BYTES_MAX).contains(&length) {
+            return Err(Flaw::Damaged(at));
+        }
+        file.seek_relative(-1)?;
+        if tag == HEAD_TAG {
+            let piece = BackupPiece::decode(Bytes::from(up_to(&mut file, length)?));
+            return piece.ok().and_then(|piece| piece.head).ok_or(Flaw::Damaged(at));
+        }
+        file.seek_relative((length + CHECKSUM_BYTES) as i64)?;
     }
 }
 

@@ -68,7 +68,11 @@ impl BackupStore {
         Ok(names)
     }
 
-    async fn state(&self, name: &BackupName) -> Result<State, BackupError> {
+    /// Reads the state of a backup, without its songs.
+    ///
+    /// # Errors
+    /// If the store can't be used, or the state is damaged.
+    pub async fn state(&self, name: &BackupName) -> Result<State, BackupError> {
         let url = self.url_of(name);
         let found = self.store.objects.get(&self.state_path(name)).await.at(&url)?;
         read_state(&found.bytes().await.at(&url)?[..], &url)

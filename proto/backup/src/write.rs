@@ -38,10 +38,20 @@ impl Writer {
     /// # Errors
     /// If it can't be written there, or would overwrite what is no backup.
     pub fn open(path: &Path) -> Result<Self, BackupError> {
-        match path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/") {
+        match is_folder(path) {
             true => Self::in_folder(path, STATE_FILE),
             false => Self::at(path.to_owned(), None),
         }
+    }
+
+    /// As [`Self::open`], but fails before anything is written if [`Self::finish`] would refuse `state`.
+    ///
+    /// # Errors
+    /// Also if `path` holds a backup of another cluster.
+    pub fn open_for(path: &Path, state: &State) -> Result<Self, BackupError> {
+        let file = if is_folder(path) { path.join(STATE_FILE) } else { path.to_owned() };
+        expect_same_cluster(&file, state).at(&file)?;
+        Self::open(path)
     }
 
     pub(crate) fn in_folder(folder: &Path, state_file: &str) -> Result<Self, BackupError> {
@@ -122,8 +132,9 @@ impl Writer {
     /// Writes the state, and makes the backup durable under its name.
     ///
     /// # Errors
-    /// If it can't be written.
+    /// If it can't be written, or would replace a backup of another cluster.
     pub fn finish(mut self, state: State) -> Result<Contents, BackupError> {
+        expect_same_cluster(&self.path, &state).at(&self.path)?;
         let mut contents = Contents::of(state, &self.has);
         contents.state.head.has_songs = contents.lacking == 0;
         for piece in state_pieces(contents.state.head.clone(), contents.state.bytes.clone()) {
@@ -133,6 +144,31 @@ impl Writer {
         rename(&unfinished_name(&self.path), &self.path).at(&self.path)?;
         Ok(contents)
     }
+}
+
+fn is_folder(path: &Path) -> bool {
+    path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/")
+}
+
+/// A node that restarts on an empty disk founds a new cluster, whose nightly backup must not replace the old cluster's.
+fn expect_same_cluster(file: &Path, state: &State) -> Result<(), Flaw> {
+    let owner = match File::open(file).map_err(Flaw::from).and_then(frames::find_head) {
+        Ok(head) => head.cluster_id,
+        Err(Flaw::Io(error)) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        // These can't be restored. Opening a writer refuses a file that is not a backup.
+        Err(Flaw::Torn(_) | Flaw::Damaged(_) | Flaw::Foreign) => return Ok(()),
+        Err(unreadable) => return Err(unreadable),
+    };
+    if owner == state.head.cluster_id {
+        return Ok(());
+    }
+    let message = format!(
+        "it is a backup of another cluster ({}; this one is {}), so it was not replaced. If this cluster has lost its data, \
+         restore that backup. Otherwise rename the file, or back up to another path",
+        hex::encode(owner),
+        hex::encode(&state.head.cluster_id),
+    );
+    Err(io::Error::new(io::ErrorKind::AlreadyExists, message).into())
 }
 
 /// Cuts an unfinished file behind its last whole song. Answers where that is, and which songs it has.

@@ -169,3 +169,29 @@ fn a_backup_of_the_first_format_is_read_and_refounded() -> Test {
     assert_eq!((shard.key_of(1), shard.epoch().term), (None, 0));
     Ok(())
 }
+
+#[test]
+fn a_backup_of_another_cluster_or_a_newer_format_is_not_replaced() -> Test {
+    let home = tempfile::tempdir()?;
+    let path = home.path().join("file");
+    back_up(&path)?;
+    let (whole, mut other) = (fs::read(&path)?, state_at(0)?);
+    other.head.cluster_id = vec![9; 16];
+    // The format's number, and a byte of a song.
+    for (at, why) in [(11, "newer build"), (55, "another cluster")] {
+        let mut changed = whole.clone();
+        changed[at] ^= 2;
+        fs::write(&path, changed)?;
+        let refused = Writer::open_for(&path, &other).expect_err(why).to_string();
+        assert!(refused.contains(why), "{refused}");
+    }
+    for at in 0..whole.len() {
+        fs::write(&path, &whole[..at])?;
+        Writer::open_for(&path, &state_at(0)?)
+            .expect("a cluster replaces its own truncated backup");
+    }
+    fs::write(&path, &whole)?;
+    assert!(Writer::open(&path)?.finish(other).is_err());
+    assert_eq!(fs::read(&path)?, whole);
+    Ok(())
+}

@@ -119,6 +119,8 @@ async fn pruning_takes_only_what_no_backup_needs() -> Test {
         kept.push(back_up(&store, maker, state(cluster, index, taken_unix, &songs), &songs).await);
     }
     assert_eq!(store.find(None).await?, kept[4]);
+    assert_eq!(store.latest_per_cluster().await?, [kept[2].clone(), kept[4].clone()]);
+    let _foreign = store.begin(state(2, 2, 11, &[]), true, Maker::Scheduled).await?;
     let mut upload = store.begin(state(1, 5, 50, &["coming"]), true, Maker::Manual).await?;
     send(&mut upload, "coming", "coming").await?;
     fs::write(home.path().join("notes.jam"), "none of ours")?;

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
-use jam_backup::{BackupStore, Contents, Maker, Writer};
+use jam_backup::{BackupName, BackupStore, Contents, Maker, State, Writer};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Kind;
 use jam_proto::wire::v1::NoteBackupRequest;
@@ -33,6 +33,13 @@ async fn check(backup: &BackupPlace, output: Output) -> Result<(), Failure> {
         BackupPlace::Path(path) => (path.clone(), jam_backup::check(path)?),
         BackupPlace::Store(url, name) => {
             let store = BackupStore::open(url)?;
+            let latest = store.latest_per_cluster().await?;
+            if name.is_none() && latest.len() > 1 {
+                let list = list(&store, &latest).await;
+                output.remark(&format!(
+                    "the store has backups of several clusters; checking the last of these:{list}"
+                ));
+            }
             let name = store.find(name.as_ref()).await?;
             (store.url_of(&name), store.check(&name).await?)
         }
@@ -54,7 +61,7 @@ async fn back_up(
     let state = download::state(&mut cluster, false).await?;
     let (path, contents) = match to {
         BackupPlace::Path(path) => {
-            let mut writer = Writer::open(path)?;
+            let mut writer = Writer::open_for(path, &state)?;
             if with_songs {
                 expect_all(download::songs(options, &mut cluster, &state, &mut writer).await?)?;
             }
@@ -104,11 +111,42 @@ pub(super) async fn restore(
         BackupPlace::Path(path) => jam_backup::restore(path, data)?,
         BackupPlace::Store(url, name) => {
             let store = BackupStore::open(url)?;
-            store.restore(&store.find(name.as_ref()).await?, data).await?
+            let name = match name {
+                Some(name) => store.find(Some(name)).await?,
+                None => unambiguous_latest(&store).await?,
+            };
+            store.restore(&name, data).await?
         }
     };
     show_restored(&contents, data, output);
     Ok(())
+}
+
+/// The latest backup in a store, unless it may be that of a node which restarted on an empty disk.
+async fn unambiguous_latest(store: &BackupStore) -> Result<BackupName, Failure> {
+    let latest = store.latest_per_cluster().await?;
+    let problem = match &latest[..] {
+        [] => return Ok(store.find(None).await?),
+        [only] if !is_empty(&store.state(only).await?) => return Ok(only.clone()),
+        [_] => "the latest backup in the store is empty".to_owned(),
+        several => format!("the store has backups of {} clusters", several.len()),
+    };
+    let list = list(store, &latest).await;
+    let message = format!(
+        "{problem}, so nothing was restored; give the URL of the backup that you want:{list}"
+    );
+    Err(Failure::refused(ErrorCode::NotConfirmed, message))
+}
+
+/// One indented line for each backup: its URL and what it holds.
+async fn list(store: &BackupStore, names: &[BackupName]) -> String {
+    let mut lines = String::new();
+    for name in names {
+        let holds =
+            store.state(name).await.map_or_else(|error| error.to_string(), |state| summary(&state));
+        lines += &format!("\n  {} ({holds})", store.url_of(name).display());
+    }
+    lines
 }
 
 /// Says what a data folder holds now, and how to go on.
@@ -118,11 +156,15 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
          1. Stop every node of the old cluster, and move its data folder away.\n  \
          2. Start the first node of --peers with --data {0}, and the others with empty folders.\n  \
          3. Run `jam cluster check` until no node lacks songs. Until then only that folder has them.\n\
-         Everybody has to log in again, and guests need new links.",
+         Everybody has to log in again, and guests need new links.\n\
+         The new cluster will not overwrite a backup of the old one: rename that file, or `state.jam` in a backup folder.",
         data.display()
     );
     if contents.lacking > 0 {
         steps += "\nSongs that neither this folder nor --songs-store has leave their queues after a minute.";
+    }
+    if is_empty(&contents.state) {
+        steps += "\nWarning: this backup is empty. If you expected rooms or accounts, restore another one.";
     }
     show(contents, None, &steps, output);
 }
@@ -132,14 +174,23 @@ fn show(contents: &Contents, backup: Option<&Path>, last_words: &str, output: Ou
 }
 
 /// The rooms, the accounts and the songs of a state.
-fn counts(contents: &Contents) -> [usize; 3] {
-    let shard = &contents.state.shard;
+fn counts(state: &State) -> [usize; 3] {
+    let shard = &state.shard;
     let accounts = shard.people().iter().filter(|person| person.kind != Kind::Guest);
     [shard.rooms().count(), accounts.count(), shard.tracks().count()]
 }
 
+fn is_empty(state: &State) -> bool {
+    counts(state) == [0; 3]
+}
+
+fn summary(state: &State) -> String {
+    let [rooms, accounts, songs] = counts(state);
+    format!("{}, {} and {}", count(rooms, "room"), count(accounts, "account"), count(songs, "song"))
+}
+
 fn describe(contents: &Contents) -> String {
-    let (head, [rooms, accounts, songs]) = (&contents.state.head, counts(contents));
+    let head = &contents.state.head;
     // humantime writes no year behind 9999.
     let taken = Duration::from_secs(head.taken_unix.clamp(0, u32::MAX.into()).unsigned_abs());
     let files = match (contents.files, contents.lacking) {
@@ -148,19 +199,17 @@ fn describe(contents: &Contents) -> String {
         (files, lacking) => format!("with {files} of their {} files", files + lacking),
     };
     format!(
-        "The state of {} at log entry {}, from node {} of cluster {}:\n{}, {} and {}, {files}.",
+        "The state of {} at log entry {}, from node {} of cluster {}:\n{}, {files}.",
         humantime::format_rfc3339_seconds(UNIX_EPOCH + taken),
         head.index,
         head.place,
         hex::encode(&head.cluster_id),
-        count(rooms, "room"),
-        count(accounts, "account"),
-        count(songs, "song"),
+        summary(&contents.state),
     )
 }
 
 fn to_json(contents: &Contents, backup: Option<&Path>) -> Value {
-    let (head, [rooms, accounts, songs]) = (&contents.state.head, counts(contents));
+    let (head, [rooms, accounts, songs]) = (&contents.state.head, counts(&contents.state));
     json!({
         "backup": backup.map(Path::to_string_lossy),
         "cluster": hex::encode(&head.cluster_id),
@@ -174,6 +223,7 @@ fn to_json(contents: &Contents, backup: Option<&Path>) -> Value {
         "rooms": rooms,
         "accounts": accounts,
         "songs": songs,
+        "empty": is_empty(&contents.state),
         "files": contents.files,
         "files_bytes": contents.bytes,
         "files_lacking": contents.lacking,

@@ -43,7 +43,11 @@ impl BackupName {
 
     /// Whether the schedule of this cluster has made it, and has finished it.
     pub fn is_scheduled_by(&self, cluster_id: &[u8]) -> bool {
-        self.is_finished && self.maker == Maker::Scheduled && self.cluster == short(cluster_id)
+        self.is_finished && self.maker == Maker::Scheduled && self.is_of(cluster_id)
+    }
+
+    pub(super) fn is_of(&self, cluster_id: &[u8]) -> bool {
+        self.cluster == short(cluster_id)
     }
 }
 

@@ -34,6 +34,7 @@ impl BackupStore {
         let scheduled = names.iter().rev().filter(|name| name.is_scheduled_by(cluster_id));
         let given_up = names
             .iter()
+            .filter(|name| name.is_of(cluster_id))
             .filter(|name| !name.is_finished && now_unix - name.taken_unix > UNFINISHED_SECS_MAX);
         let old: Vec<_> = scheduled.skip(keep.get()).chain(given_up).collect();
         for name in &old {

@@ -15,17 +15,32 @@ use crate::restore::seed_writer;
 use crate::songs::SongHasher;
 
 impl BackupStore {
-    /// The backup of this name, or the latest one.
+    /// The backup of this name, or the latest one of any cluster. See [`Self::latest_per_cluster`] before restoring that.
     ///
     /// # Errors
     /// If there is none, or the store can't be used.
     pub async fn find(&self, wanted: Option<&BackupName>) -> Result<BackupName, BackupError> {
-        let mut names = self.names().await?;
-        names.retain(|name| name.is_finished && wanted.is_none_or(|wanted| wanted == name));
-        let clusters = names.chunk_by(|one, other| one.cluster == other.cluster);
-        let latest = clusters.filter_map(<[_]>::last).max_by_key(|name| name.taken_unix);
+        let found = match wanted {
+            Some(wanted) => {
+                self.names().await?.into_iter().find(|name| name.is_finished && name == wanted)
+            }
+            None => self.latest_per_cluster().await?.pop(),
+        };
         let url = wanted.map_or_else(|| self.url.clone(), |name| self.url_of(name));
-        latest.cloned().ok_or(Flaw::Absent).at(&url)
+        found.ok_or(Flaw::Absent).at(&url)
+    }
+
+    /// The latest finished backup of each cluster in the store, oldest first.
+    ///
+    /// # Errors
+    /// If the store can't be used.
+    pub async fn latest_per_cluster(&self) -> Result<Vec<BackupName>, BackupError> {
+        let mut names = self.names().await?;
+        names.retain(|name| name.is_finished);
+        let clusters = names.chunk_by(|one, other| one.cluster == other.cluster);
+        let mut latest: Vec<_> = clusters.filter_map(<[_]>::last).cloned().collect();
+        latest.sort_by_key(|name| name.taken_unix);
+        Ok(latest)
     }
 
     /// Checks all of a backup.
