@@ -1,5 +1,7 @@
 //! Object stores by their URL: `s3://BUCKET/PREFIX`, or `file:///FOLDER`. The songs' mirror and backups are kept in them.
 
+#[cfg(feature = "s3")]
+mod timeouts;
 mod url;
 
 use std::sync::Arc;
@@ -8,6 +10,9 @@ use object_store::ObjectStore;
 use object_store::path::Path;
 
 pub use url::StoreUrl;
+
+/// An upload that is slower than this times out. On a 0.5 Mbit/s uplink, the mirror's part and a backup's two get twice this each.
+pub const UPLOAD_BYTES_PER_SEC_MIN: u64 = 10_000;
 
 /// What a [`StoreUrl`] names.
 #[derive(Clone, Debug)]

@@ -68,10 +68,14 @@ fn bucket(name: &str) -> Result<object_store::aws::AmazonS3, object_store::Error
         retry_timeout: Duration::from_secs(20),
         ..RetryConfig::default()
     };
+    let read_timeout = AmazonS3ConfigKey::Client(ClientConfigKey::ReadTimeout);
+    if builder.get_config_value(&read_timeout).is_none() {
+        builder = builder.with_config(read_timeout, "30s");
+    }
     builder
         // Its default of 30 s is for a whole request, and a big song over a slow line may take longer.
         .with_config(AmazonS3ConfigKey::Client(ClientConfigKey::Timeout), "1day")
-        .with_config(AmazonS3ConfigKey::Client(ClientConfigKey::ReadTimeout), "30s")
+        .with_http_connector(crate::timeouts::Connector)
         .with_retry(retry)
         .build()
 }

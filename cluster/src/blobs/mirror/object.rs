@@ -39,14 +39,15 @@ impl ObjectMirror {
         self.songs().join(&name[..2]).join(name.as_str())
     }
 
-    async fn owner(&self, mark: &Path) -> Result<Option<String>, MirrorError> {
-        match self.store.get(mark).await {
-            Ok(found) => {
-                let text = found.bytes().await?;
-                Ok(Some(String::from_utf8_lossy(&text).trim().to_owned()))
-            }
-            Err(object_store::Error::NotFound { .. }) => Ok(None),
-            Err(error) => Err(error.into()),
+    /// Whether the marker object exists. It is an error if it names another cluster.
+    async fn is_marked_for(&self, mark: &Path, cluster: &str) -> Result<bool, MirrorError> {
+        let text = match self.store.get(mark).await {
+            Err(object_store::Error::NotFound { .. }) => return Ok(false),
+            found => found?.bytes().await?,
+        };
+        match String::from_utf8_lossy(&text).trim() {
+            owner if owner == cluster => Ok(true),
+            owner => Err(MirrorError::Foreign(owner.to_owned())),
         }
     }
 
@@ -70,18 +71,16 @@ impl MirrorStore for ObjectMirror {
     async fn claim(&self, cluster: &str) -> Result<(), MirrorError> {
         let mark = self.base.clone().join("cluster");
         let text = || PutPayload::from(format!("{cluster}\n"));
-        let written = match self.owner(&mark).await? {
-            Some(owner) if owner != cluster => return Err(MirrorError::Foreign(owner)),
-            // Once more what is there: it shows that this node may write.
-            Some(_) => self.store.put(&mark, text()).await,
-            None => self.store.put_opts(&mark, text(), PutMode::Create.into()).await,
-        };
-        match written {
-            Ok(_) => Ok(()),
-            Err(object_store::Error::AlreadyExists { .. }) => match self.owner(&mark).await? {
-                Some(owner) if owner != cluster => Err(MirrorError::Foreign(owner)),
-                _ => Ok(()),
-            },
+        if !self.is_marked_for(&mark, cluster).await? {
+            let created = self.store.put_opts(&mark, text(), PutMode::Create.into()).await;
+            if created.is_ok() || self.is_marked_for(&mark, cluster).await? {
+                return Ok(());
+            }
+        }
+        // A plain put shows that this node may write. It also serves stores without conditional puts or hard links, which have
+        // no common error for that. Reading back detects a cluster that has overwritten the marker meanwhile.
+        match self.store.put(&mark, text()).await {
+            Ok(_) => self.is_marked_for(&mark, cluster).await.map(drop),
             // Of a bucket that is not there.
             Err(error @ object_store::Error::NotFound { .. }) => Err(MirrorError::Refused(error)),
             Err(error) => Err(error.into()),

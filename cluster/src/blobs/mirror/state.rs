@@ -39,7 +39,7 @@ impl Default for MirrorTiming {
             pause_min: Duration::from_secs(1),
             pause_max: Duration::from_secs(300),
             stalled_after: Duration::from_secs(30),
-            slowest_bytes_per_s: 50_000,
+            slowest_bytes_per_s: jam_store::UPLOAD_BYTES_PER_SEC_MIN,
         }
     }
 }
