@@ -14,6 +14,8 @@ use jam_link::tls::{Acceptor, Connector, NodeConfigs, NodeIdentity, server_confi
 use jam_world::World;
 use prometheus::{GaugeVec, Opts};
 use rustls::ServerConfig;
+use tokio::signal::unix::Signal;
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::config::{Config, NodeTlsFiles};
@@ -99,10 +101,26 @@ impl Certificates {
     pub async fn run(self: Arc<Self>, world: World) {
         loop {
             sleep(LOOK_EVERY).await;
-            let (certificates, machine) = (self.clone(), world.clone());
-            if let Err(error) = world.blocking(move || certificates.look(&machine)).await {
-                tracing::warn!(%error, "could not look at the certificates");
+            self.reload(&world).await;
+        }
+    }
+
+    /// Also reloads the files at each signal, until the result is dropped.
+    pub(crate) fn reload_on(self: Arc<Self>, mut hangups: Signal, world: World) -> JoinSet<()> {
+        JoinSet::from_iter([async move {
+            while hangups.recv().await.is_some() {
+                self.reload(&world).await;
+                tracing::info!(
+                    "SIGHUP: checked for new certificates; other settings need a restart"
+                );
             }
+        }])
+    }
+
+    async fn reload(self: &Arc<Self>, world: &World) {
+        let (certificates, machine) = (self.clone(), world.clone());
+        if let Err(error) = world.blocking(move || certificates.look(&machine)).await {
+            tracing::warn!(%error, "could not look at the certificates");
         }
     }
 

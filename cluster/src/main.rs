@@ -23,6 +23,7 @@ use rustix::fs::Mode;
 use rustix::io::Errno;
 use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
+use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
 const FAILURE: u8 = 1;
@@ -79,8 +80,11 @@ fn run(args: Args, log: &LogLines) -> Result<(), (u8, String)> {
     let observer = observer(&world, record.as_deref()).map_err(failed)?;
     make_store_private(&config.data);
     let runtime = runtime(config.workers).context("can't start").map_err(failed)?;
+    let hangups = runtime.block_on(async { signal(SignalKind::hangup()) });
+    let hangups = hangups.context("can't handle SIGHUP").map_err(failed)?;
+    let stop = Box::pin(node::terminated());
     let running =
-        node::run(config, world, observer, Some(log.lost()), Box::pin(node::terminated()));
+        node::run_with_reload(config, world, observer, Some(log.lost()), Some(hangups), stop);
     let ended = runtime.block_on(running);
     // What still runs (a song being decoded, a peer that does not answer) must not hold the exit up.
     runtime.shutdown_background();

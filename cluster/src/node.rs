@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
 use jam_world::{LostLines, World};
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 
@@ -47,8 +47,20 @@ pub fn run(
     lost_lines: Option<LostLines>,
     stop: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, anyhow::Result<()>> {
+    run_with_reload(config, world, observer, lost_lines, None, stop)
+}
+
+/// As [`run`], and reloads the certificates at each of the `hangups`.
+pub fn run_with_reload(
+    config: Config,
+    world: World,
+    observer: NodeObserver,
+    lost_lines: Option<LostLines>,
+    hangups: Option<Signal>,
+    stop: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, anyhow::Result<()>> {
     let (machine, data) = (world.clone(), config.data.clone());
-    let ended = run_until(config, world, observer, lost_lines, stop);
+    let ended = run_until(config, world, observer, lost_lines, hangups, stop);
     let advised = ended.map_err(move |error| match disk_room::advice_if_full(&machine, &data) {
         Some(advice) => error.context(advice),
         None => error,
@@ -61,10 +73,12 @@ async fn run_until(
     world: World,
     observer: NodeObserver,
     lost_lines: Option<LostLines>,
+    hangups: Option<Signal>,
     mut stop: BoxFuture<'static, ()>,
 ) -> anyhow::Result<()> {
     let credential = credential(&config)?;
     let certificates = Arc::new(Certificates::open(&world, &config)?);
+    let _reloading = hangups.map(|it| certificates.clone().reload_on(it, world.clone()));
     // All connections of a node go to other nodes.
     let world = certificates.apply_to(world);
     let (local, clock_saver) = tokio::select! {
