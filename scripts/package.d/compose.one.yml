@@ -1,5 +1,6 @@
 # One node, which only this machine reaches. In this folder:
-#   openssl rand -hex 32 >peer-token
+#   (umask 077; openssl rand -hex 32 >peer-token)
+#   sudo chown 7701 peer-token    # the image's user; Compose keeps a secret's owner and mode
 #   docker compose -f compose.one.yml up
 # The node prints a claim. Use it with: jam --servers 127.0.0.1:7701 register NAME --invite CLAIM
 name: jam-one

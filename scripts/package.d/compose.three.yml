@@ -1,5 +1,6 @@
 # Three nodes on one machine, to try a cluster out. Only this machine reaches them. In this folder:
-#   openssl rand -hex 32 >peer-token
+#   (umask 077; openssl rand -hex 32 >peer-token)
+#   sudo chown 7701 peer-token    # the image's user; Compose keeps a secret's owner and mode
 #   docker compose -f compose.three.yml up
 # Node 1 prints a claim. Use it with: jam --servers 127.0.0.1:7701,127.0.0.1:7702,127.0.0.1:7703 register NAME --invite CLAIM
 name: jam-three

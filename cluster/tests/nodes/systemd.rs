@@ -1,5 +1,7 @@
 //! What a node tells systemd, and the settings that its package comes with.
 
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::os::unix::net::UnixDatagram;
 use std::process::{Command, Stdio};
 
@@ -41,4 +43,41 @@ fn a_node_says_that_it_is_ready_and_then_that_it_lives() {
     node.kill().expect("it runs");
     node.wait().expect("it ends");
     assert_eq!(heard, ["READY=1", "WATCHDOG=1", "WATCHDOG=1"]);
+}
+
+#[test]
+fn the_unit_lets_the_service_read_its_secrets_and_no_others() {
+    let unit = include_str!("../../../scripts/package.d/jamd.service");
+    for key in ["ExecStartPre=-+", "ExecReload=-+"] {
+        let etc = tempfile::tempdir().expect("a folder");
+        let files = [
+            ("peer-token", 0o640),
+            ("node-1-key.pem", 0o640),
+            ("ca-key.pem", 0o600),
+            ("jamd.env", 0o600),
+        ];
+        for (name, _) in files {
+            fs::write(etc.path().join(name), "secret").expect("a file");
+            fs::set_permissions(etc.path().join(name), Permissions::from_mode(0o600))
+                .expect("a mode");
+        }
+        symlink("ca-key.pem", etc.path().join("link")).expect("a link");
+        let own = rustix::process::getegid().as_raw();
+        // Only root can give a file to any group.
+        let service = if rustix::process::geteuid().is_root() { 7701 } else { own };
+        let line = unit.lines().find_map(|line| line.strip_prefix(key)).expect(key);
+        let words = line.split(' ').map(|word| match word {
+            "/etc/jam" => etc.path().display().to_string(),
+            "root" => own.to_string(),
+            "jam" => service.to_string(),
+            word => word.to_owned(),
+        });
+        let ran = Ran::of(Command::new("env").args(words));
+        assert_eq!(ran.code, 0, "{ran:?}");
+        for (name, mode) in files {
+            let file = etc.path().join(name).metadata().expect("a file");
+            let group = if mode == 0o640 { service } else { own };
+            assert_eq!((file.mode() & 0o777, file.gid()), (mode, group), "{name}");
+        }
+    }
 }
