@@ -119,6 +119,8 @@ impl ClusterService {
         reports.retain(|report| voters.iter().any(|voter| voter.id == report.id));
         // One that can't write its log would not help to commit.
         reports.retain(|report| report.stall.is_none());
+        // The log rejects a removal that relies on a replaced node.
+        self.group.read(|shard| reports.retain(|report| !shard.is_superseded(report.id)));
         judge_staying(request, &voters, &reports, committed, |tracks| self.titles(tracks))?;
         Ok(reports)
     }

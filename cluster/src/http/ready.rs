@@ -66,17 +66,20 @@ pub(super) async fn ready(
     answer(status, text)
 }
 
-fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 6] {
+fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 7] {
     let check = |name, holds, fault, reason| Check { name, holds, fault, reason };
     let (intake, contact) = (*pages.intake.borrow(), pages.group.contact());
     let (stops, drained) = ("it is stopping", "an operator has drained it");
     let behind = "it has not applied what was committed when it started";
     let no_time = "it has no shared time yet";
     let (stall, stalled) = (pages.group.stall(), "it can't write its log");
+    let superseded = "an operator has replaced or removed it";
+    let is_member = !pages.group.read(|shard| shard.is_superseded(status.id));
     let has_time = epoch > 0 && pages.clock.epoch() == epoch;
     [
         check("running", intake != Intake::Stopping, stops, stops.to_owned()),
         check("takes clients", intake != Intake::Drained, drained, drained.to_owned()),
+        check("member", is_member, superseded, superseded.to_owned()),
         check(
             "disk",
             stall.is_none(),

@@ -18,7 +18,7 @@ fn voters(jam: &Jam) -> Option<Vec<usize>> {
 }
 
 /// Waits until the members are just these, and all of them vote.
-async fn expect_voters(jam: &Jam, places: &[usize]) {
+pub async fn expect_voters(jam: &Jam, places: &[usize]) {
     wait(&format!("the voters {places:?}"), async || (voters(jam)? == places).then_some(())).await;
 }
 
@@ -37,7 +37,7 @@ async fn expect_end(cluster: &Cluster, node: usize) {
 }
 
 /// Starts the first nodes of five, as a cluster of their own that knows how to change.
-async fn first_of_five(count: usize) -> Cluster {
+pub async fn first_of_five(count: usize) -> Cluster {
     let mut cluster = Cluster::of_nodes(5, &["--renditions=none"]);
     let peers: Vec<String> =
         (1..=count).map(|it| format!("{it}={}", cluster.address(it))).collect();
@@ -223,4 +223,33 @@ async fn operators_who_remove_every_node_at_once_leave_a_cluster_that_works() {
     let staying =
         wait(&format!("voters for {codes:?}"), async || voters(&jam).filter(agrees)).await;
     Jam::at(&cluster, &staying).done(&["create", "Friday"]).await;
+}
+
+#[tokio::test]
+async fn a_node_that_returns_after_its_replacement_was_ordered_is_not_ready() {
+    let mut cluster = first_of_five(3).await;
+    let jam = Jam::at(&cluster, &[1, 2]);
+    jam.all_ready().await;
+    cluster.kill(3);
+    wait("a replacement", async || (jam.run(&["cluster", "replace", "3"]).code == 0).then_some(()))
+        .await;
+    cluster.run(3);
+    let page = wait("a node whose only fault is that it was replaced", async || {
+        let page = cluster.page(3, "/readyz?verbose");
+        (page.contains("[-] member") && page.matches("[-]").count() == 1).then_some(page)
+    });
+    assert!(page.await.starts_with("HTTP/1.1 503"));
+    let found = wait("the finding", async || {
+        let found = jam.lines(&["cluster", "check"]);
+        found.iter().any(|it| it["kind"] == "node_superseded" && it["node"] == 3).then_some(found)
+    })
+    .await;
+    assert!(found.iter().all(|it| it["kind"] != "place_waits"), "{found:?}");
+    assert_eq!(jam.refusal(&["cluster", "check"]).0, "unhealthy");
+    assert_eq!(jam.refusal(&["cluster", "remove", "2"]).0, "node_silent");
+
+    cluster.kill(3);
+    std::fs::remove_dir_all(cluster.data(3)).expect("it is removed");
+    cluster.run(3);
+    jam.all_ready().await;
 }

@@ -33,6 +33,7 @@ enum Kind {
     NoLeader,
     NodeRefuses,
     NodeDown,
+    NodeSuperseded,
     NodeCutOff,
     CertificateExpired,
     DiskFull,
@@ -119,6 +120,9 @@ fn judge(survey: &Survey) -> Vec<Finding> {
         }
     }
     for place in &survey.waiting {
+        if found.all.iter().any(|it| it.kind == Kind::NodeSuperseded && it.node == Some(*place)) {
+            continue;
+        }
         found.node = Some(*place);
         let advice = format!("Start jamd --id {place} with an empty data folder.");
         found.add(Kind::PlaceWaits, "was added or replaced, and has not started yet.", advice);
@@ -217,6 +221,11 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
             Kind::NodeDown,
             format!("does not answer at {}.", text::clean(&member.node.address)),
             format!("Start it. If its disk is lost, run `jam cluster replace {place}` first."),
+        ),
+        Some(_) if member.is_superseded => found.add(
+            Kind::NodeSuperseded,
+            "is superseded: it was replaced, but runs on its old data folder and can't log anybody in.",
+            "Stop it and move that folder away. Unless its replacement already runs, start it with an empty one.",
         ),
         Some(NodeReport { stall: Some(stall), .. }) => found.add(
             Kind::DiskStalled,

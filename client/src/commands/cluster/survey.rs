@@ -29,6 +29,8 @@ pub(super) struct Member<'a> {
     /// Committed entries that it has not applied.
     pub lag: Option<u64>,
     pub refuses: bool,
+    /// `jam cluster replace` has given its `--id` to a new node.
+    pub is_superseded: bool,
 }
 
 impl Survey {
@@ -63,7 +65,9 @@ impl Survey {
         let members = self.status.nodes.iter().map(|node| {
             let report = self.report_of(node.id);
             let lag = report.map(|report| committed.saturating_sub(report.applied));
-            Member { node, report, lag, refuses: self.refusing.contains(&node.id) }
+            let is_superseded = self.waiting.contains(&node.place)
+                || self.status.nodes.iter().any(|it| it.place == node.place && it.id > node.id);
+            Member { node, report, lag, refuses: self.refusing.contains(&node.id), is_superseded }
         });
         let mut members: Vec<_> = members.collect();
         members.sort_by_key(|member| (member.node.place, member.node.id));
@@ -99,6 +103,7 @@ impl Member<'_> {
     pub fn fault(&self) -> Option<&'static str> {
         match self.report {
             None if self.refuses => Some("refuses calls"),
+            Some(_) if self.is_superseded => Some("superseded"),
             _ if self.node.is_drained => Some("drained"),
             None => (!self.node.alive).then_some("not answering"),
             Some(report) if report.stall.is_some() => Some("can't write its log"),
