@@ -50,6 +50,17 @@ impl CallError {
     }
 }
 
+/// What to tell the user when [`is_not_http2`] holds.
+pub(crate) const USE_HTTPS: &str =
+    "the reply is not HTTP/2; if this port requires TLS, use https:// before the address";
+
+/// Whether the server replied in another protocol. A TLS alert, or a TLS proxy's error page, reads as an oversized HTTP/2 frame.
+pub(crate) fn is_not_http2(status: &Status) -> bool {
+    std::iter::successors(status.source(), |&error| error.source())
+        .filter_map(|error| error.downcast_ref::<h2::Error>())
+        .any(|error| error.is_library() && error.reason() == Some(h2::Reason::FRAME_SIZE_ERROR))
+}
+
 /// How long the node wants to be left alone.
 fn wait(status: &Status) -> Duration {
     let wait = status.metadata().get("jam-wait-ms").and_then(|wait| wait.to_str().ok());

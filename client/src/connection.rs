@@ -5,10 +5,13 @@
 //! ask it, and when it falls silent the next, until the deadline.
 
 mod find;
+pub(crate) mod from_loopback;
 mod node_client;
 mod signed;
 mod stranger;
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use jam_link::{Address, Backoff};
@@ -17,7 +20,7 @@ use jam_proto::wire::v1::ClusterStatusReply;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status};
 
-use self::find::{NotFound, best_answer, majority_answers};
+use self::find::{NotFound, best_answer, majority_answers, other_answer};
 pub use self::find::{Settles, each_once};
 pub(crate) use self::node_client::OPTIONS;
 pub use self::node_client::{Dialer, NodeClient};
@@ -25,6 +28,7 @@ pub use self::signed::{Credential, Signed};
 pub use self::stranger::ask_as_stranger;
 use crate::call_error::CallError;
 use crate::error::Failure;
+use crate::nodes::{NodeDirectory, add_missing};
 
 /// One attempt at a call. A node answers within this or says `unknown` itself; a stopped process does neither.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(2500);
@@ -40,6 +44,8 @@ pub struct ClusterConnection {
     deadline: Instant,
     door: NodeClient,
     status: ClusterStatusReply,
+    /// Of a running listener, which knows of membership changes since `status`.
+    directory: Option<Arc<NodeDirectory>>,
 }
 
 impl ClusterConnection {
@@ -71,7 +77,16 @@ impl ClusterConnection {
         loop {
             match best_answer(&dialer, &servers, settles, deadline).await {
                 Ok((door, status)) => {
-                    return Ok(Self { dialer, servers, settles, deadline, door, status });
+                    let directory = None;
+                    return Ok(Self {
+                        dialer,
+                        servers,
+                        settles,
+                        deadline,
+                        door,
+                        status,
+                        directory,
+                    });
                 }
                 Err(NotFound::Silent(tried))
                     if !tried.iter().all(|one| one.is_definite)
@@ -108,7 +123,24 @@ impl ClusterConnection {
 
     /// Every known address: the servers given, then what the nodes advertise.
     pub fn addresses(&self) -> Vec<Address> {
-        known_addresses(&self.servers, &self.status)
+        let mut all = known_addresses(&self.servers, &self.status);
+        if let Some(directory) = &self.directory {
+            add_missing(&mut all, &directory.all());
+        }
+        all
+    }
+
+    /// A copy that can also fail over to the nodes that a listener learns of.
+    pub(crate) fn with_directory(&self, directory: Arc<NodeDirectory>) -> Self {
+        Self { directory: Some(directory), ..self.clone() }
+    }
+
+    /// Switches to a node whose id is not `excluded`. Returns false, and keeps the current node, if none answers.
+    pub(crate) async fn switch_node(&mut self, excluded: &BTreeSet<u64>) -> bool {
+        let found = other_answer(&self.dialer, &self.addresses(), self.id(), excluded).await;
+        let Some(found) = found else { return false };
+        (self.door, self.status) = found;
+        true
     }
 
     /// Finds a node once more, before the deadline; keeps the one in use if none answers.

@@ -96,7 +96,8 @@ pub async fn join(
     let mut tasks = JoinSet::new();
     let here = presence::watch(listener.nodes().clone(), room.clone(), &mut tasks);
     let mut listening = Listening::new(listener, user, here, output.is_json());
-    let edited = Target::new(options, cluster.clone(), room.clone());
+    let cluster = cluster.with_directory(listening.listener.nodes().clone());
+    let edited = Target::new(options, cluster, room.clone());
     let ended = match settings {
         Some(settings) => {
             let tui = Tui::open(options, &args, settings, commands, edited, &listening);

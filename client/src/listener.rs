@@ -157,6 +157,7 @@ impl Listener {
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
         let mut tasks = JoinSet::new();
         tasks.spawn(songs.clone().run(wants));
+        tasks.spawn(nodes.clone().keep_login_current());
         Ok(Self {
             room_code: config.room,
             user: config.user,

@@ -97,6 +97,22 @@ impl Login {
         self.write(&Saved { name: name.to_owned(), ..saved }).await
     }
 
+    /// Saves the members' addresses, which must come from a node that this login trusts. A failure is only logged: the next
+    /// command or token renewal saves them again.
+    pub(crate) async fn save_nodes(&self, nodes: Vec<String>) {
+        if nodes.is_empty() || self.saved().nodes == nodes {
+            return;
+        }
+        let save = async {
+            let (_lock, saved) = self.lock().await?;
+            let saved = Saved { nodes, ..saved };
+            self.write(&saved).await.map(|()| self.saved.store(Arc::new(saved)))
+        };
+        if let Err(error) = save.await {
+            tracing::warn!(%error, "could not save the nodes' addresses with the login");
+        }
+    }
+
     /// Takes the login off this machine.
     pub async fn remove(&self) -> io::Result<()> {
         let _lock = self.lock().await?;

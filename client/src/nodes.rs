@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use jam_link::{Address, first_success};
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::connection::{Dialer, NodeClient};
@@ -18,6 +19,8 @@ const SHUN_FOR: Duration = Duration::from_secs(10);
 pub struct NodeDirectory {
     dialer: Dialer,
     addresses: ArcSwap<Vec<Address>>,
+    /// The members, as the leader listed them last.
+    members: watch::Sender<Vec<Address>>,
     next: AtomicUsize,
     /// Nodes that were not up to date, with when.
     shunned: Mutex<BTreeMap<Address, Instant>>,
@@ -30,6 +33,7 @@ impl NodeDirectory {
         Arc::new(Self {
             dialer,
             addresses: ArcSwap::from_pointee(addresses),
+            members: watch::Sender::default(),
             next,
             shunned: Mutex::default(),
         })
@@ -52,6 +56,33 @@ impl NodeDirectory {
             }
             more
         });
+    }
+
+    /// Adopts the leader's list of members, which arrived from `source`, and forgets former members.
+    ///
+    /// An address that no member ever had stays, because it may be a proxy's. An older node sends an empty list.
+    pub(crate) fn set_members(&self, members: Vec<Address>, source: &Address) {
+        if members.is_empty() || *self.members.borrow() == members {
+            return;
+        }
+        let former = self.members.send_replace(members.clone());
+        self.addresses.rcu(|known| {
+            let mut all = Vec::clone(known);
+            all.retain(|it| it == source || members.contains(it) || !former.contains(it));
+            add_missing(&mut all, &members);
+            all
+        });
+    }
+
+    /// Writes each change of the members to the saved login, if there is one.
+    pub(crate) async fn keep_login_current(self: Arc<Self>) {
+        let Some(login) = self.dialer.login() else { return };
+        let mut changes = self.members.subscribe();
+        changes.mark_changed();
+        while changes.changed().await.is_ok() {
+            let members = changes.borrow_and_update().iter().map(Address::to_string).collect();
+            login.save_nodes(members).await;
+        }
     }
 
     /// How connections are opened.
@@ -91,12 +122,42 @@ impl NodeDirectory {
     }
 }
 
+/// Appends the addresses that `all` lacks.
+pub(crate) fn add_missing(all: &mut Vec<Address>, more: &[Address]) {
+    for address in more {
+        if !all.contains(address) {
+            all.push(address.clone());
+        }
+    }
+}
+
+/// The valid ones among addresses that a node has sent.
+pub(crate) fn parse_all(addresses: &[String]) -> Vec<Address> {
+    addresses.iter().filter_map(|address| Address::parse(address).ok()).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use jam_link::Bearer;
     use jam_world::World;
 
     use super::*;
+
+    #[test]
+    fn members_come_and_go_and_a_proxy_stays() {
+        let list = |text: &str| text.parse::<jam_link::Addresses>().expect("addresses").0;
+        let nodes =
+            NodeDirectory::new(Dialer::new(World::real(), Bearer::default()), list("proxy:1 a:1"));
+        for (members, source, known) in [
+            ("a:1 b:1", "a:1", "proxy:1 a:1 b:1"),
+            ("", "a:1", "proxy:1 a:1 b:1"),
+            ("b:1 c:1", "b:1", "proxy:1 b:1 c:1"),
+            ("renamed:1", "b:1", "proxy:1 b:1 renamed:1"),
+        ] {
+            nodes.set_members(list(members), &list(source)[0]);
+            assert_eq!(*nodes.all(), list(known), "{members}");
+        }
+    }
 
     #[test]
     fn each_one_has_its_turn_and_the_outdated_come_last() {

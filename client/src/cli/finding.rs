@@ -8,7 +8,7 @@ use jam_world::World;
 use tokio::time::timeout;
 
 use super::Options;
-use crate::connection::{ClusterConnection, Credential, Dialer, Settles};
+use crate::connection::{ClusterConnection, Credential, Dialer, Settles, from_loopback};
 use crate::error::Failure;
 use crate::met_by_tls::MetByTls;
 
@@ -18,7 +18,8 @@ const SILENT_FOR: Duration = Duration::from_millis(800);
 impl Options {
     /// How to open connections.
     pub fn dialer(&self) -> Result<Dialer, Failure> {
-        let world = self.connect_to.clone().apply_to(World::real());
+        let world = if self.has_admin_token() { from_loopback::world() } else { World::real() };
+        let world = self.connect_to.clone().apply_to(world);
         let state_dir = self.state_dir().ok();
         let world = self.tls.apply_to(world, &self.given_servers(), state_dir.as_deref())?;
         Ok(match &self.login {
@@ -29,16 +30,29 @@ impl Options {
 
     /// Finds a node to talk to: the leader, if it can be reached. Whoever waits for that is told what is tried.
     pub async fn find(&self) -> Result<ClusterConnection, Failure> {
-        self.settle(Settles::OnLeader).await
+        self.settle(self.servers_and_members()?, Settles::OnLeader).await
     }
 
     /// As [`Self::find`], for what operators do: where they have a port of their own (`jamd --admin-listen`), only `--servers` says which.
+    /// The other members that a login knows are tried only if none of these answers.
     pub async fn find_for_operator(&self) -> Result<ClusterConnection, Failure> {
-        self.settle(Settles::WhereTold).await
+        let (given, all) = (self.servers()?, self.servers_and_members()?);
+        let knows_more = all.len() > given.len();
+        match self.settle(given, Settles::WhereTold).await {
+            Err(Failure::Unreachable { .. }) if knows_more => {
+                self.settle(all, Settles::WhereTold).await
+            }
+            found => found,
+        }
     }
 
-    async fn settle(&self, settles: Settles) -> Result<ClusterConnection, Failure> {
-        let found = self.find_any(settles).await?;
+    async fn settle(
+        &self,
+        servers: Vec<Address>,
+        settles: Settles,
+    ) -> Result<ClusterConnection, Failure> {
+        let found = self.find_any(servers, settles).await?;
+        self.save_members(found.status()).await;
         if self.tls.is_wanted(&self.given_servers())?
             && let Ok(folder) = self.state_dir()
         {
@@ -48,8 +62,11 @@ impl Options {
         Ok(found)
     }
 
-    async fn find_any(&self, settles: Settles) -> Result<ClusterConnection, Failure> {
-        let servers = self.servers()?;
+    async fn find_any(
+        &self,
+        servers: Vec<Address>,
+        settles: Settles,
+    ) -> Result<ClusterConnection, Failure> {
         let tried: Vec<String> = servers.iter().map(Address::to_string).collect();
         let finding = ClusterConnection::settle(self.dialer()?, servers, settles, self.deadline);
         let mut finding = pin!(finding);

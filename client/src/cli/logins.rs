@@ -7,12 +7,14 @@ use std::path::PathBuf;
 
 use jam_link::Address;
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
+use jam_proto::wire::v1::ClusterStatusReply;
 use jam_world::World;
 
 use super::{Options, Servers};
 use crate::error::Failure;
 use crate::invite_link::InviteLink;
 use crate::login::{Login, Reach, Saved};
+use crate::nodes::{add_missing, parse_all};
 
 impl Options {
     /// The same with the login for its servers, if there is one. Without servers, those of the last login count. A login goes before
@@ -20,8 +22,7 @@ impl Options {
     #[must_use]
     pub fn logged_in(&self) -> Self {
         let mut options = Self { login: None, ..self.clone() };
-        let token = self.token_text().ok().flatten();
-        if token.is_some_and(|token| token.starts_with(ADMIN_TOKEN_PREFIX)) {
+        if self.has_admin_token() {
             return options;
         }
         let logins = self.logins();
@@ -74,6 +75,34 @@ impl Options {
             fingerprint: self.tls.fingerprint.map(|fingerprint| fingerprint.to_string()),
             ..Reach::default()
         })
+    }
+
+    pub(super) fn has_admin_token(&self) -> bool {
+        self.token_text().ok().flatten().is_some_and(|token| token.starts_with(ADMIN_TOKEN_PREFIX))
+    }
+
+    /// The given servers, then the other members that the login knows.
+    ///
+    /// The login must have been made at one of these servers. Otherwise any cluster could attract commands by listing their address.
+    pub(super) fn servers_and_members(&self) -> Result<Vec<Address>, Failure> {
+        let mut servers = self.servers()?;
+        if let Some(saved) = self.login.as_ref().map(|login| login.saved())
+            && parse_all(&saved.reach.servers).iter().any(|server| servers.contains(server))
+        {
+            add_missing(&mut servers, &parse_all(&saved.nodes));
+        }
+        Ok(servers)
+    }
+
+    /// Saves the members with the login, unless the status may be stale, or may come from a server that the login does not know.
+    pub(super) async fn save_members(&self, status: &ClusterStatusReply) {
+        let (Some(login), Ok(given)) = (&self.login, self.reach()) else { return };
+        let saved = login.saved();
+        let is_trusted =
+            |server| saved.reach.servers.contains(server) || saved.nodes.contains(server);
+        if status.leader != 0 && given.servers.iter().all(is_trusted) {
+            login.save_nodes(status.nodes.iter().map(|node| node.address.clone()).collect()).await;
+        }
     }
 
     /// Where the flags name no servers, takes those of a login, and what they are known by.

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::audio::clocks::{differ, slept_ns};
 use crate::call_error::CallError;
-use crate::connection::Dialer;
+use crate::nodes::NodeDirectory;
 
 /// The leader is told of this listener no more often.
 const REPORT_PAUSE: Duration = Duration::from_millis(700);
@@ -27,7 +27,7 @@ pub(super) struct Answer {
 pub(super) struct Link {
     pub id: LinkId,
     pub address: Address,
-    pub dialer: Dialer,
+    pub nodes: Arc<NodeDirectory>,
     pub policy: watch::Receiver<ProbePolicy>,
     pub report: watch::Receiver<Option<ListenerReport>>,
     pub answers: mpsc::Sender<Answer>,
@@ -71,12 +71,17 @@ impl Link {
     }
 
     async fn open(&self) -> Result<Exchange, String> {
-        let door = self.dialer.dial(&self.address).await.map_err(|no_answer| no_answer.why)?;
-        let (machine, prober) = (self.dialer.world().clock.clone(), Prober::new(self.id));
+        // Another machine may have the address by now, and must not get the token.
+        if !self.nodes.all().contains(&self.address) {
+            return Err("it is no longer a member".into());
+        }
+        let dialer = self.nodes.dialer();
+        let door = dialer.dial(&self.address).await.map_err(|no_answer| no_answer.why)?;
+        let (machine, prober) = (dialer.world().clock.clone(), Prober::new(self.id));
         let sync = |probes| async move { door.time().sync(probes).await };
         let opening = ProbeStream::open(machine.clone(), sync);
         match timeout(prober.reply_timeout(), opening).await {
-            Ok(Ok(probes)) => Ok(Exchange { machine, probes, prober }),
+            Ok(Ok(probes)) => Ok(Exchange { machine, probes, prober, members: Vec::new() }),
             Ok(Err(status)) => Err(CallError::of(&status).message),
             Err(_) => Err("no answer".into()),
         }
@@ -106,6 +111,8 @@ struct Exchange {
     machine: Arc<dyn Clock>,
     probes: ProbeStream,
     prober: Prober,
+    /// The node sends these only when they change; each burst passes them on.
+    members: Vec<String>,
 }
 
 impl Exchange {
@@ -119,13 +126,18 @@ impl Exchange {
                 None => self.probes.exchange(probe, longest).await.map(|answer| vec![answer]),
             };
             let mut answers = answers.map_err(|status| status.message().to_owned())?.into_iter();
+            let mut lists = answers.as_slice().iter().map(|(_, reply)| &reply.members);
+            if let Some(members) = lists.rfind(|members| !members.is_empty()) {
+                self.members.clone_from(members);
+            }
             let slept_now_ns = slept_ns(self.machine.as_ref());
             if differ(slept_now_ns, slept_before_ns) {
                 self.prober.forget();
                 slept_before_ns = slept_now_ns;
-            } else if let Some(burst) =
+            } else if let Some(mut burst) =
                 answers.find_map(|(probe, reply)| self.prober.take(probe, reply))
             {
+                burst.last.members.clone_from(&self.members);
                 return Ok(burst);
             }
         }

@@ -19,6 +19,7 @@ use super::link::{Answer, Link};
 use crate::audio::clocks::{differ, slept_ns};
 use crate::audio::{ClockStanding, ClockView};
 use crate::news::News;
+use crate::nodes::parse_all;
 use unheard::LeaderSilence;
 
 /// How often the published map is steered: well within the second that it fades errors over.
@@ -84,7 +85,7 @@ impl ClockTask {
         Some(Link {
             id,
             address: address.clone(),
-            dialer: self.config.nodes.dialer().clone(),
+            nodes: self.config.nodes.clone(),
             policy: self.policy.subscribe(),
             report: self.config.report.clone(),
             answers: answers.clone(),
@@ -119,6 +120,12 @@ impl ClockTask {
         self.silence.answered(address, last, Instant::now());
         if let Ok(leader) = Address::parse(&last.leader_address) {
             self.config.nodes.learn(leader);
+        }
+        // A follower's list may be stale, so it only adds addresses, and only while the leader is silent.
+        if last.leads {
+            self.config.nodes.set_members(parse_all(&last.members), address);
+        } else if !self.follower.hears_leader() {
+            parse_all(&last.members).into_iter().for_each(|member| self.config.nodes.learn(member));
         }
         self.config.commits.name(last.commit_index, Instant::now());
         let changes = self.follower.observe(link, burst, self.machine.raw_ns());

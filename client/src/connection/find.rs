@@ -11,7 +11,7 @@ use jam_proto::wire::v1::{ClusterStatusReply, ClusterStatusRequest};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::{Dialer, NodeClient};
-use crate::call_error::CallError;
+use crate::call_error::{CallError, USE_HTTPS, is_not_http2};
 use crate::error::Failure;
 
 /// How long a node may take to say where the cluster stands: it needs nobody else for that, but may be far away.
@@ -113,6 +113,26 @@ pub(super) async fn best_answer(
     }
 }
 
+/// The first node of a cluster that answers, takes clients, and is not one of the `excluded` ids.
+pub(super) async fn other_answer(
+    dialer: &Dialer,
+    addresses: &[Address],
+    cluster: &[u8],
+    excluded: &BTreeSet<u64>,
+) -> Option<Answer> {
+    let mut asking: FuturesUnordered<_> =
+        addresses.iter().map(|address| probe(dialer, address)).collect();
+    loop {
+        if let Ok((client, status)) = asking.next().await?
+            && status.cluster_id == cluster
+            && takes_clients(&status)
+            && !excluded.contains(&status.answered_by)
+        {
+            return Some((client, status));
+        }
+    }
+}
+
 /// Whether the node that gave a status takes clients. A drained one does only while it has to lead.
 fn takes_clients(status: &ClusterStatusReply) -> bool {
     let is_drained =
@@ -156,6 +176,10 @@ async fn probe(dialer: &Dialer, address: &Address) -> Result<Answer, ProbeError>
     let door = dialer.dial(address).await.map_err(ProbeError::Silent)?;
     match timeout(STATUS_TIMEOUT, door.cluster().status(ClusterStatusRequest {})).await {
         Ok(Ok(reply)) => Ok((door, reply.into_inner())),
+        Ok(Err(status)) if is_not_http2(&status) => {
+            let (address, why) = (address.clone(), USE_HTTPS.to_owned());
+            Err(ProbeError::Silent(NoAnswer { address, why, is_definite: true }))
+        }
         Ok(Err(status)) => {
             let error = CallError::of(&status);
             Err(match error.kind() {

@@ -22,6 +22,7 @@ use tonic::codegen::http::Request;
 use tonic::transport::Channel;
 
 use super::signed::{Credential, Signed};
+use crate::login::Login;
 
 /// How a client connects to a node.
 pub(crate) const OPTIONS: Options = Options {
@@ -93,6 +94,14 @@ impl Dialer {
     /// The machine.
     pub fn world(&self) -> &World {
         &self.world
+    }
+
+    /// The login whose token requests carry, if any.
+    pub(crate) fn login(&self) -> Option<&Login> {
+        match &self.credential {
+            Credential::Login(login) => Some(login),
+            Credential::Fixed(_) => None,
+        }
     }
 
     /// Opens a connection of its own to one node.

@@ -9,7 +9,7 @@ use tonic::{Response, Status};
 
 use super::find::each_once;
 use super::node_client::{Dialer, NodeClient};
-use crate::call_error::CallError;
+use crate::call_error::{CallError, USE_HTTPS, is_not_http2};
 use crate::error::Failure;
 
 /// A password may wait for others to be checked.
@@ -24,12 +24,20 @@ pub async fn ask_as_stranger<T>(
 ) -> Result<T, Failure> {
     let deadline = Instant::now() + patience;
     let (mut backoff, mut maybe_applied) = (Backoff::default(), false);
+    let mut not_http2 = 0;
     loop {
         let dialling: Vec<_> = servers.iter().map(|server| dialer.dial(server)).collect();
         let error = match first_success(dialling).await {
             Ok(door) => {
                 match timeout_at(deadline.min(Instant::now() + ATTEMPT_TIMEOUT), op(door)).await {
                     Ok(Ok(reply)) => return Ok(reply.into_inner()),
+                    Ok(Err(status)) if is_not_http2(&status) => {
+                        not_http2 += 1;
+                        if not_http2 >= servers.len() && !maybe_applied {
+                            return Err(Failure::Unreachable { tried: USE_HTTPS.to_owned() });
+                        }
+                        CallError::new(ErrorCode::Unreachable, USE_HTTPS)
+                    }
                     Ok(Err(status)) => CallError::of(&status),
                     Err(_) => CallError::new(ErrorCode::Unknown, "the node did not answer in time"),
                 }

@@ -1,5 +1,6 @@
 //! Sending a song's bytes to the cluster: only what it lacks, going on where an earlier attempt ended.
 
+use std::collections::BTreeSet;
 use std::io::SeekFrom;
 use std::path::Path;
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use futures_util::Stream;
 use jam_link::Backoff;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::TrackId;
+use jam_proto::place;
 use jam_proto::wire::v1 as wire;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
@@ -62,7 +64,8 @@ pub async fn have(
 }
 
 /// Brings one file to the cluster, which must stay as it was before it was hashed. Gives up when for `patience` no byte got through;
-/// what has arrived by then is not sent again by the next run. `progress` hears how many bytes the cluster has.
+/// what has arrived by then is not sent again by the next run. `progress` hears how many bytes the cluster has. If a node's
+/// disk is full, `cluster` switches to another node.
 pub async fn upload(
     cluster: &mut ClusterConnection,
     path: &Path,
@@ -74,18 +77,30 @@ pub async fn upload(
     let upload = Upload { path, id, file, progress: Arc::new(progress), sent: Arc::default() };
     let mut backoff = Backoff::default();
     let mut give_up = Instant::now() + patience;
+    let mut full = BTreeSet::new();
     loop {
         cluster.extend(patience);
         let before = upload.bytes_sent();
         let why = match upload.attempt(cluster, patience).await? {
             Attempt::Done(uploaded) => return Ok(uploaded),
             Attempt::BrokeOff(why) => why,
+            Attempt::DiskFull => {
+                let is_new = full.insert(cluster.status().answered_by);
+                if is_new && cluster.switch_node(&full).await {
+                    give_up = Instant::now() + patience;
+                    continue;
+                }
+                return Err(no_space(&full, "no other node could take it"));
+            }
         };
         if upload.bytes_sent() > before + CHUNK_BYTES as u64 * 16 {
             give_up = Instant::now() + patience;
             backoff.reset();
         }
         if Instant::now() >= give_up {
+            if !full.is_empty() {
+                return Err(no_space(&full, &format!("the upload to another node failed ({why})")));
+            }
             return Err(Failure::refused(
                 ErrorCode::UploadBroken,
                 format!(
@@ -95,8 +110,21 @@ pub async fn upload(
         }
         sleep(backoff.next_pause(PAUSE_MAX)).await;
         // Whether the old node is still there shows in the next question.
-        let _ = cluster.refind().await;
+        if full.is_empty() {
+            let _ = cluster.refind().await;
+        } else {
+            cluster.switch_node(&full).await;
+        }
     }
+}
+
+fn no_space(full: &BTreeSet<u64>, elsewhere: &str) -> Failure {
+    let nodes: Vec<String> = full.iter().map(|id| format!("node {}", place::of(*id))).collect();
+    let message = format!(
+        "there is no room for the song on the disk of {}, and {elsewhere}; free some space (`jam cluster check` lists full disks)",
+        nodes.join(", ")
+    );
+    Failure::refused(ErrorCode::DiskFull, message)
 }
 
 /// A file on its way to the cluster.
@@ -110,11 +138,13 @@ struct Upload<'a> {
     sent: Arc<AtomicU64>,
 }
 
-/// How an attempt ended that nobody refused.
+/// How an attempt ended, unless it was refused for good.
 enum Attempt {
     Done(Uploaded),
     /// The line broke, which says this of it.
     BrokeOff(String),
+    /// This node has no space for the song. A majority of the others may have.
+    DiskFull,
 }
 
 impl Upload<'_> {
@@ -163,6 +193,9 @@ impl Upload<'_> {
                 // What was sent may have taken longer than a question may.
                 cluster.extend(patience);
                 let error = CallError::of(&status);
+                if error.code == ErrorCode::DiskFull {
+                    return Ok(Attempt::DiskFull);
+                }
                 if error.kind() == ErrorKind::Refused
                     || error.code == ErrorCode::NoQuorum && !cluster.is_majority_here().await
                 {

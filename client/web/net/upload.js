@@ -17,6 +17,8 @@ const NAME_CHARS_MAX = 75;
  * @returns {Promise<{track: string, title: string}>}
  */
 export async function upload(nodes, file, progress) {
+  /** The nodes that have no space for the file. @type {Set<string>} */
+  const full = new Set();
   for (let tries = 1; ; tries += 1) {
     const { origin } = nodes;
     const request = new XMLHttpRequest();
@@ -38,7 +40,12 @@ export async function upload(nodes, file, progress) {
     clearTimeout(timer);
     if (request.status === 200) return JSON.parse(request.responseText);
     const failure = failureOf(request.status, (name) => request.getResponseHeader(name), request.responseText);
-    if (tries === TRIES || (failure.outcome === 'refused' && !needsToken(failure))) throw failure;
+    if (failure.code === 'disk_full' && !full.has(origin)) {
+      full.add(origin);
+      nodes.leave(origin);
+      if (!full.has(nodes.origin)) continue;
+    }
+    if (tries >= TRIES + full.size || (failure.outcome === 'refused' && !needsToken(failure))) throw failure;
     await nodes.recover(origin, failure);
   }
 }

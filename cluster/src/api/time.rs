@@ -118,6 +118,8 @@ pub(crate) struct Exchange {
     service: TimeService,
     who: Requester,
     last_sent_ns: Option<i64>,
+    /// The members' addresses that the client was sent last.
+    members: Vec<String>,
     /// What this node knows of the client, whatever its reports say.
     pub measured: Measured,
     second: Instant,
@@ -127,7 +129,8 @@ pub(crate) struct Exchange {
 impl Exchange {
     pub fn new(service: TimeService, who: Requester, origin: Option<Origin>) -> Self {
         let (measured, second) = (Measured { origin, ..Measured::default() }, Instant::now());
-        Self { service, who, last_sent_ns: None, measured, second, probes_in_second: 0 }
+        let members = Vec::new();
+        Self { service, who, last_sent_ns: None, members, measured, second, probes_in_second: 0 }
     }
 
     /// A message came at the raw instant `received_ns`. `is_immediate`: it was sent at once on the last reply.
@@ -165,7 +168,13 @@ impl Exchange {
                 .unwrap_or_default(),
             commit_index: if leads { status.committed } else { 0 },
             set_raw_ns: clock.set_raw_ns(),
+            members: Vec::new(),
         };
+        let members = status.members.iter().map(|member| &member.addresses.clients);
+        if members.clone().ne(&self.members) {
+            self.members = members.cloned().collect();
+            reply.members.clone_from(&self.members);
+        }
         // Both by the map of one instant, and the last thing that is done.
         let sent_ns = clock.raw_ns();
         (reply.received, reply.sent) = clock.span(received_ns, sent_ns);

@@ -10,10 +10,12 @@ use jam_proto::command::Command;
 use jam_proto::wire::v1::ClusterStatusRequest;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_world::World;
+use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::cluster::{Cluster, Session, create, wait};
 use crate::doors;
+use crate::jam::Jam;
 use crate::ports::free_ports;
 
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
@@ -166,4 +168,40 @@ async fn clients_are_served_by_tls_and_by_nothing_else() {
     })
     .await;
     assert!(cluster.status(1).await.is_err(), "without TLS nothing is answered");
+    let page = cluster.page(1, "/");
+    assert!(page.starts_with("HTTP/1.1 400") && page.contains("use https://"), "{page}");
+    let jam = Jam::at(&cluster, &[1]);
+    std::fs::write(jam.path("password"), "correct horse").expect("a file");
+    for words in [&["rooms"][..], &["login", "ann", "--password-file", "password"]] {
+        let (_, message) = jam.refusal(words);
+        assert!(message.contains("use https://"), "{message}");
+    }
+}
+
+/// A node does not poll its certificates before its cluster has formed, so only the signal can explain the reload.
+#[tokio::test]
+async fn sighup_reloads_certificates_and_never_stops_a_node() {
+    let (files, ports) = (Files::new(), free_ports(2));
+    let mut cluster = Cluster::of_nodes(2, &[]);
+    for node in 1..=2 {
+        files.issue(node, DAY);
+        set(&mut cluster, node, &[doors::flags(node, &ports), files.peer_flags(node)]);
+    }
+    let hang_up = async |cluster: &Cluster, count| {
+        cluster.signal(1, Signal::HUP);
+        wait("a reload", async || {
+            (cluster.log(1).matches("SIGHUP").count() == count).then_some(())
+        })
+        .await;
+    };
+    cluster.run(1);
+    wait("a start", async || cluster.page(1, "/livez").starts_with("HTTP").then_some(())).await;
+    files.issue(1, 50 * DAY);
+    hang_up(&cluster, 1).await;
+    std::fs::write(files.path("1.cert"), "not a certificate").expect("a file");
+    cluster.run(2);
+    cluster.wait_until_ready(1).await;
+    hang_up(&cluster, 2).await;
+    assert!(left_secs(&cluster, 1) > Some(40.0 * 86_400.0));
+    assert!(cluster.stop(1), "it ran until SIGTERM");
 }

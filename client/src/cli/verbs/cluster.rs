@@ -122,7 +122,8 @@ pub enum ClusterVerb {
     /// Write a backup of the rooms, the people and the list of songs, while the cluster works
     ///
     /// It has all that was acknowledged before the command. If it breaks off, the same command goes on from there. It holds hashes
-    /// of passwords, so keep it private. `jamd --backup-store` has the cluster make backups by itself.
+    /// of passwords, so keep it private. `jamd --backup-store` has the cluster make backups by itself. A backup of another cluster is
+    /// never overwritten.
     #[command(
         after_help = "Examples:\n  jam cluster backup monday.jam\n  jam cluster backup /mnt/backup/jam/ --songs\n  jam cluster backup s3://my-bucket/jam --songs\n  jam cluster backup check monday.jam"
     )]
@@ -133,7 +134,7 @@ pub enum ClusterVerb {
     /// It has no logins, invites or guests, and takes no node of the old cluster.
     #[command(after_help = "Example:\n  jam cluster restore monday.jam --data /var/lib/jam")]
     Restore {
-        /// The backup; the URL of a store means its latest one
+        /// The backup; the URL of a store means its latest one, unless that is empty or several clusters use the store
         #[arg(value_name = "FILE|DIR|URL")]
         backup: BackupPlace,
         /// The new data folder; it must be empty
@@ -144,7 +145,7 @@ pub enum ClusterVerb {
     ///
     /// It says what may be lost, and writes nothing without --yes. It changes nothing at that node.
     #[command(
-        after_help = "Example, on the machine of that node:\n  jam cluster recover --servers 127.0.0.1:7701 --token-file /var/lib/jam/admin-token --data /var/lib/jam-new"
+        after_help = "Example, on the machine of that node:\n  jam cluster recover --data /var/lib/jam-new --token-file /var/lib/jam/admin-token \\\n    --servers https://host1:7701 --ca /etc/jam/ca.pem\n\nFor a node without TLS, give --servers 127.0.0.1:7701 and no --ca."
     )]
     Recover {
         /// The new data folder; it must be empty

@@ -202,7 +202,9 @@ pub enum PeopleVerb {
         uses: u32,
     },
     /// End an account's password and devices, and make a link that sets a new password (operators)
-    #[command(after_help = "Example:\n  jam people reset ann")]
+    #[command(
+        after_help = "Example:\n  jam people reset ann\n\nWithout a login, on a node's machine:\n  jam people reset ann --token-file /var/lib/jam/admin-token \\\n    --servers https://host1:7701 --ca /etc/jam/ca.pem"
+    )]
     Reset {
         /// A name or an id, as `jam people` lists them
         name: String,

@@ -7,13 +7,20 @@ use arc_swap::ArcSwap;
 use jam_certs::{Contents, NodeName};
 use jam_world::Stream;
 use rustls::ServerConfig;
-use tokio::io::{AsyncReadExt, join, split};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, join, split};
 use tokio_rustls::TlsAcceptor;
 
 use super::explain::explained;
 
 /// What the first record of every handshake begins with (RFC 8446, 5.1). HTTP begins with a letter.
 const HANDSHAKE: u8 = 22;
+/// The start of the HTTP/2 preface. Such a client can't read an HTTP/1 response, and gets a TLS alert.
+const HTTP2: [u8; 2] = *b"PR";
+const USE_HTTPS: &[u8] =
+    b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n\
+    This port requires TLS: use https:// instead of http://.\n";
+/// Enough for a browser's request.
+const REQUEST_BYTES_MAX: usize = 4096;
 
 /// TLS where connections come in.
 #[derive(Debug)]
@@ -54,11 +61,30 @@ impl Acceptor {
                 return Ok(Accepted { stream, node: None });
             }
         }
-        let accepting = TlsAcceptor::from(self.config.load_full()).accept(stream);
+        let mut start = [0; HTTP2.len()];
+        stream.read_exact(&mut start).await?;
+        if start.iter().all(u8::is_ascii_uppercase) && start != HTTP2 {
+            ask_for_https(stream).await?;
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                "it sent plain HTTP to a TLS port",
+            ));
+        }
+        let mut replayed = Ok(0);
+        let accepting = TlsAcceptor::from(self.config.load_full())
+            .accept_with(stream, |tls| replayed = tls.read_tls(&mut &start[..]));
+        replayed?;
         let stream = accepting.await.map_err(explained)?;
         // It was judged in the handshake: here it is only read.
         let shown = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let node = shown.and_then(|shown| NodeName::named_by(&Contents::parse(shown)?));
         Ok(Accepted { stream: Box::new(stream), node })
     }
+}
+
+async fn ask_for_https(mut stream: Stream) -> io::Result<()> {
+    // Closing a connection with unread data resets it, and the client may lose the response.
+    stream.read_buf(&mut Vec::with_capacity(REQUEST_BYTES_MAX)).await?;
+    stream.write_all(USE_HTTPS).await?;
+    stream.shutdown().await
 }
