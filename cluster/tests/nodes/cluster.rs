@@ -39,6 +39,8 @@ pub struct Cluster {
     flags: Vec<String>,
     /// Of one node each, besides.
     own_flags: Vec<Vec<String>>,
+    /// Of one node each: the words of `env` before `jamd`.
+    launchers: Vec<Vec<String>>,
     running: Vec<Option<Child>>,
 }
 
@@ -69,6 +71,7 @@ impl Cluster {
             ports: free_ports(size),
             flags: flags.iter().map(|flag| flag.to_string()).collect(),
             own_flags: vec![Vec::new(); size],
+            launchers: vec![Vec::new(); size],
             running: (0..size).map(|_| None).collect(),
         }
     }
@@ -88,6 +91,11 @@ impl Cluster {
         self.own_flags[node - 1] = flags.iter().map(|flag| flag.to_string()).collect();
     }
 
+    /// Starts a node through `env` with these words: variables, or a program that execs the rest.
+    pub fn set_launcher(&mut self, node: usize, words: &[&str]) {
+        self.launchers[node - 1] = words.iter().map(|word| word.to_string()).collect();
+    }
+
     pub fn run(&mut self, node: usize) {
         // Nodes that share two cores with other tests must not call each other dead.
         self.run_with(node, "300..600");
@@ -104,7 +112,9 @@ impl Cluster {
             .append(true)
             .open(self.folder.path().join(format!("n{node}.log")))
             .expect("a log");
-        let child = Command::new(env!("CARGO_BIN_EXE_jamd"))
+        let child = Command::new("env")
+            .args(&self.launchers[node - 1])
+            .arg(env!("CARGO_BIN_EXE_jamd"))
             .args(["--id", &node.to_string(), "--listen", &self.address(node)])
             .arg("--data")
             .arg(self.data(node))

@@ -23,7 +23,7 @@ pub struct Ran {
 }
 
 /// A `jam` that is killed with this.
-pub struct Running(Child);
+pub struct Running(pub Child);
 
 impl Drop for Running {
     fn drop(&mut self) {
@@ -55,7 +55,7 @@ impl Jam {
         Running(jam.stdin(Stdio::null()).stdout(Stdio::null()).spawn().expect("it runs"))
     }
 
-    fn command(&self, words: &[&str]) -> Command {
+    pub fn command(&self, words: &[&str]) -> Command {
         let mut jam = Command::new(Path::new(env!("CARGO_BIN_EXE_jamd")).with_file_name("jam"));
         jam.env_clear().env("HOME", self.home.path()).current_dir(self.home.path());
         jam.args(["--servers", &self.servers, "--deadline", "30"]).args(words);
