@@ -1,0 +1,93 @@
+"""Commands, flags and the variables of flags, as the built programs report them."""
+
+import re
+import subprocess
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+
+from source_names import PARTS, rust_source
+
+PROGRAMS = ("jam", "jamd", "jam-chaos", "jam-ear")
+Command = tuple[str, ...]
+
+
+def output(programs: Path, words: Command, **variables: str) -> str:
+    """What a program prints without any of the user's settings; nothing if it fails."""
+    ran = subprocess.run(
+        [str(programs / words[0]), *words[1:]],
+        env={"HOME": "/nonexistent", **variables},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    return ran.stdout if ran.returncode == 0 else ""
+
+
+@cache
+def help_of(programs: Path, command: Command) -> str:
+    return output(programs, (*command, "--help"))
+
+
+def has_command(programs: Path, command: Command) -> bool:
+    # The parent may accept the word as an argument, and print its own help.
+    parent = help_of(programs, command[:-1]) if command[1:] else ""
+    return help_of(programs, command) not in ("", parent)
+
+
+def listed_flags(programs: Path, command: Command) -> set[str]:
+    pairs = re.findall(r"(?m)^  (?:(-\w), |    )(--[\w-]+)", help_of(programs, command))
+    return {flag for pair in pairs for flag in pair if flag}
+
+
+def has_flag(programs: Path, command: Command, flag: str) -> bool:
+    if flag in listed_flags(programs, command):
+        return True
+    # Shell completion also knows hidden flags and aliases.
+    words = (command[0], "--", *command, flag)
+    index = str(len(command))
+    return flag in output(programs, words, COMPLETE="bash", _CLAP_COMPLETE_INDEX=index).split()
+
+
+def variables_of(programs: Path, command: Command) -> set[str]:
+    return set(re.findall(r"\[env:\s+(\w+)", help_of(programs, command)))
+
+
+def missing(programs: Path, entries: list[str]) -> list[str]:
+    gone = []
+    for entry in entries:
+        head, _, tail = entry.partition(": ")
+        kind, command, names = head.split()[0], tuple(head.split()[1:]), tail.split()
+        if kind == "command":
+            gone += [] if has_command(programs, command) else [entry]
+        elif kind == "flag":
+            gone += [f"{head}: {it}" for it in names if not has_flag(programs, command, it)]
+        else:
+            gone += [f"{head}: {it}" for it in names if it not in variables_of(programs, command)]
+    return gone
+
+
+def record(programs: Path) -> set[str]:
+    text = "".join(map(rust_source, PARTS))
+    names = re.findall(r'alias = "([\w-]+)"', text)
+    names += re.findall(r"(?s)hide = true.*?\)\]\s*(?:pub\S* )?(\w+)", text)
+    unlisted = {re.sub(r"_|\B(?=[A-Z])", "-", name).lower() for name in names}
+    return {entry for name in PROGRAMS for entry in walk(programs, (name,), unlisted)}
+
+
+def walk(programs: Path, command: Command, unlisted: set[str]) -> Iterator[str]:
+    """`unlisted` has the hidden names and aliases of all commands."""
+    name, text = " ".join(command), help_of(programs, command)
+    yield f"command {name}"
+    flags = listed_flags(programs, command)
+    flags |= {f"--{it}" for it in unlisted if has_flag(programs, command, f"--{it}")}
+    yield f"flag {name}: {' '.join(sorted(flags))}"
+    inherited = variables_of(programs, command[:1]) if command[1:] else set()
+    if variables := variables_of(programs, command) - inherited:
+        yield f"flag-env {name}: {' '.join(sorted(variables))}"
+    # jamd lists its commands after its own name.
+    words = set(re.findall(r"(?m)^  (?:jamd )?([a-z][\w-]*)\s", text)) - {"help", *PROGRAMS}
+    for word in (words | unlisted) if words else ():
+        if has_command(programs, (*command, word)):
+            yield from walk(programs, (*command, word), unlisted)

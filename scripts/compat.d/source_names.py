@@ -1,0 +1,59 @@
+"""Routes, metrics, variables, protobuf numbers and script flags, read from the source.
+
+No entry names a Rust file, so files can move.
+"""
+
+import os
+import re
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+
+PARTS = ("proto", "cluster", "client", "chaos")
+STRING = r'r#".*?"#|"(?:\\.|[^"\\])*"' + r"|'(?:\\.|[^'\\])'"
+VARIABLE = r'"((?:JAM|XDG|AWS|OTEL)_[A-Z_]+|HOME|USER|LOGNAME|NO_COLOR|(?:COLOR)?TERM)"'
+
+
+@cache
+def rust_source(part: str) -> str:
+    """The Rust code below a top-level folder, without tests and comments."""
+    texts = []
+    for file in sorted([*Path(part).glob("src/**/*.rs"), *Path(part).glob("*/src/**/*.rs")]):
+        if not {"tests", "tests.rs", "fuzz"} & set(file.parts):
+            text = re.sub(r"(?ms)^#\[cfg\(test\)\]\nmod \w+ \{.*?^\}", "", file.read_text())
+            texts.append(re.sub(rf"(?s)({STRING})|//[^\n]*", r"\1", text))
+    return "\n".join(texts)
+
+
+def record() -> set[str]:
+    node = rust_source("cluster")
+    entries = {f"metric {it}" for it in re.findall(r'"((?:jam|process)_\w+)"', node)}
+    # A function may put one prefix before each name of a table.
+    for function in node.split("fn "):
+        for prefix in re.findall(r'"(jam_\w+)\{name\}"', function):
+            entries |= {f"metric {prefix}{it}" for it in re.findall(r'\(\s*"(\w+)",', function)}
+    for path, method in re.findall(r'\.route\(\s*"([^"]+)",\s*(\w+)', node):
+        entries.add(f"route {method.upper()} " + re.sub(r"\w+\}", "}", path))
+    for part in PARTS:
+        entries |= {f"env {part} {it}" for it in re.findall(VARIABLE, rust_source(part))}
+    for file in Path("proto/wire").rglob("*.proto"):
+        entries.update(protobuf(file.read_text()))
+    for file in Path("scripts").iterdir():
+        if file.is_file() and os.access(file, os.X_OK):
+            usage = "".join(re.findall(r"\A(?:#.*\n)+", file.read_text()))
+            words = re.findall(r"--[a-z][a-z-]*|JAM_[A-Z_]+", usage)
+            entries |= {f"script {file.name}", *(f"script {file.name} {it}" for it in words)}
+    return entries
+
+
+def protobuf(text: str) -> Iterator[str]:
+    """Each field, enum value and call, with its types and its number."""
+    scope: list[str] = []
+    for statement, end in re.findall(r"([^;{}]*)([;{}])", re.sub(r"//.*", "", text)):
+        words = re.findall(r"[\w.-]+", statement.split("[")[0])
+        if end == "}":
+            scope.pop()
+        elif end == "{" or words[:1] == ["package"]:
+            scope.append(words[1])
+        elif words and words[0] not in ("syntax", "import", "option", "reserved"):
+            yield f"protobuf {'.'.join(scope)} {' '.join(words)}"
