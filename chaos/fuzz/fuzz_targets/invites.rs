@@ -5,7 +5,7 @@ use jam_proto::people::Kind;
 use jam_proto::shard::Shard;
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../proto/tests/people/steps.rs"]
+#[path = "../../../proto/tests/model/people/steps.rs"]
 mod steps;
 
 fuzz_target!(|input: Vec<[u8; 4]>| {

@@ -1,0 +1,9 @@
+//! Real nodes, clients and scripts together. Tests that record sound have their own executables.
+
+mod bench;
+mod check_script;
+mod cluster_script;
+mod people;
+mod rules;
+mod screen;
+mod web_api;

@@ -1,0 +1,128 @@
+//! One node becomes five and one again, and each change loses its leader on the way.
+//!
+//! Adding takes four log entries: the place, the learner, the joint membership and the new one. Removing takes three: the place,
+//! and the two memberships. There is a test for each step. The leader halts while it applies that entry, so it can't propose the
+//! next one, and is killed.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+
+use jam_proto::level::FeatureLevel;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{AddNode, RemoveNode};
+
+use crate::group::cluster::{CALL_TIMEOUT, Cluster, Node, start, wait};
+
+const REMOVAL_STEPS: u64 = 3;
+
+#[test]
+fn the_leader_is_killed_at_the_first_step() {
+    grow_and_shrink(1);
+}
+
+#[test]
+fn the_leader_is_killed_at_the_second_step() {
+    grow_and_shrink(2);
+}
+
+#[test]
+fn the_leader_is_killed_at_the_third_step() {
+    grow_and_shrink(3);
+}
+
+#[test]
+fn the_leader_is_killed_at_the_last_step() {
+    grow_and_shrink(4);
+}
+
+fn grow_and_shrink(step: u64) {
+    let mut cluster = Cluster::new(5);
+    let alone = [(1, cluster.peers[&1].clone())].into();
+    cluster.nodes.insert(1, start(1, alone, &cluster.data(1)).expect("it founds"));
+    wait("the level", || cluster.nodes[&1].group.read(Shard::level) == FeatureLevel::CURRENT);
+    let mut tracks = 0;
+    let mut expect_work = |cluster: &Cluster| {
+        cluster.register(tracks..tracks + 1);
+        tracks += 1;
+        cluster.all_have(tracks as usize);
+    };
+    for place in 2..=5 {
+        cluster.add(place, step);
+        expect_work(&cluster);
+    }
+    while cluster.nodes.len() > 1 {
+        cluster.remove_one(step.min(REMOVAL_STEPS));
+        expect_work(&cluster);
+    }
+}
+
+impl Cluster {
+    fn add(&mut self, place: u64, step: u64) {
+        let leader = self.propose_and_halt(Op::AddNode(AddNode { place }), step);
+        let (peers, data) = (self.peers.clone(), self.data(place));
+        let joining = std::thread::spawn(move || start(place, peers, &data));
+        let stands_a_loss = self.nodes.len() >= 3;
+        self.kill_halted(leader, stands_a_loss);
+        self.nodes.insert(place, joining.join().expect("no panic").expect("it is waited for"));
+        self.finish_change(leader, 0);
+    }
+
+    /// The node that is removed runs on, and may be elected meanwhile.
+    fn remove_one(&mut self, step: u64) {
+        let leader = self.leader();
+        let (&place, node) = self.nodes.iter().find(|(it, _)| **it != leader).expect("a follower");
+        let op = Op::RemoveNode(RemoveNode {
+            place,
+            holder: node.group.status().id,
+            staying: Vec::new(),
+        });
+        let leader = self.propose_and_halt(op, step);
+        self.kill_halted(leader, self.nodes.len() >= 4);
+        self.finish_change(leader, place);
+        self.kill(place);
+    }
+
+    /// Answers the place of the leader, which will halt so many entries on.
+    fn propose_and_halt(&self, op: Op, step: u64) -> u64 {
+        let place = self.leader();
+        let Node { group, sink, runtime } = &self.nodes[&place];
+        sink.halt_at.store(sink.applied.load(Ordering::SeqCst) + step, Ordering::SeqCst);
+        let group = group.clone();
+        runtime
+            .as_ref()
+            .expect("it runs")
+            .spawn(async move { group.propose(op, CALL_TIMEOUT).await });
+        place
+    }
+
+    /// It is started again at once only where the others are no majority without it.
+    fn kill_halted(&mut self, leader: u64, stays_down: bool) {
+        let sink = self.nodes[&leader].sink.clone();
+        wait("the step", || sink.is_halted.load(Ordering::SeqCst));
+        self.kill(leader);
+        sink.halt_at.store(0, Ordering::SeqCst);
+        if !stays_down {
+            self.start([leader]).expect("it resumes");
+        }
+    }
+
+    /// Waits until all but the node `gone` vote, and nobody else is a member. Then the node that was `killed` comes back.
+    fn finish_change(&mut self, killed: u64, gone: u64) {
+        let places = self.nodes.keys().copied().chain([killed]).filter(|place| *place != gone);
+        let wanted: BTreeMap<u64, bool> = places.map(|place| (place, true)).collect();
+        wait(&format!("the members {wanted:?}"), || {
+            let members = self.nodes[&self.leader()].group.status().members;
+            let members = members.iter().map(|member| (member.place, member.voter));
+            members.collect::<BTreeMap<_, _>>() == wanted
+        });
+        if !self.nodes.contains_key(&killed) {
+            self.start([killed]).expect("it resumes");
+        }
+        wait("all to know it", || {
+            let mut staying = self.nodes.iter().filter(|(place, _)| **place != gone);
+            let top = self.nodes[&self.leader()].group.status().applied;
+            staying.all(|(_, node)| node.group.status().applied >= top)
+        });
+    }
+}

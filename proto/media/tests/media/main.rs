@@ -1,0 +1,20 @@
+//! Ingest, decoding, segments and renditions, on files that real encoders wrote.
+
+mod anything;
+mod common;
+mod containers;
+mod early;
+mod exact;
+mod forge;
+mod golden;
+mod hostile;
+mod lossless;
+mod loud;
+mod pictures;
+mod pieces;
+mod refused;
+mod renditions;
+mod segments;
+mod segments_edges;
+mod tagged;
+mod tones;

@@ -1,0 +1,10 @@
+//! The state machine: its rules, limits and properties, and the messages of earlier releases.
+
+mod earlier_messages;
+mod lead;
+mod limits;
+mod order_of_queues;
+mod people;
+mod properties;
+mod rules;
+mod year;
