@@ -28,7 +28,10 @@ commit() {
 
 # Debian packages that building needs, and those that the tests need besides.
 build_packages=(gcc pkg-config libasound2-dev libopus-dev)
-test_packages=(chromium dbus-bin dbus-daemon ffmpeg lame nginx-light)
+test_packages=(
+    chromium dbus-bin dbus-daemon e2fsprogs ffmpeg git iproute2 lame libasound2-plugins libfaketime mount nginx-light
+    pipewire pipewire-pulse pulseaudio pulseaudio-utils python3 shellcheck strace tcpdump wireplumber
+)
 
 # install PACKAGE...: what of these Debian packages is missing.
 install() {
@@ -47,11 +50,35 @@ install() {
 # node_packages NAME@VERSION...: has npm put these into target/node, unless they are there.
 node_packages() {
     local package
+    command -v npm >/dev/null || install nodejs npm
     node_modules=$(mkdir -p "${CARGO_TARGET_DIR:-target}/node" && cd "${CARGO_TARGET_DIR:-target}/node" && pwd)/node_modules
     for package in "$@"; do
         grep -qs "\"version\": \"${package##*@}\"" "$node_modules/${package%@*}/package.json" ||
-            npm install --prefix "${node_modules%/*}" --save-exact --ignore-scripts --silent "$package" >&2 || return
+            npm install --prefix "${node_modules%/*}" --save-exact --ignore-scripts --silent "$package" >&2 ||
+            die "npm could not install $package"
     done
+}
+
+# python_packages NAME==VERSION...: installs these into the virtual environment target/python, unless they are there.
+python_packages() {
+    venv=$(realpath -m "${CARGO_TARGET_DIR:-target}/python")
+    ! grep -qsxF "$*" "$venv/installed" || return 0
+    python3 -c 'import ensurepip' 2>/dev/null || install python3-venv
+    { python3 -m venv "$venv" && "$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile "$@"; } >&2 ||
+        die "pip could not install $*"
+    say "$*" >>"$venv/installed"
+}
+
+# cargo_tool NAME VERSION: puts a cargo subcommand on the PATH. Debian has none of them, and compiling one takes minutes, so
+# conda-forge's build comes first where micromamba is installed.
+cargo_tool() {
+    local root
+    root=$(realpath -m "${CARGO_TARGET_DIR:-target}/tools/$1-$2")
+    PATH=$PATH:$root/bin
+    ! command -v "$1" >/dev/null || return 0
+    note "installing $1 $2"
+    if command -v micromamba >/dev/null && micromamba create -qy -p "$root" -c conda-forge "$1=$2" >&2; then return; fi
+    cargo install --locked --debug --root "$root" "$1@$2" >&2 || die "could not install $1"
 }
 
 need_rust() {
