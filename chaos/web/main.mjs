@@ -48,7 +48,7 @@ test('the owner logs in, and stays logged in without a token that a script could
   await ann.says('#rooms', 'Friday night');
   await ann.look(shots, 'rooms');
   await Promise.all([ann.page.waitForNavigation(), ann.tap('#rooms a')]);
-  await ann.says('#door-about', 'You come in as Ann');
+  await ann.says('#door-about', 'You are joining as Ann');
   assert.doesNotMatch(await ann.page.evaluate(() => document.cookie + JSON.stringify(localStorage)), /eyJ|jam-/);
   await ann.tap('#come-in');
   await ann.tap('#toggle');

@@ -10,14 +10,14 @@ export const labels = {
   asRemote: 'Join without sound',
   hasAccount: 'I have an account',
   logOut: 'Log out',
-  rules: 'Rules of this room',
+  rules: 'Room rules',
   leave: 'Leave',
   now: 'Now playing',
   position: 'Position in the song',
   back: 'Previous song',
   skip: 'Next song',
   mute: 'Mute this device',
-  volume: 'Volume of this device',
+  volume: 'Volume on this device',
   upNext: 'Up next',
   addSongs: 'Add songs',
   moveHelp: 'Drag the song, or press the up and down arrows.',
@@ -26,17 +26,17 @@ export const labels = {
   scanToJoin: 'Scan to listen and add songs',
   chooseFiles: 'Choose songs from this device',
   orDrop: 'or drop them anywhere on the page',
-  search: 'Search the songs of your rooms',
-  inviteAs: 'Whoever opens the link is a',
+  search: 'Search songs in your rooms',
+  inviteAs: 'Invite people as',
   link: 'Link',
   openScreen: 'Wall screen',
   soundHere: 'Sound on this device',
   remoteOnly: 'Remote only: no sound here',
-  trim: 'Delay of this device',
+  trim: 'Speaker delay',
   trimAbout:
-    'A phone or a Bluetooth speaker can sound later than its browser knows, by up to a third of a second. ' +
+    'A phone or a Bluetooth speaker can play up to a third of a second later than the browser reports. ' +
     'Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.',
-  playClicks: 'Play clicks in place of the music',
+  playClicks: 'Play clicks instead of the music',
   members: 'Members',
   close: 'Close',
 };
@@ -45,7 +45,7 @@ export const door = {
   invited: 'You are invited to a jam',
   join: 'Join the jam',
   about: 'Everybody here hears the same music at the same instant.',
-  again: (/** @type {string} */ name) => `You come in as ${name}.`,
+  again: (/** @type {string} */ name) => `You are joining as ${name}.`,
   needsLogin: 'Log in, or ask somebody in the room for a link.',
   listen: 'Listen',
   logIn: 'Log in',
@@ -53,7 +53,7 @@ export const door = {
   home: 'Jam',
   homeLogin: 'Log in to see your rooms. A guest needs no login: open the link that you were given.',
   rooms: 'Choose a room.',
-  noRooms: 'You have no room yet. Open the link that you were given, or make a room with “jam create”.',
+  noRooms: 'You have no rooms yet. Open the link that you were given, or create a room with “jam create”.',
   /** For a guest who types none. */
   names: [
     ['Merry', 'Mellow', 'Funky', 'Jazzy', 'Groovy', 'Dreamy', 'Lively', 'Swinging'],
@@ -76,7 +76,7 @@ export const now = {
 };
 
 export const queue = {
-  empty: 'No songs are waiting.',
+  empty: 'The queue is empty.',
   more: (/** @type {number} */ count) => `and ${counted(count, 'more song', 'more songs')}`,
   move: (/** @type {string} */ title) => `Move ${title}`,
   remove: (/** @type {string} */ title) => `Remove ${title}`,
@@ -89,9 +89,9 @@ export const adding = {
   add: (/** @type {string} */ title) => `Add ${title}`,
   added: (/** @type {string} */ title) => `Added ${title}`,
   queued: 'in the queue',
-  found: (/** @type {number} */ count) => (count === 0 ? 'No song was found.' : counted(count, 'song', 'songs')),
+  found: (/** @type {number} */ count) => (count === 0 ? 'No songs found.' : counted(count, 'song', 'songs')),
   waiting: 'Waiting',
-  sending: 'Sending',
+  sending: 'Uploading',
   checking: 'Checking and storing',
   dismiss: 'Dismiss',
 };
@@ -113,7 +113,7 @@ export const people = {
     'guests-pause': 'Guests pause and play',
     'guests-seek': 'Guests seek',
     'guests-move': 'Guests reorder the queue',
-    'guests-remove': 'Guests remove the songs of others',
+    'guests-remove': 'Guests remove other people’s songs',
     'listeners-vote': 'Listeners vote',
   },
 };
@@ -121,7 +121,7 @@ export const people = {
 export const invite = {
   share: 'Share',
   copy: 'Copy the link',
-  copied: 'The link is copied.',
+  copied: 'Link copied.',
   copyYourself: 'The link is selected: copy it.',
   /** @param {number} uses @param {number} hours */
   lasts: (uses, hours) => `It lets ${uses} people in during the next ${hours} hours.`,
@@ -135,14 +135,15 @@ export const sound = {
     joining: 'Tuning in',
     playing: 'Playing',
     paused: 'Paused',
-    starved: 'Waiting for sound',
+    starved: 'Buffering',
     ended: 'Nothing to play',
   },
   inStep: (/** @type {number} */ ms) => `In step ±${ms} ms`,
+  outOfStep: (/** @type {number} */ ms) => `May be out of step ±${ms} ms`,
   /** @param {number} ms @param {number} underruns @param {number} silences */
   honest: (ms, underruns, silences) =>
-    `By its browser's word, this device is within ${ms} ms of the room. Nobody can measure from here how late its speaker is. ` +
-    `So far: ${counted(underruns, 'break', 'breaks')} of the output, ${counted(silences, 'silence', 'silences')} for lack of sound.`,
+    `The browser reports that this device is within ${ms} ms of the room. It cannot measure any delay that the speaker adds. ` +
+    `So far: ${counted(underruns, 'output dropout', 'output dropouts')}, ${counted(silences, 'silence', 'silences')} while waiting for audio.`,
   listenHere: 'Listen on this device',
   resume: 'Tap to hear the music again',
   trim: (/** @type {number} */ ms) => `${ms} ms`,
@@ -152,27 +153,27 @@ export const sound = {
 
 /** @type {Record<string, string>} */
 export const links = {
-  lost: 'No connection. The music goes on as far as it is loaded.',
-  expired: 'The server that you came in by is gone, and your login with it. Open your link again at another one.',
-  stale: 'The servers have lost touch with each other. The music goes on, but nothing can be changed.',
+  lost: 'No connection. The music continues until the buffer runs out.',
+  expired: 'The server that you joined through is down, so your login has expired. Open your link on another server.',
+  stale: 'The servers cannot reach each other. The music continues, but nothing can be changed.',
 };
 
 /** By the error's code. Other errors are told in the node's words. @type {Record<string, string>} */
 const failures = {
-  unreachable: 'No server answers. Check your connection and try again.',
+  unreachable: 'No server is responding. Check your connection and try again.',
   no_quorum: 'Too few servers are up, so nothing was changed.',
   invite_void: 'This link has expired or is used up. Ask for a new one.',
-  name_taken: 'An account has this name. Choose another one, or log in.',
+  name_taken: 'This name belongs to an account. Choose another one, or log in.',
   wrong_password: 'The name or the password is wrong.',
-  logged_out: 'Your login has ended. Open your link again, or log in.',
-  unauthenticated: 'You need a login or a link to come in.',
+  logged_out: 'You have been logged out. Open your link again, or log in.',
+  unauthenticated: 'You need a login or a link to join.',
   not_member: 'You are not in this room. Ask somebody in it for a link.',
   room_closed: 'This room has been closed.',
   room_unknown: 'There is no such room. Check the link.',
   already_skipped: 'Somebody has skipped that song already.',
   not_current: 'That song is over.',
-  entry_unknown: 'That song has left the queue.',
-  no_history: 'Nothing was played before.',
+  entry_unknown: 'That song is no longer in the queue.',
+  no_history: 'There is no previous song.',
 };
 
 /** @param {import('./api.js').Failure} failure */
@@ -180,4 +181,4 @@ export const explain = ({ code, message }) => failures[code] ?? `${message.charA
 
 /** Of a command, whose outcome may be unknown. @param {import('./api.js').Failure} failure */
 export const explainCommand = (failure) =>
-  failure.outcome === 'unknown' ? 'No answer came. The change may or may not have been made.' : explain(failure);
+  failure.outcome === 'unknown' ? 'The server did not respond. The change may or may not have been made.' : explain(failure);

@@ -9,6 +9,8 @@ const VERSION = 1;
 const SILENCE_TIMEOUT_MS = 3_500;
 /** Each dial that fails doubles the wait, up to the second of these. */
 const REDIAL_MS = { first: 50, max: 2_000 };
+/** Only a connection that has worked this long resets the wait. A node may accept the page and reject its next message. */
+const STABLE_MS = 5_000;
 
 /**
  * @typedef {object} Handlers
@@ -24,6 +26,7 @@ export class Socket {
   #timer = 0;
   #isClosed = false;
   #waitMs = REDIAL_MS.first;
+  #dialledMs = 0;
   #nodes;
   #path;
   #hello;
@@ -58,7 +61,7 @@ export class Socket {
     await this.#nodes.recover(this.#origin, failure);
     if (this.#isClosed) return;
     // With jitter, so that the pages of a lost node don't all come to the next one at once.
-    this.#timer = setTimeout(() => this.#dial(), this.#waitMs * (0.5 + Math.random()));
+    this.#timer = setTimeout(() => this.#dial(), (failure.wait_ms ?? 0) + this.#waitMs * (0.5 + Math.random()));
     this.#waitMs = Math.min(2 * this.#waitMs, REDIAL_MS.max);
   }
 
@@ -76,6 +79,7 @@ export class Socket {
   }
 
   #dial() {
+    this.#dialledMs = performance.now();
     this.#origin = this.#nodes.origin;
     try {
       this.#socket = new WebSocket(this.#origin.replace(/^http/, 'ws') + this.#path);
@@ -98,7 +102,7 @@ export class Socket {
     if (message.type === 'welcome') {
       this.isOpen = true;
       this.#nodes.learn(message.origins);
-    } else {
+    } else if (performance.now() - this.#dialledMs >= STABLE_MS) {
       this.#waitMs = REDIAL_MS.first;
     }
     this.#handlers.message(message, cameNs);

@@ -25,11 +25,10 @@ export class Clock {
   roundTripNs = 0;
   #epoch = 0;
   #nodeBoundNs = 0;
-  #resolutionNs;
 
   /** @param {number} resolutionNs The step of the page's own clock. */
   constructor(resolutionNs) {
-    this.#resolutionNs = resolutionNs;
+    this.resolutionNs = resolutionNs;
   }
 
   /**
@@ -92,6 +91,6 @@ export class Clock {
     const estimate = this.#filter.estimate(localNs);
     if (!estimate || !this.map) return null;
     const leftNs = Math.abs(estimate.map.sharedNs - sharedAt(this.map, localNs));
-    return estimate.boundNs + leftNs + this.#nodeBoundNs + this.#resolutionNs;
+    return estimate.boundNs + leftNs + this.#nodeBoundNs + this.resolutionNs;
   }
 }

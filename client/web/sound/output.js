@@ -13,17 +13,23 @@ const UNTOLD_LATENCY_SECS = 0.04;
 /** The time constant of a change of the volume. */
 const VOLUME_SECS = 0.01;
 
+/** Safari, and every browser on iOS. Chromium names WebKit in its user agent too. */
+export const isWebKit = () => /AppleWebKit/.test(navigator.userAgent) && !/Chrom(e|ium)\//.test(navigator.userAgent);
+
 export class Output {
   #volume;
   #renderSecs = RENDER_SECS.min;
-  stamps = new StampLine();
+  /** WebKit stamps a frame when it is rendered, other browsers when it leaves the device. */
+  #stampsOmitLatency = isWebKit();
 
   /**
    * Make it inside a tap, or it stays silent.
    * @param {(context: AudioContext) => AudioNode} route Where the sound goes.
    * @param {() => void} wake Called when a buffer has ended, or the output starts or stops. Timers may rest in the background.
+   * @param {number} resolutionNs The step of the page's clock.
    */
-  constructor(route, wake) {
+  constructor(route, wake, resolutionNs = 0) {
+    this.stamps = new StampLine(resolutionNs);
     // Buffers of 10 to 20 ms. Chromium on Linux answers every other hint with 43 ms, and a skip takes a tenth of a second longer.
     this.context = new AudioContext({ latencyHint: 'balanced' });
     this.rate = this.context.sampleRate;
@@ -65,12 +71,13 @@ export class Output {
     const { context } = this;
     const { contextTime, performanceTime } = context.getOutputTimestamp?.() ?? {};
     if (contextTime === 0 || performanceTime === 0 || context.currentTime === 0) return;
+    // Read each time: it changes when headphones are connected.
+    const latencyNs = (context.outputLatency || UNTOLD_LATENCY_SECS) * 1e9;
     // Until 2024 Safari divided its `contextTime` by the sample rate (WebKit bug 264247).
     if (contextTime && performanceTime && contextTime > context.currentTime / 1_000) {
-      this.stamps.add(contextTime * 1e9, performanceTime * 1e6);
+      this.stamps.add(contextTime * 1e9, performanceTime * 1e6 + (this.#stampsOmitLatency ? latencyNs : 0));
     } else {
-      const latencySecs = context.outputLatency || UNTOLD_LATENCY_SECS;
-      this.stamps.add(context.currentTime * 1e9, performance.now() * 1e6 + latencySecs * 1e9);
+      this.stamps.add(context.currentTime * 1e9, performance.now() * 1e6 + latencyNs);
     }
   }
 

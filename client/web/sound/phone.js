@@ -6,6 +6,16 @@ export const isPhone = isIos || /Android/.test(navigator.userAgent);
 
 /** Phones give their lock screen, and time in the background, only to a page with a media element that plays. */
 const element = new Audio();
+/** While the page wants the element to play, only the system pauses it. */
+let isWanted = false;
+
+/**
+ * A call, another app or unplugged headphones pause the element, but not Web Audio. After a call the system resumes it.
+ * @param {(isInterrupted: boolean) => void} handler
+ */
+export function onInterruption(handler) {
+  for (const event of ['pause', 'play']) element.addEventListener(event, () => isWanted && handler(element.paused));
+}
 
 /** Where an output's sound has to go. Call it inside the tap. @param {AudioContext} context @returns {AudioNode} */
 export function route(context) {
@@ -23,12 +33,14 @@ export function route(context) {
 
 /** Starts the media element again, as after a call. */
 export function keepAwake() {
+  isWanted = true;
   // It is refused outside a tap; the next tap comes here again.
   if (isPhone) element.play().catch(() => {});
 }
 
 /** The page sounds no more. */
 export function release() {
+  isWanted = false;
   element.pause();
 }
 

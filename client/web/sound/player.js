@@ -72,7 +72,7 @@ export class Player {
       this.#sound.output.resume();
       return;
     }
-    const output = new Output(route, () => this.turn());
+    const output = new Output(route, () => this.turn(), this.#clock.resolutionNs);
     output.setVolume(this.#gain);
     this.#sound = { output, scheduler: new Scheduler(output) };
     [this.state, this.#stepsBefore, this.#plannedMs, this.#ranMs] = ['joining', null, -Infinity, performance.now()];

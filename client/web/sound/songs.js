@@ -15,7 +15,9 @@ const BEFORE_NS = 20e6;
 const BEHIND_NS = 60e9;
 /** So many songs that are no longer wanted keep their first segment. A pause hides what follows, and `back` may come. */
 const SPARE_SONGS = 3;
-const RETRY_MS = { lost: 250, refused: 2_000 };
+const RETRY_MS = { least: 50, lost: 250, refused: 2_000 };
+/** While all fetches fail, the wait grows to this share of the outage so far, up to the wait after a refusal. */
+const OUTAGE_SHARE = 0.25;
 /** A smaller answer measures the round trip, and not the line. */
 const MEASURED_BYTES_MIN = 14_000;
 
@@ -31,6 +33,8 @@ export class Songs {
   /** Null until the browser was tried. @type {boolean | null} */
   #decodesOpus = null;
   #lineKbps = Infinity;
+  /** Null after a success. @type {number | null} */
+  #failingSinceMs = null;
   #nodes;
   #wake;
   /** Shows the leader that this page fetches sound, and is worth waiting for. */
@@ -145,12 +149,21 @@ export class Songs {
     if (failure) {
       this.#resting.add(path);
       const rest = () => this.#resting.delete(path) && this.#fetchMore();
-      setTimeout(rest, failure.wait_ms ?? RETRY_MS[failure.outcome === 'refused' ? 'refused' : 'lost']);
+      setTimeout(rest, this.#retryMs(failure));
+    } else {
+      this.#failingSinceMs = null;
     }
     this.#wake();
     this.#fetchMore();
     this.#decodeHeads();
     return failure?.code;
+  }
+
+  /** @param {import('../api.js').Failure} failure */
+  #retryMs(failure) {
+    this.#failingSinceMs ??= performance.now();
+    const backoffMs = Math.min(OUTAGE_SHARE * (performance.now() - this.#failingSinceMs), RETRY_MS.refused);
+    return Math.max(RETRY_MS.least, backoffMs, failure.wait_ms || RETRY_MS[failure.outcome === 'refused' ? 'refused' : 'lost']);
   }
 
   /** A slower line counts at once, and a faster one bit by bit. @param {number} kbps */

@@ -10,6 +10,8 @@ const RATE_SIGMA = 70e-6;
 /** A stamp is off the line if it is farther from it than this, and than so many times the usual distance. */
 const OFF_NS = 250e3;
 const OFF_NOISES = 5;
+/** Rounding alone can put a stamp a whole step of the page's clock from the line, so the limit is at least this many steps. */
+const OFF_RESOLUTIONS = 1.5;
 /** So many stamps in a row that are off the line, and agree with each other, are a step. */
 const STEP_STAMPS = 3;
 /** So many that are off the line without agreeing mean that the stamps scatter more than was thought. */
@@ -31,6 +33,12 @@ export class StampLine {
   noiseNs = 20e3;
   /** How often the stamps have stepped. */
   steps = 0;
+  #resolutionNs;
+
+  /** @param {number} resolutionNs The step of the page's clock: 1 ms in Safari and Firefox on plain HTTP. */
+  constructor(resolutionNs = 0) {
+    this.#resolutionNs = resolutionNs;
+  }
 
   /**
    * @param {number} outputNs A place on the output's own clock.
@@ -40,7 +48,7 @@ export class StampLine {
     if (outputNs === (this.#doubted.at(-1) ?? this.#stamps.at(-1))?.outputNs) return;
     const stamp = { outputNs, offsetNs: localNs - outputNs };
     const distanceNs = Math.abs(localNs - (this.localAt(outputNs) ?? localNs));
-    const limitNs = Math.max(OFF_NS, OFF_NOISES * this.noiseNs);
+    const limitNs = Math.max(OFF_NS, OFF_NOISES * this.noiseNs, OFF_RESOLUTIONS * this.#resolutionNs);
     if (distanceNs <= limitNs) {
       this.noiseNs += (distanceNs - this.noiseNs) / 32;
       this.#fit([...this.#stamps, stamp].slice(-STAMPS_MAX));
@@ -87,7 +95,7 @@ export class StampLine {
       centre.outputNs += outputNs / stamps.length;
       centre.offsetNs += offsetNs / stamps.length;
     }
-    let squares = (this.noiseNs / RATE_SIGMA) ** 2;
+    let squares = (Math.max(this.noiseNs, this.#resolutionNs / 2) / RATE_SIGMA) ** 2;
     let products = squares * this.#knownDrift;
     for (const { outputNs, offsetNs } of stamps) {
       squares += (outputNs - centre.outputNs) ** 2;

@@ -1,7 +1,9 @@
 // What all views do with the document. Text from outside only ever becomes a text node.
 
-import { explainCommand, labels, now } from '../texts.js';
+import { explainCommand, labels, now, sound } from '../texts.js';
 
+/** From about this offset on, two speakers in one room are heard as doubled beats. */
+const AUDIBLE_NS = 20e6;
 const TOAST_MS = 4_000;
 let toastTimer = 0;
 
@@ -73,6 +75,13 @@ export const minutes = (ms) => `${Math.floor(ms / 60_000)}:${`${Math.floor(ms / 
 
 /** A bound in milliseconds, rounded up. @param {number} ns */
 export const boundMs = (ns) => (ns < 5e6 ? Math.ceil(ns / 1e5) / 10 : Math.ceil(ns / 1e6));
+
+/** The text for a device's state, and the state that colours it. @param {string} state @param {number | null} boundNs */
+export function stepLabel(state, boundNs) {
+  if (state !== 'playing' || !boundNs) return { state, text: Object.hasOwn(sound.states, state) ? sound.states[state] : state };
+  const ms = boundMs(boundNs);
+  return boundNs > AUDIBLE_NS ? { state: 'out-of-step', text: sound.outOfStep(ms) } : { state, text: sound.inStep(ms) };
+}
 
 /** Says something for a moment. @param {string} text */
 export function toast(text) {

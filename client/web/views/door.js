@@ -18,7 +18,11 @@ export const showProblem = (text) => write('door-problem', text);
  * @returns {Promise<string>}
  */
 export async function comeIn({ secret, isScreen }, nodes, player) {
-  if (isScreen && (nodes.person || !nodes.needsLogin)) return nodes.person?.name ?? recall('name') ?? 'screen';
+  if (isScreen && (nodes.person || !nodes.needsLogin)) {
+    // The login may be from another room. A member needs no invite, so if this fails the room still decides.
+    if (nodes.person && secret) await nodes.post('/web/accept', { invite: secret }).catch((failure) => showProblem(explain(failure)));
+    return nodes.person?.name ?? recall('name') ?? 'screen';
+  }
   let asksPassword = !nodes.person && !secret && nodes.needsLogin;
   const draw = () => {
     const about = nodes.person ? door.again(nodes.person.name) : asksPassword && !secret ? door.needsLogin : door.about;

@@ -110,7 +110,11 @@ export class NowView {
     }
   }
 
-  /** The lock screen's pause is this device's mute, unless one may pause the room. @param {Entry | null} entry @param {RoomState} state */
+  /**
+   * The lock screen's pause only mutes this device: Android sends the same action when headphones are unplugged.
+   * @param {Entry | null} entry
+   * @param {RoomState} state
+   */
   #drawLockScreen(entry, state) {
     const [mayPause, own] = [this.#room.may('pause'), this.#own];
     const song = { title: entry?.title ?? texts.nothing, artist: entry?.artist, album: state.name };
@@ -118,11 +122,10 @@ export class NowView {
     if (!this.#changed.lockScreen([song, this.#cover, sounds, this.#room.you, this.#maySkip()])) return;
     document.title = entry ? `${entry.title} · ${state.name}` : state.name;
     showOnLockScreen({ ...song, artwork: this.#cover ? [{ src: this.#cover }] : [] }, sounds, {
-      pause: () => (mayPause ? this.#send('pause') : own.mute(true)),
+      pause: () => own.mute(true),
       play: () => {
+        if (mayPause && !own.isMuted && !this.#isPlaying) this.#send('play');
         own.mute(false);
-        own.wake();
-        if (mayPause) this.#send('play');
       },
       nexttrack: this.#maySkip() ? () => this.#send('skip') : null,
       previoustrack: this.#room.may('back') ? () => this.#send('back') : null,

@@ -1,7 +1,7 @@
 // Who is here and how well in step; and for owners and DJs the room's settings and members.
 
-import { people as texts, sound } from '../texts.js';
-import { boundMs, changes, command, dialog, find, lines, make, show, tint, write } from './dom.js';
+import { people as texts } from '../texts.js';
+import { changes, command, dialog, find, lines, make, show, stepLabel, tint, write } from './dom.js';
 
 /** @import {Room} from '../net/room.js' */
 
@@ -21,9 +21,9 @@ function drawHere({ total, listeners }) {
   const rows = listeners.map(({ user, device, state, bound_ns: boundNs }) => {
     const avatar = tint(make('span', { className: 'avatar' }, [...user][0]?.toUpperCase() ?? ''), user);
     avatar.setAttribute('aria-hidden', 'true');
-    const known = Object.hasOwn(sound.states, state) ? sound.states[state] : state;
-    const step = make('span', { className: 'state' }, state === 'playing' && boundNs ? sound.inStep(boundMs(boundNs)) : known);
-    step.dataset.state = state;
+    const label = stepLabel(state, boundNs);
+    const step = make('span', { className: 'state' }, label.text);
+    step.dataset.state = label.state;
     return make('li', {}, avatar, lines(user, device), step);
   });
   if (total > rows.length) rows.push(make('li', { className: 'quiet' }, texts.more(total - rows.length)));

@@ -1,0 +1,77 @@
+// When the page expects its frames to be heard, given the time stamps of different browsers.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { Output } from '../../../client/web/sound/output.js';
+
+const WEBKIT = {
+  safari: 'Mozilla/5.0 (Macintosh) AppleWebKit/605.1.15 Version/18.4 Safari/605.1.15',
+  chromeOnIos: 'Mozilla/5.0 (iPhone) AppleWebKit/605.1.15 CriOS/140.0 Mobile/15E148 Safari/604.1',
+};
+const OTHERS = {
+  chrome: 'Mozilla/5.0 (Linux; Android 10) AppleWebKit/537.36 Chrome/140.0 Mobile Safari/537.36',
+  firefox: 'Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0',
+};
+
+/** An output whose card drifts, and whose stamps jitter and are rounded down to the clock's step. */
+function device({ userAgent, outputLatency, resolutionMs = 0.02, ppm = 80, frames = 128 }) {
+  Object.defineProperty(globalThis, 'navigator', { value: { userAgent }, configurable: true });
+  const renderedMs = (secs) => 7_000.3 + secs * 1e3 * (1 + ppm / 1e6);
+  globalThis.AudioContext = class {
+    state = 'running';
+    currentTime = 0;
+    outputLatency = outputLatency;
+    createGain = () => ({ connect() {} });
+    getOutputTimestamp() {
+      const latencyMs = Object.values(WEBKIT).includes(userAgent) ? 0 : this.outputLatency * 1e3;
+      const ms = renderedMs(this.currentTime) + latencyMs + 0.03 * Math.sin(this.currentTime * 1e3);
+      return { contextTime: this.currentTime, performanceTime: Math.floor(ms / resolutionMs) * resolutionMs };
+    }
+  };
+  const ignore = () => {};
+  const output = new Output(ignore, ignore, resolutionMs * 1e6);
+  const { context, stamps } = output;
+  /** Plays for a while, after which the page must expect sound this long after it is rendered. */
+  const expectLatency = (secs, latencyMs) => {
+    for (let turn = 0; turn < secs * 20; turn += 1) {
+      context.currentTime += (Math.ceil(2_400 / frames) * frames) / 48_000;
+      output.look();
+    }
+    const foundMs = stamps.localAt(context.currentTime * 1e9) / 1e6 - renderedMs(context.currentTime);
+    assert.ok(Math.abs(foundMs - latencyMs) < 0.1 + resolutionMs, `${foundMs} ms instead of ${latencyMs} ms`);
+  };
+  return { context, stamps, expectLatency };
+}
+
+for (const [name, userAgent] of Object.entries({ ...WEBKIT, ...OTHERS })) {
+  test(`${name} counts the output latency once, also after a switch to Bluetooth`, () => {
+    const { context, expectLatency } = device({ userAgent, outputLatency: 0.015 });
+    expectLatency(5, 15);
+    context.outputLatency = 0.18;
+    expectLatency(0.2, 180);
+  });
+}
+
+test('a WebKit that reports no latency gets the default', () => {
+  for (const outputLatency of [undefined, 0]) device({ userAgent: WEBKIT.safari, outputLatency }).expectLatency(5, 40);
+});
+
+test('a clock with steps of 1 ms causes no false underrun and hides no real one', () => {
+  for (const ppm of [-100, -20, 0, 5, 50, 100]) {
+    for (const frames of [128, 480, 960, 1024]) {
+      const { context, stamps, expectLatency } = device({
+        userAgent: WEBKIT.safari,
+        outputLatency: 0.015,
+        resolutionMs: 1,
+        ppm,
+        frames,
+      });
+      expectLatency(300, 15);
+      assert.equal(stamps.steps, 0, `${ppm} ppm, buffers of ${frames} frames`);
+      context.outputLatency += 0.003;
+      expectLatency(0.2, 18);
+      assert.equal(stamps.steps, 1);
+    }
+  }
+});
