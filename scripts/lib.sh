@@ -59,6 +59,12 @@ node_packages() {
     done
 }
 
+# The browser driver of all tests and benchmarks.
+need_puppeteer() {
+    node_packages puppeteer-core@24.43.1
+    export NODE_PATH=$node_modules
+}
+
 # python_packages NAME==VERSION...: installs these into the virtual environment target/python, unless they are there.
 python_packages() {
     venv=$(realpath -m "${CARGO_TARGET_DIR:-target}/python")

@@ -5,6 +5,8 @@
 #[path = "../../tests/browser/chromium.rs"]
 mod chromium;
 mod crowd;
+#[path = "../../tests/browser/driver.rs"]
+mod driver;
 mod listening;
 #[path = "../../tests/browser/party.rs"]
 mod party;

@@ -6,14 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result};
-use chromiumoxide::{Browser, Page};
-use futures_util::StreamExt;
 use jam_chaos::alignment::Recording;
 use jam_chaos::card::Card;
 use jam_chaos::cluster::{monotonic_ns, wait_until};
 use rustix::process::{Pid, Signal, geteuid, kill_process_group};
 use serde_json::Value;
-use tokio::runtime::Runtime;
+
+use super::driver::Driver;
 
 /// A name of this machine on which a page is as insecure as on a LAN.
 pub const INSECURE_HOST: &str = "jam.example";
@@ -39,11 +38,9 @@ const FLAGS: [&str; 12] = [
 pub struct Chromium {
     /// Its processes are one group.
     pub process: Group,
-    pub runtime: Runtime,
-    pub page: Page,
+    pub driver: Driver,
     card: Card,
     wav: PathBuf,
-    browser: Browser,
 }
 
 pub struct Group(pub Child);
@@ -73,11 +70,8 @@ impl Chromium {
             let text = fs::read_to_string(profile.join("DevToolsActivePort")).unwrap_or_default();
             Ok(text.split_once('\n').map(|(port, path)| format!("ws://127.0.0.1:{port}{path}")))
         })?;
-        let runtime = Runtime::new()?;
-        let (browser, mut events) = runtime.block_on(Browser::connect(url))?;
-        runtime.spawn(async move { while events.next().await.is_some() {} });
-        let page = runtime.block_on(browser.new_page(link))?;
-        let chromium = Self { process, runtime, page, card, wav, browser };
+        let chromium = Self { process, driver: Driver::connect(&url)?, card, wav };
+        chromium.driver.call("open", &[link])?;
         chromium.wait_for_text("come-in", "Listen")?;
         Ok(chromium)
     }
@@ -93,9 +87,7 @@ impl Chromium {
     /// Clicks an element as a person does. Returns the instant that the browser has stamped on the click.
     pub fn tap(&self, id: &str) -> Result<i64> {
         self.run("addEventListener('click', (event) => (window.tappedMs = event.timeStamp), { once: true })")?;
-        self.runtime.block_on(async {
-            self.page.find_element(format!("#{id}")).await?.click().await.map(drop)
-        })?;
+        self.driver.call("click", &[id])?;
         // The page reads its clock after this, so the instant comes out too early, if anything.
         let read = |_| {
             let now_ns = monotonic_ns();
@@ -108,20 +100,18 @@ impl Chromium {
 
     /// Puts another tab in front of the page while `meanwhile` runs.
     pub fn hide<T>(&self, meanwhile: impl FnOnce() -> Result<T>) -> Result<T> {
-        let front = self.runtime.block_on(self.browser.new_page("about:blank"))?;
-        self.runtime.block_on(front.bring_to_front())?;
+        self.driver.call("hide", &[])?;
         wait_until("the page to be hidden", || {
             Ok((self.run("document.hidden")? == true).then_some(()))
         })?;
         let result = meanwhile()?;
-        self.runtime.block_on(self.page.bring_to_front())?;
+        self.driver.call("show", &[])?;
         Ok(result)
     }
 
     /// The value of an expression in the page.
     pub fn run(&self, script: &str) -> Result<Value> {
-        let result = self.runtime.block_on(self.page.evaluate(script))?;
-        Ok(result.value().cloned().unwrap_or_default())
+        self.driver.call("evaluate", &[script])
     }
 
     /// Waits until an element says something.

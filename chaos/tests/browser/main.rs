@@ -1,13 +1,14 @@
 //! The page in a real Chromium beside a `jam join`, judged by what both played.
 
 mod chromium;
+mod driver;
 mod party;
+mod views;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use chromiumoxide::cdp::browser_protocol::dom::SetFileInputFilesParams;
 use jam_chaos::alignment::{Heard, Recording, listen};
 use jam_chaos::card::Card;
 use jam_chaos::cluster::{JoinProcess, monotonic_ns, wait_until};
@@ -35,9 +36,6 @@ const HOSTILE: &str = "<img src=x onerror=document.title=1>";
 
 #[test]
 fn two_phones_hear_what_jam_join_hears() -> Result<()> {
-    if !has_chromium() {
-        return Ok(());
-    }
     let mut dir = tempfile::tempdir()?;
     dir.disable_cleanup(true);
     println!("if this fails, the recordings stay in {}", dir.path().display());
@@ -86,9 +84,6 @@ fn two_phones_hear_what_jam_join_hears() -> Result<()> {
 #[ignore = "a second session with a browser: scripts/test --web"]
 fn a_song_plays_to_its_end_without_any_node() -> Result<()> {
     const SECS: f64 = 40.0;
-    if !has_chromium() {
-        return Ok(());
-    }
     let dir = tempfile::tempdir()?;
     let (library, mut party) = (build_card(dir.path())?, Party::start(dir.path())?);
     let song = party.compose("only", SECS)?;
@@ -127,14 +122,6 @@ fn a_song_plays_to_its_end_without_any_node() -> Result<()> {
     let last = (1..20).find_map(|tenths| heard.position_at(until_ns - tenths * 100_000_000));
     ensure!(last.is_some_and(|(_, secs)| secs > SECS - 1.0), "it ended at {last:?}");
     Ok(())
-}
-
-fn has_chromium() -> bool {
-    let has = Command::new("chromium").arg("--version").output().is_ok();
-    if !has {
-        eprintln!("not run here: the page in a browser, which takes chromium");
-    }
-    has
 }
 
 /// A page changes its speed by up to 1,000 ppm from one buffer to the next. Its sound stays continuous, but the ear fits one speed to
@@ -179,12 +166,7 @@ fn command(
     ann.play_on(2.0)?;
 
     let file = party.compose(HOSTILE, 30.0)?;
-    guest.runtime.block_on(async {
-        let input = guest.page.find_element("#files").await?.backend_node_id;
-        let mut chosen = SetFileInputFilesParams::new(vec![file]);
-        chosen.backend_node_id = Some(input);
-        guest.page.execute(chosen).await
-    })?;
+    guest.driver.call("upload", &["files", &file])?;
     dj.wait_for_text("queue", HOSTILE)?;
     assert_eq!(dj.run("document.querySelectorAll('#queue img').length")?, 0);
     guest.tap("vote")?;
@@ -212,10 +194,8 @@ fn judge(
     songs.dedup();
     ensure!(songs == [0, 1, 2], "it played the songs {songs:?}");
 
-    let Some(skew) = skew_where(page, ann, from_ns, until_ns, |at_ns| !is_excused(at_ns)) else {
-        eprintln!("not judged: this machine stood still, or its cards ran dry, all the time");
-        return Ok(());
-    };
+    let skew = skew_where(page, ann, from_ns, until_ns, |at_ns| !is_excused(at_ns))
+        .context("nothing to compare: the machine stalled or the cards ran dry the whole time")?;
     println!("{skew:?}, {} underruns, {} stalls", underruns.len(), stalls.count());
     ensure!(skew.p50_ns < SKEW_P50_MAX_NS, "{skew:?}");
     let commands = broken(ann, 0);

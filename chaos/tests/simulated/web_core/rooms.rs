@@ -20,7 +20,7 @@ use super::{call, numbers};
 const BEGIN: SharedTime = SharedTime(Flicks::from_secs(30 * 86_400).0);
 const HALF: Gain = Gain(-602);
 const LEAD_MS: i64 = 120;
-/// Low, since the engine only interprets.
+/// Low, since every sample is passed as JSON.
 const CARD_RATE: f64 = 8_000.0;
 /// Whole waves fit into each song, so two songs that follow each other are one sine.
 const HZ: f64 = 200.0;

@@ -93,7 +93,7 @@ export function play({ rate, length, hz, aheadSecs, turns }) {
 /** For each change of a room: what the page fetches, in short. Each song has two segments of five seconds. */
 export async function fetches(changes) {
   const segments = [0, 1].map((index) => ({ hash: '', first_frame: index * 40_000, frames: 40_000, preroll_frames: 0 }));
-  // QuickJS has none.
+  // Every manifest is this one.
   globalThis.TextDecoder = class {
     decode = () => JSON.stringify({ sample_rate: 8_000, frames: 80_000, segments });
   };
