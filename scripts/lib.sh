@@ -95,15 +95,16 @@ need_rust() {
     export JAM_COMMIT
 }
 
-# build [PACKAGE...]: jam and jamd, and the binaries of these packages, into target/debug. Without what only tests need, and
-# without S3, traces and vector instructions: that is a third of the work.
+clippy=(cargo clippy --locked --workspace --all-targets -- -D warnings)
+
+# build [PROGRAM...]: jam, jamd and these programs, into target/debug. Every script selects the whole workspace: another
+# selection gives the dependencies other features, and cargo builds them again.
 build() {
-    local packages=(-p jam-client -p jam-cluster) package
-    for package in "$@"; do packages+=(-p "$package"); done
+    local programs=(jam jamd "$@")
     need_rust
     install "${build_packages[@]}"
     note "building (the first time takes some minutes)"
-    cargo build --locked "${packages[@]}" --no-default-features --bins >&2
+    cargo build --locked --workspace "${programs[@]/#/--bin=}" >&2
     bin=${CARGO_TARGET_DIR:-$PWD/target}/debug
     PATH=$bin:$PATH
 }

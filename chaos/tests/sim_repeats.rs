@@ -31,6 +31,11 @@ fn main() -> io::Result<()> {
             early();
             Ok(())
         }
+        // cargo-nextest lists the tests first, then the ignored ones.
+        words if words.contains(&"--ignored") => Ok(()),
+        words if words.contains(&"--list") => {
+            writeln!(io::stdout(), "a_seed_has_one_history: test")
+        }
         // Whatever else a test runner says.
         _ => all(),
     }

@@ -1,0 +1,99 @@
+# The stages of scripts/test, whose help describes them. Each runs in a subshell.
+# shellcheck shell=bash
+
+target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+bin=$target/debug
+
+# Filters for cargo-nextest. `unit` is whatever the other two leave, so every test has exactly one stage.
+realtime='binary(/^(browser|failover|sound)$/) | test(/^cluster_script::the_(walk|demo)_/)'
+waiting='binary(/^(commands|nodes|system)$/)'
+
+# Runs the executables that the stage `build` has listed, without taking cargo's lock.
+tests() { cargo nextest run --binaries-metadata "$target/tests.json" "$@"; }
+
+# skip WHAT: this machine lacks root or a kernel feature.
+skip() {
+    ! is_on "${CI:-}" || die "cannot run $1"
+    note "not run here: $1"
+}
+
+stage_check() { scripts/check --no-clippy; }
+stage_clippy() { "${clippy[@]:?}"; }
+stage_format() { cargo fmt --all --check; }
+stage_page() { node --test --test-reporter=spec chaos/tests/page/*.test.js; }
+
+stage_build() {
+    # Tests run the programs of other packages, which cargo does not build for them.
+    cargo build --locked --workspace --bins --tests
+    cargo nextest list --locked --workspace --tests --list-type binaries-only --message-format json >"$target/tests.json"
+}
+
+stage_compat() { scripts/compat check; }
+stage_sim() { "$bin/jam-chaos" sim --seeds 5..8 --profile hell --twice --keep "$target/sim"; }
+stage_unit() { tests -E "not ($realtime | $waiting)"; }
+stage_doc() { cargo test --locked --workspace --doc --no-fail-fast; }
+stage_processes() { tests --test-threads $((2 * $(nproc))) -E "($waiting) - ($realtime)"; }
+stage_realtime() { tests --test-threads 1 -E "$realtime"; }
+
+stage_eavesdrop() {
+    if ip netns add "jam-test-$$" 2>/dev/null && ip netns delete "jam-test-$$"; then
+        JAM_BIN=$bin scripts/eavesdrop
+    else
+        skip "scripts/eavesdrop, which needs root and network namespaces"
+    fi
+}
+
+scenario() { "$bin/jam-chaos" run "$@" --seed 1 --keep "$target/chaos"; }
+
+stage_scenarios() {
+    local possible name
+    scenario ci
+    possible=$("$bin/jam-chaos" doctor)
+    for name in power rot; do
+        if grep -q "^$name *yes" <<<"$possible"; then
+            scenario "$name" --for 12
+        else
+            skip "jam-chaos run $name (jam-chaos doctor says why)"
+        fi
+    done
+}
+
+# The packages with uncommitted changes or, in a clean tree, those of the last commit.
+changed_packages() {
+    local files path
+    files=$(git diff --name-only HEAD && git ls-files --others --exclude-standard)
+    while read -r path; do
+        until [ -f "$path/Cargo.toml" ]; do path=$(dirname "$path"); done
+        [ "$path" = chaos/fuzz ] || awk -F'"' '/^name = / { print $2; exit }' "$path/Cargo.toml"
+    done <<<"${files:-$(git show --name-only --format= HEAD)}" | sort -u
+}
+
+stage_changed() {
+    local package filter='binary(stories)'
+    for package in $(changed_packages); do filter+=" | package(=$package)"; done
+    # `-p` would select other features and rebuild the dependencies.
+    cargo nextest run --locked --workspace --lib --test stories --status-level slow -E "$filter"
+}
+
+stage_ignored() {
+    install hyperrogue-music snapclient snapserver
+    export SONGS=${SONGS:-/usr/share/hyperrogue/music}
+    # `ingest_one` is the child process of the other tests in its module.
+    tests --profile ignored --run-ignored only -E 'not test(=hostile::ingest_one)'
+}
+
+stage_web() { tests --profile ignored --run-ignored all -E 'binary(browser) | test(/^web_(api|core)::/)'; }
+stage_views() { JAM_BIN=$bin scripts/test.d/web; }
+stage_demo() { JAM_BIN=$bin scripts/demo --headless; }
+
+stage_all_scenarios() {
+    local names name broken=()
+    names=$("$bin/jam-chaos" list | cut -d' ' -f1)
+    for name in $names; do scenario "$name" || broken+=("$name"); done
+    [ ${#broken[@]} -eq 0 ] || die "these scenarios failed: ${broken[*]}"
+}
+
+stage_monitoring() { JAM_BIN=$bin scripts/monitoring; }
+stage_package() { JAM_BIN=$bin scripts/package; }
+stage_planted() { scripts/planted; scripts/planted --real; }
+stage_fuzz() { scripts/fuzz 10; }
