@@ -125,7 +125,7 @@ fn two_that_start_it_at_once_get_one_cluster_and_lost_pid_files_lose_no_node() {
     assert!(place.run(&["kill", "leader"]).status.success());
     assert_eq!(place.nodes().len(), 2);
     assert!(place.run(&["wipe"]).status.success());
-    assert_eq!(place.nodes(), []);
+    assert_eq!(place.nodes(), Vec::<u32>::new());
     assert!(!place.folder.path().join("cluster").exists());
 }
 
@@ -138,7 +138,7 @@ fn a_start_that_fails_leaves_nothing_running() {
     let failed = place.up().output().expect("it runs");
     assert!(!failed.status.success());
     assert!(stderr(&failed).contains("node 3 ended"), "{}", stderr(&failed));
-    assert_eq!(place.nodes(), []);
+    assert_eq!(place.nodes(), Vec::<u32>::new());
     // And nothing but that file is in the way of another try.
     fs::remove_file(place.path("node3")).expect("what was there before stays");
     let again = place.run(&["up", "--base-port", &free_ports().to_string()]);
@@ -212,7 +212,7 @@ fn the_walk_of_the_readme_works_as_it_stands() {
     let (said, told) = (stdout(&output), stderr(&output));
     assert!(output.status.success(), "{said}\n{told}");
     assert!(said.contains("0 underruns, 0 jumps, no silence"), "{said}\n{told}");
-    assert_eq!(place.nodes(), [], "all of them were stopped");
+    assert_eq!(place.nodes(), Vec::<u32>::new(), "all of them were stopped");
 }
 
 #[test]
