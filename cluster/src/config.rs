@@ -2,8 +2,11 @@
 
 mod access;
 mod backups;
+mod exposure;
 mod file;
 mod help;
+pub(crate) mod legacy;
+mod startup;
 mod tls;
 mod values;
 
@@ -23,6 +26,10 @@ use access::Door;
 pub use access::{Access, AccessFlags};
 pub use backups::{BackupFlags, BackupSchedule};
 pub use file::FileFlags;
+pub use legacy::refuse_legacy_mode;
+pub(crate) use startup::Exceptions;
+use startup::Waivers;
+pub use startup::{CommandLine, Startup};
 use tls::Listens;
 pub use tls::{NodeTlsFiles, PairFiles, PeerTls, TlsFiles, TlsFlags};
 pub use values::{ElectionMs, Ladder, Peers};
@@ -228,6 +235,10 @@ pub enum ConfigError {
 impl Args {
     /// Checks what the flags say together, and reads the tokens.
     pub fn check(self) -> Result<Config, ConfigError> {
+        self.check_with(Waivers::default())
+    }
+
+    fn check_with(self, waivers: Waivers) -> Result<Config, ConfigError> {
         let usage = |message: String| Err(ConfigError::Usage(message));
         let Some(own) = self.peers.0.get(&self.id) else {
             return usage(format!(
@@ -255,7 +266,7 @@ impl Args {
         {
             return usage(format!("--admin-listen {at} is where others are listened for as well"));
         }
-        let wants_peer_tokens = self.tls.peer_cert.is_none();
+        let wants_peer_tokens = self.tls.peer_cert.is_none() && !waivers.peer_token;
         let door = |flag, at| Door { flag, at, wants_peer_tokens, takes_proxies: false };
         let doors = [
             Some(Door { takes_proxies: true, ..door("--listen", listen) }),
@@ -264,7 +275,8 @@ impl Args {
         ];
         let names = [Some(&self.listen), Some(&advertise), self.admin_listen.as_ref()];
         let names = names.into_iter().flatten().map(String::as_str);
-        let mut access = self.access.check(names, doors.into_iter().flatten())?;
+        let mut access =
+            self.access.check(names, doors.into_iter().flatten(), waivers.open_access)?;
         let listens = Listens { clients: listen, nodes: peer_listen, operators: admin_listen };
         access.tls = self.tls.check(listens, access.peer_tokens.is_some())?;
         access.web_origins.is_tls = access.tls.clients.is_some();

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use crate::api::admission::{Admission, Serves};
 use crate::certificates::Certificates;
-use crate::config::Config;
+use crate::config::Startup;
 use crate::formation::Local;
 use crate::lines::Lines;
 use crate::on_runtime::run;
@@ -37,7 +37,7 @@ impl Doors {
     /// An address can't be listened on.
     pub async fn open(
         world: &World,
-        config: &Config,
+        Startup { config, exceptions }: &Startup,
         local: &Local,
         served: &Served,
         lines: &Arc<Lines>,
@@ -46,7 +46,8 @@ impl Doors {
     ) -> anyhow::Result<Self> {
         let access = &config.access;
         let serve = |listener, serves, rules| {
-            let routes = routing::routes(local, served, Admission::new(access, serves));
+            let routes =
+                routing::routes(local, served, Admission::new(access, serves, *exceptions));
             server::serve(
                 listener,
                 routes,

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use jam_cli::Program;
-use jam_cluster::config::{Args, ConfigError, LogFormat};
+use jam_cluster::config::{CommandLine, ConfigError, LogFormat};
 use jam_cluster::observer::NodeObserver;
 use jam_cluster::people::claim;
 use jam_cluster::record::Recorder;
@@ -47,19 +47,20 @@ fn main() -> ExitCode {
     if tools::is_asked_for() {
         return tools::run(&JAMD);
     }
-    let args = match settings::read(&JAMD) {
-        Ok(args) => args,
+    let line = match settings::read(&JAMD) {
+        Ok(line) => line,
         Err(code) => return code,
     };
-    let (log, format) = (LogLines::to_stderr("jamd"), args.log_format);
-    match run(args, &log) {
+    let (log, format) = (LogLines::to_stderr("jamd"), line.args.log_format);
+    match run(line, &log) {
         Ok(()) => ExitCode::SUCCESS,
         Err((code, sentence)) => fail(&log, format, code, &sentence),
     }
 }
 
 /// Runs the node, or only checks its settings. An error is the exit code and the sentence for it.
-fn run(args: Args, log: &LogLines) -> Result<(), (u8, String)> {
+fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
+    let args = &line.args;
     let failed = |error: anyhow::Error| (FAILURE, format!("{error:#}"));
     start_logging(log, args.log_format, &args.log).map_err(|error| (WRONG_USAGE, error))?;
     let traces = |endpoint| jam_trace::start(endpoint, "jamd", args.id.to_string());
@@ -67,13 +68,14 @@ fn run(args: Args, log: &LogLines) -> Result<(), (u8, String)> {
     let _traces = traces.map_err(|error| (WRONG_USAGE, error))?;
     let world = args.connect_to.clone().apply_to(World::real());
     let (record, only_checks) = (args.record.clone(), args.file.check_config);
-    let config = args.check().map_err(|error| match error {
+    let startup = line.check(world.disk.as_ref()).map_err(|error| match error {
         ConfigError::Usage(sentence) => (WRONG_USAGE, sentence),
         ConfigError::File(sentence) => (FAILURE, sentence),
     })?;
+    let config = &startup.config;
     network_folder::refuse(&config.data).map_err(|sentence| (FAILURE, sentence))?;
     if only_checks {
-        node::check(&config, &world).map_err(failed)?;
+        node::check(config, &world).map_err(failed)?;
         println!("The settings of node {} are in order.", config.place);
         return Ok(());
     }
@@ -84,7 +86,7 @@ fn run(args: Args, log: &LogLines) -> Result<(), (u8, String)> {
     let hangups = hangups.context("can't handle SIGHUP").map_err(failed)?;
     let stop = Box::pin(node::terminated());
     let running =
-        node::run_with_reload(config, world, observer, Some(log.lost()), Some(hangups), stop);
+        node::run_with_reload(startup, world, observer, Some(log.lost()), Some(hangups), stop);
     let ended = runtime.block_on(running);
     // What still runs (a song being decoded, a peer that does not answer) must not hold the exit up.
     runtime.shutdown_background();

@@ -20,7 +20,7 @@ use tokio::task::{JoinError, JoinSet};
 
 use self::parts::Parts;
 use crate::certificates::Certificates;
-use crate::config::Config;
+use crate::config::{Config, Startup};
 use crate::credential::Credential;
 use crate::disk_room;
 use crate::doors::Doors;
@@ -47,20 +47,20 @@ pub fn run(
     lost_lines: Option<LostLines>,
     stop: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, anyhow::Result<()>> {
-    run_with_reload(config, world, observer, lost_lines, None, stop)
+    run_with_reload(config.into(), world, observer, lost_lines, None, stop)
 }
 
 /// As [`run`], and reloads the certificates at each of the `hangups`.
 pub fn run_with_reload(
-    config: Config,
+    startup: Startup,
     world: World,
     observer: NodeObserver,
     lost_lines: Option<LostLines>,
     hangups: Option<Signal>,
     stop: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, anyhow::Result<()>> {
-    let (machine, data) = (world.clone(), config.data.clone());
-    let ended = run_until(config, world, observer, lost_lines, hangups, stop);
+    let (machine, data) = (world.clone(), startup.config.data.clone());
+    let ended = run_until(startup, world, observer, lost_lines, hangups, stop);
     let advised = ended.map_err(move |error| match disk_room::advice_if_full(&machine, &data) {
         Some(advice) => error.context(advice),
         None => error,
@@ -69,33 +69,34 @@ pub fn run_with_reload(
 }
 
 async fn run_until(
-    config: Config,
+    startup: Startup,
     world: World,
     observer: NodeObserver,
     lost_lines: Option<LostLines>,
     hangups: Option<Signal>,
     mut stop: BoxFuture<'static, ()>,
 ) -> anyhow::Result<()> {
-    let credential = credential(&config)?;
-    let certificates = Arc::new(Certificates::open(&world, &config)?);
+    let Startup { config, exceptions } = &startup;
+    let credential = credential(config)?;
+    let certificates = Arc::new(Certificates::open(&world, config)?);
     let _reloading = hangups.map(|it| certificates.clone().reload_on(it, world.clone()));
     // All connections of a node go to other nodes.
     let world = certificates.apply_to(world);
     let (local, clock_saver) = tokio::select! {
         biased;
-        opened = folder::open(&world, group_config(&config, credential.clone())) => opened?,
+        opened = folder::open(&world, group_config(config, credential.clone()), exceptions.legacy) => opened?,
         () = &mut stop => return Ok(()),
     };
     let (stopping, stops) = watch::channel(false);
     let served = Served::default();
     let lines = Arc::<Lines>::default();
     let mut doors =
-        Doors::open(&world, &config, &local, &served, &lines, &certificates, &stops).await?;
-    log_start(&config);
+        Doors::open(&world, &startup, &local, &served, &lines, &certificates, &stops).await?;
+    log_start(config);
 
-    let mut parts = Parts::new(&config, credential, world, observer, clock_saver, lines, stops);
+    let mut parts = Parts::new(config, credential, world, observer, clock_saver, lines, stops);
     (parts.lost_lines, parts.certificates) = (lost_lines, certificates);
-    parts.is_founder = local.may_found();
+    (parts.is_founder, parts.is_legacy) = (local.may_found(), exceptions.is_legacy());
     let runtime = doors.runtime();
     let group = tokio::select! {
         started = parts.start(&runtime, local) => started?,

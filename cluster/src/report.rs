@@ -49,6 +49,8 @@ pub struct Reporter {
     pub metrics: Arc<Metrics>,
     /// Held during a look at the disk, so that a disk that hangs holds only one thread.
     pub looking: Arc<Mutex<()>>,
+    /// Whether the node runs in legacy mode.
+    pub is_legacy: bool,
 }
 
 impl Reporter {
@@ -86,6 +88,7 @@ impl Reporter {
             certificate_expires_secs: self.certificates.first_end_secs(),
             round_trip_ns: None,
             stall: self.group.stall(),
+            is_legacy: self.is_legacy,
         }
     }
 

@@ -11,7 +11,7 @@ use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory};
 use jam_cli::{Program, variable};
-use jam_cluster::config::Args;
+use jam_cluster::config::CommandLine;
 use jam_world::World;
 use toml::{Table, Value};
 
@@ -24,10 +24,10 @@ const SIMILARITY_MIN: f64 = 0.7;
 ///
 /// # Errors
 /// If there is nothing more to do: what was asked for is printed, or the settings are wrong. This is the exit code.
-pub fn read(program: &Program) -> Result<Args, ExitCode> {
+pub fn read(program: &Program) -> Result<CommandLine, ExitCode> {
     let typed: Vec<OsString> = std::env::args_os().collect();
     // Until the file is read, nobody knows which flags are missing.
-    let lenient = program.prepare(Args::command());
+    let lenient = program.prepare(CommandLine::command());
     let lenient = lenient.mut_args(|arg| arg.required(false).requires(Resettable::Reset));
     let Ok(given) = lenient.clone().try_get_matches_from(&typed) else { return program.read() };
     let wrong = |sentence: String| program.fail(false, "usage", &sentence, program.usage_code);

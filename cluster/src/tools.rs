@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use clap::{Parser, Subcommand};
 use jam_cli::Program;
+use jam_cluster::config::refuse_legacy_mode;
 use jam_cluster::identity::{Folder, place_of};
 use jam_cluster::people::claim::{self, State};
 use jam_cluster::raft::compact::compact;
@@ -78,6 +79,7 @@ fn expect_own(world: &World, data: &Path) -> anyhow::Result<u64> {
 fn make_claim(world: &World, data: &Path) -> anyhow::Result<()> {
     expect_own(world, data)?;
     let (disk, began) = (world.disk.as_ref(), Instant::now());
+    refuse_legacy_mode(disk, data)?;
     let secret = claim::propose(disk, data).context("can't write the claim")?;
     loop {
         match claim::state(disk, data, secret).context("can't read the claim")? {

@@ -2,6 +2,7 @@
 
 mod client;
 mod entrance;
+mod exposure;
 mod rules;
 mod token;
 
@@ -21,6 +22,8 @@ use tonic::Status;
 
 use self::client::Pass;
 pub(crate) use self::entrance::{Entered, Entrance};
+pub(crate) use self::exposure::Proxied;
+use self::exposure::{has_forwarding_header, legacy_mode_allows};
 pub use self::rules::Serves;
 use self::rules::{Arrival, PeerRule, PeerToken, is_public, judge, need, price};
 use self::token::Token;
@@ -28,7 +31,7 @@ use super::access_log::{self, shown};
 use super::patience;
 use crate::api_error::ApiError;
 use crate::browsers::{self, HostNames, WebOrigins, has_grpc_content};
-use crate::config::Access;
+use crate::config::{Access, Exceptions, legacy};
 use crate::credential::{CERTIFIED_PLACE_KEY, LogLimit, PEER_TOKEN_KEY, PeerTokens};
 use crate::http_error::HttpError;
 use crate::links::FORWARDED_KEY;
@@ -42,6 +45,7 @@ pub struct Admission {
     token: Token,
     /// Without a token of the cluster, only those who have logged in may come in.
     requires_login: bool,
+    exceptions: Exceptions,
     /// There once the node belongs to a cluster.
     people: Arc<OnceLock<Arc<Directory>>>,
     metrics_token: Option<Token>,
@@ -51,12 +55,13 @@ pub struct Admission {
     host_names: HostNames,
     web_origins: WebOrigins,
     log_limit: LogLimit,
+    proxy_log_limit: LogLimit,
     requests: RequestIds,
 }
 
 impl Admission {
     /// As the flags say. Logs what is open for the time being.
-    pub fn new(access: &Access, serves: Serves) -> Self {
+    pub fn new(access: &Access, serves: Serves, exceptions: Exceptions) -> Self {
         let allows_plaintext = access.tls.nodes.as_ref().map(|tls| tls.allows_plaintext);
         if allows_plaintext == Some(true) && serves == Serves::NODES {
             tracing::warn!(
@@ -65,16 +70,22 @@ impl Admission {
         }
         let rule = match (&access.peer_tokens, access.peer_token_optional) {
             _ if allows_plaintext == Some(false) => PeerRule::Certificate,
+            (None, _) if access.requires_login && access.token.is_none() => PeerRule::Closed,
+            (None, _) if exceptions.is_legacy() => PeerRule::ClientToken,
             (None, _) => PeerRule::Loopback,
             (Some(_), true) => PeerRule::TokenOrNone,
             (Some(_), false) => PeerRule::Token,
         };
         match rule {
-            PeerRule::Certificate | PeerRule::Token => {}
+            PeerRule::Certificate | PeerRule::Token | PeerRule::Closed => {}
             _ if !serves.nodes => {}
             PeerRule::TokenOrNone => tracing::warn!(
                 "--peer-token-optional: whoever may listen passes for a node; restart without it once all nodes have a \
                  --peer-token-file"
+            ),
+            PeerRule::ClientToken => tracing::warn!("{}", legacy::ADVICE),
+            PeerRule::Loopback if access.requires_login => tracing::warn!(
+                "--public-url is public and there is no --peer-token-file: anyone with the client token can act as a node"
             ),
             PeerRule::Loopback => tracing::warn!(
                 "there is no --peer-token-file: every program on this machine passes for a node of this cluster"
@@ -92,6 +103,8 @@ impl Admission {
             host_names: access.host_names.clone(),
             web_origins: access.web_origins.clone(),
             log_limit: LogLimit::default(),
+            proxy_log_limit: LogLimit::default(),
+            exceptions,
             requests: RequestIds::default(),
         }
     }
@@ -120,7 +133,8 @@ impl Admission {
         let from_loopback = RemoteAddress(caller.from).is_loopback();
         let is_forwarded = request.headers().contains_key(FORWARDED_KEY);
         let path = request.uri().path();
-        let is_shut = self.requires_login && !self.token.is_set();
+        let is_proxied = request.extensions().get::<Proxied>().is_some();
+        let is_shut = (self.requires_login || is_proxied) && !self.token.is_set();
         let has_token = !is_shut && self.token.admits(request.headers());
         let is_local = from_loopback || self.serves == Serves::OPERATORS;
         let pass = match has_token && self.token.is_set() {
@@ -133,7 +147,7 @@ impl Admission {
         };
         let judged = judge(
             self.serves,
-            self.rule,
+            if is_shut && self.rule == PeerRule::Loopback { PeerRule::Closed } else { self.rule },
             Arrival {
                 path,
                 is_forwarded,
@@ -159,7 +173,26 @@ impl Admission {
             Err(ApiError::Unauthenticated) if Token::is_given(request.headers()) => {
                 Err(ApiError::WrongToken)
             }
+            Ok(Who::Client | Who::Stranger)
+                if self.exceptions.is_legacy() && !legacy_mode_allows(path, pass) =>
+            {
+                Err(ApiError::Forbidden(legacy::ADVICE.to_owned()))
+            }
             judged => Ok((judged?, pass)),
+        }
+    }
+
+    /// An open node trusts the programs on its machine, but not the clients of a proxy there.
+    fn mark_if_proxied(&self, request: &mut Request) {
+        let is_open = !self.requires_login && !self.token.is_set();
+        if is_open && !self.exceptions.open_access && has_forwarding_header(request.headers()) {
+            request.extensions_mut().insert(Proxied);
+            if self.proxy_log_limit.allows(Instant::now()) {
+                tracing::warn!(
+                    "requests that come through a proxy need credentials: add --trusted-proxies and --peer-token-file, or \
+                     --open-access to serve everybody without credentials"
+                );
+            }
         }
     }
 
@@ -191,10 +224,11 @@ impl Admission {
 /// Lets a page of this cluster read the answer, also if another node has served that page.
 async fn check_origin<F: Future<Output = Response>>(
     admission: &Arc<Admission>,
-    request: Request,
+    mut request: Request,
     caller: Caller,
     next: impl FnOnce(Request) -> F,
 ) -> Response {
+    admission.mark_if_proxied(&mut request);
     let verdict = browsers::check(&request, &admission.host_names, || admission.origins());
     let origin = request.headers().get(header::ORIGIN).filter(|_| verdict.is_ok()).cloned();
     let is_web = browsers::is_for_pages(request.uri().path());
@@ -252,7 +286,8 @@ async fn check<F: Future<Output = Response>>(
             extensions.insert(RemoteAddress(caller.from));
             if wants_upgrade {
                 extensions.insert(caller.tasks.clone());
-                extensions.insert(Entrance { admission: admission.clone(), caller });
+                let proxied = extensions.get().copied();
+                extensions.insert(Entrance { admission: admission.clone(), caller, proxied });
             }
             let next = |request: Request| async move {
                 let path = request.uri().path();

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use http::uri::{Scheme, Uri};
 
-use super::{ConfigError, TlsFiles};
+use super::{ConfigError, TlsFiles, exposure};
 use crate::browsers::{HostNames, WebOrigins};
 use crate::credential::PeerTokens;
 use crate::people::Settings;
@@ -97,11 +97,21 @@ impl AccessFlags {
         &'a self,
         names: impl IntoIterator<Item = &'a str>,
         doors: impl IntoIterator<Item = Door>,
+        open_access: bool,
     ) -> Result<Access, ConfigError> {
         let usage = |message: String| Err(ConfigError::Usage(message));
         let mut requires_login = false;
         for door in doors {
             requires_login |= self.check_door(door)?;
+        }
+        if !requires_login && !open_access && self.public_url.iter().any(exposure::is_public) {
+            requires_login = true;
+            if self.token_file.is_none() {
+                tracing::warn!(
+                    "--public-url is public, so clients need a login, and other nodes need a --peer-token-file or certificates; \
+                     --open-access serves everybody without credentials"
+                );
+            }
         }
         if self.peer_token_optional && self.peer_token_file.is_none() {
             return usage("--peer-token-optional is of use only with --peer-token-file".to_owned());
@@ -265,7 +275,7 @@ mod tests {
         let flags = Flags::try_parse_from(flags).expect("flags");
         let at = listen.parse().expect("an address");
         let door = Door { flag: "--listen", at, wants_peer_tokens: true, takes_proxies: true };
-        flags.access.check([listen, "host1:7701"], [door])
+        flags.access.check([listen, "host1:7701"], [door], false)
     }
 
     #[test]

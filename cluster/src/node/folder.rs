@@ -7,17 +7,24 @@ use anyhow::Context;
 use jam_world::World;
 
 use crate::blobs::Store;
+use crate::config::legacy::LegacyMode;
 use crate::disk_room::{DiskRoom, make_room_to_start};
 use crate::disk_wait::DiskWait;
 use crate::formation::{GroupConfig, Local};
 use crate::time::saver::ClockSaver;
 
 /// Opens the folder and its saved clock, and checks that its songs can be listed. Waits for a disk that is full or fails.
-pub async fn open(world: &World, config: GroupConfig) -> anyhow::Result<(Arc<Local>, ClockSaver)> {
+pub async fn open(
+    world: &World,
+    config: GroupConfig,
+    legacy: LegacyMode,
+) -> anyhow::Result<(Arc<Local>, ClockSaver)> {
     let (wait, data) = (DiskWait::default(), config.data.as_path());
     let room = wait.persevere(world, data, |_| ready(make_room_to_start(world, data))).await;
     room.with_context(|| format!("can't look for room in {}", data.display()))?;
     let local = wait.persevere(world, data, |_| ready(Local::open(world, config.clone()))).await?;
+    let recorded = wait.persevere(world, data, |_| ready(legacy.record(world.disk.as_ref(), data)));
+    recorded.await.with_context(|| format!("can't record legacy mode in {}", data.display()))?;
     // Before Raft starts: a leader that waited for its songs would serve nobody, and keep the others from leading.
     let open_songs = |_| ready(Store::open(world, data, DiskRoom::new(world, data)).map(drop));
     let songs = wait.persevere(world, data, open_songs).await;

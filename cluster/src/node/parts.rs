@@ -80,6 +80,7 @@ pub(super) struct Parts {
     pub people: people::Settings,
     /// This process founds the cluster.
     pub is_founder: bool,
+    pub is_legacy: bool,
     /// Of the log.
     pub lost_lines: Option<LostLines>,
 }
@@ -131,6 +132,7 @@ impl Parts {
             certificates: Arc::default(),
             people: config.access.people.clone(),
             is_founder: false,
+            is_legacy: false,
             lost_lines: None,
         }
     }

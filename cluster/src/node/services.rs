@@ -133,6 +133,7 @@ impl Parts {
             certificates: self.certificates.clone(),
             metrics: self.metrics.clone(),
             looking: Arc::default(),
+            is_legacy: self.is_legacy,
         }
     }
 

@@ -185,7 +185,8 @@ async fn is_served(client: &Channel) -> bool {
 
 /// The pages, behind who may come in.
 fn guarded(pages: Router, access: &Access) -> Handler {
-    Admission::new(access, Serves::ALL).guard(move |request| pages.clone().oneshot(request))
+    Admission::new(access, Serves::ALL, Default::default())
+        .guard(move |request| pages.clone().oneshot(request))
 }
 
 #[tokio::test(start_paused = true)]

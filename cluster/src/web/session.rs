@@ -21,6 +21,7 @@ use serde_json::json;
 
 use super::Web;
 use super::messages::{Person, call, parse, respond};
+use crate::api::admission::Proxied;
 use crate::api::auth::AuthService;
 use crate::http_error::HttpError;
 
@@ -75,19 +76,19 @@ pub async fn session(
         }
         Action::Resume { salt } => {
             let Some(old) = token_in(&web, &headers) else {
-                return Ok(answer(&web, &headers, None));
+                return Ok(answer(&web, &extensions, &headers, None));
             };
             let token = old.successor(blake3::keyed_hash(&salt, &old.0).into());
             let request = RefreshRequest { refresh_token: old.0.to_vec(), next: token.0.to_vec() };
             match auth.refresh(call(&extensions, request)).await {
                 Err(ended) if ErrorCode::of(&ended) == Some(ErrorCode::LoggedOut) => {
-                    return Ok(answer(&web, &headers, None));
+                    return Ok(answer(&web, &extensions, &headers, None));
                 }
                 login => (login?, token),
             }
         }
     };
-    Ok(answer(&web, &headers, Some((login.into_inner(), token))))
+    Ok(answer(&web, &extensions, &headers, Some((login.into_inner(), token))))
 }
 
 /// Ends this browser's login. A guest is forgotten then.
@@ -97,7 +98,7 @@ pub async fn log_out(
     headers: HeaderMap,
 ) -> Result<Response, HttpError> {
     web.accounts.log_out(call(&extensions, LogOutRequest::default())).await?;
-    Ok(answer(&web, &headers, None))
+    Ok(answer(&web, &extensions, &headers, None))
 }
 
 /// The same attempt gives the same device, so a repeat uses no invite up.
@@ -122,7 +123,12 @@ fn token_in(web: &Web, headers: &HeaderMap) -> Option<RefreshToken> {
 }
 
 /// Without a login, the cookie goes.
-fn answer(web: &Web, asked: &HeaderMap, login: Option<(Login, RefreshToken)>) -> Response {
+fn answer(
+    web: &Web,
+    extensions: &Extensions,
+    asked: &HeaderMap,
+    login: Option<(Login, RefreshToken)>,
+) -> Response {
     let (value, secs) = match &login {
         Some((_, token)) => (hex::encode(token.0), DEVICE_IDLE_SECS_MAX),
         None => (String::new(), 0),
@@ -137,6 +143,7 @@ fn answer(web: &Web, asked: &HeaderMap, login: Option<(Login, RefreshToken)>) ->
         let person = person.map(|it| Person { id: Some(hex::encode(it.id)), name: it.name });
         json!({"access_token": access_token, "lifetime_secs": lifetime_secs, "person": person})
     });
-    let message = json!({"login": login, "needs_login": web.settings.needs_login});
+    let needs_login = web.settings.needs_login || extensions.get::<Proxied>().is_some();
+    let message = json!({"login": login, "needs_login": needs_login});
     ([(header::SET_COOKIE, cookie)], respond(&message)).into_response()
 }

@@ -28,7 +28,8 @@ fn ask_to_transfer(cluster: &Cluster, leader: usize) {
 
 #[tokio::test]
 async fn a_web_page_commands_no_node() {
-    let cluster = Cluster::start(3, &["--public-url", "http://jam.example.net:7701"]).await;
+    let cluster =
+        Cluster::start(3, &["--public-url", "http://jam.example.net:7701", "--open-access"]).await;
     let mut moved = 0;
     // A busy machine may make them elect, but not each time.
     for _ in 0..3 {

@@ -48,6 +48,7 @@ enum Kind {
     CertificateExpires,
     ClockOff,
     WallClockOff,
+    LegacyMode,
     BuildsDiffer,
     LevelHeld,
     BackupOld,
@@ -116,6 +117,7 @@ fn judge(survey: &Survey) -> Vec<Finding> {
         judge_presence(survey, &member, &mut found);
         if let Some(report) = member.report {
             judge_storage(report, &mut found);
+            check_legacy_mode(report, &mut found);
             judge_time(survey, report, &mut found);
         }
     }
@@ -129,6 +131,17 @@ fn judge(survey: &Survey) -> Vec<Finding> {
     }
     found.all.sort_by_key(|finding| (finding.kind, finding.node));
     found.all
+}
+
+fn check_legacy_mode(report: &NodeReport, found: &mut Findings) {
+    if report.is_legacy {
+        found.add(
+            Kind::LegacyMode,
+            "runs in legacy mode: anyone with the client token can act as a node, so accounts are disabled.",
+            "Restart each node with --peer-token-file FILE --peer-token-optional --insecure-listen, then again without \
+             --peer-token-optional.",
+        );
+    }
 }
 
 fn judge_quorum(survey: &Survey, found: &mut Findings) {
@@ -180,7 +193,9 @@ fn judge_cluster(survey: &Survey, found: &mut Findings) {
             format!("An operator holds the feature level at {level}."),
             "Run `jam cluster feature-level raise` once you don't want to go back.",
         );
-    } else if is_possible && reports().any(|report| report.level_allowed <= level) {
+    } else if is_possible
+        && reports().any(|report| report.level_allowed <= level && !report.is_legacy)
+    {
         found.add(
             Kind::LevelHeld,
             format!("--level-max holds the feature level at {level}, so newer features are off."),

@@ -7,8 +7,8 @@ use http::{Request, header};
 use jam_proto::people::Denial;
 use jam_proto::people::rights::{Need, Principal};
 
-use super::Admission;
 use super::client::Pass;
+use super::{Admission, Proxied};
 use crate::api_error::ApiError;
 use crate::people::{Directory, Requester};
 use crate::server::{Caller, Full};
@@ -21,6 +21,8 @@ const AS_FOR: &str = "/web/rooms";
 pub struct Entrance {
     pub(super) admission: Arc<Admission>,
     pub(super) caller: Caller,
+    /// Of the upgrade request.
+    pub(super) proxied: Option<Proxied>,
 }
 
 /// Who has come in.
@@ -39,6 +41,9 @@ impl Entrance {
 
     fn judge(&self, people: &Arc<Directory>, token: &str) -> Result<Entered, ApiError> {
         let mut request = Request::get(AS_FOR);
+        if let Some(proxied) = self.proxied {
+            request = request.extension(proxied);
+        }
         if !token.is_empty() {
             request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
         }

@@ -32,6 +32,8 @@ const OPERATORS_DOOR: &str = "metrics and administration have a port of their ow
 const CLIENTS_DOOR: &str =
     "this port is for metrics and administration (--admin-listen): ask at the address of --listen";
 const NO_CERTIFICATE: &str = "a node takes calls from other nodes only by their certificates: start the node that calls with --peer-cert";
+const EXPOSED: &str = "this node has a public --public-url or was called through a proxy, so node calls need credentials: give all \
+                       nodes the same --peer-token-file";
 const NOT_LOOPBACK: &str =
     "this node has no --peer-token-file, so it takes calls from nodes on its own machine only";
 
@@ -67,6 +69,10 @@ pub enum PeerRule {
     TokenOrNone,
     /// It comes from this machine: the node listens on loopback and has no peer tokens.
     Loopback,
+    /// The client token, from any machine: the node is in legacy mode.
+    ClientToken,
+    /// Nothing is enough: the node requires credentials, and has none for nodes.
+    Closed,
 }
 
 /// The peer token that came with a request.
@@ -153,8 +159,9 @@ fn judge_node(rule: PeerRule, arrival: Arrival<'_>) -> Result<(), &'static str> 
         (PeerRule::TokenOrNone, PeerToken::Missing) if arrival.has_token => Ok(()),
         (PeerRule::Token | PeerRule::TokenOrNone, PeerToken::Missing) => Err(MISSING),
         (PeerRule::Loopback, _) if !arrival.from_loopback => Err(NOT_LOOPBACK),
-        (PeerRule::Loopback, _) if arrival.has_token => Ok(()),
-        (PeerRule::Loopback, _) => Err(NO_CLIENT_TOKEN),
+        (PeerRule::Loopback | PeerRule::ClientToken, _) if arrival.has_token => Ok(()),
+        (PeerRule::Loopback | PeerRule::ClientToken, _) => Err(NO_CLIENT_TOKEN),
+        (PeerRule::Closed, _) => Err(EXPOSED),
     }
 }
 

@@ -1,0 +1,101 @@
+//! The whole command line of `jamd`. Callers build [`Args`] and [`Config`] with literals, so newer settings are added here.
+
+use clap::Parser;
+use jam_world::Disk;
+
+use super::legacy::{self, LegacyMode};
+use super::values::resolve;
+use super::{Args, Config, ConfigError};
+use crate::server::Proxies;
+
+// A doc comment would replace the description in `--help`, which comes from `Args`.
+#[allow(missing_docs)]
+#[derive(Clone, Debug, Parser)]
+#[command(name = "jamd")]
+#[non_exhaustive]
+pub struct CommandLine {
+    /// The flags that make up a [`Config`].
+    #[command(flatten)]
+    pub args: Args,
+    /// Serve a loopback node without credentials even with a public --public-url or through a proxy; the proxy must then control access
+    #[arg(long, help_heading = "Access options")]
+    pub open_access: bool,
+}
+
+/// A validated [`CommandLine`].
+#[derive(Clone, Debug)]
+pub struct Startup {
+    /// The node's configuration.
+    pub config: Config,
+    pub(crate) exceptions: Exceptions,
+}
+
+/// Exceptions to the usual access rules.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Exceptions {
+    /// Signs of a proxy don't make credentials necessary.
+    pub open_access: bool,
+    pub legacy: LegacyMode,
+}
+
+impl Exceptions {
+    pub fn is_legacy(self) -> bool {
+        self.legacy == LegacyMode::Active
+    }
+}
+
+impl From<Config> for Startup {
+    fn from(config: Config) -> Self {
+        Self { config, exceptions: Exceptions::default() }
+    }
+}
+
+impl CommandLine {
+    /// Validates the flags against each other and against the data folder. Changes nothing.
+    pub fn check(self, disk: &dyn Disk) -> Result<Startup, ConfigError> {
+        let Self { mut args, open_access } = self;
+        let has_peer_credentials =
+            args.access.peer_token_file.is_some() || args.tls.peer_cert.is_some();
+        let is_old = is_old_command_line(&args)?;
+        let legacy = LegacyMode::of(disk, &args.data, is_old, has_peer_credentials);
+        let legacy = legacy.map_err(|error| {
+            ConfigError::File(format!("can't use the data folder {}: {error}", args.data.display()))
+        })?;
+        let exceptions = Exceptions { open_access, legacy };
+        let is_exempt = is_old && exceptions.is_legacy();
+        args.tls.insecure_listen |= is_exempt;
+        let mut config = args.check_with(Waivers { open_access, peer_token: is_exempt })?;
+        if exceptions.is_legacy() {
+            config.level_max = config.level_max.min(legacy::LEVEL_MAX);
+        }
+        if open_access && (config.access.requires_login || config.access.token.is_some()) {
+            return Err(ConfigError::Usage(
+                "--open-access is only for a node that listens on loopback, without --require-login, --token-file or \
+                 --trusted-proxies; remove it, or remove those"
+                    .to_owned(),
+            ));
+        }
+        Ok(Startup { config, exceptions })
+    }
+}
+
+/// The checks that [`Args::check_with`] leaves out.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Waivers {
+    /// A public URL needs no logins.
+    pub open_access: bool,
+    /// A network address needs no peer token.
+    pub peer_token: bool,
+}
+
+/// One port off loopback and the client token, without the access flags of later releases.
+fn is_old_command_line(args: &Args) -> Result<bool, ConfigError> {
+    let access = &args.access;
+    Ok(access.token_file.is_some()
+        && !access.require_login
+        && !access.open_registration
+        && access.trusted_proxies == Proxies::default()
+        && args.peer_listen.is_none()
+        && args.admin_listen.is_none()
+        && !resolve("--listen", &args.listen)?.ip().is_loopback())
+}
