@@ -5,12 +5,12 @@
 
 use jam_world::Clock;
 
-/// How long this machine has slept since it started, give or take what NTP did to one of the clocks, ns.
+/// How long this machine has slept since it started, ns. NTP slews CLOCK_BOOTTIME and CLOCK_MONOTONIC alike.
 pub fn slept_ns(machine: &dyn Clock) -> i64 {
-    machine.boottime_ns() - machine.raw_ns()
+    bracket(machine, || machine.boottime_ns()).1
 }
 
-/// Whether the machine slept between two readings of [`slept_ns`]: no NTP makes a difference of this size.
+/// Whether the machine slept between two readings of [`slept_ns`].
 pub fn differ(one_ns: i64, other_ns: i64) -> bool {
     (one_ns - other_ns).abs() > SLEPT_NS
 }
@@ -76,6 +76,36 @@ fn bracket(machine: &dyn Clock, other_ns: impl Fn() -> i64) -> (i64, i64) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The raw clock, CLOCK_MONOTONIC and CLOCK_BOOTTIME, ms.
+    #[derive(Debug)]
+    struct Readings(i64, i64, i64);
+
+    impl Clock for Readings {
+        fn raw_ns(&self) -> i64 {
+            self.0 * 1_000_000
+        }
+        fn mono_ns(&self) -> i64 {
+            self.1 * 1_000_000
+        }
+        fn boottime_ns(&self) -> i64 {
+            self.2 * 1_000_000
+        }
+        fn wall(&self) -> std::time::SystemTime {
+            std::time::UNIX_EPOCH
+        }
+        fn boot_id(&self) -> String {
+            String::new()
+        }
+    }
+
+    #[test]
+    fn a_fast_slew_is_not_a_suspend_and_hides_none() {
+        let slept = |later| differ(slept_ns(&Readings(0, 0, 0)), slept_ns(&later));
+        assert!(!slept(Readings(1000, 1083, 1083)));
+        assert!(!slept(Readings(1000, 917, 917)));
+        assert!(slept(Readings(1000, 917, 1000)));
+    }
 
     #[test]
     fn there_and_back() {

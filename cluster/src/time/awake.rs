@@ -1,21 +1,21 @@
 //! Whether the machine slept.
 //!
-//! The raw clock stands still in a suspend, which CLOCK_BOOTTIME does not: when their difference moves, the
-//! machine slept.
+//! CLOCK_MONOTONIC stands still in a suspend, which CLOCK_BOOTTIME does not: when their difference moves, the
+//! machine slept. NTP slews both alike, so no slew moves it.
 
 use jam_world::Clock;
 
-/// By how much CLOCK_BOOTTIME is ahead of the raw clock, and when that was looked at.
+/// By how much CLOCK_BOOTTIME is ahead of CLOCK_MONOTONIC, and when that was looked at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Awake {
     /// The raw clock, ns.
     pub raw_ns: i64,
-    /// CLOCK_BOOTTIME less the raw clock, ns.
+    /// CLOCK_BOOTTIME less CLOCK_MONOTONIC, ns.
     pub ahead_ns: i64,
 }
 
 impl Awake {
-    /// NTP steers BOOTTIME by up to 500 ppm against the raw clock; twice that is allowed for.
+    /// Older releases saved BOOTTIME less the raw clock, which NTP usually moves by up to 500 ppm; twice that is allowed for.
     const STEERED_PPM_MAX: u64 = 1000;
     /// The two clocks are not read at one instant. No suspend is as short.
     const READING_NS_MAX: u64 = 20_000_000;
@@ -28,17 +28,24 @@ impl Awake {
     pub fn look(machine: &dyn Clock) -> Self {
         let mut tightest = (i64::MAX, Self { raw_ns: 0, ahead_ns: 0 });
         for _ in 0..Self::TRIES {
-            let (before_ns, boottime_ns) = (machine.raw_ns(), machine.boottime_ns());
+            let before_ns = machine.raw_ns();
+            let ahead_ns = machine.boottime_ns() - machine.mono_ns();
             let took_ns = machine.raw_ns() - before_ns;
             if took_ns < tightest.0 {
                 let raw_ns = before_ns + took_ns / 2;
-                tightest = (took_ns, Self { raw_ns, ahead_ns: boottime_ns - raw_ns });
+                tightest = (took_ns, Self { raw_ns, ahead_ns });
             }
             if took_ns <= Self::TIGHT_NS {
                 break;
             }
         }
         tightest.1
+    }
+
+    /// This look as older releases took it, against the raw clock, to compare it with one that they saved.
+    pub(super) fn against_raw_clock(self, machine: &dyn Clock) -> Self {
+        let slewed_ns = machine.mono_ns() - machine.raw_ns();
+        Self { ahead_ns: self.ahead_ns.saturating_add(slewed_ns), ..self }
     }
 
     /// Whether the machine slept between `earlier` (of the same boot) and this look.

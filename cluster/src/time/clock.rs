@@ -50,10 +50,11 @@ impl NodeClock {
         boot_id: &str,
         now: Awake,
     ) -> Self {
+        let looks = [now, now.against_raw_clock(machine.as_ref())];
         let continued = saved.filter(|saved| {
             !boot_id.is_empty()
                 && saved.boot_id == boot_id
-                && !now.slept_since(&saved.awake())
+                && looks.iter().any(|look| !look.slept_since(&saved.awake()))
                 && saved.raw_ns <= now.raw_ns
         });
         let state = match continued {

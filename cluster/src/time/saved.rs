@@ -23,7 +23,7 @@ pub struct Saved {
     pub boot_id: String,
     /// The raw clock, ns.
     pub raw_ns: i64,
-    /// CLOCK_BOOTTIME less the raw clock, ns.
+    /// CLOCK_BOOTTIME less CLOCK_MONOTONIC, ns. In files of older releases: less the raw clock.
     pub boottime_ahead_ns: i64,
     /// Shared time at `raw_ns`, flicks.
     pub shared: i64,

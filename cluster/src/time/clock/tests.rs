@@ -17,6 +17,7 @@ const SECOND: i64 = 1_000_000_000;
 struct Machine {
     raw_ns: AtomicI64,
     slept_ns: AtomicI64,
+    slewed_ns: AtomicI64,
     /// What a thread is held up for between two readings, once.
     held_up_ns: AtomicI64,
 }
@@ -26,11 +27,11 @@ impl Clock for Machine {
         self.raw_ns.load(Relaxed)
     }
     fn mono_ns(&self) -> i64 {
-        self.raw_ns()
+        self.raw_ns() + self.slewed_ns.load(Relaxed)
     }
     fn boottime_ns(&self) -> i64 {
         self.raw_ns.fetch_add(self.held_up_ns.swap(0, Relaxed), Relaxed);
-        self.raw_ns() + self.slept_ns.load(Relaxed)
+        self.mono_ns() + self.slept_ns.load(Relaxed)
     }
     fn wall(&self) -> std::time::SystemTime {
         std::time::UNIX_EPOCH
@@ -366,4 +367,24 @@ fn whoever_measures_a_map_is_told_when_it_was_set_to_another_time() {
     let reading = Reading { raw_ns, shared, epoch: 1, continued: true, doubt, reference };
     let opened = rebooted.open(&log.0, SharedTime(0), (2, 1), &[reading], raw_ns);
     assert_eq!((opened.epoch, rebooted.set_raw_ns()), (1, 6 * SECOND));
+}
+
+#[test]
+fn a_fast_slew_is_not_a_suspend_while_running_or_across_a_restart() {
+    let machine = Arc::new(Machine::default());
+    let look = || Awake::look(machine.as_ref());
+    let clock = NodeClock::resume(machine.clone(), None, "boot", look());
+    Log::default().elect(&clock, 1, 0);
+    let before = clock.to_save("boot", look());
+    for slew_ms in [83, 83, 83, -83] {
+        machine.raw_ns.fetch_add(SECOND, Relaxed);
+        machine.slewed_ns.fetch_add(slew_ms * 1_000_000, Relaxed);
+        assert!(!clock.notices_sleep());
+    }
+    let by_older_release = Saved { boottime_ahead_ns: 166_000_000, ..before.clone() };
+    let epoch = |saved| NodeClock::resume(machine.clone(), Some(saved), "boot", look()).epoch();
+    assert_eq!([&before, &by_older_release].map(epoch), [1, 1]);
+    machine.slept_ns.store(SECOND, Relaxed);
+    assert!(clock.notices_sleep());
+    assert_eq!([&before, &by_older_release].map(epoch), [0, 0]);
 }
