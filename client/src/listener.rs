@@ -25,7 +25,7 @@ use futures_util::future::{BoxFuture, Fuse};
 use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
-use jam_proto::ids::RoomCode;
+use jam_proto::ids::{RoomCode, device_label};
 use jam_proto::quality::Quality;
 use jam_proto::room::Room;
 use jam_proto::time::{Flicks, SharedTime};
@@ -295,7 +295,8 @@ impl Listener {
         wire::ListenerReport {
             room: self.room_code.as_str().to_owned(),
             user: self.user.clone(),
-            device: status.device.clone(),
+            // Older nodes refuse any other name.
+            device: device_label(&status.device),
             state: status.state.as_str().to_owned(),
             offset_error_ns: clock.map(|view| view.bound_ns),
             buffer_ms: status.buffer_ms,

@@ -140,6 +140,20 @@ fn has_control(text: &str) -> bool {
     !is_plain && text.chars().any(char::is_control)
 }
 
+/// An output device's name as a listener's report may have it: not empty, not too long, without control characters. People
+/// do not choose these names, so none is refused.
+pub fn device_label(name: &str) -> String {
+    let printable = name.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
+    let mut label = String::new();
+    for letter in printable.skip_while(|letter| letter.is_whitespace()) {
+        if label.len() + letter.len_utf8() > limits::USER_NAME_BYTES_MAX {
+            break;
+        }
+        label.push(letter);
+    }
+    if label.is_empty() { "no device".to_owned() } else { label }
+}
+
 /// Checks a room's name.
 pub fn check_room_name(name: &str) -> Result<(), InvalidName> {
     check_text("a room's name", limits::ROOM_NAME_BYTES_MAX, name)

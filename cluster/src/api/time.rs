@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use futures_util::{Stream, stream};
-use jam_proto::ids::{Origin, RoomCode, check_text, check_user_name};
+use jam_proto::ids::{Origin, RoomCode, check_text, check_user_name, device_label};
 use jam_proto::limits::USER_NAME_BYTES_MAX;
 use jam_proto::wire::v1::time_server::Time;
 use jam_proto::wire::v1::{ListenerReport, TimeProbe, TimeReply};
@@ -197,7 +197,7 @@ impl Exchange {
             (report.user, self.measured.person) = (author.to_string(), author.id());
         }
         check_user_name(&report.user)?;
-        check_text("a device's name", USER_NAME_BYTES_MAX, &report.device)?;
+        report.device = device_label(&report.device);
         check_text("a listener's state", USER_NAME_BYTES_MAX, &report.state)?;
         let service = &self.service;
         self.measured.has_sound |= service.receipts.is_good(&report.receipt, service.clock.now());

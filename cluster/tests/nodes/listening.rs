@@ -29,10 +29,14 @@ impl Listener {
     }
 
     async fn probe(&mut self) -> TimeReply {
+        self.probe_on("virtual").await
+    }
+
+    async fn probe_on(&mut self, device: &str) -> TimeReply {
         let report = Some(ListenerReport {
             room: self.room.as_str().to_owned(),
             user: "ann".to_owned(),
-            device: "virtual".to_owned(),
+            device: device.to_owned(),
             state: "playing".to_owned(),
             ..Default::default()
         });
@@ -42,6 +46,25 @@ impl Listener {
         assert!(reply.received <= reply.sent);
         assert_eq!(reply.leads, reply.commit_index > 0, "only a leader says what is committed");
         reply
+    }
+}
+
+#[tokio::test]
+async fn no_device_name_disconnects_a_listener() {
+    let cluster = Cluster::start(1, &[]).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    let mut listener = Listener::join(&cluster, 1, &room).await;
+    for (name, shown) in [
+        (String::new(), "no device".to_owned()),
+        ("音".repeat(100), "音".repeat(21)),
+        (" \n".to_owned(), "no device".to_owned()),
+        (" ".repeat(70) + "USB\nAudio", "USB Audio".to_owned()),
+    ] {
+        listener.probe_on(&name).await;
+        let request = StatusRequest { room: room.as_str().to_owned() };
+        let status = cluster.rooms(1).status(request).await.expect("a status").into_inner();
+        assert_eq!(status.listeners[0].device, shown);
     }
 }
 
