@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_link::{Address, ProbeStream};
+use jam_link::{Address, Backoff, ProbeStream};
 use jam_proto::sync::clock_follower::{Burst, LinkId, ProbePolicy, Prober};
 use jam_proto::wire::v1::{ListenerReport, TimeProbe};
 use jam_world::Clock;
@@ -16,6 +16,10 @@ use crate::nodes::NodeDirectory;
 
 /// The leader is told of this listener no more often.
 const REPORT_PAUSE: Duration = Duration::from_millis(700);
+/// While connections keep failing, the least time between two of them grows to this.
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// A connection that lasted this long resets the backoff. An answered probe does not: the report after it may be refused.
+const STABLE_AFTER: Duration = Duration::from_secs(5);
 
 /// What one link brought.
 pub(super) struct Answer {
@@ -36,10 +40,15 @@ pub(super) struct Link {
 impl Link {
     /// Probes until the task has gone.
     pub async fn run(mut self) {
+        let mut backoff = Backoff::default();
         loop {
+            let began = Instant::now();
             let Err(why) = self.connected().await else { return };
             if !self.tell(Err(why)).await {
                 return;
+            }
+            if began.elapsed() >= STABLE_AFTER {
+                backoff.reset();
             }
             let pause = Prober::retry_pause(*self.policy.borrow());
             // Jitter, so that listeners who lost the same node don't come back in step.
@@ -47,6 +56,8 @@ impl Link {
             if !self.rest_until(Instant::now() + pause).await {
                 return;
             }
+            // Losing the leader changes the policy, which ends the rest above at once.
+            sleep_until(began + backoff.next_pause(BACKOFF_MAX)).await;
         }
     }
 

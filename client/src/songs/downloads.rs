@@ -231,7 +231,8 @@ impl<'a> Downloads<'a> {
                 if let Some(known) = self.cache.known.load().get(&track) {
                     known.song.remove(quality);
                 }
-                return self.later.done(job);
+                // A node may keep refusing the manifest that another node gives.
+                None
             }
             FetchError::Lasting(why) => Some(why),
             FetchError::Passing => None,

@@ -9,6 +9,7 @@ mod nodes;
 mod order;
 mod outputs;
 mod printed;
+mod refusals;
 mod rooms;
 mod sessions;
 mod shell;
