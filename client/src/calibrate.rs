@@ -37,7 +37,7 @@ const SETTLES: Duration = Duration::from_secs(3);
 /// Finds out an output's trim and keeps it.
 pub async fn run(options: &Options, args: CalibrateArgs, output: Output) -> Result<(), Failure> {
     let wanted = wanted(args.output.as_deref())?;
-    let host = open_host(args.host.as_deref()).map_err(refusal)?;
+    let host = open_host(args.host.as_deref(), wanted.as_deref()).map_err(refusal)?;
     let device = find(&host, wanted.as_deref()).map_err(refusal)?;
     let id = device
         .id()

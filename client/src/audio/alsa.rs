@@ -1,8 +1,12 @@
 //! What ALSA prints and lists that is of no use to a person.
 
+use std::collections::BTreeMap;
+use std::fs::File;
+
 use alsa::pcm::PCM;
 use alsa::{Direction, Output};
 use rustix::io::Errno;
+use rustix::stdio::dup2_stderr;
 
 /// What opening an output fails with when there is no card or sound server behind it.
 const NOTHING_THERE: [Errno; 6] = [
@@ -30,7 +34,10 @@ pub(super) fn is_silent(pcm: &str) -> bool {
     if pcm.contains("CARD=") {
         return false;
     }
-    match PCM::new(pcm, Direction::Playback, true) {
+    let open = || PCM::new(pcm, Direction::Playback, true);
+    // libjack prints five lines by itself if it finds no server.
+    let opened = if pcm == "jack" { without_stderr(open) } else { open() };
+    match opened {
         Ok(open) => discards(&open),
         Err(error) => NOTHING_THERE.iter().any(|errno| errno.raw_os_error() == error.errno()),
     }
@@ -41,4 +48,66 @@ fn discards(open: &PCM) -> bool {
     let Ok(mut description) = Output::buffer_open() else { return false };
     let described = open.dump(&mut description).map(|()| description.to_string());
     described.is_ok_and(|text| text.contains("Null PCM") && !text.contains("File PCM"))
+}
+
+/// Does `work` with standard error closed to C libraries. Other Rust threads wait for its lock, so they lose nothing.
+fn without_stderr<T>(work: impl FnOnce() -> T) -> T {
+    let stderr = std::io::stderr().lock();
+    let null = File::options().write(true).open("/dev/null");
+    let (Ok(saved), Ok(null)) = (rustix::io::dup(&stderr), null) else { return work() };
+    // All descriptors are open, and there would be nowhere to report a failure.
+    let _ = dup2_stderr(null);
+    let done = work();
+    let _ = dup2_stderr(saved);
+    done
+}
+
+/// The definition of an output in ALSA's configuration, by key. Empty if there is none.
+pub(super) fn settings_of(pcm: &str) -> BTreeMap<String, String> {
+    let dump = || {
+        let mut text = Output::buffer_open()?;
+        alsa::config::update_ref()?.save(&mut text).map(|()| text.to_string())
+    };
+    dump().map(|text| settings_under(&text, &format!("pcm.{pcm}."))).unwrap_or_default()
+}
+
+/// ALSA prints one key on each line, nested by braces or joined by dots.
+fn settings_under(dump: &str, prefix: &str) -> BTreeMap<String, String> {
+    let (mut path, mut settings) = (Vec::new(), BTreeMap::new());
+    for line in dump.lines().map(str::trim) {
+        let (key, value) = line.split_once(' ').unwrap_or(("", line));
+        if !matches!(line, "}" | "]") {
+            path.push(key);
+            if let Some(key) = path.join(".").strip_prefix(prefix) {
+                settings.insert(key.to_owned(), value.trim_matches(['\'', '"']).to_owned());
+            }
+        }
+        if !matches!(value, "{" | "[") {
+            path.pop();
+        }
+    }
+    settings
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn settings_are_found_however_they_are_nested_and_whatever_follows() {
+        let mut random = StdRng::seed_from_u64(1);
+        let pieces = ["{", "}", "[", "]", " ", "\n", "'", "é", "pcm.a."];
+        for dump in [
+            "pcm.a.type pulse\npcm.a.device 'x.y z'\npcm.ab.type hw\n",
+            "h [\n{\nf 1\n}\nx\n]\npcm {\n\ta {\ntype pulse\ndevice 'x.y z'\n}\nb.type hw\n}\n",
+        ] {
+            for length in 0..200 {
+                let rest = (0..length).map(|_| pieces[random.random_range(0..pieces.len())]);
+                let found = settings_under(&format!("{dump}{}", String::from_iter(rest)), "pcm.a.");
+                assert_eq!([&found["type"], &found["device"]], ["pulse", "x.y z"]);
+            }
+        }
+    }
 }

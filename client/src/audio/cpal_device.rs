@@ -1,22 +1,15 @@
 //! Real devices, through cpal.
-//!
-//! Its time stamps are on a clock that belongs to the stream. We learn what that is on
-//! CLOCK_MONOTONIC by reading both, again and again, since some cards' is the raw clock.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
-use std::time::Duration;
 
-use cpal::traits::{DeviceTrait, HostTrait, StreamTrait};
-use cpal::{
-    BufferSize, ErrorKind, FromSample, I24, SampleFormat, SizedSample, StreamConfig, StreamInstant,
-};
+use cpal::traits::{DeviceTrait, HostTrait};
+use cpal::{BufferSize, FromSample, SampleFormat, StreamConfig};
 use cpal::{SupportedBufferSize, SupportedStreamConfigRange};
 use jam_world::Clock;
 
-use super::clocks::ClockPair;
-use super::ring::{BLOCK_FRAMES, CHANNELS, RingReader, RingWriter, ring};
-use super::{AudioError, alsa, priority};
+use super::cpal_stream::CpalStream;
+use super::ring::{CHANNELS, RingWriter};
+use super::{AudioError, alsa, priority, pulse};
 
 /// A running cpal stream. Stops when dropped.
 pub struct CpalDevice {
@@ -26,11 +19,7 @@ pub struct CpalDevice {
     pub id: String,
     /// Frames a second.
     pub rate: u32,
-    stream: cpal::Stream,
-    machine: Arc<dyn Clock>,
-    clock: ClockPair,
-    updated_ns: i64,
-    lost: Arc<AtomicU8>,
+    stream: CpalStream,
 }
 
 /// An output that `--output` can name.
@@ -46,19 +35,14 @@ pub struct OutputInfo {
 
 /// Two such buffers are in the device: 43 ms at up to 48 kHz, and as long at other rates. Half of it underruns on a loaded machine.
 const BUFFER_FRAMES: u32 = 1024;
+/// For a card that moves in long steps, and for a sound server, which keeps part of the buffer for its sink.
+const LONG_BUFFER_FRAMES: u32 = 2 * BUFFER_FRAMES;
 const BUFFER_RATE: u32 = 48_000;
 const RATES: [u32; 2] = [48_000, 44_100];
-const UPDATE_EVERY_NS: i64 = 200_000_000;
-/// When an ALSA device has not woken its thread for so long, cpal checks its state. Some devices do not report every underrun.
-const POLL_TIMEOUT: Duration = Duration::from_millis(100);
-
-/// Why a stream is gone.
-const UNPLUGGED: u8 = 1;
-const INVALIDATED: u8 = 2;
 
 /// The outputs of a host (`None`: the usual one) that somebody could hear.
 pub fn list_outputs(host: Option<&str>) -> Result<Vec<OutputInfo>, AudioError> {
-    alsa::without_its_prints(|| outputs_of(&open_host(host)?))
+    alsa::without_its_prints(|| outputs_of(&*open_host(host, None)?))
 }
 
 fn outputs_of(host: &cpal::Host) -> Result<Vec<OutputInfo>, AudioError> {
@@ -78,6 +62,11 @@ fn is_silent(id: &cpal::DeviceId) -> bool {
     is_alsa(id.host()) && alsa::is_silent(id.id())
 }
 
+/// Whether it is a sound server's sink, reached without ALSA.
+pub(super) fn is_server(device: &cpal::Device) -> bool {
+    device.id().is_ok_and(|id| !is_alsa(id.host()))
+}
+
 fn is_alsa(host: cpal::HostId) -> bool {
     host.name().eq_ignore_ascii_case("alsa")
 }
@@ -90,72 +79,59 @@ impl CpalDevice {
         host: Option<&str>,
         gain: f32,
     ) -> Result<(Self, RingWriter), AudioError> {
-        alsa::without_its_prints(|| Self::open_in(machine, wanted, &open_host(host)?, gain))
+        // The sound passes through threads of a server's client library, which must not wait for the processor either.
+        priority::run_raised(|| {
+            alsa::without_its_prints(|| Self::open_in(machine, wanted, host, gain))
+        })
     }
 
     fn open_in(
         machine: Arc<dyn Clock>,
         wanted: Option<&str>,
-        host: &cpal::Host,
+        host: Option<&str>,
         gain: f32,
     ) -> Result<(Self, RingWriter), AudioError> {
-        let device = find_in(host, wanted)?;
+        let device = find_in(&*open_host(host, wanted)?, wanted)?;
         let name = device
             .description()
             .map_or_else(|_| "sound card".to_owned(), |about| about.name().to_owned());
         let id = device.id().map_or_else(|_| String::new(), |id| id.to_string());
+        let sink = if host.is_none() { pulse::sink_behind(&device)? } else { None };
+        let device = sink.unwrap_or(device);
         let failed = |source| AudioError::Open { device: name.clone(), source };
-        let (config, format) = choose(device.supported_output_configs().map_err(failed)?, &name)?;
-        let (line, feed) = ring(config.sample_rate, gain);
-        let lost = Arc::new(AtomicU8::new(0));
-        let stream = match format {
-            SampleFormat::F32 => start::<f32>(&device, config, feed, &lost, f32::INFINITY),
-            SampleFormat::I32 => start::<i32>(&device, config, feed, &lost, f32::INFINITY),
-            SampleFormat::I24 => start::<I24>(&device, config, feed, &lost, I24_MAX),
-            _ => start::<i16>(&device, config, feed, &lost, f32::INFINITY),
+        let offered: Vec<_> = device.supported_output_configs().map_err(failed)?.collect();
+        let start = |buffer_frames| {
+            let (config, format) = choose(offered.iter().copied(), &name, buffer_frames)?;
+            CpalStream::start(machine.clone(), &device, config, format, gain).map_err(failed)
         };
-        let stream = stream.map_err(failed)?;
-        stream.play().map_err(failed)?;
-        let clock = ClockPair::new(machine.as_ref(), || instant_ns(stream.now()));
-        let (rate, updated_ns) = (config.sample_rate, machine.mono_ns());
-        Ok((Self { name, id, rate, stream, machine, clock, updated_ns, lost }, line))
-    }
-
-    /// Reads the stream's clock now and then.
-    pub fn update(&mut self) {
-        if self.machine.mono_ns() - self.updated_ns >= UPDATE_EVERY_NS {
-            self.clock.update(self.machine.as_ref(), || instant_ns(self.stream.now()));
-            self.updated_ns = self.machine.mono_ns();
+        let is_server = is_server(&device) || pulse::is_plugin(&device);
+        let (mut stream, mut line) =
+            start(if is_server { LONG_BUFFER_FRAMES } else { BUFFER_FRAMES })?;
+        if !is_server && stream.has_long_steps(&line) {
+            // A card can't be opened twice.
+            drop(stream);
+            (stream, line) = start(LONG_BUFFER_FRAMES).or_else(|_| start(BUFFER_FRAMES))?;
         }
-    }
-
-    /// An instant of the stream's clock on CLOCK_MONOTONIC.
-    pub fn mono_ns(&self, stream_ns: i64) -> i64 {
-        self.clock.mono(stream_ns)
+        Ok((Self { name, id, rate: stream.rate(), stream }, line))
     }
 
     /// Why the stream is gone.
     pub fn lost(&self) -> Option<&'static str> {
-        match self.lost.load(Ordering::Relaxed) {
-            UNPLUGGED => Some("the device was unplugged"),
-            INVALIDATED => Some("the device has changed"),
-            _ => None,
-        }
+        self.stream.lost()
     }
 }
 
-pub(crate) fn open_host(name: Option<&str>) -> Result<cpal::Host, AudioError> {
-    let hosts = cpal::available_hosts();
-    let Some(name) = name else {
-        // cpal's own default is another host where more of them are built in.
-        let alsa = hosts.iter().find(|host| is_alsa(**host));
-        return alsa.map_or_else(
-            || Ok(cpal::default_host()),
-            |host| cpal::host_from_id(*host).map_err(AudioError::Devices),
-        );
-    };
+/// The host with this name, or else the one in the id of `output`, or else ALSA.
+pub(crate) fn open_host(
+    name: Option<&str>,
+    output: Option<&str>,
+) -> Result<Arc<cpal::Host>, AudioError> {
+    let hosts = cpal::ALL_HOSTS;
+    let is_sink = output.is_some_and(|id| id.starts_with("pulseaudio:"));
+    let name = name.unwrap_or(if is_sink { "pulseaudio" } else { "alsa" });
     match hosts.iter().find(|host| host.name().eq_ignore_ascii_case(name)) {
-        Some(host) => cpal::host_from_id(*host).map_err(AudioError::Devices),
+        Some(cpal::HostId::PulseAudio) => pulse::host().map_err(AudioError::Devices),
+        Some(host) => cpal::host_from_id(*host).map(Arc::new).map_err(AudioError::Devices),
         None => Err(AudioError::NoHost {
             name: name.to_owned(),
             there: hosts
@@ -200,13 +176,14 @@ fn find_in(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, Audi
 const FORMATS: [SampleFormat; 4] =
     [SampleFormat::F32, SampleFormat::I32, SampleFormat::I24, SampleFormat::I16];
 /// The highest sample that fits: its conversion from floats wraps around above that, where those of the others saturate.
-const I24_MAX: f32 = 1.0 - 1.0 / (1 << 23) as f32;
+pub(super) const I24_MAX: f32 = 1.0 - 1.0 / (1 << 23) as f32;
 
 /// The best of what the device offers: our rates before others, floats before integers, stereo
 /// before the rest.
 fn choose(
     offered: impl Iterator<Item = SupportedStreamConfigRange>,
     name: &str,
+    buffer_frames: u32,
 ) -> Result<(StreamConfig, SampleFormat), AudioError> {
     let rated = |range: SupportedStreamConfigRange| {
         let (least, most) = (range.min_sample_rate(), range.max_sample_rate());
@@ -220,7 +197,7 @@ fn choose(
     };
     let best = offered.filter_map(rated).min_by_key(|(rank, ..)| *rank);
     let (_, sample_rate, range) = best.ok_or_else(|| AudioError::NoFormat(name.to_owned()))?;
-    let wanted = BUFFER_FRAMES * sample_rate.div_ceil(BUFFER_RATE);
+    let wanted = buffer_frames * sample_rate.div_ceil(BUFFER_RATE);
     let frames = match range.buffer_size() {
         SupportedBufferSize::Range { min, max } => wanted.clamp(*min, (*max).max(*min)),
         SupportedBufferSize::Unknown => wanted,
@@ -233,49 +210,13 @@ fn choose(
     Ok((config, range.sample_format()))
 }
 
-fn start<T: SizedSample + FromSample<f32>>(
-    device: &cpal::Device,
-    config: StreamConfig,
-    mut feed: RingReader,
-    lost: &Arc<AtomicU8>,
-    top: f32,
-) -> Result<cpal::Stream, cpal::Error> {
-    let channels = usize::from(config.channels);
-    let (xruns, lost) = (feed.xruns(), Arc::clone(lost));
-    let mut stereo = [0.0; BLOCK_FRAMES * CHANNELS];
-    let mut raised = false;
-    // Other hosts take the timeout as their limit for opening the device, which may need seconds.
-    let timeout = device.id().is_ok_and(|id| is_alsa(id.host())).then_some(POLL_TIMEOUT);
-    device.build_output_stream::<T, _, _>(
-        config,
-        move |out, info| {
-            if !raised {
-                // Where it is not allowed, the player's own thread has told.
-                let _ = priority::raise();
-                raised = true;
-            }
-            feed.stamp(out.len() / channels, instant_ns(info.timestamp().playback));
-            for part in out.chunks_mut(BLOCK_FRAMES * channels) {
-                let sound = &mut stereo[..part.len() / channels * CHANNELS];
-                feed.fill(sound);
-                spread(sound, part, channels, top);
-            }
-        },
-        // This runs between callbacks: it does not log or lock either.
-        move |error| match error.kind() {
-            ErrorKind::Xrun => xruns.ran_out(),
-            ErrorKind::DeviceChanged => xruns.moved(),
-            ErrorKind::DeviceNotAvailable => lost.store(UNPLUGGED, Ordering::Relaxed),
-            ErrorKind::StreamInvalidated => lost.store(INVALIDATED, Ordering::Relaxed),
-            // If sound stops coming through, the player opens the device anew.
-            _ => {}
-        },
-        timeout,
-    )
-}
-
 /// Stereo to the device's channels: the mean for one, silence on more than two. No sample is further than `top` from 0.
-fn spread<T: FromSample<f32> + Copy>(stereo: &[f32], out: &mut [T], channels: usize, top: f32) {
+pub(super) fn spread<T: FromSample<f32> + Copy>(
+    stereo: &[f32],
+    out: &mut [T],
+    channels: usize,
+    top: f32,
+) {
     let held = |sample: f32| sample.clamp(-top, top);
     for (from, to) in stereo.chunks_exact(CHANNELS).zip(out.chunks_exact_mut(channels)) {
         if let [mono] = to {
@@ -288,12 +229,10 @@ fn spread<T: FromSample<f32> + Copy>(stereo: &[f32], out: &mut [T], channels: us
     }
 }
 
-fn instant_ns(instant: StreamInstant) -> i64 {
-    instant.as_nanos() as i64
-}
-
 #[cfg(test)]
 mod tests {
+    use cpal::I24;
+
     use super::*;
 
     #[test]
@@ -331,7 +270,8 @@ mod tests {
         for (rate, frames) in [(44_100, 1024), (96_000, 2048), (192_000, 4096)] {
             let sizes = SupportedBufferSize::Range { min: 64, max: 1 << 16 };
             let offered = SupportedStreamConfigRange::new(2, rate, rate, sizes, SampleFormat::I24);
-            let (config, format) = choose([offered].into_iter(), "card").expect("it fits");
+            let (config, format) =
+                choose([offered].into_iter(), "card", BUFFER_FRAMES).expect("it fits");
             assert_eq!((config.sample_rate, format), (rate, SampleFormat::I24));
             assert_eq!(config.buffer_size, BufferSize::Fixed(frames));
         }
@@ -350,9 +290,10 @@ mod tests {
             range(2, 44_100, 44_100, SampleFormat::F32),
             range(2, 8_000, 192_000, SampleFormat::U8),
         ];
-        let (config, format) = choose(offered.into_iter(), "card").expect("something fits");
+        let (config, format) =
+            choose(offered.into_iter(), "card", BUFFER_FRAMES).expect("something fits");
         assert_eq!((config.channels, config.sample_rate, format), (2, 48_000, SampleFormat::F32));
         assert_eq!(config.buffer_size, BufferSize::Fixed(512));
-        assert!(choose(std::iter::empty(), "card").is_err());
+        assert!(choose(std::iter::empty(), "card", BUFFER_FRAMES).is_err());
     }
 }

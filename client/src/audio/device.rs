@@ -75,17 +75,10 @@ impl Device {
         Ok((Self { name, id, rate: VIRTUAL_RATE, settle: 0, kind }, line))
     }
 
-    /// Keeps up with the device's clock. Called often.
-    pub fn update(&mut self) {
-        if let DeviceKind::Cpal(device) = &mut self.kind {
-            device.update();
-        }
-    }
-
     /// An instant of its stamps as one of the raw clock.
     pub fn raw_ns(&self, at_ns: i64, clocks: &ClockPair) -> i64 {
         match &self.kind {
-            DeviceKind::Cpal(device) => clocks.other(device.mono_ns(at_ns)),
+            DeviceKind::Cpal(_) => at_ns,
             DeviceKind::Virtual { .. } => clocks.other(at_ns),
         }
     }

@@ -248,13 +248,12 @@ impl Playing {
 
     /// Takes the device's stamps, and opens it anew if it is gone.
     fn mind_device(&mut self, now: i64) {
-        let Some(device) = &mut self.device else {
+        let Some(device) = &self.device else {
             if now - self.opened_ns >= REOPEN_EVERY_NS {
                 self.reopen(now);
             }
             return;
         };
-        device.update();
         while let Some(stamp) = self.renderer.next_stamp() {
             self.renderer.observe(stamp, device.raw_ns(stamp.at_ns, &self.clocks));
             self.stamped_ns = now;

@@ -28,7 +28,17 @@ pub fn raise() -> rustix::io::Result<()> {
     }
 }
 
-/// The same; says so where the system does not allow it.
+/// Runs `work` on a thread with raised priority, which the threads that it starts inherit.
+pub(super) fn run_raised<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+    let raised = || {
+        raise_or_tell();
+        work()
+    };
+    let done = std::thread::scope(|scope| scope.spawn(raised).join());
+    done.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
+/// As [`raise`]; says so where the system does not allow it.
 pub fn raise_or_tell() {
     if let Err(error) = raise() {
         tracing::debug!("no higher priority for sound: {error}");

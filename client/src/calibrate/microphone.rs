@@ -106,7 +106,7 @@ impl Microphone {
 
     /// The stream's clock now, ns.
     pub fn now_ns(&self) -> i64 {
-        self.stream.now().as_nanos() as i64
+        crate::audio::stream_clock::fresh_ns(&self.stream)
     }
 
     /// Ends the recording.

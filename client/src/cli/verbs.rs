@@ -163,7 +163,7 @@ pub enum Verb {
     /// List the audio devices for `jam join --output`
     #[command(after_help = "Example:\n  jam outputs")]
     Outputs {
-        /// The audio backend, such as alsa
+        /// The audio backend: alsa, or pulseaudio (also for PipeWire)
         #[arg(long)]
         host: Option<String>,
     },

@@ -46,7 +46,7 @@ pub struct JoinArgs {
     /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the system's device]
     #[arg(long, value_name = "OUTPUT")]
     pub output: Option<String>,
-    /// The audio backend, such as alsa
+    /// The audio backend: alsa, or pulseaudio (also for PipeWire)
     #[arg(long)]
     pub host: Option<String>,
     /// By how many milliseconds the device sounds late [default: what `jam calibrate` kept]
@@ -66,7 +66,7 @@ pub struct CalibrateArgs {
     /// A device of `jam outputs` [default: the system's device]
     #[arg(long, value_name = "DEVICE")]
     pub output: Option<String>,
-    /// The audio backend, such as alsa
+    /// The audio backend: alsa, or pulseaudio (also for PipeWire)
     #[arg(long)]
     pub host: Option<String>,
     /// Keep this correction, without any measurement

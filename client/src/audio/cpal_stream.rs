@@ -1,0 +1,158 @@
+//! One running output stream of cpal, and its callbacks.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
+use std::thread::sleep;
+use std::time::Duration;
+
+use cpal::traits::{DeviceTrait, StreamTrait};
+use cpal::{ErrorKind, FromSample, I24, SampleFormat, SizedSample, StreamConfig};
+use jam_world::Clock;
+
+use super::cpal_device::{I24_MAX, is_server, spread};
+use super::playback_time::{Callback, PlaybackTime};
+use super::pulse::OutlierFilter;
+use super::ring::{BLOCK_FRAMES, CHANNELS, RingReader, RingWriter, ring};
+use super::{priority, stream_clock};
+
+/// When an ALSA device has not woken its thread for so long, cpal checks its state. Some devices do not report every underrun.
+const POLL_TIMEOUT: Duration = Duration::from_millis(100);
+/// cpal repeats a failed ALSA call at once, which at real-time priority would take a whole processor.
+const ERROR_PAUSE: Duration = Duration::from_millis(2);
+/// A card asks for sound up to one step late, which takes from the 21 ms that a callback has. A busy machine needs them all.
+const LONG_STEP_NS: i64 = 2_500_000;
+/// How often, and how many times at most, a new stream is checked for having started.
+const START_POLL_INTERVAL: Duration = Duration::from_millis(1);
+const START_POLLS_MAX: usize = 100;
+
+/// Why a stream is gone.
+const UNPLUGGED: u8 = 1;
+const INVALIDATED: u8 = 2;
+
+/// Plays a ring, and stamps it by the raw clock. Stops when dropped.
+pub(super) struct CpalStream {
+    /// `None` only while it is dropped.
+    stream: Option<cpal::Stream>,
+    is_server: bool,
+    rate: u32,
+    lost: Arc<AtomicU8>,
+}
+
+impl CpalStream {
+    pub fn start(
+        machine: Arc<dyn Clock>,
+        device: &cpal::Device,
+        config: StreamConfig,
+        format: SampleFormat,
+        gain: f32,
+    ) -> Result<(Self, RingWriter), cpal::Error> {
+        let (writer, feed) = ring(config.sample_rate, gain);
+        let lost = Arc::new(AtomicU8::new(0));
+        let stream = match format {
+            SampleFormat::F32 => build::<f32>(machine, device, config, feed, &lost, f32::INFINITY),
+            SampleFormat::I32 => build::<i32>(machine, device, config, feed, &lost, f32::INFINITY),
+            SampleFormat::I24 => build::<I24>(machine, device, config, feed, &lost, I24_MAX),
+            _ => build::<i16>(machine, device, config, feed, &lost, f32::INFINITY),
+        }?;
+        stream.play()?;
+        Ok((
+            Self {
+                stream: Some(stream),
+                is_server: is_server(device),
+                rate: config.sample_rate,
+                lost,
+            },
+            writer,
+        ))
+    }
+
+    pub fn rate(&self) -> u32 {
+        self.rate
+    }
+
+    /// Whether an ALSA card's pointer moves in steps so long that it needs a larger buffer. Blocks for a few steps.
+    pub fn has_long_steps(&self, ring: &RingWriter) -> bool {
+        let Some(stream) = &self.stream else { return false };
+        // The card starts just after its second callback. Until then its timestamps are always fresh.
+        let filled = 2 * u64::from(stream.buffer_size().unwrap_or(0));
+        for _ in 0..START_POLLS_MAX {
+            let is_filled = ring.claimed() >= filled;
+            sleep(START_POLL_INTERVAL);
+            if is_filled {
+                break;
+            }
+        }
+        stream_clock::steps_exceed(stream, LONG_STEP_NS)
+    }
+
+    /// Why the stream is gone.
+    pub fn lost(&self) -> Option<&'static str> {
+        match self.lost.load(Ordering::Relaxed) {
+            UNPLUGGED => Some("the device was unplugged"),
+            INVALIDATED => Some("the device has changed"),
+            _ => None,
+        }
+    }
+}
+
+impl Drop for CpalStream {
+    fn drop(&mut self) {
+        // cpal waits for the server to confirm the end, which never happens if the server hangs or has killed the stream.
+        if let Some(stream) = self.stream.take_if(|_| self.is_server)
+            && let Err(error) = std::thread::Builder::new().spawn(move || drop(stream))
+        {
+            tracing::debug!(%error, "no thread to close the stream on");
+        }
+    }
+}
+
+fn build<T: SizedSample + FromSample<f32>>(
+    machine: Arc<dyn Clock>,
+    device: &cpal::Device,
+    config: StreamConfig,
+    mut feed: RingReader,
+    lost: &Arc<AtomicU8>,
+    top: f32,
+) -> Result<cpal::Stream, cpal::Error> {
+    let channels = usize::from(config.channels);
+    let (xruns, lost) = (feed.xruns(), Arc::clone(lost));
+    let mut stereo = [0.0; BLOCK_FRAMES * CHANNELS];
+    let mut time = PlaybackTime::new();
+    let mut outliers = is_server(device).then(OutlierFilter::default);
+    let mut raised = false;
+    // Other hosts take the timeout as their limit for opening the device, which may need seconds.
+    let timeout = (!is_server(device)).then_some(POLL_TIMEOUT);
+    device.build_output_stream::<T, _, _>(
+        config,
+        move |out, info| {
+            let (raw_ns, mono_ns) = (machine.raw_ns(), machine.mono_ns());
+            if !raised {
+                // Where it is not allowed, the player's own thread has told.
+                let _ = priority::raise();
+                raised = true;
+            }
+            let frames = out.len() / channels;
+            let timestamp_ns = info.timestamp().callback.as_nanos() as i64;
+            let delay_ns = info.timestamp().playback.as_nanos() as i64 - timestamp_ns;
+            let length_ns = frames as i64 * 1_000_000_000 / i64::from(config.sample_rate);
+            let callback = Callback { raw_ns, mono_ns, timestamp_ns, delay_ns, length_ns };
+            let at_ns = time.raw_ns(callback);
+            feed.stamp(frames, outliers.as_mut().map_or(at_ns, |it| it.filter(at_ns, length_ns)));
+            for part in out.chunks_mut(BLOCK_FRAMES * channels) {
+                let sound = &mut stereo[..part.len() / channels * CHANNELS];
+                feed.fill(sound);
+                spread(sound, part, channels, top);
+            }
+        },
+        // This runs between callbacks: it does not log or lock either.
+        move |error| match error.kind() {
+            ErrorKind::Xrun => xruns.ran_out(),
+            ErrorKind::DeviceChanged => xruns.moved(),
+            ErrorKind::DeviceNotAvailable => lost.store(UNPLUGGED, Ordering::Relaxed),
+            ErrorKind::StreamInvalidated => lost.store(INVALIDATED, Ordering::Relaxed),
+            // If sound stops coming through, the player reopens the device.
+            _ => sleep(ERROR_PAUSE),
+        },
+        timeout,
+    )
+}

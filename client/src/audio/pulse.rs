@@ -1,0 +1,121 @@
+//! PulseAudio and PipeWire, through the PulseAudio protocol.
+//!
+//! ALSA's `pulse` plugin reaches the same servers, but on PipeWire the delay that it reports swings by tens of milliseconds.
+//! So there an ALSA output that is only this plugin is played directly, under its ALSA id. PulseAudio itself keeps the plugin,
+//! which is accurate there, while cpal's buffer settings drive its sink down to 0.5 ms of latency.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::{env, fs};
+
+use cpal::traits::{DeviceTrait, HostTrait};
+
+use super::{AudioError, alsa};
+
+/// The client library keeps the thread and socket of a dropped connection, and servers limit connections.
+static CONNECTION: Mutex<Option<Arc<cpal::Host>>> = Mutex::new(None);
+
+/// The process's connection to the server, renewed if it is broken.
+pub(super) fn host() -> Result<Arc<cpal::Host>, cpal::Error> {
+    let mut connection = CONNECTION.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(host) = connection.as_ref().filter(|host| host.devices().is_ok()) {
+        return Ok(host.clone());
+    }
+    let host = cpal::host_from_id(cpal::HostId::PulseAudio).map_err(|error| {
+        // Unlike libpulse, the client library neither creates a cookie nor looks in XDG_CONFIG_HOME.
+        let advice = "check that `pactl info` works, and set PULSE_COOKIE if the cookie is not ~/.config/pulse/cookie";
+        cpal::Error::with_message(error.kind(), format!("{error}; {advice}"))
+    })?;
+    host.devices().map(drop)?;
+    Ok(connection.insert(Arc::new(host)).clone())
+}
+
+/// Whether an output is ALSA's `pulse` plugin.
+pub(super) fn is_plugin(output: &cpal::Device) -> bool {
+    plugin_settings(output).is_some()
+}
+
+fn plugin_settings(output: &cpal::Device) -> Option<BTreeMap<String, String>> {
+    let id = output.id().ok().filter(|id| id.host() == cpal::HostId::Alsa)?;
+    let settings = alsa::settings_of(id.id());
+    (settings.get("type")? == "pulse").then_some(settings)
+}
+
+/// The process name of the local server, by the pid file beside its socket. cpal does not tell it.
+fn server_name() -> Option<String> {
+    let socket = match env::var("PULSE_SERVER") {
+        Ok(server) => PathBuf::from(server.strip_prefix("unix:")?),
+        Err(_) => PathBuf::from(env::var_os("XDG_RUNTIME_DIR")?).join("pulse/native"),
+    };
+    let pid: u32 = fs::read_to_string(socket.with_file_name("pid")).ok()?.trim().parse().ok()?;
+    fs::read_to_string(format!("/proc/{pid}/comm")).ok()
+}
+
+/// The sink that an ALSA output plays to, if that is the `pulse` plugin and a local PipeWire answers.
+pub(super) fn sink_behind(output: &cpal::Device) -> Result<Option<cpal::Device>, AudioError> {
+    let Some(mut settings) = plugin_settings(output) else { return Ok(None) };
+    let is_pipewire = server_name().is_some_and(|name| name.starts_with("pipewire"));
+    if !is_pipewire || settings.contains_key("server") {
+        return Ok(None);
+    }
+    // Debian's definition has `$DEVICE`, an argument that is empty by default.
+    let named = settings.remove("device").filter(|name| !name.starts_with('$'));
+    let Ok(host) = host() else { return Ok(None) };
+    match named.or_else(|| env::var("PULSE_SINK").ok()) {
+        // The plugin gets what is not a sink's name, such as an index.
+        Some(name) => {
+            let mut sinks = host.output_devices().map_err(AudioError::Devices)?;
+            Ok(sinks.find(|sink| sink.id().is_ok_and(|id| id.id() == name)))
+        }
+        None => host.default_output_device().map(Some).ok_or(AudioError::NoDevice),
+    }
+}
+
+/// Removes outliers from playback times. cpal asks the server for its latency between callbacks, so a time is late after a
+/// slow answer, and a period early if there was no answer yet. Late times are common and early ones rare, so the
+/// lower octile of recent times counts.
+#[derive(Default)]
+pub(super) struct OutlierFilter {
+    /// When the stream's first frame sounded, according to each recent callback.
+    origins_ns: [i64; WINDOW],
+    callbacks: usize,
+    played_ns: i64,
+}
+
+/// 1.4 s: outlasts a burst of load, and a real shift is still followed soon.
+const WINDOW: usize = 32;
+/// The times of these first callbacks are far too early, and stay out of the window.
+const FILLING_CALLBACKS: usize = 3;
+
+impl OutlierFilter {
+    /// The filtered time of a callback whose frames last `length_ns`.
+    pub fn filter(&mut self, at_ns: i64, length_ns: i64) -> i64 {
+        let played_ns = self.played_ns;
+        self.origins_ns.rotate_right(1);
+        self.origins_ns[0] = at_ns - played_ns;
+        self.played_ns += length_ns;
+        self.callbacks = self.callbacks.saturating_add(1);
+        let count = self.callbacks.saturating_sub(FILLING_CALLBACKS).clamp(1, WINDOW);
+        let mut recent = self.origins_ns;
+        // The second lowest from three times on, so that one early time never decides.
+        let rank = (count / 8).max(usize::from(count >= 3));
+        *recent[..count].select_nth_unstable(rank).1 + played_ns
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn outliers_are_removed_and_a_lasting_shift_is_followed() {
+        let errors =
+            [&[-9, -9, -9, 0, 0, 31, -40][..], &[0; 9], &[3; 16], &[0; 9], &[7; 32]].concat();
+        let mut outliers = OutlierFilter::default();
+        let left = (0..).zip(errors).map(|(n, error)| outliers.filter(n * 40 + error, 40) - n * 40);
+        let left = Vec::from_iter(left);
+        assert_eq!(left[3..41], [0; 38]);
+        assert_eq!(left.last(), Some(&7));
+    }
+}
