@@ -1,6 +1,7 @@
 //! The sound card that a listener plays on, and what it recorded.
 
 use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -22,6 +23,17 @@ pub enum Card {
     },
 }
 
+/// How the pointer and the timestamp of the test card (`tests/browser/card.c`) move.
+#[derive(Clone, Copy, Debug)]
+pub struct Steps {
+    /// The length of a step.
+    pub step_us: u32,
+    /// Each timestamp is late by up to this much.
+    pub jitter_us: u32,
+    /// Whether the delay is interpolated between steps.
+    pub delay_runs_on: bool,
+}
+
 impl Card {
     /// Has a `jam join`, or by ALSA any program, play on it, and record to files that are named after `wav`.
     pub fn plug_into(&self, join: &mut Command, wav: &Path) -> anyhow::Result<()> {
@@ -36,6 +48,25 @@ impl Card {
                 join.env("ALSA_CONFIG_PATH", wav.with_extension("conf"))
             }
         };
+        Ok(())
+    }
+
+    /// As [`Self::plug_into`], for an ALSA plugin that moves in steps.
+    pub fn plug_stepped_into(
+        &self,
+        join: &mut Command,
+        wav: &Path,
+        steps: Steps,
+    ) -> anyhow::Result<()> {
+        let Self::Alsa { library, .. } = self else { bail!("only an ALSA card moves in steps") };
+        self.plug_into(join, wav)?;
+        let Steps { step_us, jitter_us, delay_runs_on } = steps;
+        writeln!(
+            fs::File::options().append(true).open(wav.with_extension("conf"))?,
+            "pcm.default {{ step_us {step_us} jitter_us {jitter_us} delay_runs_on {} }}",
+            u8::from(delay_runs_on)
+        )?;
+        join.env("LD_PRELOAD", library.canonicalize()?);
         Ok(())
     }
 

@@ -1,15 +1,25 @@
-/* A sound card in software for a browser under test: an ALSA plugin that takes stereo at 48 kHz by its own clock.
+/* A sound card in software for a program under test: an ALSA plugin that takes stereo at 48 kHz by its own clock.
  *
  * It has the type, the settings and the files that chaos/src/card.rs reads: FILE.s16 is what it was given, in mono, and FILE.idx
- * has a line "start NS RATE FRAME" for each time that it began to play. Chromium asks for free room and never waits on a
- * descriptor, so the card wakes nobody.
+ * has a line "start NS RATE FRAME" for each time that it began to play.
+ *
+ * Settings that make it as imperfect as real cards:
+ *   ppm            its clock is fast by this much
+ *   step_us        its pointer moves in steps of this length
+ *   delay_runs_on  1: the delay is interpolated between steps
+ *   jitter_us      the timestamp of each step is late by up to this much
+ * A plugin can't set timestamps. They move with the pointer only if this library is also in LD_PRELOAD.
  */
 #include <alsa/asoundlib.h>
 #include <alsa/pcm_external.h>
 #include <stdint.h>
+#include <sys/timerfd.h>
 #include <time.h>
+#include <unistd.h>
 
 #define RATE 48000
+/* No divisor of a step or a period, so that wakeups are late by varying amounts. */
+#define WAKE_EVERY_NS 1300000
 
 struct card {
     snd_pcm_ioplug_t plug;
@@ -18,7 +28,12 @@ struct card {
     long long began_ns;   /* 0 while it stands */
     long long before;     /* frames in the file before this stretch */
     long long given;      /* frames of this stretch */
+    long long step;       /* frames that the pointer moves at a time */
+    double jitter_ns;
+    int delay_runs_on;
 };
+
+static struct card *_Atomic running;
 
 static long long monotonic_ns(void) {
     struct timespec now;
@@ -30,15 +45,33 @@ static long long played(const struct card *card) {
     return card->began_ns ? (long long)((monotonic_ns() - card->began_ns) * 1e-9 * card->rate) : 0;
 }
 
+static long long stepped(const struct card *card) {
+    return played(card) / card->step * card->step;
+}
+
+/* Replaces ALSA's function: as in Linux, a running card's timestamp is that of the pointer's last move. */
+void snd_pcm_status_get_htstamp(const snd_pcm_status_t *status, snd_htimestamp_t *timestamp) {
+    const struct card *card = running;
+    long long ns = monotonic_ns();
+    if (card) {
+        uint64_t frames = stepped(card), hash = frames * 0x9E3779B97F4A7C15u;
+        hash = (hash ^ hash >> 29) * 0x9E3779B97F4A7C15u;
+        ns = card->began_ns + (long long)(frames * 1e9 / card->rate + (hash >> 48) / 65536.0 * card->jitter_ns);
+    }
+    *timestamp = (snd_htimestamp_t){ns / 1000000000, ns % 1000000000};
+}
+
 static int start(snd_pcm_ioplug_t *plug) {
     struct card *card = plug->private_data;
     card->began_ns = monotonic_ns();
+    running = card;
     fprintf(card->index, "start %lld %f %lld\n", card->began_ns, card->rate, card->before);
     return fflush(card->index) ? -EIO : 0;
 }
 
 static int stop(snd_pcm_ioplug_t *plug) {
     struct card *card = plug->private_data;
+    if (running == card) running = NULL;
     card->before += card->given;
     card->began_ns = card->given = 0;
     return 0;
@@ -46,13 +79,12 @@ static int stop(snd_pcm_ioplug_t *plug) {
 
 static snd_pcm_sframes_t pointer(snd_pcm_ioplug_t *plug) {
     const struct card *card = plug->private_data;
-    long long frames = played(card);
-    return frames > card->given ? -EPIPE : frames % (long long)plug->buffer_size;
+    return played(card) > card->given ? -EPIPE : stepped(card) % (long long)plug->buffer_size;
 }
 
 static int delay(snd_pcm_ioplug_t *plug, snd_pcm_sframes_t *frames) {
     const struct card *card = plug->private_data;
-    *frames = card->given - played(card);
+    *frames = card->given - (card->delay_runs_on ? played(card) : stepped(card));
     return *frames < 0 ? -EPIPE : 0;
 }
 
@@ -68,8 +100,18 @@ static snd_pcm_sframes_t transfer(snd_pcm_ioplug_t *plug, const snd_pcm_channel_
     return fflush(card->sound) ? -EIO : (snd_pcm_sframes_t)frames;
 }
 
+static int poll_revents(snd_pcm_ioplug_t *plug, struct pollfd *polled, unsigned count, unsigned short *events) {
+    const struct card *card = plug->private_data;
+    uint64_t ticks;
+    if (read(plug->poll_fd, &ticks, sizeof ticks) < 0 && errno != EAGAIN) return -errno;
+    *events = card->given - stepped(card) <= (long long)(plug->buffer_size - plug->period_size) ? POLLOUT : 0;
+    return 0;
+}
+
 static int release(snd_pcm_ioplug_t *plug) {
     struct card *card = plug->private_data;
+    stop(plug);
+    close(plug->poll_fd);
     fclose(card->sound);
     fclose(card->index);
     free(card);
@@ -78,6 +120,7 @@ static int release(snd_pcm_ioplug_t *plug) {
 
 static const snd_pcm_ioplug_callback_t callbacks = {
     .start = start, .stop = stop, .prepare = stop, .pointer = pointer, .delay = delay, .transfer = transfer, .close = release,
+    .poll_revents = poll_revents,
 };
 
 static FILE *append(const char *file, const char *extension) {
@@ -90,21 +133,33 @@ static void allow_only(snd_pcm_ioplug_t *plug, int what, unsigned value) {
     snd_pcm_ioplug_set_param_list(plug, what, 1, &value);
 }
 
+static double number(snd_config_t *conf, const char *name) {
+    snd_config_t *setting;
+    double value = 0;
+    if (!snd_config_search(conf, name, &setting)) snd_config_get_ireal(setting, &value);
+    return value;
+}
+
 SND_PCM_PLUGIN_DEFINE_FUNC(rig) {
     snd_config_t *setting;
     const char *file;
-    double ppm = 0;
     if (stream != SND_PCM_STREAM_PLAYBACK || snd_config_search(conf, "file", &setting) || snd_config_get_string(setting, &file))
         return -EINVAL;
-    if (!snd_config_search(conf, "ppm", &setting)) snd_config_get_ireal(setting, &ppm);
+    const struct itimerspec wakeups = {{0, WAKE_EVERY_NS}, {0, WAKE_EVERY_NS}};
+    int timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+    if (timer < 0 || timerfd_settime(timer, 0, &wakeups, NULL)) return -errno;
 
     struct card *card = calloc(1, sizeof *card);
     if (!card || !(card->sound = append(file, "s16")) || !(card->index = append(file, "idx"))) return -errno;
-    card->rate = RATE * (1 + ppm * 1e-6);
+    card->rate = RATE * (1 + number(conf, "ppm") * 1e-6);
+    card->step = number(conf, "step_us") * RATE / 1e6;
+    if (card->step < 1) card->step = 1;
+    card->jitter_ns = number(conf, "jitter_us") * 1e3;
+    card->delay_runs_on = number(conf, "delay_runs_on");
     card->before = ftell(card->sound) / 2;
     card->plug = (snd_pcm_ioplug_t){
         .version = SND_PCM_IOPLUG_VERSION, .name = "a test's sound card", .callback = &callbacks, .private_data = card,
-        .poll_fd = fileno(card->sound), .poll_events = POLLOUT,
+        .poll_fd = timer, .poll_events = POLLIN,
     };
     int failed = snd_pcm_ioplug_create(&card->plug, name, stream, mode);
     if (failed) return failed;
