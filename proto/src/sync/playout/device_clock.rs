@@ -40,6 +40,8 @@ pub struct DeviceClock {
     last_late_ns: Option<f64>,
     jumps: u64,
     coarse: Option<Window>,
+    /// The stamps in a row that were clipped as late.
+    late: Window,
 }
 
 /// Stamps of which the earliest one counts.
@@ -87,6 +89,8 @@ const COARSE_JUMPS: u32 = 16;
 const MISLED_NS: f64 = 200e3;
 /// Coarse stamps of which the earliest one counts.
 const WINDOW_STAMPS: u32 = 32;
+/// So many late stamps in a row are no late callbacks: the line is early.
+const LATE_STAMPS: u32 = 48;
 
 impl DeviceClock {
     /// For a device with `rate` frames a second whose first `settle` stamps after a start or an
@@ -110,6 +114,7 @@ impl DeviceClock {
             last_late_ns: None,
             jumps: 0,
             coarse: None,
+            late: Window::EMPTY,
         }
     }
 
@@ -119,6 +124,7 @@ impl DeviceClock {
         self.dropped = None;
         self.taken = 0;
         self.strange = 0;
+        self.late = Window::EMPTY;
         self.last_late_ns = None;
         self.coarse = self.coarse.map(|_| Window::EMPTY);
     }
@@ -199,10 +205,32 @@ impl DeviceClock {
             return true;
         }
         let sigma = self.noise().sqrt();
+        let innovation = innovation - self.catch_up(innovation, sigma);
         let clipped = innovation.clamp(-CLIP_EARLY * sigma, CLIP_LATE * sigma);
         self.spread += 0.02 * (clipped * clipped - self.spread);
         self.update(clipped);
         false
+    }
+
+    /// Moves an early line to the earliest of many late stamps, and returns by how much. Clipped stamps never widen the spread,
+    /// so they alone can't correct a wrong drift, and the error would grow until it counts as a move.
+    fn catch_up(&mut self, innovation: f64, sigma: f64) -> f64 {
+        if innovation <= CLIP_LATE * sigma {
+            self.late = Window::EMPTY;
+            return 0.0;
+        }
+        self.late.taken += 1;
+        self.late.earliest_ns = self.late.earliest_ns.min(innovation);
+        if self.late.taken < LATE_STAMPS {
+            return 0.0;
+        }
+        let early_ns = std::mem::replace(&mut self.late, Window::EMPTY).earliest_ns;
+        // Those stamps took about a second.
+        let drift_sigma = (early_ns * 1e-9).min(DRIFT_SIGMA);
+        self.offset_ns += early_ns;
+        self.p[0][0] += early_ns * early_ns;
+        self.p[1][1] += drift_sigma * drift_sigma;
+        early_ns
     }
 
     /// The same where stamps are coarse.
