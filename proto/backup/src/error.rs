@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, thiserror::Error)]
 pub enum Flaw {
     /// They are of something else.
-    #[error("it is no backup of Jam")]
+    #[error("it is not a Jam backup")]
     Foreign,
     /// They are of a later format or feature level.
     #[error("a newer build wrote it ({0}); install that build")]
@@ -19,7 +19,7 @@ pub enum Flaw {
     #[error("it is damaged in the frame at byte {0}; use another backup")]
     Damaged(u64),
     /// The frames are whole, and what they say can't be.
-    #[error("it makes no sense: {0}")]
+    #[error("it is invalid: {0}")]
     Senseless(String),
     /// The bytes of a song don't have its hash.
     #[error("the bytes of song {0} are damaged; make the backup again, or use another one")]
@@ -53,10 +53,10 @@ pub enum BackupError {
         flaw: Flaw,
     },
     /// A backup would overwrite something else.
-    #[error("{0} is there and is no backup of Jam; give the backup another name")]
+    #[error("{0} exists and is not a Jam backup; give the backup another name")]
     InTheWay(PathBuf),
     /// Two writers would mix their bytes.
-    #[error("another jam writes {0}; wait for it, or give this backup another name")]
+    #[error("another jam process is writing {0}; wait for it, or give this backup another name")]
     InUse(PathBuf),
     /// A restore would overwrite a node's data.
     #[error("{0} is not empty; move it away, or name a new folder with --data")]

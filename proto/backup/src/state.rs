@@ -62,7 +62,7 @@ impl StateReader {
     pub fn add(&mut self, piece: BackupPiece) -> Result<Option<State>, Flaw> {
         let senseless = |why: &dyn std::fmt::Display| Flaw::Senseless(why.to_string());
         let head = self.head.take().xor(piece.head);
-        let head = head.ok_or_else(|| senseless(&"its state does not begin with one head"))?;
+        let head = head.ok_or_else(|| senseless(&"its state does not begin with one header"))?;
         self.bytes.extend_from_slice(&piece.data);
         if (self.bytes.len() as u64) < head.state_bytes {
             self.head = Some(head);

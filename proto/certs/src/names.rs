@@ -63,7 +63,7 @@ pub struct NodeName {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WrongName {
     /// It has no name of the kind.
-    #[error("the certificate is not that of a node: it has no name like jam://NAME/node/PLACE")]
+    #[error("the certificate is not a node certificate: it has no name like jam://NAME/node/ID")]
     NoNode,
     /// It has several, so nobody could say which node it is.
     #[error("the certificate names several nodes")]

@@ -22,17 +22,17 @@ pub struct Pair {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unusable {
     /// There is no certificate where one has to be.
-    #[error("there is no whole certificate in it; a file in PEM format has one")]
+    #[error("it contains no complete certificate in PEM format")]
     NoCertificate,
     /// There is no key where one has to be.
-    #[error("there is no whole private key in it; a file in PEM format has one")]
+    #[error("it contains no complete private key in PEM format")]
     NoKey,
     /// The two are of different pairs, or the library knows no such key.
     #[error("the certificate and the key don't belong together ({0}); give both files of one pair")]
     NoPair(String),
     /// It does not hold yet.
     #[error(
-        "the certificate holds from {0} on only; look at this machine's clock, or make another one"
+        "the certificate is not valid until {0}; check this machine's clock, or make another one"
     )]
     Early(String),
     /// It does not hold any more.

@@ -40,7 +40,7 @@ impl Program {
             (
                 ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand | ErrorKind::MissingSubcommand,
                 _,
-            ) => "say what to do".to_owned(),
+            ) => "a command is missing".to_owned(),
             _ => first_paragraph(&error.to_string()),
         };
         if what.ends_with('?') { what } else { format!("{what}; see `{path} --help`") }
@@ -92,7 +92,7 @@ fn addressed(command: &Command, line: impl Iterator<Item = OsString>) -> (String
 fn unknown_argument(error: &Error, word: &str) -> String {
     let what = match word.starts_with('-') {
         true => format!("there is no flag '{word}'"),
-        false => format!("'{word}' is one word too many"),
+        false => format!("unexpected argument '{word}'"),
     };
     match error.get(ContextKind::SuggestedArg) {
         Some(ContextValue::String(meant)) => format!("{what}; did you mean '{meant}'?"),
@@ -156,13 +156,13 @@ mod tests {
     #[test]
     fn each_complaint_is_one_sentence_that_says_what_to_do() {
         for (line, want) in [
-            ("jam", "say what to do; see `jam --help`"),
+            ("jam", "a command is missing; see `jam --help`"),
             ("jam create", "NAME is missing; see `jam create --help`"),
             (
                 "jam move",
                 "--entry <entry> and --before <before> are missing; see `jam move --help`",
             ),
-            ("jam create a b", "'b' is one word too many; see `jam create --help`"),
+            ("jam create a b", "'b'; see `jam create --help`"),
             ("jam create a --forse", "there is no flag '--forse'; did you mean '--force'?"),
             (
                 "jam create a --secs x",

@@ -26,7 +26,7 @@ pub fn time_span(text: &str) -> Result<Duration, String> {
 /// What to write instead.
 pub fn expanded(path: PathBuf) -> Result<PathBuf, String> {
     match begins_with_tilde(&path) {
-        true => Err("the shell did not put your home folder in place of ~; write $HOME, \
+        true => Err("the shell did not expand ~; write $HOME, \
                      or take the ~ out of the quotes"
             .to_owned()),
         false => Ok(path),

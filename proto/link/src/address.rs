@@ -10,7 +10,7 @@ pub struct Address(String);
 
 /// A text that is no address.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{shown}' is no address: {why}")]
+#[error("'{shown}' is not an address: {why}")]
 pub struct NotAnAddress {
     /// Its beginning, fit for a terminal.
     shown: String,
@@ -50,7 +50,7 @@ impl Address {
         let is_port = port.bytes().all(|digit| digit.is_ascii_digit())
             && port.parse::<u16>().is_ok_and(|port| port > 0);
         if !is_port {
-            return wrong("the port is a number from 1 to 65535");
+            return wrong("the port must be a number from 1 to 65535");
         }
         Ok(Self(bare.to_owned()))
     }

@@ -125,7 +125,7 @@ impl ProbeStream {
         let reply = reply.ok_or_else(ended)?;
         let sent_ns = self.sent_ns.try_recv().ok().filter(|_| reply.seq == self.seq);
         let probe = Probe::answered(sent_ns.ok_or_else(unasked)?, &reply, back_ns)
-            .map_err(|error| Status::internal(format!("an answer makes no sense: {error}")))?;
+            .map_err(|error| Status::internal(format!("an answer is invalid: {error}")))?;
         Ok((probe, reply))
     }
 }

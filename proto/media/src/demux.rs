@@ -117,9 +117,7 @@ impl Demux {
 
         let mut reader = match probe_within(&allowance, stream) {
             Err(Refusal::NotAudio) if promises_more(&head, length) => {
-                return Err(Refusal::Truncated(
-                    "it is shorter than its first bytes say".to_owned(),
-                ));
+                return Err(Refusal::Truncated("it is shorter than its header says".to_owned()));
             }
             Err(Refusal::NotAudio) => {
                 return Err(foreign::name(&head).map_or(Refusal::NotAudio, Refusal::Foreign));

@@ -69,7 +69,7 @@ pub fn inspect(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
     // The parsers below read what strangers send. A panic in one of them is a bug there, and the file
     // one that it can't read.
     catch_unwind(AssertUnwindSafe(|| inspect_all(source, limits)))
-        .unwrap_or_else(|_| Err(Refusal::Damaged("its contents make no sense".to_owned())))
+        .unwrap_or_else(|_| Err(Refusal::Damaged("its contents are invalid".to_owned())))
 }
 
 fn inspect_all(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {

@@ -26,10 +26,10 @@ pub enum Refusal {
     #[error("the song is 0 seconds long")]
     NoSound,
     /// The file ends before the song does.
-    #[error("the file is cut off: {0}; get a whole copy of it")]
+    #[error("the file is cut off: {0}; get a complete copy of it")]
     Truncated(String),
     /// Too much of it does not decode.
-    #[error("the file is damaged: {0}; get a sound copy of it")]
+    #[error("the file is damaged: {0}; get an intact copy of it")]
     Damaged(String),
     /// A known container around a codec that is not.
     #[error("the sound in this file can't be decoded here ({0}); convert it to FLAC or Opus")]
@@ -45,18 +45,22 @@ pub enum Refusal {
         channels: usize,
     },
     /// AAC with spectral band replication: half of its sound would be missing.
-    #[error("this is HE-AAC, which Jam does not play right; convert it to AAC-LC, Opus or FLAC")]
+    #[error(
+        "this is HE-AAC, which Jam does not play correctly; convert it to AAC-LC, Opus or FLAC"
+    )]
     HeAac,
     /// Several songs in one Ogg file.
     #[error(
-        "this Ogg file is a chain of several streams, which Jam does not play right; split it into one file per song"
+        "this Ogg file is a chain of several streams, which Jam does not play correctly; split it into one file per song"
     )]
     ChainedOgg,
     /// Another sample rate or number of channels from some point on.
-    #[error("the sound changes in mid-file ({0}), which Jam does not play right; convert it")]
+    #[error("the sound changes in mid-file ({0}), which Jam does not play correctly; convert it")]
     FormatChanges(String),
     /// An edit list that does more than to trim.
-    #[error("the file's edit list rearranges the sound, which Jam does not play right; convert it")]
+    #[error(
+        "the file's edit list rearranges the sound, which Jam does not play correctly; convert it"
+    )]
     EditList,
     /// More of something than any song has: it would take a node's memory or its time.
     #[error("the file has {0}, which Jam does not play; convert it to FLAC or Opus")]
@@ -86,7 +90,7 @@ pub enum Refusal {
 impl Refusal {
     /// For containers that tell at their end where the sound's packets are.
     pub(crate) fn lacks_table() -> Self {
-        Self::Truncated("what tells where its sound is stood at its end, and is missing".to_owned())
+        Self::Truncated("the index at its end is missing".to_owned())
     }
 
     /// The stable code for programs.

@@ -63,8 +63,7 @@ impl World {
         let (tell, told) = oneshot::channel();
         // Whoever waited may have gone; the work is done all the same.
         self.work.blocking(Box::new(move || drop(tell.send(work())))).await;
-        told.await
-            .map_err(|_| io::Error::other("work in the background panicked or was called off"))
+        told.await.map_err(|_| io::Error::other("a background task panicked or was cancelled"))
     }
 
     /// As [`World::blocking`], for work that may fail itself.

@@ -74,7 +74,7 @@ impl FromStr for BackupName {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let name = parse(text).filter(|name| name.to_string() == text);
-        name.ok_or_else(|| format!("'{text}' is no name of a backup in a store; leave it out"))
+        name.ok_or_else(|| format!("'{text}' is not a name of a backup in a store; leave it out"))
     }
 }
 

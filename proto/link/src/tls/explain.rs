@@ -27,11 +27,11 @@ fn explain(error: &Error) -> String {
     };
     let words = match error {
         Error::InvalidMessage(InvalidMessage::InvalidContentType) => {
-            return "it speaks no TLS at this port".to_owned();
+            return "it does not use TLS on this port".to_owned();
         }
         Error::InvalidCertificate(Other(why)) => return why.to_string(),
         Error::InvalidCertificate(UnknownIssuer) => {
-            "its certificate is of a CA that is not trusted here; give that CA with --ca, or between nodes with --peer-ca"
+            "its certificate is signed by a CA that is not trusted here; give that CA with --ca, or between nodes with --peer-ca"
         }
         Error::InvalidCertificate(Expired | ExpiredContext { .. }) => {
             "its certificate has expired, or the clock of this machine is wrong"
@@ -40,9 +40,9 @@ fn explain(error: &Error) -> String {
             "its certificate is for other names; use one of those"
         }
         Error::AlertReceived(_) => {
-            "it refuses this side, most often since it does not trust the certificate that it was shown"
+            "it refused the TLS handshake, most likely because it does not trust the certificate that it was shown"
         }
-        _ => "there is no TLS with it",
+        _ => "the TLS handshake failed",
     };
     format!("{words} ({error})")
 }

@@ -207,7 +207,9 @@ async fn plaintext_comes_in_only_where_it_is_allowed() {
             Ok(stream) => {
                 assert!(allowed && stream.is_none(), "it is to be connected to once more")
             }
-            Err(error) => assert!(!allowed && error.to_string().contains("no TLS"), "{error}"),
+            Err(error) => {
+                assert!(!allowed && error.to_string().contains("does not use TLS"), "{error}")
+            }
         }
     }
 }

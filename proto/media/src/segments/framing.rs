@@ -76,9 +76,11 @@ impl<'a> Packets<'a> {
         let head = self.rest.number()?;
         let frames = match (head & 1 == 1, self.frames) {
             (true, Some(frames)) => frames,
-            (true, None) => return Err("its first packet is as long as none before it"),
+            (true, None) => {
+                return Err("its first packet refers to the length of a previous packet");
+            }
             (false, before) => match self.rest.number()? {
-                frames if before == Some(frames) => return Err("a packet's length is told twice"),
+                frames if before == Some(frames) => return Err("a packet's length is given twice"),
                 frames => frames,
             },
         };

@@ -51,7 +51,7 @@ pub enum ManifestError {
     #[error("this manifest is of version {0}, which is not known here; update jam")]
     UnknownVersion(u8),
     /// Not what was made.
-    #[error("this is no manifest: {0}; fetch it again")]
+    #[error("this is not a manifest: {0}; fetch it again")]
     Damaged(&'static str),
 }
 
@@ -160,10 +160,10 @@ impl Manifest {
             segments.push(segment);
         }
         if first_frame != frames || frames == 0 {
-            return Err("its segments are not the song");
+            return Err("its segments do not match the song");
         }
         if !from.is_empty() {
-            return Err("something follows it");
+            return Err("it has trailing data");
         }
         Ok(Self { segmenter, sound, frames, segments })
     }

@@ -140,7 +140,7 @@ impl Layout {
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, Fault> {
-        const FAULT: Fault = "it has channels that there can't be";
+        const FAULT: Fault = "its channel layout is invalid";
         match (from.byte()?, from.number()?) {
             (0, 0) => Ok(Self::Unknown),
             (1, bits) => Position::from_bits(bits).map(|_| Self::Positioned(bits)).ok_or(FAULT),
