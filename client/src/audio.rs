@@ -253,7 +253,7 @@ pub struct PlayerStatus {
 #[derive(Debug, thiserror::Error)]
 pub enum AudioError {
     /// There is no such backend.
-    #[error("there is no sound backend '{name}' here; there is: {there}")]
+    #[error("there is no sound backend '{name}' here; available: {there}")]
     NoHost {
         /// As asked for.
         name: String,
@@ -273,7 +273,7 @@ pub enum AudioError {
     Devices(#[source] cpal::Error),
     /// The device does not start.
     #[error(
-        "{device} can't be opened: {source}; close what else uses it, or choose another of `jam outputs`"
+        "{device} can't be opened: {source}; close other programs that use it, or choose another device from `jam outputs`"
     )]
     Open {
         /// Its name.
@@ -283,7 +283,7 @@ pub enum AudioError {
     },
     /// The device takes no format of ours.
     #[error(
-        "{0} takes neither floats nor 16-, 24- or 32-bit integers; choose another of `jam outputs`"
+        "{0} supports neither floats nor 16-, 24- or 32-bit integers; choose another device from `jam outputs`"
     )]
     NoFormat(String),
     /// A recording or trace can't be written.
@@ -298,6 +298,6 @@ pub enum AudioError {
     #[error("can't start a thread: {0}")]
     Thread(#[source] io::Error),
     /// A bug.
-    #[error("the player broke while it started; report this as a bug")]
+    #[error("the player crashed during startup; report this as a bug")]
     Broke,
 }

@@ -65,7 +65,7 @@ pub async fn run(options: &Options, args: CalibrateArgs, output: Output) -> Resu
     output.show(
         || json!({"output": id, "trim_ms": trim_ms}),
         || match trim_ms {
-            Some(ms) => format!("{id} sounds {}; `jam join` makes up for it", text::late(ms)),
+            Some(ms) => format!("{id} sounds {}; `jam join` compensates for it", text::late(ms)),
             None => format!("{id} has no correction any more"),
         },
     );
@@ -78,7 +78,7 @@ fn wanted(output: Option<&str>) -> Result<Option<String>, Failure> {
     match OutputSpec::parse(output) {
         Ok(OutputSpec::Device(name)) => Ok(name),
         Ok(_) => Err(Failure::Usage(format!(
-            "'{output}' is no sound card, so there is nothing to calibrate; name a device of `jam outputs`"
+            "'{output}' is not a sound card, so there is nothing to calibrate; name a device of `jam outputs`"
         ))),
         Err(invalid) => Err(Failure::Usage(invalid.to_string())),
     }
@@ -163,7 +163,7 @@ impl Bench {
         if !args.by_ear {
             match self.hear(host, output).await {
                 Ok(delay_ns) => return Ok(Some((delay_ns as f64 / 1e5).round() / 10.0)),
-                Err(why) => output.remark(&format!("{why}; by ear then")),
+                Err(why) => output.remark(&format!("{why}; calibrating by ear instead")),
             }
         }
         ear::adjust(&self.player, known_ms.unwrap_or(0.0), output).await

@@ -35,7 +35,7 @@ impl CallError {
             Code::Unimplemented => Self::new(
                 ErrorCode::Unimplemented,
                 format!(
-                    "the node does not know this request ({message}); is it jamd, and of this version?"
+                    "the node does not support this request ({message}); check that it runs the same version of jamd"
                 ),
             ),
             Code::InvalidArgument | Code::OutOfRange => Self::new(ErrorCode::Invalid, message),

@@ -64,7 +64,7 @@ pub struct Cli {
 /// What every command takes.
 #[derive(Args, Debug, Clone)]
 pub struct Options {
-    /// The nodes; one is enough, more are safer. With https:// before each address they are spoken with by TLS
+    /// Node addresses; one is enough, more allow failover. Prefix each with https:// to use TLS
     #[arg(long, global = true, value_name = "HOST:PORT,…")]
     pub servers: Vec<Servers>,
     /// By what they are known then
@@ -82,7 +82,7 @@ pub struct Options {
     /// The login for these servers, once it was looked for.
     #[arg(skip)]
     pub login: Option<Arc<Login>>,
-    /// Addresses of nodes, and where to connect instead: for tunnels and forwarded ports
+    /// Connect to a node at a different address, for tunnels and forwarded ports
     #[arg(
         long,
         global = true,
@@ -91,7 +91,7 @@ pub struct Options {
         value_name = "HOST:PORT=HOST:PORT,…"
     )]
     pub connect_to: Detours,
-    /// The room, for a command that names none [default: the room that was used last]
+    /// The room to use if the command names none [default: the room that was used last]
     #[arg(short = 'r', long = "room", global = true, value_name = "ROOM")]
     pub default_room: Option<String>,
     /// Whether that stands on the command line.
@@ -103,13 +103,13 @@ pub struct Options {
     /// Print results and errors only
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     pub quiet: bool,
-    /// Print every remark, not a summary
+    /// Print every notice, not a summary
     #[arg(short, long, global = true)]
     pub verbose: bool,
-    /// How long to try, such as 10, 2.5 or 1m
+    /// How long to keep retrying, such as 10, 2.5 or 1m
     #[arg(long, global = true, default_value = "10", value_parser = time_span, value_name = "TIME")]
     pub deadline: Duration,
-    /// Append a log to this file, to find out what is wrong
+    /// Append a debug log to this file
     #[arg(long, global = true, value_name = "FILE")]
     pub log_file: Option<PathBuf>,
     /// Send traces of commands to this OpenTelemetry collector, by OTLP over HTTP
@@ -226,7 +226,7 @@ impl Options {
             self.given_servers().into_iter().map(|server| server.address).collect();
         if servers.is_empty() {
             return Err(Failure::Usage(
-                "say where the nodes are: --servers HOST:PORT,… or JAM_SERVERS".into(),
+                "no servers are set; use --servers HOST:PORT,… or JAM_SERVERS".into(),
             ));
         }
         Ok(servers)
@@ -274,7 +274,7 @@ impl Options {
         let path = Trims::path(&folder);
         Trims::load(&path).map_err(|error| {
             let what =
-                format!("can't use {}; mend it or remove it, and calibrate anew", path.display());
+                format!("can't use {}; fix or delete it, then calibrate again", path.display());
             Failure::local(what, error)
         })
     }

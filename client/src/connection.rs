@@ -252,7 +252,7 @@ fn gave_up(what: &str, maybe_applied: Option<bool>, error: CallError) -> Failure
     match maybe_applied {
         Some(true) => Failure::Unknown { what: what.to_owned(), last },
         Some(false) => {
-            let message = format!("no node took {what}: {last}; try again");
+            let message = format!("no node accepted {what}: {last}; try again");
             Failure::refused(code_or(ErrorCode::Unavailable), message)
         }
         None => {

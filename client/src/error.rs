@@ -144,6 +144,6 @@ impl From<InvalidName> for Failure {
 pub fn malformed(what: impl fmt::Display) -> Failure {
     Failure::refused(
         ErrorCode::MalformedReply,
-        format!("a node's answer makes no sense ({what}); is it jamd, and of this version?"),
+        format!("a node's answer is invalid ({what}); check that it runs the same version of jamd"),
     )
 }

@@ -179,7 +179,7 @@ impl Follower {
                 _ = look.tick() => {
                     let now = Instant::now();
                     if now.saturating_duration_since(heard) > SILENCE_TIMEOUT {
-                        return Ended::Lost("the node fell silent".into());
+                        return Ended::Lost("the node stopped responding".into());
                     }
                     let is_outdated = self.look(&watch, now).is_some();
                     let is_due = leaving.is_due(is_outdated, now, rand::random_range(0.0..1.0));
@@ -254,14 +254,14 @@ impl Follower {
     }
 
     fn replace(&mut self, snapshot: &wire::RoomSnapshot) -> Result<(), String> {
-        let room = Room::from_wire(snapshot)
-            .map_err(|error| format!("a snapshot makes no sense: {error}"))?;
+        let room =
+            Room::from_wire(snapshot).map_err(|error| format!("a snapshot is invalid: {error}"))?;
         if room.code() != &self.config.code {
             return Err("the node sent another room".into());
         }
         if self.config.room.load().as_ref().is_some_and(|known| known.revision() > room.revision())
         {
-            return Err("the node is behind what is known already".into());
+            return Err("the node's state is older than this client's".into());
         }
         self.start_over = false;
         let (name, revision) = (room.name().to_owned(), room.revision().0);
@@ -279,7 +279,7 @@ impl Follower {
             let event = Event::from_wire(event)
                 // It may be of a newer release. A snapshot has what it did.
                 .inspect_err(|_| self.start_over = true)
-                .map_err(|error| format!("an event makes no sense: {error}"))?;
+                .map_err(|error| format!("an event is invalid: {error}"))?;
             match &mut room {
                 Some(room) if event.revision <= room.revision() => continue,
                 Some(room) => {

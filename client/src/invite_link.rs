@@ -23,7 +23,7 @@ pub struct InviteLink {
 /// A text that is no invite. It is not repeated, since it may hold most of a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "this is no whole invite; a link ends with # and 32 hex digits: copy all of it, and put it in quotes"
+    "this invite is incomplete; a link ends with # and 32 hex digits: copy all of it, and put it in quotes"
 )]
 pub struct NoInvite;
 

@@ -86,7 +86,7 @@ impl KnownRooms {
             meant = self.rooms.iter().filter(|known| known.begins_with(word)).collect();
             if !may_guess && !meant.is_empty() {
                 return Err(Failure::Usage(format!(
-                    "'{}' is only the beginning of {}; with --json and in scripts, give the whole name or the code",
+                    "'{}' is only a prefix of {}; with --json and in scripts, give the whole name or the code",
                     word.escape_debug(),
                     listed(&meant)
                 )));
@@ -99,7 +99,7 @@ impl KnownRooms {
             ))),
             [only] => Ok(RoomCode::parse(&only.room)?),
             _ => Err(Failure::Usage(format!(
-                "'{}' could be {}; say more of the name, or the code",
+                "'{}' could be {}; give more of the name, or the code",
                 word.escape_debug(),
                 listed(&meant)
             ))),
@@ -181,7 +181,7 @@ mod tests {
         let known = known(folder.path());
         assert!(why(known.find("Sunday", false)).contains("no room called 'Sunday'"));
         let script = why(known.find("Friday l", false));
-        assert!(script.contains("only the beginning of Friday lunch ("), "{script}");
+        assert!(script.contains("only a prefix of Friday lunch ("), "{script}");
         let both = why(known.find("Friday", true));
         assert!(both.contains(&format!("Friday night ({})", code(1))), "{both}");
         assert!(both.contains(" or Friday "), "{both}");

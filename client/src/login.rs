@@ -85,7 +85,8 @@ impl Login {
         self.write(&saved).await.map_err(|error| self.trouble(&error))?;
         let request = RefreshRequest { refresh_token: saved.refresh.to_vec(), next: saved.next };
         let reply = timeout(RENEW_TIMEOUT, AuthClient::new(channel).refresh(request)).await;
-        let reply = reply.map_err(|_| ErrorCode::Unknown.status("no new token came in time"))??;
+        let reply =
+            reply.map_err(|_| ErrorCode::Unknown.status("the token refresh timed out"))??;
         let saved = Saved::new(saved.reach, next, reply.into_inner(), self.world.clock.unix_secs());
         self.write(&saved).await.map_err(|error| self.trouble(&error))?;
         Ok(saved)
@@ -136,7 +137,7 @@ impl Login {
                 None => sleep(POLL_INTERVAL).await,
             }
         }
-        Err(io::Error::new(io::ErrorKind::TimedOut, "another jam holds it"))
+        Err(io::Error::new(io::ErrorKind::TimedOut, "another jam process has locked it"))
     }
 
     async fn write(&self, saved: &Saved) -> io::Result<()> {

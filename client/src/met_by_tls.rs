@@ -53,8 +53,8 @@ impl MetByTls {
         match addresses.find(|address| self.addresses.contains(address)) {
             None => Ok(()),
             Some(address) => Err(Failure::Usage(format!(
-                "{address} was used with TLS before, and without it others could listen in: write https:// before each of --servers; if \
-                 its operator has given TLS up, remove {}",
+                "{address} was used with TLS before, and without it others could eavesdrop: write https:// before each of --servers; if \
+                 its operator has turned TLS off, remove {}",
                 self.path.display()
             ))),
         }

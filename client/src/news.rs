@@ -119,7 +119,9 @@ impl News {
     /// Notes it in the log, without the names of people, rooms and songs.
     fn log(&self) {
         match self {
-            Self::Snapshot { revision, .. } => tracing::debug!(revision, "the room is known"),
+            Self::Snapshot { revision, .. } => {
+                tracing::debug!(revision, "received the room's state")
+            }
             Self::Happened(event) => {
                 tracing::debug!(revision = event.revision.0, "the room changed");
             }
@@ -139,7 +141,7 @@ impl News {
                 tracing::warn!(node, why = why.as_str(), "what a node sends may be old");
             }
             Self::UpToDate { node } => tracing::info!(node, "a node is up to date again"),
-            Self::SongReady(track) => tracing::debug!(%track, "a song is here"),
+            Self::SongReady(track) => tracing::debug!(%track, "a song was downloaded"),
             Self::Leader { node, term, epoch } => {
                 tracing::info!(node, term, epoch, "the leader's clock answers");
             }
@@ -180,7 +182,7 @@ impl fmt::Display for Unheard {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Leader { node, at } => {
-                write!(out, "node {node} leads and does not answer at {at}")
+                write!(out, "node {node} leads but does not answer at {at}")
             }
             Self::NoLeader { silent } if silent.is_empty() => {
                 out.write_str("no node leads, though all of them answer")

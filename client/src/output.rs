@@ -68,7 +68,8 @@ impl Output {
         if takes_more(&io::stdout()) {
             self.show(object, text);
         } else {
-            let _ = UNWRITTEN.set(io::Error::new(io::ErrorKind::TimedOut, "nobody reads it"));
+            let _ = UNWRITTEN
+                .set(io::Error::new(io::ErrorKind::TimedOut, "nothing is reading from it"));
         }
     }
 

@@ -84,7 +84,7 @@ impl Session {
     ) -> Result<Self, Failure> {
         let folder = slots(folder, cluster, user);
         let trouble = |error| {
-            Failure::local(format!("can't keep the session in {}", folder.display()), error)
+            Failure::local(format!("can't save the session in {}", folder.display()), error)
         };
         make_lasting_folder(world.disk.as_ref(), &folder).map_err(trouble)?;
         let now = unix_now(world.clock.as_ref());
@@ -314,7 +314,7 @@ fn describe(command: &wire::Command) -> &'static str {
         Some(Kind::Rename(_)) => "renaming the room",
         Some(Kind::Jump(_)) => "playing the entry",
         Some(Kind::Shuffle(_)) => "shuffling the queue",
-        Some(Kind::Repeat(_)) => "setting what is repeated",
+        Some(Kind::Repeat(_)) => "setting the repeat mode",
         Some(Kind::Vote(_)) => "the vote",
         Some(Kind::Note(_)) => "writing the note",
         Some(Kind::Configure(_)) => "changing the setting",

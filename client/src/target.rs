@@ -68,7 +68,7 @@ impl Target {
         };
         if words.first().is_some_and(&is_other) && RoomCode::parse(word).is_err() {
             return Err(Failure::Usage(format!(
-                "'{word}' is a room's name, and could be meant otherwise as well; say the room with --room"
+                "'{word}' is a room's name, but could also be another argument; give the room with --room"
             )));
         }
         let room = named(options, known.as_ref(), word)?;

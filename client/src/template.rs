@@ -34,7 +34,7 @@ impl<F: Field> Template<F> {
                     let name: String =
                         std::iter::from_fn(|| letters.next_if(|next| *next != '}')).collect();
                     if letters.next().is_none() {
-                        return Err("a '{' has no '}' behind it; write '{{' for a brace".to_owned());
+                        return Err("a '{' has no closing '}'; write '{{' for a brace".to_owned());
                     }
                     parts.push(Part::Text(std::mem::take(&mut plain)));
                     parts.push(Part::Field(field(name.trim())?));
@@ -95,6 +95,6 @@ mod tests {
     fn an_unknown_field_names_those_there_are() {
         let refused = filled("{green}").expect_err("there is none");
         assert_eq!(refused, "there is no field 'green'; there are red, blue");
-        assert!(filled("{red").is_err_and(|why| why.contains("no '}'")));
+        assert!(filled("{red").is_err_and(|why| why.contains("no closing '}'")));
     }
 }

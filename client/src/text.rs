@@ -224,8 +224,8 @@ pub fn repeated(repeat: Repeat) -> Option<&'static str> {
 pub fn repeating(repeat: Repeat) -> &'static str {
     match repeat {
         Repeat::Off => "turned repeat off",
-        Repeat::All => "has all songs repeated",
-        Repeat::One => "has the current song repeated",
+        Repeat::All => "set repeat to all songs",
+        Repeat::One => "set repeat to the current song",
     }
 }
 
@@ -233,7 +233,7 @@ pub fn repeating(repeat: Repeat) -> &'static str {
 pub fn silence(playing: bool, current: bool, stopped: Option<&LastAction>) -> Option<String> {
     match (playing, current, stopped) {
         (true, true, _) => None,
-        (true, false, _) => Some("the queue is dry; add a song and it starts at once".to_owned()),
+        (true, false, _) => Some("the queue is empty; add a song and it starts at once".to_owned()),
         (false, _, Some(LastAction { what: Action::PausedNobodyListening, .. })) => {
             Some("paused by the cluster, since nobody had listened for a minute".to_owned())
         }
@@ -329,7 +329,7 @@ mod tests {
         let why = |playing, current, by: Option<LastAction>| silence(playing, current, by.as_ref());
         assert_eq!(why(true, true, None), None);
         assert_eq!(why(false, true, by("ann", Action::Paused)).as_deref(), Some("paused by ann"));
-        assert!(why(true, false, None).is_some_and(|why| why.contains("dry")));
+        assert!(why(true, false, None).is_some_and(|why| why.contains("the queue is empty")));
         let nobody = why(false, true, by("", Action::PausedNobodyListening));
         assert!(nobody.is_some_and(|why| why.contains("nobody had listened")));
         assert!(why(false, true, None).is_some_and(|why| why.contains("pressed play")));

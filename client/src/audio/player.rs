@@ -76,9 +76,9 @@ impl Player {
         let told = shared.clone();
         let broke = move || {
             tracing::error!(
-                "the player broke: there is no more sound; join again, and report this as a bug"
+                "the player crashed and playback stopped; join again, and report this as a bug"
             );
-            told.status().trouble = Some("the player broke; join again".into());
+            told.status().trouble = Some("the player crashed; join again".into());
         };
         let turns = periodic::begin(world, "jam-player", urgent, move || playing.turn(), broke)?;
         Ok(Self { shared, turns })
@@ -259,7 +259,7 @@ impl Playing {
             self.stamped_ns = now;
         }
         let hangs = device.may_hang() && now - self.stamped_ns > HANGS_AFTER_NS;
-        let lost = device.lost().or(hangs.then_some("the device takes no more sound"));
+        let lost = device.lost().or(hangs.then_some("the device stopped accepting audio"));
         if let Some(why) = lost {
             tracing::warn!("{}: {why}; trying again", device.name);
             self.trouble = Some(why.to_owned());

@@ -41,6 +41,6 @@ pub(super) fn run_raised<T: Send>(work: impl FnOnce() -> T + Send) -> T {
 /// As [`raise`]; says so where the system does not allow it.
 pub fn raise_or_tell() {
     if let Err(error) = raise() {
-        tracing::debug!("no higher priority for sound: {error}");
+        tracing::debug!("could not raise the audio thread's priority: {error}");
     }
 }

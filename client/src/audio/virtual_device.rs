@@ -85,7 +85,7 @@ impl VirtualDevice {
         }
         let sound = [0.0; PERIOD as usize * CHANNELS];
         let mut card = Card { machine, time, feed, sinks, sound };
-        let broke = || tracing::error!("the virtual device broke");
+        let broke = || tracing::error!("the virtual device crashed");
         let turns = periodic::begin(world, "jam-device", urgent, move || card.turn(), broke)?;
         Ok(Self { _turns: turns })
     }

@@ -26,7 +26,7 @@ enum Key {
 pub async fn adjust(player: &Player, from_ms: f64, output: Output) -> Result<Option<f64>, Failure> {
     if output.is_json() || !stdin().is_terminal() || !stdout().is_terminal() {
         return Err(Failure::Usage(
-            "comparing by ear needs a terminal; if you know the correction, keep it with --set MS"
+            "comparing by ear needs a terminal; if you know the correction, save it with --set MS"
                 .to_owned(),
         ));
     }
@@ -36,10 +36,10 @@ pub async fn adjust(player: &Player, from_ms: f64, output: Output) -> Result<Opt
     loop {
         player.set_trim((trim_ms * 1e6) as i64);
         let lines = [
-            "This device clicks at every whole second. Run `jam calibrate --by-ear` on a machine that is right, too.",
+            "This device clicks at every whole second. Run `jam calibrate --by-ear` on a calibrated machine, too.",
             "Listen to both. If these clicks come late, press →. If they come early, press ←.",
             &format!("  this device sounds {}", text::late(trim_ms)),
-            "  ← → 10 ms · ↑ ↓ 1 ms · Enter keeps it · q quits",
+            "  ← → 10 ms · ↑ ↓ 1 ms · Enter saves · q quits",
         ];
         let columns = width().saturating_sub(1);
         screen.draw(lines.into_iter().flat_map(|line| text::wrap(line, columns)).collect());

@@ -29,7 +29,7 @@ pub enum NotHeard {
     )]
     TooFew(usize),
     /// They contradict each other.
-    #[error("the clicks came {} ms apart from each other; try again where it is quiet", .0 / 1_000_000)]
+    #[error("the measured delays vary by {} ms; try again where it is quiet", .0 / 1_000_000)]
     Scattered(i64),
 }
 
@@ -64,7 +64,9 @@ impl Microphone {
         if offered.sample_format() != SampleFormat::F32
             && offered.sample_format() != SampleFormat::I16
         {
-            return Err(NotHeard::NoMicrophone("it gives neither floats nor 16 bits".to_owned()));
+            return Err(NotHeard::NoMicrophone(
+                "it supports neither float nor 16-bit samples".to_owned(),
+            ));
         }
         let (config, channels) = (offered.config(), usize::from(offered.channels().max(1)));
         let taken =

@@ -21,7 +21,7 @@ impl Awaited {
         ("song", Self::Song, "another song begins"),
         ("player", Self::Player, "somebody plays, pauses, skips, seeks or goes back"),
         ("queue", Self::Queue, "songs are added, moved, shuffled or removed"),
-        ("room", Self::Room, "the room gets another name, or repeats something else"),
+        ("room", Self::Room, "the room is renamed, or its repeat mode changes"),
     ];
 
     /// The kind that people call `name`.
@@ -32,7 +32,7 @@ impl Awaited {
         let known = Self::ALL.into_iter().find(|(known, ..)| *known == name);
         known.map(|(_, kind, _)| kind).ok_or_else(|| {
             let names = Self::ALL.map(|(name, ..)| name).join(", ");
-            format!("'{}' is nothing to wait for; there are {names}", name.escape_debug())
+            format!("'{}' is not an event; use one of: {names}", name.escape_debug())
         })
     }
 

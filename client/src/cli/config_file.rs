@@ -23,7 +23,7 @@ pub struct ScreenTables {
 #[derive(Debug, Deserialize)]
 #[serde(
     untagged,
-    expecting = "keys must be a text or a list of texts, such as [\"n\", \"ctrl-n\"]"
+    expecting = "keys must be a string or a list of strings, such as [\"n\", \"ctrl-n\"]"
 )]
 pub enum Keys {
     /// A single key.
@@ -84,7 +84,7 @@ fn with_defaults(mut command: Command, text: &str, path: &Path) -> Result<Comman
             Value::Integer(number) => number.to_string(),
             Value::Float(number) => number.to_string(),
             Value::Boolean(is_so) => is_so.to_string(),
-            _ => return Err(wrong(format!("'{name}' must be a text, a number, true or false"))),
+            _ => return Err(wrong(format!("'{name}' must be a string, a number, true or false"))),
         };
         let flag = name.replace('_', "-");
         if !has(&command, &flag) {
@@ -147,7 +147,7 @@ mod tests {
     fn what_makes_no_sense_is_refused_by_name() {
         let why = |text| read(text, &["jam", "rooms"]).err().unwrap_or_default();
         assert!(why("volumn = 3").contains("config.toml: there is no flag --volumn"));
-        assert!(why("user = []").contains("'user' must be a text"));
+        assert!(why("user = []").contains("'user' must be a string"));
         assert!(why("user =").starts_with("config.toml: "));
     }
 }

@@ -20,7 +20,7 @@ impl Entries {
         match (number(first), number(last)) {
             (Some(first), Some(last)) if first <= last => Ok(Self { first, last }),
             _ => Err(format!(
-                "'{}' must be an entry as `jam queue` numbers it, such as 3, or several, such as 5-8",
+                "'{}' must be an entry number from `jam queue`, such as 3, or a range, such as 5-8",
                 word.escape_debug()
             )),
         }

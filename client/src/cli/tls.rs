@@ -15,7 +15,7 @@ use crate::met_by_tls::MetByTls;
 /// By what nodes are known.
 #[derive(Args, Debug, Clone)]
 pub struct TlsArgs {
-    /// A file with the CA of the nodes' certificates, for TLS with a private cluster [default: the CAs that this machine trusts]
+    /// The CA certificate file, for TLS with a private CA [default: the CAs that this machine trusts]
     #[arg(long, global = true, value_name = "FILE")]
     pub ca: Option<PathBuf>,
     /// The fingerprint of the nodes' certificate or of its CA, instead of --ca
@@ -83,8 +83,9 @@ impl TlsArgs {
             };
         }
         let config = self.trust()?.config(world.clock.clone());
-        let config =
-            config.map_err(|error| Failure::Usage(format!("no node can be trusted: {error}")))?;
+        let config = config.map_err(|error| {
+            Failure::Usage(format!("can't verify the nodes' certificates: {error}"))
+        })?;
         Ok(Connector::new(config, false).apply_to(world))
     }
 
@@ -94,7 +95,7 @@ impl TlsArgs {
         let has_trust = self.ca.is_some() || self.fingerprint.is_some();
         if has(Scheme::Http) && (has_trust || has(Scheme::Https)) {
             return Err(Failure::Usage(
-                "some nodes are to be spoken with by TLS, and others by http://; write https:// before each of --servers"
+                "TLS and http:// addresses can't be mixed; write https:// before each of --servers"
                     .to_owned(),
             ));
         }

@@ -26,13 +26,13 @@ use super::position::SeekTo;
 /// What `jam` does.
 #[derive(Subcommand, Debug)]
 pub enum Verb {
-    /// Make a room and print its code
+    /// Create a room and print its code
     #[command(after_help = "Example:\n  jam create \"Friday night\"")]
     Create {
-        /// What people will call it
+        /// The room's name
         name: String,
     },
-    /// Choose the room for all commands that name none
+    /// Set the default room for later commands
     #[command(
         after_help = "Examples:\n  jam use \"Friday night\"\n  jam use          show which room it is"
     )]
@@ -46,19 +46,19 @@ pub enum Verb {
         /// Which room
         #[command(flatten)]
         room: RoomArg,
-        /// What people will call it
+        /// The room's name
         #[arg(required = true)]
         name: String,
     },
     /// List your rooms and the listed ones, those with listeners first
     #[command(after_help = "Examples:\n  jam rooms\n  jam rooms friday --limit 5")]
     Rooms(RoomsArgs),
-    /// Show what plays now, what comes next, and who listens
+    /// Show the current song, the next songs, and the listeners
     #[command(
         after_help = "Examples:\n  jam status\n  jam status \"Friday night\"\n  jam status --stale\n  jam status --format '{state}: {song}, {position} of {length}'"
     )]
     Status(StatusArgs),
-    /// Upload songs and add them to the queue; folders are added album by album, and lists (M3U) in their order
+    /// Upload songs, folders (album by album) or M3U playlists, and add them to the queue
     #[command(
         override_usage = "jam add [OPTIONS] [ROOM] <FILE>...",
         after_help = "Examples:\n  jam add song.flac\n  jam add ABCD-EFGH-JKMN --next song.mp3 album/\n  jam add party.m3u8 --dry-run"
@@ -85,7 +85,7 @@ pub enum Verb {
         /// Which room
         #[command(flatten)]
         room: RoomArg,
-        /// A position (90, 1:30 or 1:30.250), a step from the current one (+10 or -5), or a share of the song (50%)
+        /// A position (90, 1:30 or 1:30.250), an offset from the current one (+10 or -5), or a percentage of the song (50%)
         #[arg(required = true, allow_negative_numbers = true)]
         position: SeekTo,
     },
@@ -118,7 +118,7 @@ pub enum Verb {
         after_help = "Examples:\n  jam remove 17\n  jam remove ABCD-EFGH-JKMN 3 5-8"
     )]
     Remove {
-        /// The entries, as `jam queue` numbers them: 3, or 5-8 for a range. A room may come before them
+        /// Entry numbers from `jam queue`: 3, or 5-8 for a range. A room may come before them
         #[arg(required = true, value_name = "ENTRY", add = complete::entries())]
         words: Vec<String>,
     },
@@ -141,18 +141,18 @@ pub enum Verb {
         after_help = "Examples:\n  jam repeat all\n  jam repeat one      until somebody skips the song\n  jam repeat ABCD-EFGH-JKMN off"
     )]
     Repeat(RepeatArgs),
-    /// List the songs that were played, the last one at the end
+    /// List the songs that were played, oldest first
     #[command(
         after_help = "Examples:\n  jam history --limit 10\n  jam history --format '{artist}: {title}'"
     )]
     History(HistoryArgs),
-    /// Print the queue as a list (M3U8) for `jam add` and for other players
+    /// Print the queue as an M3U8 playlist for `jam add` and for other players
     #[command(after_help = "Example:\n  jam export > party.m3u8")]
     Export(RoomArg),
     /// Wait until something happens in the room, and print it
     #[command(
         override_usage = "jam wait [OPTIONS] [ROOM] [EVENT]...",
-        after_help = "Examples:\n  jam wait\n  jam wait song && jam status\n  jam wait ABCD-EFGH-JKMN player queue --for 10m\n\nEvents:\n  song    another song begins\n  player  somebody plays, pauses, skips, votes, seeks or goes back\n  queue   songs are added, moved, shuffled or removed\n  room    its name, a setting, a member or what it repeats changes, or it is closed"
+        after_help = "Examples:\n  jam wait\n  jam wait song && jam status\n  jam wait ABCD-EFGH-JKMN player queue --for 10m\n\nEvents:\n  song    another song begins\n  player  somebody plays, pauses, skips, votes, seeks or goes back\n  queue   songs are added, moved, shuffled or removed\n  room    its name, a setting, a member or its repeat mode changes, or it is closed"
     )]
     Wait(WaitArgs),
     /// Listen to a room
@@ -167,9 +167,9 @@ pub enum Verb {
         #[arg(long)]
         host: Option<String>,
     },
-    /// Measure how late an audio device sounds, and keep the correction
+    /// Measure an audio device's latency and save the correction
     #[command(
-        after_help = "Examples:\n  jam calibrate\n  jam calibrate --output alsa:hw:1 --set 120\n\nThe device clicks at every whole second. With a microphone, jam measures by itself how late the clicks are.\nWithout one, run `jam calibrate --by-ear` on a second machine too, whose device is right, and move the clicks\ntogether with the arrow keys."
+        after_help = "Examples:\n  jam calibrate\n  jam calibrate --output alsa:hw:1 --set 120\n\nThe device clicks at every whole second. With a microphone, jam measures the latency automatically.\nWithout one, run `jam calibrate --by-ear` on a second, calibrated machine too, and move the clicks\ntogether with the arrow keys."
     )]
     Calibrate(CalibrateArgs),
     /// The rules of a room
@@ -178,10 +178,10 @@ pub enum Verb {
     /// Logins, accounts and invites
     #[command(flatten)]
     Person(people::PersonVerb),
-    /// Commands for operators
+    /// Inspect, resize, upgrade and back up the cluster
     #[command(subcommand, after_help = "Example:\n  jam cluster status")]
     Cluster(ClusterVerb),
-    /// Print the script by which a shell completes commands, rooms and songs
+    /// Print a shell completion script for commands, rooms and songs
     #[command(
         after_help = "Examples:\n  source <(jam completions bash)\n  source <(jam completions zsh)\n  jam completions fish | source"
     )]
@@ -225,7 +225,7 @@ impl Verb {
 /// Which room a command is about.
 #[derive(Args, Debug, Clone, Default)]
 pub struct RoomArg {
-    /// The room: its code, its name, or the beginning of either [default: --room, or the room that was used last]
+    /// The room: its code, its name, or a prefix of either [default: --room, or the room that was used last]
     #[arg(value_name = "ROOM", allow_negative_numbers = true, add = complete::rooms())]
     room: Option<String>,
 }
@@ -261,7 +261,7 @@ pub struct RoomsArgs {
     /// List at most this number of rooms
     #[arg(long, value_name = "ROOMS")]
     pub limit: Option<usize>,
-    /// Show what one node has, without asking the others; jam says how old it may be
+    /// Read from one node without a quorum; the output says how stale it may be
     #[arg(long)]
     pub stale: bool,
 }
@@ -269,7 +269,7 @@ pub struct RoomsArgs {
 /// `jam add`
 #[derive(Args, Debug, Clone)]
 pub struct AddArgs {
-    /// Audio files, folders or lists (M3U) of them. A room may come before them
+    /// Audio files, folders or M3U playlists. A room may come before them
     #[arg(required = true, value_name = "FILE", value_hint = clap::ValueHint::AnyPath)]
     pub words: Vec<PathBuf>,
     /// Add them right after the current song, not at the end

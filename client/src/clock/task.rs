@@ -112,7 +112,7 @@ impl ClockTask {
             if !self.told_of_stranger {
                 self.told_of_stranger = true;
                 let trouble =
-                    format!("the node at {address} belongs to another cluster; it is left out");
+                    format!("the node at {address} belongs to another cluster; ignoring it");
                 self.config.reporter.tell(News::Trouble(trouble));
             }
             return;

@@ -64,7 +64,7 @@ fn tell_skipped(options: &Options, plan: &Plan, output: Output) {
         }
     } else if !plan.skipped.is_empty() {
         let files = text::count(plan.skipped.len(), "file");
-        output.remark(&format!("skipped {files} that are no songs; -v lists them"));
+        output.remark(&format!("skipped {files} that are not songs; -v lists them"));
     }
     for Unread { folder, why } in &plan.unread {
         output.remark(&format!("skipped the folder {}: {why}", folder.display()));
@@ -231,7 +231,7 @@ impl Adding<'_> {
         let text = || {
             let song = text::song(&track.title, &track.artist);
             let note = match (earlier, bytes_sent) {
-                (true, _) => "queued by the run before this one".to_owned(),
+                (true, _) => "queued by the previous run".to_owned(),
                 (false, 0) => "the cluster had it already".to_owned(),
                 (false, sent) => format!("{} sent", text::bytes(*sent)),
             };

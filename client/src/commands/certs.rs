@@ -32,7 +32,7 @@ pub(super) fn run(args: &CertsArgs, output: Output) -> Result<(), Failure> {
         tell(&issued, hosts, &files, output);
     }
     output.remark(&format!(
-        "Give each node its two files and ca.pem. Keep ca-key.pem to yourself: whoever has it can add nodes. \
+        "Give each node its two files and ca.pem. Keep ca-key.pem secret: anyone who has it can add nodes. \
          Renew in time with: jam cluster certs --out {} --renew",
         args.out.display()
     ));
@@ -90,7 +90,7 @@ fn authority(args: &CertsArgs, now: SystemTime, output: Output) -> Result<Author
             let authority = Authority::load(&files.read()?).map_err(not_made)?;
             match &args.cluster_name {
                 Some(name) if name != authority.cluster() => usage(format!(
-                    "the CA in {} is that of the cluster {}; make one for {name} in another folder",
+                    "the CA in {} belongs to the cluster {}; make one for {name} in another folder",
                     args.out.display(),
                     authority.cluster()
                 )),
@@ -118,7 +118,7 @@ fn authority(args: &CertsArgs, now: SystemTime, output: Output) -> Result<Author
         (has_certificate, _) => {
             let missing = if has_certificate { &files.key } else { &files.certificate };
             usage(format!(
-                "{} is missing, and the CA signs nothing without it; put it back, or make a new CA in another folder",
+                "{} is missing, and the CA can't sign without it; put it back, or make a new CA in another folder",
                 missing.display()
             ))
         }
@@ -204,7 +204,7 @@ fn failed(what: &str, path: &Path, error: io::Error) -> Failure {
 }
 
 fn not_made(error: NotMade) -> Failure {
-    Failure::local("there is no new certificate", io::Error::other(error))
+    Failure::local("can't create the certificate", io::Error::other(error))
 }
 
 #[cfg(test)]

@@ -135,7 +135,7 @@ impl<'a> Editor<'a> {
     pub(super) async fn back(&mut self) -> Result<(), Failure> {
         let back = |view: &View| {
             let entry = view.shown().map(|entry| entry.id);
-            Edit::new(Command::Back { entry }, "back to the song before")
+            Edit::new(Command::Back { entry }, "back to the previous song")
         };
         let (settled, mut done) = self.settle("back", "went back", back).await?;
         // Songs that ended by themselves since the last edit are in no history yet, so only the room knows which one it is.
@@ -178,8 +178,8 @@ impl<'a> Editor<'a> {
             let queue = view.room.queue_at(view.settled());
             let count = queue.iter().filter(|entry| Some(entry.id) != current).count();
             let done = match count {
-                0 => "no song waits in the queue".to_owned(),
-                count => format!("took {} out of the queue", text::count(count, "song")),
+                0 => "no songs are waiting in the queue".to_owned(),
+                count => format!("removed {} from the queue", text::count(count, "song")),
             };
             Edit::new(Command::Clear, done)
         };
@@ -235,7 +235,7 @@ impl<'a> Editor<'a> {
         let mut session = claim(options, target, intent)?;
         let edited = async {
             if let Some(settled) = session.resume(&mut target.cluster, STEP).await? {
-                return Ok((settled, format!("{earlier} (by the run before this one)")));
+                return Ok((settled, format!("{earlier} (by the previous run)")));
             }
             let view = match seen.take() {
                 Some(view) => view,
@@ -326,6 +326,6 @@ pub(super) fn song_of(id: EntryId, entry: Option<Entry>) -> String {
 fn nothing_current(what: &str) -> Failure {
     Failure::refused(
         ErrorCode::NotCurrent,
-        format!("there is nothing to {what}: the queue is dry; add a song first"),
+        format!("there is nothing to {what}: the queue is empty; add a song first"),
     )
 }

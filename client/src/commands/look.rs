@@ -51,7 +51,7 @@ pub(super) fn unanswered(failure: Failure, instead: &str) -> Failure {
     if !lacks_majority(&failure) {
         return failure;
     }
-    let what = "most nodes don't answer, so nobody can tell what is current";
+    let what = "most nodes don't answer, so the current state is unknown";
     Failure::refused(failure.code(), format!("{what}; {instead}"))
 }
 
@@ -59,9 +59,11 @@ pub(super) fn unanswered(failure: Failure, instead: &str) -> Failure {
 pub(super) fn tell_age(output: Output, is_stale: bool, stale_ms: Option<u64>) {
     match (is_stale, stale_ms) {
         (false, _) => {}
-        (true, None) => output.remark("this is what one node has; it hears the leader"),
+        (true, None) => {
+            output.remark("this is one node's local state; the node is in contact with the leader")
+        }
         (true, Some(ms)) => output.remark(&format!(
-            "this may be out of date: the node has heard no leader for {}",
+            "this may be out of date: the node has had no contact with a leader for {}",
             text::span(Duration::from_millis(ms).as_nanos() as i64)
         )),
     }

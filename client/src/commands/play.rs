@@ -32,6 +32,6 @@ fn entry(word: &str) -> Result<EntryId, Failure> {
     let only = Entries::parse(word).ok().and_then(Entries::only);
     only.ok_or_else(|| {
         let word = word.escape_debug();
-        Failure::Usage(format!("'{word}' must be an entry as `jam queue` numbers it, such as 3"))
+        Failure::Usage(format!("'{word}' must be an entry number from `jam queue`, such as 3"))
     })
 }

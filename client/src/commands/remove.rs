@@ -20,7 +20,7 @@ pub(super) async fn remove(
     let is_entries = |word: &String| Entries::parse(word).is_ok();
     let (mut target, words) = Target::find_in(options, words, is_entries).await?;
     if words.is_empty() {
-        return Err(Failure::Usage("say which songs, as `jam queue` numbers them".into()));
+        return Err(Failure::Usage("give the entry numbers from `jam queue`".into()));
     }
     let named = words.iter().map(|word| Entries::parse(word)).collect::<Result<Vec<_>, _>>();
     let named = named.map_err(Failure::Usage)?;
@@ -54,7 +54,7 @@ async fn each(
                     session.submit(&mut target.cluster, &step, &room, command).await?
                 }
             };
-            let earlier = if settled.earlier { " (by the run before this one)" } else { "" };
+            let earlier = if settled.earlier { " (by the previous run)" } else { "" };
             let song = song_of(id, view.room.entry(id));
             let json = || {
                 let mut json = edit_json(&room, &settled);

@@ -93,7 +93,7 @@ pub(super) async fn list(
     }
     match (all, found) {
         (0, _) => output.remark("no rooms yet; `jam create NAME` makes one"),
-        (_, 0) => output.remark("no room is called so; `jam rooms` lists all"),
+        (_, 0) => output.remark("no room matches; `jam rooms` lists all"),
         _ => output.show(|| Value::Null, || colour::lines(&room_table(&rooms), true)),
     }
     if rooms.len() < found {
@@ -139,7 +139,7 @@ pub(super) async fn set_default(
     let (code, name) = (view.room.code(), view.room.name());
     output.show(
         || json!({"room": code.as_str(), "name": name}),
-        || format!("commands without a room are for {} ({code})", text::clean(name)),
+        || format!("the default room is {} ({code})", text::clean(name)),
     );
     Ok(())
 }
@@ -273,7 +273,7 @@ fn status_text(view: &View) -> String {
     }
     out += "\n";
     if view.reply.listeners.is_empty() {
-        out += "Nobody is listening; `jam join` does.";
+        out += "Nobody is listening; run `jam join` to listen.";
     } else {
         let rows: Vec<Vec<String>> = view.reply.listeners.iter().map(listener_row).collect();
         out += &format!("Here ({}):\n{}", view.reply.listeners.len(), text::table(&rows));

@@ -38,8 +38,9 @@ pub(super) async fn run(options: &Options, verb: RuleVerb, output: Output) -> Re
         }
         RuleVerb::Role { words } => {
             let (room, person, role) = room_and_two(&words);
-            let wrong =
-                || Failure::Usage(format!("'{role}' is no role; say listener, guest, dj or owner"));
+            let wrong = || {
+                Failure::Usage(format!("'{role}' is not a role; use listener, guest, dj or owner"))
+            };
             let role = Role::parse(role).ok_or_else(wrong)?;
             return editor(room).await?.change_member(person, MemberChange::Role(role)).await;
         }
@@ -47,7 +48,7 @@ pub(super) async fn run(options: &Options, verb: RuleVerb, output: Output) -> Re
             let (room, entry, text) = room_and_two(&words);
             let wrong = |_| {
                 Failure::Usage(format!(
-                    "'{entry}' is no entry; give its number, and the note in quotes"
+                    "'{entry}' is not an entry; give its number, and the note in quotes"
                 ))
             };
             let entry = EntryId(entry.parse().map_err(wrong)?);
@@ -105,9 +106,9 @@ fn rules_text(View { room, reply }: &View) -> String {
 
 fn meaning(setting: Setting) -> &'static str {
     match setting {
-        Setting::Access(_) => "private, open to who knows the code, or listed",
-        Setting::Visitors(_) => "the role of whoever comes by the code alone",
-        Setting::Invite(_) => "the least role that may invite",
+        Setting::Access(_) => "private, open to anyone with the code, or listed",
+        Setting::Visitors(_) => "the role of people who join with only the code",
+        Setting::Invite(_) => "the lowest role that may invite",
         Setting::Waiting(_) => "how many songs a guest may have waiting",
         Setting::Switch(Switch::GuestsAdd, _) => "guests add songs",
         Setting::Switch(Switch::GuestsAddNext, _) => "guests add songs right after the current one",

@@ -52,7 +52,7 @@ pub(super) async fn wait(
             output.show(|| value, || words);
             Ok(())
         }
-        () = over => Err(Failure::refused(ErrorCode::Timeout, "nothing of that happened in time")),
+        () = over => Err(Failure::refused(ErrorCode::Timeout, "timed out waiting for the event")),
     }
 }
 
@@ -131,7 +131,7 @@ impl Waiting {
                 // The nodes no longer know one by one what has happened.
                 Some(News::Snapshot { revision, .. }) if revision > before.revision().0 => {
                     let value = json!({"event": "changed", "revision": revision});
-                    return Ok((value, "much has happened; look at `jam status`".to_owned()));
+                    return Ok((value, "some events were missed; see `jam status`".to_owned()));
                 }
                 _ => {}
             }

@@ -12,16 +12,14 @@ pub(super) fn changed(from: u64, to: u64, why: Outdated) -> (Value, String) {
         Outdated::CutOff => "was cut off",
         Outdated::Lags => "was behind",
     };
-    (value, format!("follows node {to}: node {from} {was}"))
+    (value, format!("switched to node {to}: node {from} {was}"))
 }
 
 /// The node that is followed is not up to date, and no other one is.
 pub(super) fn outdated(node: u64, why: Outdated) -> (Value, String) {
     let value = json!({"event": "outdated", "node": node, "why": why.as_str()});
-    let words = format!(
-        "{}, and no other node is up to date; playing on from what is here",
-        standing(node, why)
-    );
+    let words =
+        format!("{}, and no other node is up to date; playing buffered audio", standing(node, why));
     (value, words)
 }
 
@@ -57,13 +55,13 @@ mod tests {
     #[test]
     fn it_is_said_why_another_node_is_followed() {
         let (value, words) = changed(3, 2, Outdated::CutOff);
-        assert_eq!(words, "follows node 2: node 3 was cut off");
+        assert_eq!(words, "switched to node 2: node 3 was cut off");
         assert_eq!((value["node"].as_u64(), value["left"].as_u64()), (Some(2), Some(3)));
         assert_eq!(value["why"], "cut_off");
-        assert_eq!(changed(3, 2, Outdated::Lags).1, "follows node 2: node 3 was behind");
+        assert_eq!(changed(3, 2, Outdated::Lags).1, "switched to node 2: node 3 was behind");
         assert_eq!(
             outdated(3, Outdated::CutOff).1,
-            "node 3 is cut off, and no other node is up to date; playing on from what is here"
+            "node 3 is cut off, and no other node is up to date; playing buffered audio"
         );
         assert_eq!(up_to_date(3).1, "node 3 is up to date again");
     }

@@ -88,7 +88,7 @@ impl LineView<'_> {
         let sounding = room.at(now);
         let why = match self.status.state {
             PlayerState::Starved if !self.song_here => {
-                Some("the song is still on its way here".to_owned())
+                Some("the song is still downloading".to_owned())
             }
             _ => text::silence(sounding.playing, sounding.entry.is_some(), room.stopped()),
         };

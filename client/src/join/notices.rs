@@ -85,12 +85,12 @@ impl Notices {
                 let value = json!({"event": "following", "node": node});
                 let was_told = self.unfollowed.end();
                 let is_told = *again && (was_told || self.tells_all);
-                let words = format!("back: node {node} sends the room's events");
+                let words = format!("reconnected: following the room at node {node}");
                 return self.say_if(is_told, value, words);
             }
             News::Lost(why) => {
                 let words =
-                    format!("connection lost ({}); playing on from what is here", text::clean(why));
+                    format!("connection lost ({}); playing buffered audio", text::clean(why));
                 self.unfollowed.begin(&words, self.tells_all);
                 return self.say_if(self.tells_all, json!({"event": "lost", "why": why}), words);
             }
@@ -112,12 +112,12 @@ impl Notices {
                     return self.say_if(false, value, String::new());
                 }
                 let is_told = self.leaderless.end();
-                return self.say_if(is_told, value, format!("back: node {node} leads"));
+                return self.say_if(is_told, value, format!("reconnected: node {node} leads"));
             }
             News::LeaderLost { node } => {
                 self.lost_leader = Some(*node);
                 self.lost_frames_then = self.lost_frames;
-                let words = format!("node {node} led, and is lost; playing on from what is here");
+                let words = format!("lost the leader, node {node}; playing buffered audio");
                 self.leaderless.begin(&words, self.tells_all);
                 let value = json!({"event": "leader_lost", "node": node});
                 return self.say_if(self.tells_all, value, words);
@@ -163,7 +163,7 @@ impl Notices {
                 let (phase, bound) = (text::signed(phase_ns), text::error_bound(bound_ns));
                 format!("time moved by {phase} ({bound})")
             }
-            None => "time began anew".to_owned(),
+            None => "the clock was reset".to_owned(),
         };
         let silent = text::span(silent_ns);
         let words =

@@ -44,7 +44,7 @@ impl Summary {
         let error = text::error_bound(self.worst_error_ns);
         let bound = text::error_bound(self.worst_bound_ns);
         format!(
-            "left the room: {underruns}, {jumps}, {silence}, at worst {error} off the room's clock, which was known to {bound}"
+            "left the room: {underruns}, {jumps}, {silence}, at worst {error} off the room's clock, which was accurate to {bound}"
         )
     }
 
@@ -81,7 +81,7 @@ mod tests {
         let text = summary.to_text(&PlayerStatus { underruns: 1, ..PlayerStatus::default() });
         assert_eq!(
             text,
-            "left the room: 1 underrun, 0 jumps, no silence, at worst ±30 µs off the room's clock, which was known to ±80 µs"
+            "left the room: 1 underrun, 0 jumps, no silence, at worst ±30 µs off the room's clock, which was accurate to ±80 µs"
         );
     }
 }

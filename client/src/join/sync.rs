@@ -29,10 +29,10 @@ impl Sync<'_> {
         let off_ns = self.status.error_ns;
         Some(match self.unheard_ns() {
             Some(unheard_ns) if unheard_ns >= HELD_OVER_AFTER_NS => {
-                format!("on its own for {} {bound}", text::span(unheard_ns))
+                format!("free-running for {} {bound}", text::span(unheard_ns))
             }
             _ if self.status.state == PlayerState::Playing && off_ns.abs() > IN_SYNC_NS => {
-                format!("{} off, coming closer", text::signed(off_ns))
+                format!("{} off, correcting", text::signed(off_ns))
             }
             _ => format!("in sync {bound}"),
         })
@@ -143,8 +143,8 @@ mod tests {
             Sync { clock: Some(&clock), raw_ns: 1_000 + after_ns, status: &status }.in_words()
         };
         assert_eq!(words(1_000_000_000, 4_000).as_deref(), Some("in sync ±85 µs"));
-        assert_eq!(words(12_400_000_000, 4_000).as_deref(), Some("on its own for 12 s ±85 µs"));
-        assert_eq!(words(0, -8_000_000).as_deref(), Some("−8.0 ms off, coming closer"));
+        assert_eq!(words(12_400_000_000, 4_000).as_deref(), Some("free-running for 12 s ±85 µs"));
+        assert_eq!(words(0, -8_000_000).as_deref(), Some("−8.0 ms off, correcting"));
         let status = PlayerStatus::default();
         assert_eq!(Sync { clock: None, raw_ns: 5, status: &status }.in_words(), None);
     }

@@ -140,7 +140,7 @@ impl Face for Tui<'_> {
         match finished {
             Ok(Ok(())) => {}
             Ok(Err(failure)) => self.output.remark(&format!("! {failure}")),
-            Err(_) => self.output.remark("! your last edits are not settled; see `jam queue`"),
+            Err(_) => self.output.remark("! your last edits are not confirmed; see `jam queue`"),
         }
     }
 }

@@ -19,11 +19,11 @@ pub(super) fn unheard(why: &Unheard, has_time: bool) -> (Value, String) {
         .collect();
     let value = json!({"event": "unheard", "why": what, "node": node, "silent": silent, "has_time": has_time});
     let meaning = match (has_time, why) {
-        (true, _) => "playing on by the time that was heard before",
+        (true, _) => "playback continues with the last known clock",
         (false, Unheard::Leader { .. }) => {
-            "nothing sounds before its clock is heard; see that the address can be reached from here"
+            "playback can't start without its clock; check that the address is reachable from here"
         }
-        (false, _) => "nothing sounds before a leader's clock is heard",
+        (false, _) => "playback can't start without a leader's clock",
     };
     (value, text::clean(&format!("{why}; {meaning}")))
 }
@@ -45,7 +45,7 @@ mod tests {
         let (value, words) = unheard(&leader, false);
         assert_eq!(
             words,
-            "node 2 leads and does not answer at 10.0.0.2:7702: no answer; nothing sounds before its clock is heard; see that the address can be reached from here"
+            "node 2 leads but does not answer at 10.0.0.2:7702: no answer; playback can't start without its clock; check that the address is reachable from here"
         );
         assert_eq!(
             (value["node"].as_u64(), &value["silent"][0]["address"]),
@@ -58,7 +58,7 @@ mod tests {
         let (_, words) = unheard(&Unheard::NoLeader { silent }, true);
         assert_eq!(
             words,
-            "no node leads: a majority has to run (b:7702, c:7703: nothing listens there); playing on by the time that was heard before"
+            "no node leads: a majority has to run (b:7702, c:7703: nothing listens there); playback continues with the last known clock"
         );
     }
 }

@@ -217,7 +217,7 @@ impl<'a> Downloads<'a> {
         let Brought::Manifests(renditions) = brought else { return };
         let Some(known) = self.cache.known.load().get(&job.track()).cloned() else { return };
         if let Err(why) = self.cache.take_manifests(&known, renditions).await {
-            let why = format!("a node gave a song's segments that are none of its: {why}");
+            let why = format!("a node sent segments that do not match the song: {why}");
             self.failed(job, FetchError::Lasting(why));
         }
     }

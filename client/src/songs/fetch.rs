@@ -214,7 +214,7 @@ impl Fetcher {
         match rendition.manifest.check(index, &bytes) {
             Ok(_) => Ok(bytes),
             Err(error) => {
-                tracing::warn!(%address, %error, "a node gave other bytes than a song's");
+                tracing::warn!(%address, %error, "a node sent data that does not match the song's hash");
                 Err(FetchError::Passing)
             }
         }

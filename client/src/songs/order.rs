@@ -45,7 +45,7 @@ impl Plan {
             let kind = fs::metadata(path).map_err(|error| {
                 let mut what = format!("can't read {}", path.display());
                 if error.kind() == io::ErrorKind::NotFound && is_pattern(path) {
-                    what += " (no file fits the pattern, or it stands in quotes)";
+                    what += " (no file matches the pattern, or it is quoted)";
                 }
                 Failure::local(what, error)
             })?;
@@ -55,13 +55,13 @@ impl Plan {
                 })?;
             } else if kind.is_file() && playlist::is_list(path) {
                 plan.add_list(path).map_err(|error| {
-                    Failure::local(format!("can't take the list {}", path.display()), error)
+                    Failure::local(format!("can't use the playlist {}", path.display()), error)
                 })?;
             } else if kind.is_file() {
                 plan.files.push(path.clone());
             } else {
                 return Err(Failure::Usage(format!(
-                    "{} is not a plain file; name a song or a folder of songs",
+                    "{} is not a regular file; name a song or a folder of songs",
                     path.display()
                 )));
             }
@@ -69,7 +69,7 @@ impl Plan {
         if plan.files.is_empty() {
             return Err(Failure::refused(
                 ErrorCode::NoSongs,
-                "there are no songs in that folder or list; name another one",
+                "there are no songs in that folder or playlist; name another one",
             ));
         }
         Ok(plan)
@@ -239,7 +239,7 @@ mod tests {
         let socket = folder.path().join("socket");
         let _listener = std::os::unix::net::UnixListener::bind(&socket).expect("a socket");
         let refused = Plan::of(&[socket]).expect_err("no file").to_string();
-        assert!(refused.contains("not a plain file"), "{refused}");
+        assert!(refused.contains("not a regular file"), "{refused}");
     }
 
     #[test]

@@ -10,7 +10,7 @@ use jam_proto::quality::Quality;
 /// What a listener allows at most.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum QualityLimit {
-    /// About 24 kbit/s: speech, and music on the poorest lines.
+    /// About 24 kbit/s: speech, and music on the slowest connections.
     Low,
     /// About 96 kbit/s.
     Normal,

@@ -31,7 +31,7 @@ impl SongCache {
             let read = move || Ok(segments.load(&rendition, place.2).map(drop));
             if let Ok(None) = self.on_disk(read).await {
                 self.reporter.tell(News::Trouble(
-                    "a song in the cache went bad on the disk; it is fetched again".to_owned(),
+                    "a song in the cache is corrupt; it is fetched again".to_owned(),
                 ));
             }
         }

@@ -35,7 +35,8 @@ impl Steady {
 
 /// It is another file by now.
 pub fn changed(path: &Path) -> Failure {
-    let message = format!("{} changed while it was read; add it once it is whole", path.display());
+    let message =
+        format!("{} changed while it was read; add it once it is complete", path.display());
     Failure::refused(ErrorCode::Changed, message)
 }
 

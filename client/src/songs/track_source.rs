@@ -60,7 +60,7 @@ impl SegmentReader {
         let hash = &rendition.manifest.segments().get(index)?.hash;
         match self.disk.load(hash) {
             Ok(Some(bytes)) => return Some(bytes),
-            Ok(None) => tracing::warn!("a segment in the song cache is gone or went bad"),
+            Ok(None) => tracing::warn!("a segment in the song cache is missing or corrupt"),
             Err(error) => tracing::warn!("can't read the song cache: {error}"),
         }
         rendition.set_ready(index, false);

@@ -104,7 +104,7 @@ pub async fn upload(
             return Err(Failure::refused(
                 ErrorCode::UploadBroken,
                 format!(
-                    "the upload broke off ({why}); run the same command again, it goes on from there"
+                    "the upload was interrupted ({why}); run the same command again to resume it"
                 ),
             ));
         }
@@ -121,7 +121,7 @@ pub async fn upload(
 fn no_space(full: &BTreeSet<u64>, elsewhere: &str) -> Failure {
     let nodes: Vec<String> = full.iter().map(|id| format!("node {}", place::of(*id))).collect();
     let message = format!(
-        "there is no room for the song on the disk of {}, and {elsewhere}; free some space (`jam cluster check` lists full disks)",
+        "there is no space for the song on the disk of {}, and {elsewhere}; free some space (`jam cluster check` lists full disks)",
         nodes.join(", ")
     );
     Failure::refused(ErrorCode::DiskFull, message)

@@ -55,7 +55,7 @@ pub fn configured(setting: Setting) -> String {
 /// What somebody did who wrote a note.
 pub fn noted(song: &str, note: &str) -> String {
     match note {
-        "" => format!("took the note off {song}"),
+        "" => format!("removed the note from {song}"),
         _ => format!("noted on {song}: “{}”", clean(note)),
     }
 }
@@ -70,9 +70,9 @@ pub fn turn(turn: Turn) -> String {
     let lap = turn.lap().unwrap_or_default() + 1;
     match turn {
         Turn::Pinned => "placed by hand".to_owned(),
-        Turn::InLap { had_turn: false, behind_own: 0 } => format!("lap {lap}: no turn yet"),
-        Turn::InLap { had_turn: true, behind_own: 0 } => format!("lap {lap}: has had a turn"),
-        Turn::InLap { behind_own, .. } => format!("lap {lap}: after {behind_own} of their own"),
+        Turn::InLap { had_turn: false, behind_own: 0 } => format!("round {lap}: no turn yet"),
+        Turn::InLap { had_turn: true, behind_own: 0 } => format!("round {lap}: has had a turn"),
+        Turn::InLap { behind_own, .. } => format!("round {lap}: after {behind_own} of their songs"),
     }
 }
 

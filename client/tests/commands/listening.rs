@@ -73,7 +73,7 @@ async fn its_log_file_says_how_it_went() {
     let (child, _) = listen_until(&user, &before, "unheard").await;
     end(child);
     let told = std::fs::read_to_string(log).expect("there is a log");
-    for what in ["the room is known", "a node sends the room's events", &node.address()] {
+    for what in ["received the room's state", "a node sends the room's events", &node.address()] {
         assert!(told.contains(what), "{what} is not in\n{told}");
     }
     assert!(!told.contains("Friday"), "it names the room:\n{told}");

@@ -15,12 +15,12 @@ async fn a_question_without_a_majority_is_answered_by_one_node_if_asked_so() {
         assert_eq!((refused.code(), &*refused.error()), (1, "no_quorum"), "{question}");
         assert_eq!(
             refused.message(),
-            "most nodes don't answer, so nobody can tell what is current; add --stale to see what one node has"
+            "most nodes don't answer, so the current state is unknown; add --stale to see what one node has"
         );
         let stale = user.jam(&[question, "--stale"]).await;
         assert_eq!((stale.code(), stale.json()["stale_ms"].as_u64()), (0, Some(19_400)));
         let stale = user.jam_with(&[("JAM_JSON", "")], &[question, "--stale"]).await;
-        let said = "this may be out of date: the node has heard no leader for 19 s\n";
+        let said = "this may be out of date: the node has had no contact with a leader for 19 s\n";
         assert_eq!((stale.code(), &*stale.stderr()), (0, said), "{question}");
     }
     // A name is all that this takes; an edit takes a majority, and is told that nothing was changed.
@@ -56,7 +56,7 @@ async fn words_that_the_shell_left_alone_are_noticed() {
     let user = User::of(&[&node]);
     user.room().await;
     let pattern = user.jam(&["add", "docs/*.mp3"]).await.message();
-    assert!(pattern.contains("no file fits the pattern, or it stands in quotes"), "{pattern}");
+    assert!(pattern.contains("no file matches the pattern, or it is quoted"), "{pattern}");
     for line in [&["add", "~/song.mp3"][..], &["rooms", "--token-file=~/token"]] {
         let ran = user.jam(line).await;
         assert_eq!(ran.code(), 2);
@@ -88,7 +88,7 @@ async fn files_that_are_no_songs_take_one_line_and_are_listed_on_request() {
         said.lines().filter(|line| line.starts_with("skipped")).map(str::to_owned).collect()
     };
     let summed: Vec<String> = skipped(&[]).await;
-    assert_eq!(summed, ["skipped 40 files that are no songs; -v lists them"]);
+    assert_eq!(summed, ["skipped 40 files that are not songs; -v lists them"]);
     let listed: Vec<String> = skipped(&["-v"]).await;
     assert_eq!(listed.len(), 40);
     let quiet: Vec<String> = skipped(&["-q"]).await;
@@ -107,7 +107,7 @@ async fn times_have_units_and_steps_have_signs() {
     user.jam(&["add", &user.file("one.mp3", b"song one")]).await;
     assert_eq!(user.jam_within("1m", &["seek", "30"]).await.code(), 0);
     assert!(user.text(&["seek", "-5"]).await.starts_with("at 0:2"));
-    assert_eq!(user.text(&["clear"]).await, "no song waits in the queue");
+    assert_eq!(user.text(&["clear"]).await, "no songs are waiting in the queue");
     let wrong = user.jam_within("soon", &["rooms"]).await.message();
     assert!(wrong.contains("such as 10, 0.5, 20s or 1h30m"), "{wrong}");
 }

@@ -58,7 +58,7 @@ async fn only_a_card_that_is_there_is_calibrated() {
         (ran.code(), ran.message())
     };
     for (args, code, said) in [
-        (&["--output", "virtual"][..], 2, "'virtual' is no sound card, so there is nothing to"),
+        (&["--output", "virtual"][..], 2, "'virtual' is not a sound card, so there is nothing to"),
         (&["--set", "20"], 1, "there is no sound card, so there is nothing to calibrate"),
         (&["--output", "hw:7", "--set", "20"], 1, "there is no device 'hw:7', so nothing was"),
     ] {

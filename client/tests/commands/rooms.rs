@@ -62,7 +62,7 @@ async fn each_edit_names_the_song_that_it_was_about() {
     assert_eq!(user.text(&["rm", "3", "4-5"]).await, "removed 3.mp3\nremoved 4.mp3\nremoved 5.mp3");
     assert_eq!(user.jam(&["remove", "4-5"]).await.error(), "entry_unknown");
     assert_eq!(user.jam(&["remove", "99"]).await.error(), "entry_unknown");
-    assert_eq!(user.text(&["clear"]).await, "took 2 songs out of the queue");
+    assert_eq!(user.text(&["clear"]).await, "removed 2 songs from the queue");
 }
 
 #[tokio::test(flavor = "multi_thread")]

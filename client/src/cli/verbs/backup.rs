@@ -34,7 +34,7 @@ impl FromStr for BackupPlace {
 #[derive(Args, Debug, Clone)]
 #[command(subcommand_negates_reqs = true)]
 pub struct BackupArgs {
-    /// Where to write it. A folder (one that exists, or a name that ends with /) keeps its songs from one backup to the next. So does a store, s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER, which also keeps each backup
+    /// The destination: a file, a folder (one that exists, or a name that ends with /), or a store: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER. Folders and stores reuse songs from earlier backups; a store also keeps each backup
     #[arg(value_name = "FILE|DIR|URL", required = true)]
     pub to: Option<BackupPlace>,
     /// Also copy the files of all songs
@@ -48,7 +48,7 @@ pub struct BackupArgs {
 /// What is done with a backup that is there.
 #[derive(Subcommand, Debug, Clone)]
 pub enum BackupVerb {
-    /// Read all of a backup, check it, and say what it holds; this needs no node
+    /// Verify a whole backup and show what it contains; works offline
     #[command(after_help = "Example:\n  jam cluster backup check monday.jam")]
     Check {
         /// The backup; the URL of a store means its latest one

@@ -15,16 +15,16 @@ use jam_proto::limits::PLACE_MAX;
 /// What certificates are made.
 #[derive(Args, Debug, Clone)]
 pub struct CertsArgs {
-    /// The folder for the CA and the certificates; if it has a CA, that one signs
+    /// The folder for the CA and the certificates; an existing CA there is reused
     #[arg(long, value_name = "DIR")]
     pub out: PathBuf,
-    /// The nodes by their --id, and the names and IP addresses at which others reach them; a node with several is given once for each
+    /// Each node's --id and a host name or IP address for its certificate; repeat the id for more names
     #[arg(long, value_name = "1=HOST,2=…")]
     pub nodes: Option<NodeHosts>,
-    /// What the cluster is called, as its nodes get it; a new CA needs it
+    /// The cluster's name, as in jamd --cluster-name; required for a new CA
     #[arg(long, value_name = "NAME")]
     pub cluster_name: Option<ClusterName>,
-    /// Replace certificates that are there; without --nodes, all of them
+    /// Replace existing certificates; without --nodes, all of them
     #[arg(long)]
     pub renew: bool,
     /// How long the certificates are valid
@@ -45,9 +45,8 @@ impl FromStr for NodeHosts {
             let (place, at) =
                 item.split_once('=').ok_or_else(|| format!("'{item}' must look like 1=host1"))?;
             let place = place.trim().parse().ok().filter(|place| (1..=PLACE_MAX).contains(place));
-            let place = place.ok_or_else(|| {
-                format!("'{item}' must begin with a node's number, 1 to {PLACE_MAX}")
-            })?;
+            let place = place
+                .ok_or_else(|| format!("'{item}' must begin with a node id, 1 to {PLACE_MAX}"))?;
             nodes.entry(place).or_default().push(host(at.trim())?);
         }
         match nodes.is_empty() {
@@ -81,8 +80,8 @@ mod tests {
             ("host1", "must look like"),
             ("0=host1", "1 to 99"),
             ("100=host1", "1 to 99"),
-            ("1=", "is no address"),
-            ("1=a/b", "is no address"),
+            ("1=", "is not an address"),
+            ("1=a/b", "is not an address"),
         ] {
             let refusal = wrong.parse::<NodeHosts>().expect_err(wrong);
             assert!(refusal.contains(said), "{wrong}: {refusal}");

@@ -18,12 +18,12 @@ pub enum ClusterVerb {
     /// it lacks, CLOCK how far it may be from the leader's time, and RTT the round trip from the node that was asked.
     #[command(after_help = "Example:\n  jam cluster status --json")]
     Status,
-    /// List the nodes, one a line
+    /// List the nodes, one per line
     #[command(alias = "nodes", after_help = "Example:\n  jam cluster members")]
     Members,
-    /// Say what is wrong with the cluster and what to do about it, the most urgent first
+    /// List the cluster's problems and how to fix them, the most urgent first
     ///
-    /// It ends with 1 if it finds an error, and with 0 if it finds only warnings.
+    /// It exits with 1 if it finds an error, and with 0 if it finds only warnings.
     #[command(after_help = "Example:\n  jam cluster check")]
     Check,
     /// Make another node the leader
@@ -33,28 +33,28 @@ pub enum ClusterVerb {
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         to: Option<u64>,
     },
-    /// Have a node hand leadership over and send its clients to other nodes, before you stop it
+    /// Move leadership and clients away from a node before you stop it
     ///
-    /// It goes on voting and storing songs, and /readyz answers 503. That lasts until --undo, or until the node starts again.
+    /// It keeps voting and storing songs, and /readyz answers 503. That lasts until --undo, or until the node restarts.
     #[command(after_help = "Examples:\n  jam cluster drain 2\n  jam cluster drain 2 --undo")]
     Drain {
         /// The --id of the node
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
-        /// Have it take clients again
+        /// Let the node accept clients again
         #[arg(long)]
         undo: bool,
     },
     /// Add a node; it joins when it starts with an empty folder, and votes once it has the log and all songs
     #[command(after_help = "Examples:\n  jam cluster add 4=host4:7801\n  jam cluster add 4")]
     Add {
-        /// The --id of the new node. With its address for --peers, the answer has the flags to start it with
+        /// The --id of the new node. With its address for --peers, the output includes the flags to start it with
         #[arg(value_name = "NODE[=ADDRESS]", value_parser = new_node)]
         node: (u64, Option<Address>),
     },
-    /// Succeed once a new node votes, or say what it still lacks
+    /// Check that a new node has become a voter, or show what it still lacks
     ///
-    /// The leader promotes a node by itself as soon as it has the log and all songs, and never sooner.
+    /// The leader promotes a node automatically as soon as it has the log and all songs, and never sooner.
     #[command(after_help = "Example:\n  until jam cluster promote 4; do sleep 5; done")]
     Promote {
         /// The --id of the new node
@@ -63,7 +63,7 @@ pub enum ClusterVerb {
     },
     /// Tell the cluster the new address of a node; start the node there first
     ///
-    /// A node that reaches the leader does this by itself.
+    /// A node that reaches the leader does this automatically.
     #[command(after_help = "Example:\n  jam cluster move 3 host5:7801")]
     Move {
         /// The --id of the node
@@ -73,7 +73,7 @@ pub enum ClusterVerb {
         #[arg(value_parser = Address::parse)]
         address: Address,
     },
-    /// Remove a node for good, if a majority of the others answers and has all songs
+    /// Remove a node permanently, if a majority of the others answers and has all songs
     #[command(after_help = "Example:\n  jam cluster remove 4")]
     Remove {
         /// The --id of the node
@@ -83,7 +83,7 @@ pub enum ClusterVerb {
         #[arg(long)]
         force: bool,
     },
-    /// Replace a node whose disk was lost; it joins anew when it starts with an empty folder
+    /// Replace a node whose disk was lost; it rejoins when it starts with an empty folder
     #[command(after_help = "Example:\n  jam cluster replace 3")]
     Replace {
         /// The node whose disk was lost
@@ -92,7 +92,7 @@ pub enum ClusterVerb {
     },
     /// Show the feature level of the cluster, hold it for an upgrade, or raise it
     ///
-    /// The leader raises the level by itself once every node runs a newer build. From then on the older build can't take part.
+    /// The leader raises the level automatically once every node runs a newer build. From then on the older build can't take part.
     #[command(
         after_help = "Examples:\n  jam cluster feature-level\n  jam cluster feature-level hold\n  jam cluster feature-level raise"
     )]
@@ -119,19 +119,17 @@ pub enum ClusterVerb {
     /// Make a node write a snapshot of its state now
     #[command(after_help = "Example:\n  jam cluster snapshot")]
     Snapshot,
-    /// Write a backup of the rooms, the people and the list of songs, while the cluster works
+    /// Write a backup of the rooms, the people and the list of songs, while the cluster runs
     ///
-    /// It has all that was acknowledged before the command. If it breaks off, the same command goes on from there. It holds hashes
-    /// of passwords, so keep it private. `jamd --backup-store` has the cluster make backups by itself. A backup of another cluster is
-    /// never overwritten.
+    /// It contains everything that was acknowledged before the command. If it is interrupted, the same command resumes it. It holds password hashes, so keep it private. `jamd --backup-store` schedules automatic backups. A backup of another cluster is never overwritten.
     #[command(
         after_help = "Examples:\n  jam cluster backup monday.jam\n  jam cluster backup /mnt/backup/jam/ --songs\n  jam cluster backup s3://my-bucket/jam --songs\n  jam cluster backup check monday.jam"
     )]
     Backup(BackupArgs),
-    /// Make a data folder from a backup; the first node founds a new cluster on it
+    /// Restore a backup into a data folder for the first node of a new cluster
     ///
     /// Run it on that node's machine, as the user that runs jamd. The new cluster has the rooms, songs and accounts of the backup.
-    /// It has no logins, invites or guests, and takes no node of the old cluster.
+    /// It has no logins, invites or guests, and accepts no node of the old cluster.
     #[command(after_help = "Example:\n  jam cluster restore monday.jam --data /var/lib/jam")]
     Restore {
         /// The backup; the URL of a store means its latest one, unless that is empty or several clusters use the store
@@ -141,7 +139,7 @@ pub enum ClusterVerb {
         #[arg(long, value_name = "DIR")]
         data: PathBuf,
     },
-    /// Make such a data folder from a node that still runs, after the majority is gone for good
+    /// Rebuild a cluster from a surviving node after the majority is permanently lost
     ///
     /// It says what may be lost, and writes nothing without --yes. It changes nothing at that node.
     #[command(
@@ -151,11 +149,11 @@ pub enum ClusterVerb {
         /// The new data folder; it must be empty
         #[arg(long, value_name = "DIR")]
         data: PathBuf,
-        /// Accept what may be lost
+        /// Accept the possible data loss
         #[arg(long)]
         yes: bool,
     },
-    /// Make the certificates by which nodes know each other, and which clients trust with --ca
+    /// Create TLS certificates for the nodes, and the CA that clients pass to --ca
     ///
     /// A new folder gets a CA, which is valid for ten years, and a certificate and a key for each node. In a folder that
     /// has a CA, further nodes get theirs from it.
@@ -171,7 +169,7 @@ pub enum LevelVerb {
     /// Keep the level where it is, so that nodes can go back to the build that they run now
     #[command(after_help = "Example:\n  jam cluster feature-level hold")]
     Hold,
-    /// End a hold, and raise the level to what every node's build supports
+    /// Release a hold, and raise the level to what every node's build supports
     #[command(
         after_help = "Examples:\n  jam cluster feature-level raise\n  jam cluster feature-level raise --force"
     )]

@@ -16,10 +16,10 @@ pub struct JoinArgs {
     /// Which room
     #[command(flatten)]
     pub room: RoomArg,
-    /// Print a line for each thing that happens, not a live display
+    /// Print one line per event instead of a live display
     #[arg(long)]
     pub headless: bool,
-    /// Show a few live lines below what happens, not the full screen
+    /// Show events and a few status lines instead of the full screen
     #[arg(long)]
     pub plain: bool,
     /// The colours of the full screen: calm, ember, mono, or a theme of config.toml
@@ -40,7 +40,7 @@ pub struct JoinArgs {
     /// The best quality to fetch; a slow connection gets less
     #[arg(long, value_enum, default_value_t = QualityLimit::default())]
     pub quality: QualityLimit,
-    /// Play every song as loud as it was recorded, not all equally loud
+    /// Turn off loudness normalization
     #[arg(long)]
     pub no_normalize: bool,
     /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the system's device]
@@ -49,13 +49,13 @@ pub struct JoinArgs {
     /// The audio backend: alsa, or pulseaudio (also for PipeWire)
     #[arg(long)]
     pub host: Option<String>,
-    /// By how many milliseconds the device sounds late [default: what `jam calibrate` kept]
+    /// The device's extra latency, in milliseconds [default: the value saved by `jam calibrate`]
     #[arg(long, allow_negative_numbers = true, value_name = "MS", value_parser = trim)]
     pub trim_ms: Option<f64>,
-    /// Write to this file what plays when, as JSON lines
+    /// Write a playback trace to this file, as JSON lines
     #[arg(long, value_name = "FILE")]
     pub trace: Option<PathBuf>,
-    /// The largest size of the song cache, in MiB
+    /// The maximum size of the song cache, in MiB
     #[arg(long, default_value_t = 1024, value_name = "MIB")]
     pub cache_mb: u64,
 }
@@ -63,16 +63,16 @@ pub struct JoinArgs {
 /// `jam calibrate`
 #[derive(Args, Debug, Clone)]
 pub struct CalibrateArgs {
-    /// A device of `jam outputs` [default: the system's device]
+    /// A device from `jam outputs` [default: the system's device]
     #[arg(long, value_name = "DEVICE")]
     pub output: Option<String>,
     /// The audio backend: alsa, or pulseaudio (also for PipeWire)
     #[arg(long)]
     pub host: Option<String>,
-    /// Keep this correction, without any measurement
+    /// Save this correction without measuring
     #[arg(long, allow_negative_numbers = true, value_name = "MS", value_parser = trim, conflicts_with = "clear")]
     pub set: Option<f64>,
-    /// Forget the correction of this device
+    /// Delete the saved correction for this device
     #[arg(long)]
     pub clear: bool,
     /// Compare the clicks by ear, without a microphone

@@ -18,7 +18,7 @@ pub struct LookArgs {
     /// Which room
     #[command(flatten)]
     pub room: RoomArg,
-    /// Show what one node has, without asking the others; jam says how old it may be
+    /// Read from one node without a quorum; the output says how stale it may be
     #[arg(long)]
     pub stale: bool,
 }
@@ -29,7 +29,7 @@ pub struct StatusArgs {
     /// Which room, and whom to ask
     #[command(flatten)]
     pub look: LookArgs,
-    /// Print this line, such as '{song} at {position}'; an unknown field lists all there are
+    /// An output template, such as '{song} at {position}'; an unknown field lists the valid ones
     #[arg(long, value_name = "LINE", value_parser = Template::<StatusField>::parse)]
     pub format: Option<Template<StatusField>>,
 }
@@ -40,7 +40,7 @@ pub struct QueueArgs {
     /// Which room, and whom to ask
     #[command(flatten)]
     pub look: LookArgs,
-    /// Print each song as this line, such as '{artist}: {title}'; an unknown field lists all there are
+    /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the valid ones
     #[arg(long, value_name = "LINE", value_parser = Template::<EntryField>::parse)]
     pub format: Option<Template<EntryField>>,
 }
@@ -51,10 +51,10 @@ pub struct HistoryArgs {
     /// Which room, and whom to ask
     #[command(flatten)]
     pub look: LookArgs,
-    /// List at most this number of songs, the last ones
+    /// List only this many of the most recent songs
     #[arg(long, value_name = "SONGS")]
     pub limit: Option<usize>,
-    /// Print each song as this line, such as '{artist}: {title}'; an unknown field lists all there are
+    /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the valid ones
     #[arg(long, value_name = "LINE", value_parser = Template::<EntryField>::parse)]
     pub format: Option<Template<EntryField>>,
 }

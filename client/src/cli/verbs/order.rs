@@ -9,7 +9,7 @@ use crate::cli::complete;
 /// `jam play`
 #[derive(Args, Debug, Clone)]
 pub struct PlayArgs {
-    /// The entry to play now, as `jam queue` numbers it. A room may come before it
+    /// The entry to play now, by its number in `jam queue`. A room may come before it
     #[arg(value_name = "ENTRY", num_args = 0..=2, add = complete::rooms_and_entries())]
     pub words: Vec<String>,
 }
@@ -20,13 +20,13 @@ pub struct MoveArgs {
     /// Which room
     #[command(flatten)]
     pub room: RoomArg,
-    /// The entry, as `jam queue` numbers it
+    /// The entry number from `jam queue`
     #[arg(required = true, value_parser = clap::value_parser!(u64).range(1..), add = complete::entries())]
     pub entry: u64,
-    /// Move it in front of this entry
+    /// Move it before this entry
     #[arg(long, value_name = "ENTRY", value_parser = clap::value_parser!(u64).range(1..), add = complete::entries())]
     pub before: Option<u64>,
-    /// Move it behind this entry
+    /// Move it after this entry
     #[arg(long, value_name = "ENTRY", value_parser = clap::value_parser!(u64).range(1..), conflicts_with = "before", add = complete::entries())]
     pub after: Option<u64>,
     /// Move it to the end of the queue
@@ -50,7 +50,7 @@ pub struct RepeatArgs {
 pub enum Repeated {
     /// Nothing
     Off,
-    /// Each song, which is queued again when it was played
+    /// All songs: each is queued again after it plays
     All,
     /// The current song, until somebody skips it
     One,

@@ -14,9 +14,9 @@ use super::RoomArg;
 /// Commands about people.
 #[derive(Subcommand, Debug)]
 pub enum PersonVerb {
-    /// Make a link and a QR code by which guests come into a room
+    /// Create an invite link and a QR code for guests
     #[command(
-        after_help = "Examples:\n  jam invite\n  jam invite \"Friday night\" --as dj --for 6h --uses 1\n\nRoles:\n  listener  hears and sees\n  guest     also adds songs, and removes or skips their own\n  dj        also plays, pauses, seeks, and edits the whole queue"
+        after_help = "Examples:\n  jam invite\n  jam invite \"Friday night\" --as dj --for 6h --uses 1\n\nRoles:\n  listener  listens and views the queue\n  guest     also adds songs, and removes or skips their own\n  dj        also plays, pauses, seeks, and edits the whole queue"
     )]
     Invite(InviteArgs),
     /// List your open invites, or withdraw one
@@ -26,7 +26,7 @@ pub enum PersonVerb {
         #[command(subcommand)]
         verb: Option<InvitesVerb>,
     },
-    /// Make an account, and log in on this device
+    /// Create an account, and log in on this device
     #[command(
         after_help = "Examples:\n  jam register ann --invite 'https://jam.example.net/register#…'\n  jam register ann --invite-file ./n1/claim      as the first operator"
     )]
@@ -42,14 +42,14 @@ pub enum PersonVerb {
         #[command(flatten)]
         device: DeviceArgs,
     },
-    /// Log out on this device; a guest is forgotten
+    /// Log out on this device; a guest's identity is deleted
     #[command(after_help = "Examples:\n  jam logout\n  jam logout --everywhere")]
     Logout {
         /// Log out on all your devices
         #[arg(long)]
         everywhere: bool,
     },
-    /// Show who the cluster takes you for
+    /// Show who you are logged in as
     #[command(after_help = "Example:\n  jam whoami")]
     Whoami,
     /// Change your password, and log out on your other devices
@@ -71,10 +71,10 @@ pub enum PersonVerb {
         #[command(subcommand)]
         verb: Option<DevicesVerb>,
     },
-    /// Change your name, export your data, or have yourself forgotten
+    /// Change your name, export your data, or delete your account
     #[command(subcommand, after_help = "Example:\n  jam me export")]
     Me(MeVerb),
-    /// List accounts and guests, invite somebody to register, or help with an account
+    /// List accounts and guests, invite somebody to register, or reset or delete an account
     #[command(after_help = "Examples:\n  jam people           for operators\n  jam people invite")]
     People {
         /// What to do instead of listing them
@@ -105,10 +105,10 @@ pub struct InviteArgs {
     /// What the guests may do
     #[arg(long = "as", value_name = "ROLE", default_value = "guest", value_parser = role())]
     pub role: Role,
-    /// How long the link lets guests in, such as 30m, 24h or 7d; who is in stays
+    /// How long the link is valid, such as 30m, 24h or 7d; guests who have joined stay
     #[arg(long = "for", value_name = "TIME", default_value = "24h", value_parser = lifetime)]
     pub lifetime: Duration,
-    /// How many guests it lets in
+    /// How many guests can use it
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = uses())]
     pub uses: u32,
 }
@@ -116,10 +116,10 @@ pub struct InviteArgs {
 /// `jam invites`
 #[derive(Subcommand, Debug)]
 pub enum InvitesVerb {
-    /// End an invite; whoever came by it stays
+    /// Withdraw an invite; people who have already used it stay
     #[command(after_help = "Example:\n  jam invites withdraw 3f9a1c20")]
     Withdraw {
-        /// Its id or the beginning of that, as `jam invites` lists it, or its link
+        /// The invite's link, or its id (or a prefix) from `jam invites`
         invite: String,
     },
 }
@@ -129,10 +129,10 @@ pub enum InvitesVerb {
 pub struct RegisterArgs {
     /// What others will call you [default: --user]
     pub name: Option<String>,
-    /// The link that a member made with `jam people invite`, or the claim that the first node printed
+    /// The link that a member made with `jam people invite`, or the setup code (claim) that the first node printed
     #[arg(long, value_name = "LINK", hide_env_values = true)]
     pub invite: Option<String>,
-    /// A file that holds it, instead of --invite
+    /// Read the invite from this file instead of --invite
     #[arg(long, value_name = "FILE", conflicts_with = "invite")]
     pub invite_file: Option<PathBuf>,
     /// This device
@@ -157,7 +157,7 @@ pub enum DevicesVerb {
     /// Log out one of your devices
     #[command(after_help = "Example:\n  jam devices forget kitchen")]
     Forget {
-        /// Its name, its id, or the beginning of its id
+        /// The device's name, id or id prefix
         device: String,
     },
 }
@@ -171,10 +171,10 @@ pub enum MeVerb {
         /// What others will call you, and what you log in with
         name: String,
     },
-    /// Print all that the cluster holds about you, as JSON
+    /// Print all data that the cluster stores about you, as JSON
     #[command(after_help = "Example:\n  jam me export > me.json")]
     Export,
-    /// Delete your account, and take your name out of all rooms; your songs stay in their queues
+    /// Delete your account, and remove your name from all rooms; your songs stay in their queues
     #[command(after_help = "Example:\n  jam me delete")]
     Delete {
         /// Don't ask whether you are sure
@@ -186,22 +186,22 @@ pub enum MeVerb {
 /// `jam people`
 #[derive(Subcommand, Debug)]
 pub enum PeopleVerb {
-    /// Make a link by which somebody registers
+    /// Create a registration link
     #[command(
         after_help = "Examples:\n  jam people invite\n  jam people invite --uses 5 --for 30d"
     )]
     Invite {
-        /// The new account is an operator's; only operators can give this
+        /// Make the new account an operator (operators only)
         #[arg(long, conflicts_with = "uses")]
         operator: bool,
-        /// How long the link lasts
+        /// How long the link is valid
         #[arg(long = "for", value_name = "TIME", default_value = "7d", value_parser = lifetime)]
         lifetime: Duration,
-        /// How many accounts it makes
+        /// How many accounts can register with it
         #[arg(long, value_name = "N", default_value_t = 1, value_parser = uses())]
         uses: u32,
     },
-    /// End an account's password and devices, and make a link that sets a new password (operators)
+    /// Revoke an account's password and logins, and create a password reset link (operators)
     #[command(
         after_help = "Example:\n  jam people reset ann\n\nWithout a login, on a node's machine:\n  jam people reset ann --token-file /var/lib/jam/admin-token \\\n    --servers https://host1:7701 --ca /etc/jam/ca.pem"
     )]
@@ -209,14 +209,14 @@ pub enum PeopleVerb {
         /// A name or an id, as `jam people` lists them
         name: String,
     },
-    /// Delete an account or a guest, and take the name out of all rooms (operators)
+    /// Delete an account or a guest, and remove the name from all rooms (operators)
     #[command(
         after_help = "Examples:\n  jam people forget ann\n  jam people forget ann --unverified"
     )]
     Forget {
         /// A name or an id, as `jam people` lists them
         name: String,
-        /// It is a name that somebody used without a login
+        /// Remove a name that was used without a login
         #[arg(long)]
         unverified: bool,
         /// Don't ask whether you are sure
@@ -227,7 +227,7 @@ pub enum PeopleVerb {
 
 fn role() -> impl TypedValueParser<Value = Role> {
     PossibleValuesParser::new(Role::INVITED.map(Role::as_str))
-        .try_map(|name| Role::parse(&name).ok_or("is no role"))
+        .try_map(|name| Role::parse(&name).ok_or("is not a role"))
 }
 
 fn uses() -> impl TypedValueParser<Value = u32> {

@@ -10,7 +10,7 @@ use crate::cli::complete;
 pub enum RuleVerb {
     /// Vote to skip the current song
     #[command(
-        after_help = "Example:\n  jam vote\n\nHalf of up to ten people skip a song; 7 of 20, and 9 of 40."
+        after_help = "Example:\n  jam vote\n\nVotes needed: half of the people in a room of up to ten, 7 of 20, and 9 of 40."
     )]
     Vote {
         /// Which room
@@ -23,10 +23,10 @@ pub enum RuleVerb {
     /// Write a note on a song that you added
     #[command(
         override_usage = "jam note [OPTIONS] [ROOM] <ENTRY> <TEXT>",
-        after_help = "Examples:\n  jam note 17 \"for Sam's birthday\"\n  jam note 17 \"\"          take the note away"
+        after_help = "Examples:\n  jam note 17 \"for Sam's birthday\"\n  jam note 17 \"\"          remove the note"
     )]
     Note {
-        /// The entry, as `jam queue` numbers it, and up to 140 characters. A room may come before them
+        /// The entry number from `jam queue`, and a note of up to 140 characters. A room may come before them
         #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms_and_entries())]
         words: Vec<String>,
     },
@@ -50,19 +50,19 @@ pub enum RuleVerb {
         #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms())]
         words: Vec<String>,
     },
-    /// Put somebody out of a room; an invite lets them in again
+    /// Remove somebody from a room; they can return with an invite
     #[command(
         allow_missing_positional = true,
         after_help = "Example:\n  jam kick sam\n\nName yourself to leave a room."
     )]
     Kick(MemberArgs),
-    /// Put somebody out of a room for good; a guest's invite ends too
+    /// Ban somebody from a room; a guest's invite is withdrawn too
     #[command(allow_missing_positional = true, after_help = "Example:\n  jam ban sam")]
     Ban(MemberArgs),
-    /// Let somebody who was banned come back
+    /// Lift a ban
     #[command(allow_missing_positional = true, after_help = "Example:\n  jam unban sam")]
     Unban(MemberArgs),
-    /// End a room for good, with its queue, its history and its invites
+    /// Close a room permanently, with its queue, history and invites
     #[command(after_help = "Example:\n  jam close \"Friday night\"")]
     Close {
         /// The room: its code or its whole name

@@ -24,7 +24,7 @@ pub(super) async fn run(
     match (args.verb, args.to) {
         (Some(BackupVerb::Check { backup }), _) => check(&backup, output).await,
         (None, Some(to)) => back_up(options, &to, args.songs, output).await,
-        (None, None) => Err(Failure::Usage("say where the backup is to be written".to_owned())),
+        (None, None) => Err(Failure::Usage("give a destination for the backup".to_owned())),
     }
 }
 
@@ -44,7 +44,7 @@ async fn check(backup: &BackupPlace, output: Output) -> Result<(), Failure> {
             (store.url_of(&name), store.check(&name).await?)
         }
     };
-    show(&contents, Some(&path), &format!("{} is whole.", path.display()), output);
+    show(&contents, Some(&path), &format!("{} is intact.", path.display()), output);
     Ok(())
 }
 
@@ -81,7 +81,7 @@ async fn back_up(
         }
     };
     cluster.extend(options.deadline);
-    let noted = cluster.ask("the note of the backup", async |door, _| {
+    let noted = cluster.ask("the backup notification", async |door, _| {
         door.cluster().note_backup(NoteBackupRequest {}).await
     });
     if let Err(failure) = noted.await {
@@ -96,7 +96,7 @@ fn expect_all(lacking: usize) -> Result<(), Failure> {
         return Ok(());
     }
     let message = format!(
-        "no node gave {} of songs, so the backup was not finished; see `jam cluster check`, and run the same command again",
+        "no node provided {} of songs, so the backup was not finished; see `jam cluster check`, and run the same command again",
         count(lacking, "file")
     );
     Err(Failure::refused(ErrorCode::TrackGone, message))
@@ -152,7 +152,7 @@ async fn list(store: &BackupStore, names: &[BackupName]) -> String {
 /// Says what a data folder holds now, and how to go on.
 pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
     let mut steps = format!(
-        "{0} is ready. To found the new cluster:\n  \
+        "{0} is ready. To start the new cluster:\n  \
          1. Stop every node of the old cluster, and move its data folder away.\n  \
          2. Start the first node of --peers with --data {0}, and the others with empty folders.\n  \
          3. Run `jam cluster check` until no node lacks songs. Until then only that folder has them.\n\
@@ -161,7 +161,7 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
         data.display()
     );
     if contents.lacking > 0 {
-        steps += "\nSongs that neither this folder nor --songs-store has leave their queues after a minute.";
+        steps += "\nSongs that are neither in this folder nor in --songs-store are removed from their queues after a minute.";
     }
     if is_empty(&contents.state) {
         steps += "\nWarning: this backup is empty. If you expected rooms or accounts, restore another one.";

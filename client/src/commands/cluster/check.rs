@@ -152,16 +152,16 @@ fn judge_quorum(survey: &Survey, found: &mut Findings) {
     if 2 * answering > voters {
         found.add(
             Kind::NoLeader,
-            "A majority answers and has no leader, so edits are refused.",
-            "Check again in a moment. If it lasts, mend the network between the nodes or raise their --election-ms.",
+            "A majority answers but has no leader, so edits are refused.",
+            "Check again in a moment. If it persists, fix the network between the nodes or raise their --election-ms.",
         );
         return;
     }
     let asked = survey.place_of(survey.status.answered_by);
     found.add(
         Kind::NoQuorum,
-        format!("Node {asked} reaches {answering} of {voters} voters, so edits are refused. Listening goes on."),
-        "Start the other nodes, or mend the network. If their disks are gone for good, see `jam cluster recover --help`.",
+        format!("Node {asked} reaches {answering} of {voters} voters, so edits are refused. Playback continues."),
+        "Start the other nodes, or fix the network. If their disks are permanently lost, see `jam cluster recover --help`.",
     );
 }
 
@@ -191,7 +191,7 @@ fn judge_cluster(survey: &Survey, found: &mut Findings) {
         found.add(
             Kind::LevelHeld,
             format!("An operator holds the feature level at {level}."),
-            "Run `jam cluster feature-level raise` once you don't want to go back.",
+            "Run `jam cluster feature-level raise` once you no longer need to roll back.",
         );
     } else if is_possible
         && reports().any(|report| report.level_allowed <= level && !report.is_legacy)
@@ -199,7 +199,7 @@ fn judge_cluster(survey: &Survey, found: &mut Findings) {
         found.add(
             Kind::LevelHeld,
             format!("--level-max holds the feature level at {level}, so newer features are off."),
-            "Restart the nodes without that flag once you don't want to go back.",
+            "Restart the nodes without that flag once you no longer need to roll back.",
         );
     }
 }
@@ -229,7 +229,7 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
     match member.report {
         None if member.refuses => found.add(
             Kind::NodeRefuses,
-            "runs, and refuses the calls of the node that was asked.",
+            "is running, but refuses calls from the node that was asked.",
             "Give all nodes the same --peer-token-file.",
         ),
         None if !member.node.alive => found.add(
@@ -245,12 +245,12 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
         Some(NodeReport { stall: Some(stall), .. }) => found.add(
             Kind::DiskStalled,
             format!("can't write its log: {}.", text::clean(stall)),
-            "Free 128 MiB on its disk, or read the kernel's log. It goes on by itself once the disk works.",
+            "Free 128 MiB on its disk, or read the kernel's log. It resumes automatically once the disk works.",
         ),
         Some(report) if has_leader && !report.hears_leader => found.add(
             Kind::NodeCutOff,
-            "does not hear the leader.",
-            "Mend the network between the two. Its log says whether calls are refused.",
+            "has no contact with the leader.",
+            "Fix the network between the two. Its log says whether calls are refused.",
         ),
         Some(report)
             if has_leader && (!report.has_caught_up || member.lag > Some(LAG_ENTRIES_MAX)) =>
@@ -258,12 +258,12 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
             found.add(
                 Kind::NodeBehind,
                 format!("is {} log entries behind.", member.lag.unwrap_or(0)),
-                "Wait before you stop another node. If the lag grows, its disk or its line is too slow.",
+                "Wait before you stop another node. If the lag grows, its disk or network is too slow.",
             );
         }
         _ if member.node.is_drained => found.add(
             Kind::NodeDrained,
-            "is drained, and takes no clients.",
+            "is drained, and accepts no clients.",
             format!("Restart it, or run `jam cluster drain {place} --undo`."),
         ),
         _ if !member.votes() => found.add(
@@ -280,11 +280,11 @@ fn judge_storage(report: &NodeReport, found: &mut Findings) {
     match report.disk {
         None => found.add(
             Kind::DiskSilent,
-            "could not look at its disk in time.",
-            "Check again. If it lasts, the disk is overloaded or fails: read the kernel's log.",
+            "could not check its disk in time.",
+            "Check again. If it persists, the disk is overloaded or failing: read the kernel's log.",
         ),
         Some(disk) if disk.is_full => {
-            found.add(Kind::DiskFull, "has a full disk, and takes no more songs.", advice);
+            found.add(Kind::DiskFull, "has a full disk, and accepts no more songs.", advice);
         }
         Some(disk) if disk.free_bytes < DISK_LOW_BYTES => {
             let what = format!("has only {} free.", text::bytes(disk.free_bytes));
@@ -296,7 +296,7 @@ fn judge_storage(report: &NodeReport, found: &mut Findings) {
         found.add(
             Kind::SongsMissing,
             format!("lacks {} of songs.", text::count(report.songs_missing as usize, "file")),
-            "Wait: it fetches them. If the number stays, run `jam cluster songs`.",
+            "Wait: it fetches them. If the number does not drop, run `jam cluster songs`.",
         );
     }
 }
@@ -306,7 +306,8 @@ fn judge_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
     match report.certificate_expires_secs {
         Some(..=0) => found.add(Kind::CertificateExpired, "has an expired certificate.", renew),
         Some(left @ ..=CERTIFICATE_SOON_SECS) => {
-            let what = format!("has a certificate that ends in {}.", roughly(left.unsigned_abs()));
+            let what =
+                format!("has a certificate that expires in {}.", roughly(left.unsigned_abs()));
             found.add(Kind::CertificateExpires, what, renew);
         }
         _ => {}
@@ -315,8 +316,8 @@ fn judge_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
     if report.hears_leader && is_off {
         found.add(
             Kind::ClockOff,
-            format!("knows shared time poorly ({}).", text::error(report.clock_error_ns)),
-            "Check again in a moment. If it lasts, its line to the leader is slow or overloaded.",
+            format!("has poor clock sync ({}).", text::error(report.clock_error_ns)),
+            "Check again in a moment. If it persists, its connection to the leader is slow or overloaded.",
         );
     }
     let Some(asked) = survey.report_of(survey.status.answered_by) else { return };

@@ -34,7 +34,7 @@ pub(super) async fn state(
             return Ok(state);
         }
     }
-    Err(malformed("a state without its end"))
+    Err(malformed("an incomplete state"))
 }
 
 /// Gives `writer` the songs of a state that it lacks. Answers how many files the node could not give.
@@ -93,9 +93,9 @@ async fn next(pieces: &mut Streaming<BackupPiece>) -> Result<Option<BackupPiece>
     let why = match timeout(PIECE_TIMEOUT, pieces.message()).await {
         Ok(Ok(piece)) => return Ok(piece),
         Ok(Err(status)) => CallError::of(&status).message,
-        Err(_) => "the node sends nothing".to_owned(),
+        Err(_) => "the node stopped sending".to_owned(),
     };
-    let message = format!("the download broke off ({why}); the same command goes on from there");
+    let message = format!("the download was interrupted ({why}); the same command resumes it");
     Err(Failure::refused(ErrorCode::Unavailable, message))
 }
 

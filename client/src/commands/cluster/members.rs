@@ -80,20 +80,18 @@ pub(super) async fn remove(
     });
     let (node, reply) = (request.node, asked.await?);
     let mut said = format!(
-        "node {node} is removed, and ends by itself; the cluster has {}",
+        "node {node} is removed, and will exit; the cluster has {}",
         count(reply.voters.len(), "voter")
     );
     if reply.voters.len() % 2 == 0 {
-        said += ". An even number stands no more failures than one less";
+        said += ". An even number of voters tolerates no more failures than one voter fewer";
     }
     if reply.lacking > 0 {
-        said += &format!(
-            ". A node that stays lacks {} of songs",
-            count(reply.lacking as usize, "file")
-        );
+        said +=
+            &format!(". A remaining node lacks {} of songs", count(reply.lacking as usize, "file"));
     }
     if !reply.lost.is_empty() {
-        said += ". No node that stays and answers has these; add their files again once `jam cluster songs` calls them lost:";
+        said += ". No reachable remaining node has these; add their files again once `jam cluster songs` lists them as lost:";
         said.extend(reply.lost.iter().map(|title| format!("\n  {}", clean(title))));
     }
     output.show(|| json!({"node": node, "voters": reply.voters, "lacking": reply.lacking, "lost": reply.lost}), || said);
@@ -113,7 +111,7 @@ pub(super) async fn drain(
     output.show(
         || json!({"node": node, "drained": !undo, "leader": leader}),
         || match (undo, leader) {
-            (true, _) => format!("node {node} takes clients"),
+            (true, _) => format!("node {node} accepts clients"),
             (false, Some(leader)) => format!("node {node} is drained, and node {leader} leads"),
             (false, None) => format!("node {node} is drained, and knows no leader"),
         },

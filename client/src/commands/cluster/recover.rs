@@ -31,7 +31,7 @@ pub(super) async fn recover(
     let losses = losses(&state, &own);
     if !is_sure {
         let message = format!(
-            "{losses} Nothing was written; if the other nodes are gone for good, add --yes"
+            "{losses} Nothing was written; if the other nodes are permanently lost, add --yes"
         );
         return Err(Failure::refused(ErrorCode::NotConfirmed, message));
     }
@@ -82,5 +82,5 @@ fn losses(state: &State, own: &NodeReport) -> String {
     if own.songs_missing > 0 {
         losses += &format!(" It lacks {} of songs.", count(own.songs_missing as usize, "file"));
     }
-    losses + " All logins, invites and guests end."
+    losses + " All logins, invites and guests are revoked."
 }

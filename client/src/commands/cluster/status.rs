@@ -32,7 +32,7 @@ pub(super) async fn status(cluster: &mut ClusterConnection, output: Output) -> R
     let survey = match Survey::take(cluster).await {
         Ok(survey) => survey,
         Err(failure) if Survey::is_withheld(&failure) => {
-            output.remark(&format!("the details of the nodes are left out: {failure}"));
+            output.remark(&format!("node details are unavailable: {failure}"));
             Survey::of_status(cluster.status())
         }
         Err(failure) => return Err(failure),

@@ -25,7 +25,7 @@ impl Editor<'_> {
             let current = view.room.at(view.settled()).entry.map(|entry| entry.id);
             let queue = view.room.queue_at(view.settled());
             let done = match queue.iter().filter(|entry| Some(entry.id) != current).count() {
-                0 | 1 => "there is nothing to shuffle: fewer than two songs wait".to_owned(),
+                0 | 1 => "there is nothing to shuffle: fewer than two songs are waiting".to_owned(),
                 count => format!("shuffled {}", text::count(count, "song")),
             };
             Edit::new(Command::Shuffle { seed: rand::random() }, done)
@@ -49,6 +49,6 @@ impl Editor<'_> {
             };
             Edit::new(Command::Repeat { repeat }, done)
         };
-        self.edit(&format!("repeat {repeat:?}"), "set what is repeated", set).await
+        self.edit(&format!("repeat {repeat:?}"), "set the repeat mode", set).await
     }
 }

@@ -37,7 +37,7 @@ impl Editor<'_> {
             let votes = view.room.at(view.settled()).entry.map(|entry| view.room.votes(entry.id));
             done += &match votes.filter(|votes| !votes.voters.is_empty()) {
                 Some(votes) => format!(": {}", text::tally(votes.voters.len(), votes.needed)),
-                None => "; it is over".to_owned(),
+                None => "; the song is no longer playing".to_owned(),
             };
         }
         self.show(&settled, done);
@@ -74,7 +74,7 @@ impl Editor<'_> {
             let person = find_person(view, word)?;
             let mut done = text::member_changed(&person, change);
             if change == MemberChange::Kick && view.room.settings().access != Access::Private {
-                done += "; whoever knows the code may come back, unless you `jam ban` them";
+                done += "; anyone with the code may come back, unless you `jam ban` them";
             }
             Edit::new(Command::Member { person, change }, done)
         };

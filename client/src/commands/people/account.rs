@@ -65,7 +65,7 @@ pub(super) async fn forget(
     is_sure: bool,
 ) -> Result<(), Failure> {
     let (request, name) = (ForgetRequest { who: Some(who) }, text::clean(name));
-    confirm(&format!("Delete {name}, and take the name out of all rooms?"), is_sure)?;
+    confirm(&format!("Delete {name}, and remove the name from all rooms?"), is_sure)?;
     change(options, "the deletion", async |mut node| node.forget(request.clone()).await).await?;
     let text = || format!("The cluster has forgotten {name}. Its backups keep the name.");
     options.output().show(|| json!({"forgotten": name}), text);
@@ -169,7 +169,7 @@ fn device_json(device: &Device) -> Value {
 
 async fn me(options: &Options, with_rooms: bool) -> Result<MeReply, Failure> {
     let request = MeRequest { user: options.user()?, with_rooms };
-    ask(options, "who you are", async |mut node| node.me(request.clone()).await).await
+    ask(options, "the login check", async |mut node| node.me(request.clone()).await).await
 }
 
 fn login(options: &Options) -> Result<&Login, Failure> {

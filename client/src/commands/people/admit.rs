@@ -71,7 +71,7 @@ pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options,
     let Some(link) = room.word().filter(|word| is_link(word)).map(parse).transpose()? else {
         return Ok(typed.logged_in());
     };
-    let other = "this link leads to no room; it is for `jam register --invite LINK` or `jam passwd --reset LINK`";
+    let other = "this link is not a room invite; it is for `jam register --invite LINK` or `jam passwd --reset LINK`";
     *room = RoomArg::named(link.room.as_ref().ok_or(Failure::Usage(other.to_owned()))?.to_string());
     let (options, invite) = (typed.following(&link).logged_in(), link.secret.0.to_vec());
     if options.login.is_some() {
@@ -91,9 +91,10 @@ pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options,
         }
         _ => failure,
     })?;
-    options
-        .output()
-        .remark(&format!("you are in as {}, until you run `jam logout`", person_text(&guest)));
+    options.output().remark(&format!(
+        "you are logged in as {}, until you run `jam logout`",
+        person_text(&guest)
+    ));
     Ok(options.logged_in())
 }
 
@@ -124,7 +125,7 @@ async fn admit(
     let (dialer, reach, folder) = (options.dialer()?, options.reach()?, options.logins_dir()?);
     let (disk, clock) = (dialer.world().disk.as_ref(), &dialer.world().clock);
     let trouble =
-        |error| Failure::local(format!("can't keep a login in {}", folder.display()), error);
+        |error| Failure::local(format!("can't save the login in {}", folder.display()), error);
     let intent = format!("{way:?} {:?} {} {:?}", reach.servers, asked.name, asked.invite);
     let pending = folder.join(hex::encode(digest("jam pending login", intent.as_bytes())));
     let token = make_lasting_folder(disk, &folder)

@@ -46,7 +46,7 @@ pub(super) fn only<T>(
     let why = match (found.next(), found.next()) {
         (Some(one), None) => return Ok(one),
         (Some(_), Some(_)) => {
-            format!("'{word}' fits several; say the id, as `jam {list}` shows it")
+            format!("'{word}' is ambiguous; give the id, as `jam {list}` shows it")
         }
         (None, _) => format!("there is no '{word}'; `jam {list}` shows what there is"),
     };

@@ -77,7 +77,7 @@ pub(super) async fn make(
 fn url_of(options: &Options, cluster: &ClusterConnection) -> Result<String, Failure> {
     let status = cluster.status();
     let node = status.nodes.iter().find(|node| node.id == status.answered_by);
-    let node = node.ok_or_else(|| malformed("a node that is no member"))?;
+    let node = node.ok_or_else(|| malformed("a node that is not a member"))?;
     let scheme = if options.reach()?.tls { "https" } else { "http" };
     Ok(format!("{scheme}://{}", text::clean(&node.address)))
 }
@@ -107,7 +107,7 @@ pub(super) async fn withdraw(options: &Options, word: &str) -> Result<(), Failur
     let request = WithdrawRequest { invite: id.clone() };
     change(options, "the withdrawal", async |mut node| node.withdraw(request.clone()).await)
         .await?;
-    let text = || "The invite is withdrawn. Whoever came by it stays.".to_owned();
+    let text = || "The invite is withdrawn. People who have already used it stay.".to_owned();
     options.output().show(|| json!({"withdrawn": hex::encode(&id)}), text);
     Ok(())
 }

@@ -160,9 +160,9 @@ fn silent_for_a_reason() {
     ];
     assert!(lines(Some(&room(&paused)), 20, &idle, 100)[0].ends_with("paused by ann"));
     let dry = room(&[enqueued(2, 1, "First"), event(3, EventKind::Played)]);
-    assert!(lines(Some(&dry), 13 + 61, &idle, 100)[0].contains("the queue is dry"));
+    assert!(lines(Some(&dry), 13 + 61, &idle, 100)[0].contains("the queue is empty"));
     let starved = PlayerStatus { state: PlayerState::Starved, ..PlayerStatus::default() };
-    assert!(lines(Some(&dry), 20, &starved, 100)[0].contains("on its way"));
+    assert!(lines(Some(&dry), 20, &starved, 100)[0].contains("still downloading"));
     assert_eq!(lines(None, 0, &idle, 100)[0], "joining: waiting for the room");
 }
 

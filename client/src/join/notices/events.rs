@@ -33,7 +33,7 @@ pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
         EventKind::AuthorChanged { now, .. } => {
             format!("somebody is called {} now", text::clean(now))
         }
-        EventKind::Jumped { entry } => format!("{who} went on with {}", song(entry)),
+        EventKind::Jumped { entry } => format!("{who} switched to {}", song(entry)),
         EventKind::Shuffled { .. } => format!("{who} shuffled the queue"),
         EventKind::RepeatChanged { repeat } => format!("{who} {}", text::repeating(*repeat)),
         EventKind::Voted { entry, votes, needed } => {
@@ -47,14 +47,14 @@ pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
         EventKind::Noted { entry, text } => format!("{who} {}", text::noted(&song(entry), text)),
         EventKind::Configured(setting) => format!("{who} {}", text::configured(*setting)),
         EventKind::MemberChanged { person, change } => match (change, *person == event.by) {
-            (MemberChange::Role(role), true) => format!("{who} came in as {}", text::role(*role)),
+            (MemberChange::Role(role), true) => format!("{who} joined as {}", text::role(*role)),
             (MemberChange::Kick, true) => format!("{who} left the room"),
             _ => format!("{who} {}", text::member_changed(person, *change)),
         },
         EventKind::Closed if event.by.is_empty() => "the room has expired".to_owned(),
         EventKind::Closed => format!("{who} closed the room"),
         EventKind::EpochBumped { epoch, .. } => {
-            format!("the cluster's clock began anew (epoch {epoch})")
+            format!("the cluster's clock was reset (epoch {epoch})")
         }
     }
 }

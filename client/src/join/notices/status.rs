@@ -27,7 +27,7 @@ impl Notices {
         ];
         if status.lost_frames > self.lost_frames {
             let (underruns, lost_frames) = (status.underruns, status.lost_frames);
-            tracing::warn!(underruns, lost_frames, "the output ran dry");
+            tracing::warn!(underruns, lost_frames, "audio underrun");
         }
         self.lost_frames = status.lost_frames;
         lines.into_iter().flatten().collect()
@@ -55,8 +55,10 @@ impl Notices {
             PlayerState::Joining => return None,
             PlayerState::Playing => format!("playing {song_text}"),
             PlayerState::Paused => "paused".to_owned(),
-            PlayerState::Starved => format!("{song_text} is not here yet; silent until it is"),
-            PlayerState::Ended => "the queue is dry; add a song and it starts at once".to_owned(),
+            PlayerState::Starved => {
+                format!("{song_text} is still downloading; silent until it arrives")
+            }
+            PlayerState::Ended => "the queue is empty; add a song and it starts at once".to_owned(),
         };
         let value = json!({
             "event": "state",
@@ -77,7 +79,12 @@ impl Notices {
         let times = text::count((status.underruns - self.underruns) as usize, "time");
         self.underruns = status.underruns;
         self.quiet_looks = QUIET_LOOKS;
-        Some(self.say(value, format!("the output ran dry {times}: this machine is too busy")))
+        Some(
+            self.say(
+                value,
+                format!("the audio buffer ran empty {times}: this machine is too busy"),
+            ),
+        )
     }
 
     fn of_silence(&mut self, status: &PlayerStatus) -> Option<String> {
@@ -95,7 +102,7 @@ impl Notices {
         let was_coarse = std::mem::replace(&mut self.coarse, status.coarse_stamps);
         (status.coarse_stamps && !was_coarse).then(|| {
             let value = json!({"event": "coarse_stamps", "stamp_sigma_ns": status.stamp_sigma_ns});
-            let words = "this output says only in steps of milliseconds when it sounds: in phase to about that, and no better";
+            let words = "this output reports its timing only in steps of milliseconds, which limits sync accuracy";
             self.say(value, words.to_owned())
         })
     }

@@ -28,11 +28,11 @@ fn words_for_people() {
     );
     assert_eq!(
         notices.of(&News::LeaderLost { node: 1 }, None),
-        ["node 1 led, and is lost; playing on from what is here"]
+        ["lost the leader, node 1; playing buffered audio"]
     );
     assert_eq!(
         notices.of(&News::Leader { node: 1, term: 2, epoch: 1 }, None),
-        ["back: node 1 leads"]
+        ["reconnected: node 1 leads"]
     );
     notices.of(&News::LeaderLost { node: 1 }, None);
     let other = News::Leader { node: 2, term: 3, epoch: 1 };
@@ -50,11 +50,11 @@ fn words_for_people() {
     }
     assert_eq!(
         notices.of(&over, None),
-        ["node 2 leads after node 1: 310 ms without a leader, time began anew, no frame lost"]
+        ["node 2 leads after node 1: 310 ms without a leader, the clock was reset, no frame lost"]
     );
     assert_eq!(
         notices.of(&News::Following { node: 3, again: true }, None),
-        ["back: node 3 sends the room's events"]
+        ["reconnected: following the room at node 3"]
     );
 }
 
@@ -72,7 +72,7 @@ fn people_hear_of_short_outages_only_if_they_ask() {
     assert_eq!((notices.overdue(0), notices.overdue(i64::MAX)), (none.clone(), none.clone()));
     notices.of(&News::LeaderLost { node: 1 }, None);
     notices.overdue(0);
-    let lost = "node 1 led, and is lost; playing on from what is here";
+    let lost = "lost the leader, node 1; playing buffered audio";
     assert_eq!(notices.overdue(NEWS_AFTER_NS), [lost]);
     assert!(notices.of(&over(19_000_000_000), None)[0].contains("19 s without a leader"));
 }
@@ -126,9 +126,9 @@ fn a_song_that_is_late_is_not_one_that_is_missing() {
     notices.of_status(&playing, true, None);
     let starved = PlayerStatus { state: PlayerState::Starved, underruns: 2, ..playing.clone() };
     let late = notices.of_status(&starved, true, None);
-    assert_eq!(late, ["the output ran dry 2 times: this machine is too busy"]);
+    assert_eq!(late, ["the audio buffer ran empty 2 times: this machine is too busy"]);
     let again = PlayerStatus { underruns: 3, ..playing };
     assert_eq!(notices.of_status(&again, true, None), Vec::<String>::new());
     let missing = notices.of_status(&starved, false, None);
-    assert_eq!(missing, ["a song is not here yet; silent until it is"]);
+    assert_eq!(missing, ["a song is still downloading; silent until it arrives"]);
 }

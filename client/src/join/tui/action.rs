@@ -130,9 +130,9 @@ const LISTS: &[Binding] = &[
     (Action::Go(Motion::Last), "last", &["G", "end"], "to the end"),
     (Action::Mark, "mark", &["x"], "mark, to edit several"),
     (Action::Search, "search", &["/"], "search"),
-    (Action::Cancel, "cancel", &["esc"], "drop marks and search"),
+    (Action::Cancel, "cancel", &["esc"], "clear marks and search"),
     (Action::Files, "files", &["f"], "files, or the cluster"),
-    (Action::Parent, "parent", &["backspace"], "the folder above"),
+    (Action::Parent, "parent", &["backspace"], "parent folder"),
 ];
 
 const OWN: &[Binding] = &[
@@ -146,7 +146,7 @@ const OWN: &[Binding] = &[
     (Action::Louder, "louder", &["+", "="], "louder"),
     (Action::Softer, "softer", &["-", "_"], "softer"),
     (Action::Mute, "mute", &["m"], "mute"),
-    (Action::Command, "command", &[":"], "a command of jam"),
+    (Action::Command, "command", &[":"], "run a jam command"),
     (Action::Help, "help", &["?"], "these keys"),
     (Action::Redraw, "redraw", &["ctrl-l"], "draw anew"),
     (Action::Suspend, "suspend", &["ctrl-z"], "suspend"),

@@ -71,7 +71,7 @@ impl Desktop {
             let notifying = async { if notifies { notify(told.clone()).await } else { Ok(()) } };
             let ended = tokio::join!(serving, notifying);
             if let (Err(error), _) | (_, Err(error)) = ended {
-                tracing::info!(%error, "the desktop is not reached");
+                tracing::info!(%error, "can't connect to the desktop session");
             }
             pending().await
         };

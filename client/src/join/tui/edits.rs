@@ -184,7 +184,7 @@ impl Edits {
     /// A sentence that says why that makes no sense.
     pub fn undo(&mut self, at: SharedTime) -> Result<(), String> {
         if self.pending.iter().any(|pending| !matches!(pending.stage, Stage::Done(_))) {
-            return Err("your last edit is still pending; undo it when it is settled".to_owned());
+            return Err("your last edit is still pending; undo it when it is confirmed".to_owned());
         }
         if self.undo.is_empty() {
             return Err("there is no edit of yours that can still be undone".to_owned());
@@ -281,7 +281,7 @@ impl Edits {
         let shown = self.shown().ok_or(NO_ROOM)?;
         if self.pending.len() + edits.len() > PENDING_MAX {
             return Err(format!(
-                "at most {PENDING_MAX} edits can wait; take fewer songs at a time"
+                "at most {PENDING_MAX} edits can be pending; select fewer songs at a time"
             ));
         }
         let mut room = Room::clone(&shown.room);

@@ -94,7 +94,7 @@ impl Theme {
             };
             *style = Style::new().fg(colour.parse().map_err(|_| {
                 format!(
-                    "'{colour}' is no colour; use a name such as light-blue, 0 to 255, or #rrggbb"
+                    "'{colour}' is not a colour; use a name such as light-blue, 0 to 255, or #rrggbb"
                 )
             })?);
         }
@@ -127,6 +127,6 @@ mod tests {
         let why = |name, colours| theme(name, colours, Depth::None).err().unwrap_or_default();
         assert!(why("loud", "").starts_with("there is no theme 'loud'"));
         assert!(why("own", "akzent = 'red'").starts_with("a theme has no 'akzent'"));
-        assert!(why("own", "accent = 'rot'").starts_with("'rot' is no colour"));
+        assert!(why("own", "accent = 'rot'").starts_with("'rot' is not a colour"));
     }
 }

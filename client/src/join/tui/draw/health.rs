@@ -45,7 +45,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
         false => format!("node {} leads", place::of(clock.leader)),
     });
     let buffer = format!("{} buffered", text::span(i64::from(status.buffer_ms) * 1_000_000));
-    let first = joined([leader.unwrap_or_else(|| "no leader is heard".to_owned()), buffer]);
+    let first = joined([leader.unwrap_or_else(|| "no leader contact".to_owned()), buffer]);
     canvas.line(&mut area, &first, Style::new().bold());
     nodes(canvas, model, &mut area, in_detail);
     if in_detail {
@@ -64,7 +64,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     };
     let mut log = take_bottom(&mut area, log_rows);
     plot(canvas, &model.health, model.look.raw_ns, area);
-    canvas.heading(&mut log, "As it was heard");
+    canvas.heading(&mut log, "Sync events");
     canvas.log(log, &model.health_log, model.look.raw_ns);
 }
 
@@ -97,10 +97,10 @@ fn nodes(canvas: &mut Canvas, model: &Model, area: &mut Rect, has_headings: bool
 fn plot(canvas: &mut Canvas, health: &Health, now_ns: i64, mut area: Rect) {
     let (theme, samples) = (canvas.theme, &health.samples);
     let mut legend = take_top(&mut area, 1);
-    canvas.left(&mut legend, "Error ", theme.accent.bold());
-    canvas.left(&mut legend, "between its ", theme.muted);
+    canvas.left(&mut legend, "Sync error ", theme.accent.bold());
+    canvas.left(&mut legend, "with its ", theme.muted);
     canvas.left(&mut legend, "bounds", theme.good);
-    canvas.left(&mut legend, ", and ", theme.muted);
+    canvas.left(&mut legend, " and ", theme.muted);
     canvas.left(&mut legend, "failovers", theme.warning);
     canvas.right(&mut legend, &format!(" last {}", text::span(PLOTTED_NS)), theme.muted);
     let reaches =

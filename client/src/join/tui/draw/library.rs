@@ -56,7 +56,7 @@ fn why_empty(model: &Model, picker: &Picker) -> String {
     let (why, hint) = match model.library.shows_files {
         _ if !picker.is_filled() => ("looking…", None),
         _ if !picker.query().is_empty() => {
-            ("nothing is found", model.keymap.hint(Action::Cancel, "ends the search"))
+            ("no matches", model.keymap.hint(Action::Cancel, "ends the search"))
         }
         true => ("this folder is empty", model.keymap.hint(Action::Parent, "goes up")),
         false => ("no songs yet", model.keymap.hint(Action::Files, "shows your files")),

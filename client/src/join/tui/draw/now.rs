@@ -63,7 +63,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
 fn silence(model: &Model, room: &Room, sounding: &Sounding) -> Option<String> {
     let own = match model.look.status.state {
         _ if model.look.now.is_none() => Some("waiting for the leader's clock"),
-        PlayerState::Starved if !model.look.song_here => Some("the song is still on its way here"),
+        PlayerState::Starved if !model.look.song_here => Some("the song is still downloading"),
         _ => None,
     };
     let of_room = text::silence(sounding.playing, sounding.entry.is_some(), room.stopped());

@@ -81,7 +81,7 @@ fn invite(canvas: &mut Canvas, link: &str, mut area: Rect) {
     let code = qr_code(link).unwrap_or_default();
     let (width, height) = (code.lines().next().map_or(0, columns), code.lines().count() as u16);
     if width > area.width || height > area.height {
-        let why = "Guests come in by this link. A larger window shows it as a QR code.";
+        let why = "Guests join with this link. A larger window shows it as a QR code.";
         return canvas.paragraph(&mut area, why, Style::new());
     }
     let style = match canvas.theme.depth {

@@ -26,7 +26,7 @@ impl Model {
         };
         let rest = match dropped {
             0 => String::new(),
-            _ => format!(" ({} behind it not sent)", text::count(dropped, "edit")),
+            _ => format!(" ({} after it not sent)", text::count(dropped, "edit")),
         };
         let words = match tone_of(&failure) {
             Tone::Unknown => {
@@ -50,7 +50,7 @@ impl Model {
             Command::Remove { entry } => format!("removing {}", song(entry)),
             Command::Move { entry, .. } => format!("moving {}", song(entry)),
             Command::Skip { entry } => format!("skipping {}", song(entry)),
-            Command::Jump { entry } => format!("going on with {}", song(entry)),
+            Command::Jump { entry } => format!("switching to {}", song(entry)),
             Command::Seek { position, .. } => format!("moving to {}", text::clock(position)),
             Command::Play { .. } => "starting the music".to_owned(),
             Command::Pause { .. } => "pausing".to_owned(),

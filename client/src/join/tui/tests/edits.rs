@@ -65,7 +65,7 @@ fn what_is_refused_or_unknown_is_taken_back_and_told_apart() {
     for (failure, told) in [
         (
             Failure::refused(ErrorCode::NoQuorum, "no majority"),
-            "✗ removing Jam — B was refused (1 edit behind it not sent): no majority",
+            "✗ removing Jam — B was refused (1 edit after it not sent): no majority",
         ),
         (unknown, "? removing Jam — B has no known outcome"),
     ] {
