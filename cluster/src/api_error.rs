@@ -21,7 +21,7 @@ pub enum ApiError {
     NoQuorum,
     /// A majority is reachable, and none of it leads yet. To repeat it at once helps: an election is under way.
     #[error(
-        "the nodes are electing a leader and had none in time, so nothing was changed; try again"
+        "the nodes are electing a leader and did not finish in time, so nothing was changed; try again"
     )]
     NoLeader,
     /// This node was asked as the leader, and is not. Never leaves the cluster's nodes.
@@ -72,7 +72,7 @@ pub enum ApiError {
     #[error("this cluster has a token; pass it with --token-file or JAM_TOKEN, or run `jam login`")]
     Unauthenticated,
     /// A wrong token.
-    #[error("the token is wrong; ask whoever runs this cluster for the right one")]
+    #[error("the token is wrong; ask the cluster's operator for the right one")]
     WrongToken,
     /// A call between nodes without a peer token that this node knows; says what to do.
     #[error("{0}")]
@@ -91,7 +91,7 @@ pub enum ApiError {
     LevelHeld(String),
     /// The cluster does not know a command yet.
     #[error(
-        "the cluster does not know `{command}` yet: that needs feature level {needed}, and level {in_force} is in force; upgrade all nodes, and it comes by itself"
+        "the cluster does not know `{command}` yet: that needs feature level {needed}, and level {in_force} is in force; upgrade all nodes, and the level rises automatically"
     )]
     LevelNeeded {
         /// What the command is called.

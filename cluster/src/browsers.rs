@@ -93,12 +93,13 @@ pub fn check<B>(
 ) -> Result<(), (StatusCode, String)> {
     if let Some(origin) = request.headers().get(header::ORIGIN) {
         if !is_for_pages(request.uri().path()) {
-            let sentence = "this is not made for web pages: a request with an Origin is refused";
+            let sentence =
+                "this endpoint is not for web pages: a request with an Origin is refused";
             return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
         }
         let (origin, origins) = (origin.to_str().unwrap_or_default(), origins());
         if !is_among(origin, &origins) && !is_same_origin(request, origin, &origins) {
-            let sentence = "the page that asks is not of this cluster; if it is, give its origin to jamd --web-origins";
+            let sentence = "the requesting page's origin is not allowed; if it belongs to this cluster, add it to jamd --web-origins";
             return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
         }
     }
@@ -137,13 +138,14 @@ fn is_among(origin: &str, origins: &[String]) -> bool {
 
 fn check_rpc<B>(request: &Request<B>) -> Result<(), (StatusCode, String)> {
     if request.method() != Method::POST {
-        let sentence = "this is a gRPC service: it takes POST";
+        let sentence = "this is a gRPC service: it requires POST";
         return Err((StatusCode::METHOD_NOT_ALLOWED, sentence.to_owned()));
     }
     if request.version() == Version::HTTP_2 && has_grpc_content(request.headers()) {
         return Ok(());
     }
-    let sentence = "this is a gRPC service: it takes HTTP/2 with the content type application/grpc";
+    let sentence =
+        "this is a gRPC service: it requires HTTP/2 with the content type application/grpc";
     Err((StatusCode::UNSUPPORTED_MEDIA_TYPE, sentence.to_owned()))
 }
 
@@ -161,7 +163,7 @@ fn check_host<B>(request: &Request<B>, names: &HostNames) -> Result<(), (StatusC
     if asked.peek().is_some() && asked.all(|asked| asked.is_some_and(|asked| names.allow(&asked))) {
         return Ok(());
     }
-    let sentence = "this node does not know the host name that it was asked for by; ask by its IP address, or start jamd \
+    let sentence = "this node does not know the host name in the request; use its IP address, or start jamd \
                     with --public-url http://NAME:PORT";
     Err((StatusCode::MISDIRECTED_REQUEST, sentence.to_owned()))
 }

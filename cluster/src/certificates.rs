@@ -120,7 +120,7 @@ impl Certificates {
     async fn reload(self: &Arc<Self>, world: &World) {
         let (certificates, machine) = (self.clone(), world.clone());
         if let Err(error) = world.blocking(move || certificates.look(&machine)).await {
-            tracing::warn!(%error, "could not look at the certificates");
+            tracing::warn!(%error, "could not check the certificates");
         }
     }
 

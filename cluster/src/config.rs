@@ -35,38 +35,38 @@ pub use tls::{NodeTlsFiles, PairFiles, PeerTls, TlsFiles, TlsFlags};
 pub use values::{ElectionMs, Ladder, Peers};
 use values::{address, admin_address, grace, ladder, resolve};
 
-/// A Jam node: it keeps rooms and songs together with its peers.
+/// A Jam node: it stores rooms and songs, and replicates them to its peers.
 ///
-/// Every flag can also be set in the environment, as in JAM_DATA for --data, or in the file of --config.
+/// Every flag can also be set in the environment, as in JAM_DATA for --data, or in the --config file.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "jamd", version, max_term_width = 100, after_help = EXAMPLE)]
 #[command(mut_args = help::with_heading)]
 pub struct Args {
-    /// This node's number in --peers
+    /// This node's id in --peers
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=PLACE_MAX))]
     pub id: u64,
-    /// The folder for everything that this node keeps
+    /// The folder for this node's data
     #[arg(long, value_name = "DIR")]
     pub data: PathBuf,
-    /// The address to listen at; one that other machines can reach needs logins or --token-file, and TLS or --insecure-listen
+    /// The address to listen on; if other machines can reach it, it needs logins or --token-file, and TLS or --insecure-listen
     #[arg(long, value_name = "HOST:PORT")]
     pub listen: String,
-    /// The address that this node gives to clients and, without --peer-listen, to other nodes [default: its address in --peers; with --peer-listen: that of --listen]
+    /// The address that this node advertises to clients and, without --peer-listen, to other nodes [default: its address in --peers; with --peer-listen: that of --listen]
     #[arg(long, value_name = "HOST:PORT", value_parser = address)]
     pub advertise: Option<String>,
-    /// A separate address at which to listen for the other nodes [default: that of --listen]
+    /// A separate address to listen on for other nodes [default: that of --listen]
     #[arg(long, value_name = "HOST:PORT")]
     pub peer_listen: Option<String>,
-    /// The address that this node gives to other nodes, with --peer-listen [default: its address in --peers]
+    /// The address that this node advertises to other nodes, with --peer-listen [default: its address in --peers]
     #[arg(long, value_name = "HOST:PORT", value_parser = address, requires = "peer_listen")]
     pub peer_advertise: Option<String>,
-    /// A separate address for metrics and for the administration of the cluster, on this machine unless it has a host [default: that of --listen]
+    /// A separate address for metrics and administration; a port alone listens on loopback [default: that of --listen]
     #[arg(long, value_name = "[HOST:]PORT", value_parser = admin_address)]
     pub admin_listen: Option<String>,
     /// All nodes of the cluster, including this one, and the address at which nodes reach each of them
     #[arg(long, value_name = "1=HOST:PORT,2=…")]
     pub peers: Peers,
-    /// Addresses of nodes, and where to connect instead: for tunnels and forwarded ports
+    /// Connect to a node at a different address, for tunnels and forwarded ports
     #[arg(
         long,
         default_value = "",
@@ -86,13 +86,13 @@ pub struct Args {
     /// How often a leader sends heartbeats, in milliseconds
     #[arg(long, value_name = "MS", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     pub heartbeat_ms: u64,
-    /// How long a follower waits for a heartbeat before it asks for votes, in milliseconds; nodes that are far apart need more
+    /// How long a follower waits for a heartbeat before it starts an election, in milliseconds; nodes that are far apart need more
     #[arg(long, value_name = "MIN..MAX", default_value = "60..95")]
     pub election_ms: ElectionMs,
     /// The highest feature level that this node lets the cluster rise to, to delay an upgrade [default: the highest that this build supports]
     #[arg(long, value_name = "LEVEL")]
     pub level_max: Option<u32>,
-    /// How many log entries lie between two snapshots
+    /// The number of log entries between snapshots
     #[arg(long, value_name = "ENTRIES", default_value_t = 20_000, value_parser = clap::value_parser!(u64).range(10..))]
     pub snapshot_every: u64,
     /// How many log entries are kept behind a snapshot, for followers that lag
@@ -101,7 +101,7 @@ pub struct Args {
     /// The format of the log on standard error
     #[arg(long, value_enum, default_value_t = LogFormat::Text)]
     pub log_format: LogFormat,
-    /// What to log, as a filter of the tracing library
+    /// The log filter, in the syntax of RUST_LOG
     #[arg(
         long,
         value_name = "FILTER",
@@ -117,22 +117,22 @@ pub struct Args {
     /// How fast the songs on the disk are checked for damage, in megabytes a second
     #[arg(long, value_name = "MB", default_value_t = 4, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     pub scrub_mb_per_s: u64,
-    /// The Opus bitrates in kbit/s that songs are also kept in, for slow connections; or none
+    /// The Opus bitrates in kbit/s that songs are transcoded to, for slow connections; or none
     #[arg(long, value_name = "24,96,…|none", default_value = "24,96,160,320", value_parser = ladder)]
     pub renditions: Ladder,
-    /// The largest size of the cache of song segments on the disk, in megabytes
+    /// The maximum size of the cache of song segments on the disk, in megabytes
     #[arg(long, value_name = "MB", default_value_t = 8192, value_parser = clap::value_parser!(u64).range(1..))]
     pub packs_mb: u64,
-    /// The largest size of the cache of song segments in memory, in megabytes
+    /// The maximum size of the cache of song segments in memory, in megabytes
     #[arg(long, value_name = "MB", default_value_t = 64, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub hot_mb: u64,
     /// How long a song is kept after the last room has played it, if no queue has it
     #[arg(long, value_name = "7d|12h|30m", default_value = "7d", value_parser = grace)]
     pub forget_after: Duration,
-    /// How long a room is kept that nobody hears or edits
+    /// How long a room is kept without listeners or edits
     #[arg(long, value_name = "90d|12h|30m", default_value = "90d", value_parser = grace)]
     pub expire_rooms_after: Duration,
-    /// Where to keep a further copy of every song: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER
+    /// Where to keep an extra copy of every song: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER
     #[arg(long, value_name = "URL")]
     pub songs_store: Option<StoreUrl>,
     /// Whether the leader makes backups
@@ -150,20 +150,20 @@ const EXAMPLE: &str = "\
 Example, three nodes on one machine (start each in a terminal of its own, with its own --id, --data and --listen):
   jamd --id 1 --data ./n1 --listen 127.0.0.1:7701 --peers 1=127.0.0.1:7701,2=127.0.0.1:7702,3=127.0.0.1:7703
 
-The cluster forms by itself once all nodes run. A node that has data continues with it.
+The cluster forms automatically once all nodes are running. A node with existing data resumes from it.
 
 Commands for a data folder, each with its own --help:
-  jamd claim --data DIR      make a new claim, by which the first operator registers
-  jamd compact --data DIR    rewrite the store of a stopped node, without what was deleted
+  jamd claim --data DIR      create a new setup code (claim) for the first operator
+  jamd compact --data DIR    rewrite the store of a stopped node to purge deleted data
 
 Exit codes: 0 stopped as asked; 1 failed; 2 wrong usage.";
 
 /// How to log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// A JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
@@ -242,7 +242,7 @@ impl Args {
         let usage = |message: String| Err(ConfigError::Usage(message));
         let Some(own) = self.peers.0.get(&self.id) else {
             return usage(format!(
-                "--peers does not name node {}; it lists all nodes, this one included",
+                "--peers does not name node {}; it must list all nodes, this one included",
                 self.id
             ));
         };
@@ -259,12 +259,16 @@ impl Args {
         }
         let (advertise, peer_advertise) = self.advertised(own, listen, peer_listen.is_some())?;
         if peer_listen == Some(listen) {
-            return usage(format!("--peer-listen {listen} is where clients are listened for"));
+            return usage(format!(
+                "--peer-listen {listen} is the same address as --listen; use another port"
+            ));
         }
         if let Some(at) = admin_listen
             && (at == listen || peer_listen == Some(at))
         {
-            return usage(format!("--admin-listen {at} is where others are listened for as well"));
+            return usage(format!(
+                "--admin-listen {at} is the same address as --listen or --peer-listen; use another port"
+            ));
         }
         let wants_peer_tokens = self.tls.peer_cert.is_none() && !waivers.peer_token;
         let door = |flag, at| Door { flag, at, wants_peer_tokens, takes_proxies: false };
@@ -331,7 +335,7 @@ impl Args {
             Some(advertise) => advertise.clone(),
             None if listen.ip().is_unspecified() || listen.port() == 0 => {
                 return Err(ConfigError::Usage(format!(
-                    "--listen {} is no address to tell clients; give it with --advertise",
+                    "--listen {} can't be advertised to clients; set an address with --advertise",
                     self.listen
                 )));
             }

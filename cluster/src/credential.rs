@@ -52,7 +52,7 @@ impl FromStr for PeerTokens {
         };
         if tokens.is_empty() || !tokens.iter().all(fits) {
             return Err(format!(
-                "it must hold one token a line, each of at least {PEER_TOKEN_CHARS_MIN} visible ASCII characters; \
+                "it must hold one token per line, each of at least {PEER_TOKEN_CHARS_MIN} visible ASCII characters; \
                  `openssl rand -hex 32` makes one"
             ));
         }

@@ -18,7 +18,7 @@ pub(crate) const START_BYTES: u64 = 16 << 20;
 #[derive(Debug, thiserror::Error)]
 pub enum RoomError {
     /// The disk is full, or what is left is promised.
-    #[error("the disk has no room for {needed} more bytes")]
+    #[error("the disk has no space for {needed} more bytes")]
     Full {
         /// Bytes that it needs.
         needed: u64,
@@ -131,7 +131,7 @@ pub fn make_room_to_start(world: &World, data: &Path) -> io::Result<()> {
         tracing::warn!(
             removed,
             free,
-            "the disk was full: removed uploads that had not ended, and songs' segments"
+            "the disk was full: removed unfinished uploads and cached segments"
         );
     }
     Ok(())
@@ -147,7 +147,7 @@ fn advice(data: &Path) -> String {
     let needed = FLOOR_BYTES >> 20;
     let data = data.display();
     format!(
-        "the disk that holds {data} is full: free {needed} MiB there, of files that are not Jam's, or move the data folder to a larger disk"
+        "the disk that holds {data} is full: free {needed} MiB there by deleting files that are not Jam's, or move the data folder to a larger disk"
     )
 }
 

@@ -40,7 +40,10 @@ impl Pauses {
             let (world, folder) = (self.world.clone(), self.folder.clone());
             let advice = self.world.blocking(move || advice_if_full(&world, &folder)).await;
             let Ok(Some(advice)) = advice else { return };
-            self.tell(format!("{advice}; this node goes on from {} MiB on", START_BYTES >> 20));
+            self.tell(format!(
+                "{advice}; this node resumes once {} MiB are free",
+                START_BYTES >> 20
+            ));
             sleep(PAUSE_MIN).await;
         }
     }
@@ -48,7 +51,7 @@ impl Pauses {
     /// An attempt has failed, so the next pause is longer.
     pub fn failed(&mut self, error: &dyn Error) {
         self.next = PAUSE_MAX.min(self.next * 2);
-        self.tell(format!("{error}; this node tries again"));
+        self.tell(format!("{error}; retrying"));
     }
 
     fn tell(&mut self, sentence: String) {

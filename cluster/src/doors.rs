@@ -98,7 +98,7 @@ impl Doors {
     pub async fn closed(&mut self) -> anyhow::Error {
         match self.serving.join_next().await {
             Some(Err(panic)) => anyhow!("the server failed, which is a bug: {panic}"),
-            Some(Ok(())) | None => anyhow!("the server ended, which is a bug"),
+            Some(Ok(())) | None => anyhow!("the server exited, which is a bug"),
         }
     }
 

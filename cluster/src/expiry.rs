@@ -60,7 +60,7 @@ impl Expiry {
                     proposals.extend(due.map(|op| group.propose(op, PROPOSE_TIMEOUT)));
                 }
                 if let Some(error) = join_all(proposals).await.into_iter().find_map(Result::err) {
-                    tracing::debug!(%error, "could not mark a room as heard, or let it expire");
+                    tracing::debug!(%error, "could not mark a room as active, or let it expire");
                 }
                 tokio::task::yield_now().await;
             }

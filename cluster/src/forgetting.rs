@@ -44,8 +44,8 @@ pub async fn forget_unused(group: Group, clock: Arc<NodeClock>, after: Duration)
 async fn forget(group: &Group, id: &TrackId, before: SharedTime) {
     let op = Op::ForgetTrack(ForgetTrack { track: id.to_wire(), unused_before: before.0 });
     match group.propose(op, FORGET_TIMEOUT).await {
-        Ok(Outcome::Forgotten) => tracing::info!(song = %id, "forgotten: no room needs it"),
-        Ok(_) => tracing::debug!(song = %id, "somebody needs this song again; it stays"),
-        Err(error) => tracing::debug!(song = %id, %error, "could not forget a song"),
+        Ok(Outcome::Forgotten) => tracing::info!(song = %id, "deleted a song that no room needs"),
+        Ok(_) => tracing::debug!(song = %id, "somebody needs this song again; keeping it"),
+        Err(error) => tracing::debug!(song = %id, %error, "could not delete a song"),
     }
 }

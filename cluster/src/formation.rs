@@ -187,7 +187,7 @@ impl Local {
             let (config, links, group) = (self.config.clone(), self.links.clone(), group.clone());
             tokio::spawn(async move {
                 if let Some(reason) = join::join(config, own, links, group, holds_songs).await {
-                    tracing::error!(reason, "this node ends");
+                    tracing::error!(reason, "this node is stopping");
                     handle.give_up(reason).await;
                 }
             });
@@ -218,7 +218,7 @@ impl Local {
         }
         let is_new = store.is_pristine();
         if own.stage == Stage::Member && is_new {
-            let why = "its log was there before and is not now".to_owned();
+            let why = "its log has disappeared".to_owned();
             return Err(StoreError::Untrusted { place: own.place, why }.into());
         }
         observer.joined(own.node.unwrap_or(own.place));

@@ -62,7 +62,7 @@ impl TryFrom<String> for Id {
     fn try_from(text: String) -> Result<Self, String> {
         let mut id = Self([0; 16]);
         hex::decode_to_slice(&text, &mut id.0)
-            .map_err(|_| format!("'{text}' is no id of 32 hex digits"))?;
+            .map_err(|_| format!("'{text}' is not an id of 32 hex digits"))?;
         Ok(id)
     }
 }
@@ -121,7 +121,7 @@ pub enum FolderError {
     InUse(PathBuf),
     /// It was made for another place.
     #[error(
-        "the data folder {folder} is that of node {theirs}; start jamd with --id {theirs}, or give node {ours} its own"
+        "the data folder {folder} belongs to node {theirs}; start jamd with --id {theirs}, or give node {ours} its own"
     )]
     OtherPlace {
         /// The folder.

@@ -50,6 +50,6 @@ async fn pause(group: &Group, presence: &Presence, room: &RoomCode) {
     let room = ShortHash::of_room(room.as_str());
     match proposed {
         Ok(_) => tracing::info!(%room, "paused: nobody is listening"),
-        Err(error) => tracing::debug!(%room, %error, "could not pause a room that nobody hears"),
+        Err(error) => tracing::debug!(%room, %error, "could not pause a room without listeners"),
     }
 }

@@ -33,7 +33,7 @@ impl Intake {
     /// What a client is told that has to go.
     pub fn farewell(self) -> ApiError {
         let state = if self == Self::Drained { "drained" } else { "stopping" };
-        ApiError::Unavailable(format!("this node is {state}; go on at another one"))
+        ApiError::Unavailable(format!("this node is {state}; use another node"))
     }
 
     /// Whether a client's request for a path is refused.

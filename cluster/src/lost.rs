@@ -37,7 +37,7 @@ pub async fn mark_lost_songs(group: Group, blobs: Arc<Blobs>) {
             match mark(&group, &id).await {
                 Ok(Outcome::Lost) => tracing::error!(
                     song = %id,
-                    "no node has this song any more: it is marked as lost, and heals when somebody adds the file again"
+                    "no node has this song any more: it is marked as lost, until somebody adds the file again"
                 ),
                 Ok(_) => {}
                 Err(error) => tracing::warn!(song = %id, %error, "could not mark a song as lost"),
@@ -65,7 +65,7 @@ pub async fn mark_for_operator(group: &Group, blobs: &Blobs, id: &TrackId) -> Re
     }
     if blobs.holds_every([&(*id).into()]) {
         return Err(ApiError::Invalid(format!(
-            "the leader has song {id} whole, so it is not lost; the other nodes fetch it from there"
+            "the leader has an intact copy of song {id}, so it is not lost; the other nodes fetch it from there"
         )));
     }
     mark(group, id).await.map(drop)

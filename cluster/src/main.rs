@@ -76,7 +76,7 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
     network_folder::refuse(&config.data).map_err(|sentence| (FAILURE, sentence))?;
     if only_checks {
         node::check(config, &world).map_err(failed)?;
-        println!("The settings of node {} are in order.", config.place);
+        println!("The settings of node {} are valid.", config.place);
         return Ok(());
     }
     let observer = observer(&world, record.as_deref()).map_err(failed)?;
@@ -130,7 +130,7 @@ fn runtime(workers: usize) -> std::io::Result<Runtime> {
 
 fn start_logging(log: &LogLines, format: LogFormat, filter: &str) -> Result<(), String> {
     let filter = EnvFilter::try_new(filter)
-        .map_err(|error| format!("--log '{filter}' is no tracing filter: {error}"))?;
+        .map_err(|error| format!("--log '{filter}' is not a tracing filter: {error}"))?;
     let lines = tracing_subscriber::fmt().with_env_filter(filter).with_writer(log.writer());
     match format {
         LogFormat::Text => lines.with_ansi(jam_cli::has_coloured_errors()).init(),

@@ -157,8 +157,8 @@ fn why_ended(group: &Group, task: Result<(), JoinError>) -> anyhow::Error {
     match (group.failure(), task) {
         // A node's tasks end with Raft.
         (Some(reason), _) => anyhow!(reason),
-        (None, Ok(())) => anyhow!("a part of this node ended, which is a bug"),
-        (None, Err(panic)) => anyhow!("a part of this node failed, which is a bug: {panic}"),
+        (None, Ok(())) => anyhow!("a task of this node exited, which is a bug"),
+        (None, Err(panic)) => anyhow!("a task of this node failed, which is a bug: {panic}"),
     }
 }
 
@@ -172,7 +172,7 @@ pub async fn terminated() {
             }
         }
         (Err(error), _) | (_, Err(error)) => {
-            tracing::error!(%error, "can't hear signals; only SIGKILL ends this node");
+            tracing::error!(%error, "can't install signal handlers; only SIGKILL stops this node");
             std::future::pending().await
         }
     }

@@ -190,10 +190,8 @@ impl Writer {
         if let Err(error) = file.write_all(&text) {
             // A record with a hole proves nothing: whoever reads it must not take it for whole.
             // Not by way of the log, which writes a little later.
-            let _ = writeln!(
-                std::io::stderr(),
-                "jamd: the record can't be written: {error}; this process ends"
-            );
+            let _ =
+                writeln!(std::io::stderr(), "jamd: the record can't be written: {error}; exiting");
             std::process::abort();
         }
     }

@@ -57,10 +57,10 @@ enum Failure {
     Disk(#[from] io::Error),
     #[error(transparent)]
     Songs(#[from] SongError),
-    #[error("the log did not take them: {0}")]
+    #[error("the log did not accept them: {0}")]
     Log(String),
     /// It would say so again.
-    #[error("the log refuses what was made of it, which is a bug; the song stays as it is")]
+    #[error("the log refuses the renditions, which is a bug; the song stays as it is")]
     NotTaken,
 }
 
@@ -81,14 +81,14 @@ impl Rendering {
             match self.render(id, track).await {
                 Ok(count) => {
                     let took_ms = began.elapsed().as_millis() as u64;
-                    tracing::info!(song = %id, renditions = count, took_ms, "rendered a song");
+                    tracing::info!(song = %id, renditions = count, took_ms, "transcoded a song");
                 }
                 Err(error) => {
                     let again_in = match error {
                         Failure::NotTaken => REFUSED_RETRY_AFTER,
                         _ => RETRY_AFTER,
                     };
-                    tracing::warn!(song = %id, %error, ?again_in, "could not render a song");
+                    tracing::warn!(song = %id, %error, ?again_in, "could not transcode a song");
                     passed_over.push((id, Instant::now() + again_in));
                 }
             }
@@ -128,7 +128,7 @@ impl Rendering {
             true => Vec::new(),
             false => match self.make(id, track, kbps).await {
                 Err(Failure::Refused(why)) if !matches!(why, Refusal::Unreadable(_)) => {
-                    tracing::warn!(song = %id, %why, "a song can't be rendered; it stays as it is");
+                    tracing::warn!(song = %id, %why, "a song can't be transcoded; it stays as it is");
                     Vec::new()
                 }
                 made => made?,

@@ -117,7 +117,7 @@ impl Reporter {
             self.world.try_blocking(look).await
         };
         let looked = timeout(DISK_TIMEOUT, look).await.ok()?;
-        looked.inspect_err(|error| tracing::debug!(%error, "could not look at the disk")).ok()
+        looked.inspect_err(|error| tracing::debug!(%error, "could not check the disk")).ok()
     }
 }
 

@@ -84,7 +84,7 @@ fn drained(request: &Request) -> Response {
 fn not_yet(request: &Request, waits_for_disk: bool) -> Response {
     let sentence = match waits_for_disk {
         true => {
-            "this node can't open its log, since its disk is full or fails; it starts once the disk works"
+            "this node can't open its log, since its disk is full or failing; it starts once the disk works"
         }
         false => "this node waits for its peers to form a cluster; start the other nodes",
     };

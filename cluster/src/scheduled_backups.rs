@@ -58,7 +58,7 @@ impl ScheduledBackups {
                     sleep(until_next).await;
                 }
                 Err(error) => {
-                    self.failed("the scheduled backup failed; it is tried again", &error);
+                    self.failed("the scheduled backup failed; it will be retried", &error);
                     sleep(pause).await;
                     pause = PAUSE_MAX.min(pause * 2);
                 }
@@ -110,7 +110,10 @@ impl ScheduledBackups {
             }
             not_given += usize::from(!is_given);
         }
-        ensure!(not_given == 0, "no node gave {not_given} files of songs; see `jam cluster check`");
+        ensure!(
+            not_given == 0,
+            "no node provided {not_given} files of songs; see `jam cluster check`"
+        );
         Ok(())
     }
 

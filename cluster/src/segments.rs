@@ -164,7 +164,9 @@ impl Segments {
             let pack = self.pack(of).await?;
             let Some(info) = pack.manifest().segments().get(index) else {
                 let count = pack.manifest().segments().len();
-                return Err(SongError::Invalid(format!("it has {count} segments, and no {index}")));
+                return Err(SongError::Invalid(format!(
+                    "it has {count} segments, so index {index} is out of range"
+                )));
             };
             if info.hash != hash {
                 return Err(SongError::ManifestChanged);
@@ -184,7 +186,7 @@ impl Segments {
                 self.cache.keep(of, index, info.hash, bytes.clone());
                 return Ok(bytes);
             }
-            tracing::warn!(song = %of.track, quality = %of.quality, index, "a segment went bad on the disk; it is made again");
+            tracing::warn!(song = %of.track, quality = %of.quality, index, "a segment on the disk is corrupt; regenerating it");
             self.drop_pack(of).await?;
         }
         Err(SongError::NotHere(of.track.into()))

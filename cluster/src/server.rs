@@ -217,7 +217,7 @@ impl Server {
                 driver.drive(serving).await;
             }
             Farewell::Within(end) => {
-                tracing::debug!(?end, "a connection must go");
+                tracing::debug!(?end, "evicting a connection");
                 serving.as_mut().graceful_shutdown();
                 let _ = timeout(end.grace(), driver.drive(serving)).await;
                 visit.cut();

@@ -125,7 +125,7 @@ fn scalar(value: &Value) -> Result<String, &'static str> {
         Value::String(text) => Ok(text.clone()),
         Value::Integer(number) => Ok(number.to_string()),
         Value::Float(number) => Ok(number.to_string()),
-        _ => Err("must be a text, a number, or a list of these"),
+        _ => Err("must be a string, a number, or a list of these"),
     }
 }
 

@@ -78,7 +78,7 @@ pub enum ProposeError {
     #[error("this node is stopping: {0}")]
     Stopped(String),
     /// This node waits for its disk. Never applied.
-    #[error("the node can't write its log: {0}; an operator has to free or mend its disk")]
+    #[error("the node can't write its log: {0}; an operator has to free space or repair its disk")]
     Stalled(String),
     /// It is above the limit of one operation. Never applied.
     #[error("an operation of {bytes} bytes is above the limit of {OPERATION_BYTES_MAX} bytes")]
@@ -297,7 +297,7 @@ impl Group {
         self.hand_over().await;
         self.inner.handle.store.stop_waiting();
         if let Err(error) = self.inner.handle.raft.shutdown().await {
-            tracing::error!(%error, "Raft ended in a panic");
+            tracing::error!(%error, "Raft panicked");
         }
         if let Err(error) = self.inner.handle.store.close().await {
             tracing::error!(%error, "the Raft store was not closed cleanly");

@@ -38,7 +38,7 @@ pub async fn mark_time(group: Group, clock: Arc<NodeClock>) {
         if is_due(&group.read(Shard::clone), clock.now())
             && let Err(error) = group.propose(Op::TimeMark(TimeMark {}), MARK_TIMEOUT).await
         {
-            tracing::debug!(%error, "could not mark the time; the next look tries again");
+            tracing::debug!(%error, "could not commit a time mark; will retry");
         }
     }
 }

@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Parser)]
 #[command(name = "jamd", max_term_width = 100)]
 enum Tool {
-    /// Make a new claim, by which the first operator registers; it voids the one before
+    /// Create a new setup code (claim) for the first operator; it replaces the previous one
     #[command(
         after_help = "Example:\n  jamd claim --data ./n1\n  jam register ann --invite-file ./n1/claim"
     )]
@@ -30,7 +30,7 @@ enum Tool {
         #[arg(long, value_name = "DIR")]
         data: PathBuf,
     },
-    /// Rewrite the store of a stopped node, so that its files hold nothing that was deleted before its last snapshot
+    /// Rewrite the store of a stopped node to purge data that was deleted before its last snapshot
     #[command(
         after_help = "Example:\n  jam --servers 127.0.0.1:7701 cluster snapshot    then stop that node\n  jamd compact --data ./n1"
     )]
@@ -64,7 +64,7 @@ fn expect_own(world: &World, data: &Path) -> anyhow::Result<u64> {
     let place = place_of(world.disk.as_ref(), data);
     let place = place.with_context(|| {
         format!(
-            "{} is no data folder of a node; pass the --data that jamd runs with",
+            "{} is not a data folder of a node; pass the --data that jamd runs with",
             data.display()
         )
     })?;
@@ -80,9 +80,9 @@ fn make_claim(world: &World, data: &Path) -> anyhow::Result<()> {
     expect_own(world, data)?;
     let (disk, began) = (world.disk.as_ref(), Instant::now());
     refuse_legacy_mode(disk, data)?;
-    let secret = claim::propose(disk, data).context("can't write the claim")?;
+    let secret = claim::propose(disk, data).context("can't write the setup code")?;
     loop {
-        match claim::state(disk, data, secret).context("can't read the claim")? {
+        match claim::state(disk, data, secret).context("can't read the setup code")? {
             State::Committed => break,
             State::Refused => bail!(
                 "this cluster has an operator; for another one, run `jam people invite --operator --token-file {}`",
@@ -91,7 +91,7 @@ fn make_claim(world: &World, data: &Path) -> anyhow::Result<()> {
             State::Proposed if began.elapsed() < CLAIM_TIMEOUT => std::thread::sleep(POLL_INTERVAL),
             State::Proposed => {
                 eprintln!(
-                    "jamd: the claim does not count yet; it will once this node runs, has a quorum, and all nodes are upgraded"
+                    "jamd: the setup code is not valid yet; it will be once this node runs, has a quorum, and all nodes are upgraded"
                 );
                 break;
             }

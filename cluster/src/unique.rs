@@ -167,7 +167,7 @@ impl Asker {
             let concluded = self.round(addresses, TIMEOUT).await;
             let Some(handle) = raft.upgrade() else { return };
             if let Some(unfit) = concluded {
-                tracing::error!(reason = %unfit, "this node ends");
+                tracing::error!(reason = %unfit, "this node is stopping");
                 return handle.give_up(unfit.to_string()).await;
             }
             let unsettled = self.unique.lock().unsettled;

@@ -96,7 +96,7 @@ impl Accounts for AccountsService {
         let change = match request.who {
             Some(Who::Person(person)) => Kind::Forget(person),
             Some(Who::Unverified(name)) => Kind::ForgetUnverified(name),
-            None => return Err(ApiError::Invalid("say who is to be forgotten".to_owned()).into()),
+            None => return Err(ApiError::Invalid("name the person to delete".to_owned()).into()),
         };
         self.change_rooms(&who, change).await
     }

@@ -65,7 +65,7 @@ impl Admission {
         let allows_plaintext = access.tls.nodes.as_ref().map(|tls| tls.allows_plaintext);
         if allows_plaintext == Some(true) && serves == Serves::NODES {
             tracing::warn!(
-                "--peer-tls optional: nodes are taken without TLS as well; restart without it once all nodes have certificates"
+                "--peer-tls optional: nodes are accepted without TLS as well; restart without it once all nodes have certificates"
             );
         }
         let rule = match (&access.peer_tokens, access.peer_token_optional) {
@@ -80,7 +80,7 @@ impl Admission {
             PeerRule::Certificate | PeerRule::Token | PeerRule::Closed => {}
             _ if !serves.nodes => {}
             PeerRule::TokenOrNone => tracing::warn!(
-                "--peer-token-optional: whoever may listen passes for a node; restart without it once all nodes have a \
+                "--peer-token-optional: any client can impersonate a node; restart without it once all nodes have a \
                  --peer-token-file"
             ),
             PeerRule::ClientToken => tracing::warn!("{}", legacy::ADVICE),
@@ -88,7 +88,7 @@ impl Admission {
                 "--public-url is public and there is no --peer-token-file: anyone with the client token can act as a node"
             ),
             PeerRule::Loopback => tracing::warn!(
-                "there is no --peer-token-file: every program on this machine passes for a node of this cluster"
+                "there is no --peer-token-file: every program on this machine can impersonate a node of this cluster"
             ),
         }
         let peer_tokens = access.peer_tokens.as_ref().map_or(&[][..], PeerTokens::all);
@@ -166,7 +166,7 @@ impl Admission {
             && self.log_limit.allows(Instant::now())
         {
             let path = shown(path);
-            tracing::warn!(path, reason, "refused a call as from another node");
+            tracing::warn!(path, reason, "refused a call that claimed to be from another node");
         }
         match judged {
             Err(ApiError::Unauthenticated) if is_shut => Err(Denial::NeedsLogin.into()),
@@ -308,7 +308,7 @@ async fn check<F: Future<Output = Response>>(
 }
 
 fn full() -> ApiError {
-    let full = "this node has all the connections that it takes; try another one";
+    let full = "this node has reached its connection limit; try another one";
     ApiError::Unavailable(full.to_owned())
 }
 

@@ -126,7 +126,7 @@ impl AuthService {
         // Were they the same, a thief could use a token without anybody noticing.
         if next.device() != device || next == old {
             return Err(ApiError::Invalid(
-                "the next refresh token has the first 16 bytes of the old one, and 32 new ones"
+                "the next refresh token must have the first 16 bytes of the old one, and 32 new ones"
                     .to_owned(),
             ));
         }

@@ -134,7 +134,7 @@ impl Cluster for ClusterService {
         match self.forwarder.propose(op, REPLACE_TIMEOUT).await? {
             Outcome::Node(VACANT) => {
                 let message =
-                    format!("node {place} was removed; `jam cluster add {place}` adds it anew");
+                    format!("node {place} was removed; `jam cluster add {place}` adds it again");
                 Err(ApiError::NodeUnknown(message).into())
             }
             Outcome::Node(replacement) => {
@@ -143,7 +143,7 @@ impl Cluster for ClusterService {
                     request,
                     node = place,
                     raft_id = replacement,
-                    "a place was given to a new node"
+                    "a node id was assigned to a replacement node"
                 );
                 let state = format!(
                     "the cluster waits for a new node {place}: start jamd --id {place} with an \

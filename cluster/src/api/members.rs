@@ -41,7 +41,7 @@ impl ClusterService {
         }
         match self.group.propose(Op::AddNode(AddNode { place }), TIMEOUT).await? {
             Outcome::Node(id) => {
-                tracing::info!(node = place, raft_id = id, "a place waits for a new node");
+                tracing::info!(node = place, raft_id = id, "a node id is reserved for a new node");
                 Ok(AddReply { id, peers })
             }
             other => Err(ApiError::strange(&other)),
@@ -172,7 +172,7 @@ fn judge_staying(
     }
     if 2 * reports.len() <= voters.len() {
         return Err(ApiError::NodeSilent(format!(
-            "without node {place} only {} of {} voters would answer, which is no majority; start the others first",
+            "without node {place} only {} of {} voters would answer, which is not a majority; start the others first",
             reports.len(),
             voters.len()
         )));

@@ -16,7 +16,7 @@ pub fn keep<F: Future<Output = Response>>(
     patience: Option<Duration>,
     answer: F,
 ) -> impl Future<Output = Response> + use<F> {
-    let late = || Status::cancelled("the time that the client gave for this is over").into_http();
+    let late = || Status::cancelled("the client's deadline has passed").into_http();
     match patience {
         Some(patience) => {
             timeout(patience, answer).map(move |kept| kept.unwrap_or_else(|_| late())).left_future()

@@ -63,6 +63,6 @@ fn judge_learner(place: u64, report: Option<&NodeReport>, applied: u64) -> Resul
         files => format!("{files} files of songs"),
     };
     Err(ApiError::NodeNotReady(format!(
-        "node {place} can't vote yet: it lacks {lacks}. It fetches them, and votes by itself then"
+        "node {place} can't vote yet: it lacks {lacks}. It fetches them, and then becomes a voter automatically"
     )))
 }

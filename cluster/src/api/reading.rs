@@ -291,8 +291,7 @@ async fn read<T>(call: impl Future<Output = Result<Response<T>, Status>>) -> Res
 /// An answer that is not made in time is refused: its connection, or this node, has too many to make.
 pub(super) async fn in_time<T>(made: impl Future<Output = T>) -> Result<T, ApiError> {
     timeout(READ_TIMEOUT, made).await.map_err(|_| {
-        let busy =
-            "this node has too many large answers to make just now; try again, or another node";
+        let busy = "this node is busy with too many large responses; try again, or another node";
         ApiError::Unavailable(busy.to_owned())
     })
 }

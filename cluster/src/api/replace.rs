@@ -11,7 +11,7 @@ pub fn check_place(place: u64) -> Result<(), ApiError> {
         return Ok(());
     }
     Err(ApiError::Invalid(format!(
-        "{place} is no node's place: places are 1 to {PLACE_MAX}, the --id of each jamd; `jam cluster members` lists them"
+        "{place} is not a valid node id: ids are 1 to {PLACE_MAX}, the --id of each jamd; `jam cluster members` lists them"
     )))
 }
 

@@ -72,7 +72,7 @@ impl Songs for Service {
         let (start, data) =
             first.and_then(|first| Some((first.start?, first.data))).ok_or_else(|| {
                 SongError::Invalid(
-                    "the first message of an upload must say what it is of".to_owned(),
+                    "the first message of an upload must describe the file".to_owned(),
                 )
             })?;
         let start = Received {

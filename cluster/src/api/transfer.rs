@@ -26,7 +26,7 @@ impl ClusterService {
         let wait = self.moves.wait(Instant::now());
         if !wait.is_zero() {
             return Err(ApiError::TooSoon(format!(
-                "the leader changed several times in a row, and each change costs listeners; nothing was changed; try again \
+                "the leader changed several times in a row, and each change affects listeners; nothing was changed; try again \
                  in {} s",
                 wait.as_millis().div_ceil(1000)
             )));
@@ -61,7 +61,7 @@ impl ClusterService {
             Ok(Err(status)) if never_sent(&status) => Err(silent()),
             Ok(Err(status)) if status.code() == Code::Unimplemented => {
                 Err(ApiError::Invalid(format!(
-                    "node {place} runs an older build, which can't be drained; SIGTERM has it hand over and end"
+                    "node {place} runs an older build, which can't be drained; SIGTERM makes it hand over leadership and exit"
                 )))
             }
             Ok(Err(status)) => Err(judge(&status)),
@@ -97,17 +97,17 @@ fn no_heir(own: u64, to: u64, heirs: &[Heir]) -> ApiError {
             ApiError::NodeUnknown("there is no other voter to lead".to_owned())
         }
         (to, _) if heirs.is_empty() => ApiError::NodeUnknown(format!(
-            "node {to} is no voter of this cluster; `jam cluster members` lists them"
+            "node {to} is not a voter of this cluster; `jam cluster members` lists them"
         )),
         (_, Some(Heir { member, .. })) => ApiError::NodeNotReady(format!(
-            "node {0} is drained, so node {own} leads on; run `jam cluster drain {0} --undo` first",
+            "node {0} is drained, so node {own} remains the leader; run `jam cluster drain {0} --undo` first",
             member.place
         )),
         (0, None) => ApiError::NodeSilent(format!(
-            "no other voter answers, so node {own} leads on; start one of them first"
+            "no other voter answers, so node {own} remains the leader; start one of them first"
         )),
         (to, None) => ApiError::NodeSilent(format!(
-            "node {to} does not answer, so node {own} leads on; start node {to} first, or name another node"
+            "node {to} does not answer, so node {own} remains the leader; start node {to} first, or name another node"
         )),
     }
 }

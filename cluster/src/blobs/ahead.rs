@@ -61,7 +61,7 @@ impl Blobs {
             let blobs = self.clone();
             calls.spawn(request::scope(request::current(), async move {
                 if let Err(status) = blobs.ask_for_copy(&node, id, bytes).await {
-                    tracing::debug!(node = node.id, song = %id, %status, "a node copies no song ahead");
+                    tracing::debug!(node = node.id, song = %id, %status, "a node declined an early copy of a song");
                 }
             }));
         }
@@ -145,7 +145,7 @@ impl Blobs {
         };
         let wait = async {
             if let Err(error) = copy.await {
-                tracing::debug!(song = %id, %error, "could not copy a song ahead");
+                tracing::debug!(song = %id, %error, "could not send an early copy of a song");
             }
             pending::<()>().await;
         };

@@ -47,7 +47,7 @@ impl Blobs {
                     holders.push(node.id);
                 }
                 Some(Ok((node, Err(status)))) => {
-                    tracing::warn!(node = place::of(node.id), song = %id, %status, "a node did not take a copy");
+                    tracing::warn!(node = place::of(node.id), song = %id, %status, "a node did not accept a copy");
                 }
                 Some(Err(error)) => tracing::error!(song = %id, %error, "copying to a node failed"),
                 None => return Err(SongError::NoQuorum { copies, needed }),
@@ -78,6 +78,6 @@ impl Blobs {
                 return Ok(());
             }
         }
-        Err(Status::aborted("the node ended the copy without having it"))
+        Err(Status::aborted("the node ended the transfer without storing the song"))
     }
 }

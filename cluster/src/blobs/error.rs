@@ -24,18 +24,18 @@ pub enum SongError {
     NameTooLong,
     /// The disk has no room for it.
     #[error(
-        "this node's disk has no room for {needed} more bytes; free some space there, or try another node"
+        "this node's disk has no space for {needed} more bytes; free some space there, or try another node"
     )]
     DiskFull {
         /// Bytes that it needs.
         needed: u64,
     },
     /// Not the bytes that were promised.
-    #[error("the bytes that came do not have the promised hash; send them again from the start")]
+    #[error("the received bytes do not match the declared hash; send them again from the start")]
     HashMismatch,
     /// The client's idea of how much is here is wrong.
     #[error(
-        "this node holds {held} bytes of it, so it can't go on at {offset}; ask again what it holds"
+        "this node holds {held} bytes of it, so it can't resume at offset {offset}; query the upload's offset again"
     )]
     WrongOffset {
         /// Bytes here.
@@ -44,7 +44,7 @@ pub enum SongError {
         offset: u64,
     },
     /// The stream ended or stood still.
-    #[error("the upload stopped at {held} of {bytes} bytes; go on from there")]
+    #[error("the upload stopped at {held} of {bytes} bytes; resume from there")]
     Incomplete {
         /// Bytes here.
         held: u64,
@@ -71,10 +71,10 @@ pub enum SongError {
     #[error("the cluster does not have song {0} (any more); add the file again")]
     Gone(ContentHash),
     /// Not on this node, though it is committed.
-    #[error("this node does not have song {0} whole yet; ask another node, or again")]
+    #[error("this node has no complete copy of song {0} yet; try again, or try another node")]
     NotHere(ContentHash),
     /// The client's manifest is not the one that there is now.
-    #[error("this song's segments were made again since; ask for its manifest again")]
+    #[error("this song's segments have been regenerated; ask for its manifest again")]
     ManifestChanged,
     /// No node that answers has the bytes.
     #[error("no node that answers has the bytes of song {0}; try again when more nodes are up")]

@@ -100,13 +100,13 @@ impl Blobs {
             }
         }
         if want.damaged && self.tidied(id, self.store.unquarantine(id).await) {
-            tracing::warn!(song = %id, "a copy that was read wrong before is right; it is used again");
+            tracing::warn!(song = %id, "a copy that failed an earlier check is intact; using it again");
             self.settle(id, want).await;
             return true;
         }
         if let Some(error) = full {
             if self.is_first_complaint(&id) {
-                tracing::warn!(song = %id, %error, "a song that this node lacks was not fetched; trying on, and saying no more of it");
+                tracing::warn!(song = %id, %error, "could not fetch a missing song; retrying silently");
             }
             if want.damaged {
                 self.make_room(id, want.bytes).await;
@@ -124,7 +124,7 @@ impl Blobs {
         }
         self.note_gone(&id, gone);
         if self.is_first_complaint(&id) {
-            tracing::warn!(song = %id, damaged = want.damaged, "no other node gave a good copy of this song yet; trying on, and saying no more of it");
+            tracing::warn!(song = %id, damaged = want.damaged, "no other node provided a good copy of this song yet; retrying silently");
         }
         false
     }
@@ -157,7 +157,7 @@ impl Blobs {
             match self.gives(&node, id, bytes).await {
                 Ok(true) => {
                     self.tidied(id, self.store.drop_quarantined(id).await);
-                    tracing::warn!(song = %id, node = place::of(node.id), "removed a damaged copy to make room: another node has a good one");
+                    tracing::warn!(song = %id, node = place::of(node.id), "removed a damaged copy to free space: another node has a good one");
                     return;
                 }
                 Ok(false) => self.tell_doubt(&node, id).await,
@@ -217,7 +217,7 @@ impl Blobs {
 
     fn tidied(&self, id: ContentHash, done: io::Result<bool>) -> bool {
         done.unwrap_or_else(|error| {
-            tracing::error!(song = %id, %error, "could not tidy up a damaged song");
+            tracing::error!(song = %id, %error, "could not clean up a damaged song");
             false
         })
     }
@@ -286,13 +286,13 @@ impl Blobs {
 
     /// Tells a node that it gave wrong bytes. If it can't be told, its own scrubbing finds them.
     async fn tell_doubt(&self, node: &Neighbour, id: ContentHash) {
-        tracing::warn!(song = %id, node = place::of(node.id), "another node gave wrong bytes for a song; it is told");
+        tracing::warn!(song = %id, node = place::of(node.id), "another node sent corrupt data for a song; notifying it");
         let told = async {
             let request = signed(&*self.cluster, node.id, DoubtRequest { id: id.to_wire() })?;
             self.peers.to(node)?.doubt(request).await
         };
         if let Ok(Err(status)) = timeout(DOUBT_TIMEOUT, told).await {
-            tracing::debug!(node = place::of(node.id), %status, "it could not be told");
+            tracing::debug!(node = place::of(node.id), %status, "could not notify that node");
         }
     }
 

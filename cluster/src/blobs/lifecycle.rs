@@ -21,10 +21,10 @@ pub enum Damage {
     #[error("its file is gone")]
     Deleted,
     /// It is longer or shorter.
-    #[error("its file has another length")]
+    #[error("its file has the wrong length")]
     Length,
     /// Its bytes are not the song's.
-    #[error("its bytes do not have its hash")]
+    #[error("its bytes do not match its hash")]
     Bytes,
 }
 

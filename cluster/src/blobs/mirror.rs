@@ -64,22 +64,22 @@ pub struct Stored {
 #[derive(Debug, thiserror::Error)]
 pub enum MirrorError {
     /// There is no such song.
-    #[error("the songs' store does not have this song")]
+    #[error("the song store does not have this song")]
     Missing,
     /// It holds the songs of another cluster, which would take ours for songs that nobody needs.
     #[error(
-        "the songs' store belongs to cluster {0}: give each cluster a folder or prefix of its own; \
-         if that cluster is no more and this one inherits its songs, remove the object 'cluster' there"
+        "the song store belongs to cluster {0}: give each cluster a folder or prefix of its own; \
+         if that cluster no longer exists and this one inherits its songs, remove the object 'cluster' there"
     )]
     Foreign(String),
     /// It answers, and won't.
-    #[error("the songs' store refuses this; check that it exists, and what its credentials allow")]
+    #[error("the song store refuses this; check that it exists, and what its credentials allow")]
     Refused(#[source] object_store::Error),
     /// It does not answer, or something went wrong there or on the way.
-    #[error("the songs' store can't be used; check its address, its credentials and the network")]
+    #[error("the song store can't be used; check its address, its credentials and the network")]
     Failed(#[source] object_store::Error),
     /// Nothing came in time.
-    #[error("the songs' store does not answer in time")]
+    #[error("the song store does not answer in time")]
     Stalled,
     /// What was to be put there could not be read here.
     #[error("the song could not be read here")]

@@ -44,7 +44,7 @@ impl Blobs {
         let mut doubted = self.doubted();
         let taken = self.store.held(id).is_some() && doubted.len() < DOUBTED_MAX;
         if taken && doubted.insert(*id) {
-            tracing::warn!(song = %id, "somebody got other bytes from here than this song's; it is read again");
+            tracing::warn!(song = %id, "this node's copy of a song was reported as corrupt; checking it again");
             self.wake_doubt.notify_one();
         }
         taken
@@ -108,7 +108,7 @@ impl Blobs {
             // No proof that the bytes are gone, and they may be the only ones.
             Err(error) => {
                 self.metrics.unreadable();
-                tracing::error!(song = %id, %error, "could not read a song to check it; it stays");
+                tracing::error!(song = %id, %error, "could not read a song to check it; keeping it");
             }
         }
     }
@@ -149,7 +149,7 @@ impl Blobs {
             return;
         }
         self.metrics.damaged();
-        tracing::error!(song = %id, %damage, "this node's copy of a song is no good; a good one is fetched");
+        tracing::error!(song = %id, %damage, "this node's copy of a song is damaged; fetching a good one");
         // First it is out of the way: what is fetched gets its place.
         if let Err(error) = self.store.quarantine(id).await {
             tracing::error!(song = %id, %error, "could not set a damaged song aside");

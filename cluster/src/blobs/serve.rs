@@ -67,7 +67,7 @@ impl blobs_server::Blobs for ForPeers {
         // On its own, since it clears up behind itself when the call has ended.
         tokio::spawn(async move {
             if let Err(error) = blobs.take_ahead(&from, id, bytes, &caller).await {
-                tracing::debug!(song = %id, %error, "a song was not copied ahead");
+                tracing::debug!(song = %id, %error, "an early copy of a song failed");
             }
         });
         Ok(Response::new(ReceiverStream::new(told)))
@@ -114,7 +114,7 @@ impl ForPeers {
         let members = self.blobs.cluster.members();
         let found = members.into_iter().find(|node| node.id == from);
         let no_member =
-            || SongError::Invalid(format!("node {} is no member here", place::of(from)));
+            || SongError::Invalid(format!("node {} is not a member here", place::of(from)));
         Ok((found.ok_or_else(no_member)?, id, bytes))
     }
 }
@@ -201,7 +201,7 @@ impl Song {
         let total = self.copy.bytes;
         if offset > total {
             return Err(SongError::Invalid(format!(
-                "the song has {total} bytes; there are none at {offset}"
+                "the song has {total} bytes; offset {offset} is out of range"
             )));
         }
         let left = match length {

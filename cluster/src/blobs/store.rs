@@ -236,7 +236,7 @@ pub(super) fn has_expired(meta: &Meta, now: SystemTime) -> bool {
 fn make_songs_folder(disk: &dyn Disk, songs: &Path) -> io::Result<()> {
     disk.make_folder(songs).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => io::Error::other(format!(
-            "{} is no folder, or a link that leads nowhere; mount the disk with the songs",
+            "{} is not a folder, or is a broken link; mount the disk with the songs",
             songs.display()
         )),
         _ => error,

@@ -87,7 +87,7 @@ impl Store {
         match self.disk().remove(&self.unfinished_path(&left.id, LockKind::Upload)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => {
-                tracing::info!(song = %left.id, bytes = left.bytes, "removed an upload that had not ended, to make room");
+                tracing::info!(song = %left.id, bytes = left.bytes, "removed an unfinished upload to free space");
                 Ok(())
             }
         }

@@ -131,10 +131,10 @@ impl Blobs {
         let (request, took_ms) =
             (request::current().map(display), began.elapsed().as_millis() as u64);
         match &uploaded {
-            Ok(_) => tracing::info!(request, song = %id, bytes, took_ms, "took a song"),
+            Ok(_) => tracing::info!(request, song = %id, bytes, took_ms, "accepted a song"),
             Err(error) => {
                 let code = display(error.code());
-                tracing::info!(request, song = %id, bytes, code, took_ms, "did not take a song");
+                tracing::info!(request, song = %id, bytes, code, took_ms, "did not accept a song");
             }
         }
         uploaded
@@ -177,7 +177,7 @@ impl Blobs {
                 Err(status)
                     if tries > 0 && ErrorCode::of(&status) == Some(ErrorCode::TooFewCopies) =>
                 {
-                    tracing::info!(song = %id, reason = status.message(), "copying a song further");
+                    tracing::info!(song = %id, reason = status.message(), "copying a song to more nodes");
                     self.cluster.catch_up().await.map_err(SongError::Relayed)?;
                 }
                 registered => return registered.map_err(SongError::Relayed),
@@ -208,7 +208,7 @@ impl Blobs {
         if let Some(pack) = pack
             && let Err(error) = self.world.try_blocking(move || packs.install(original, pack)).await
         {
-            tracing::warn!(song = %id, %error, "a new song's segments were not kept; they are cut again when they are asked for");
+            tracing::warn!(song = %id, %error, "a new song's segments were not cached; they are cut again when they are asked for");
         }
         Ok((song, Some(ahead)))
     }
@@ -245,7 +245,7 @@ impl Blobs {
             let end = at + chunk.len() as u64;
             if end > bytes {
                 return Err(SongError::Invalid(format!(
-                    "more than the promised {bytes} bytes came"
+                    "received more than the declared {bytes} bytes"
                 )));
             }
             let known =

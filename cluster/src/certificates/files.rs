@@ -59,7 +59,7 @@ impl Files {
     /// These certificates count from now on.
     pub(super) fn count(&self, ends: Ends) {
         let until = ends.iter().map(|(_, end)| *end).min().map_or_else(String::new, day);
-        tracing::info!(door = self.door, until, "a certificate counts from now on");
+        tracing::info!(door = self.door, until, "loaded a certificate");
         let state = &mut *self.state();
         (state.ends, state.warned) = (ends, None);
     }
@@ -95,7 +95,7 @@ impl Files {
         tracing::error!(
             door = self.door,
             reason,
-            "a new certificate can't be used; the one before stays"
+            "a new certificate can't be used; keeping the previous one"
         );
     }
 
@@ -112,7 +112,7 @@ impl Files {
         state.warned = Some((Instant::now(), has_ended));
         let (door, until) = (self.door, day(*end));
         match has_ended {
-            false => tracing::warn!(door, kind, until, "a certificate ends soon; renew it"),
+            false => tracing::warn!(door, kind, until, "a certificate expires soon; renew it"),
             true => tracing::error!(
                 door,
                 kind,

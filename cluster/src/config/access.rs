@@ -14,19 +14,19 @@ use crate::server::{Proxies, STRANGERS_MAX};
 /// Who may come in, as flags.
 #[derive(Clone, Debug, clap::Args)]
 pub struct AccessFlags {
-    /// Let nobody in without a login or the token of --token-file, also on this machine [default: wherever other machines can reach the node]
+    /// Require a login or the token of --token-file, even over loopback [default: required if other machines can reach the node]
     #[arg(long)]
     pub require_login: bool,
-    /// Let anybody make an account [default: by invitation only]
+    /// Let anybody create an account [default: by invitation only]
     #[arg(long)]
     pub open_registration: bool,
-    /// The URL of a CDN in front of this node: whoever may hear a song gets a signed address of it there
+    /// The URL of a CDN in front of this node: authorized listeners get signed song URLs there
     #[arg(long, value_name = "URL", value_parser = public_url)]
     pub cdn_url: Option<Uri>,
     /// A file with a token that lets clients in without a login, under any name
     #[arg(long, value_name = "FILE")]
     pub token_file: Option<PathBuf>,
-    /// A file with a token that opens /metrics and nothing else, for what collects the metrics
+    /// A file with a token that gives access to /metrics only, for a metrics collector
     #[arg(long, value_name = "FILE")]
     pub metrics_token_file: Option<PathBuf>,
     /// A file with the tokens that nodes must present, one on each line: this node sends the first, and accepts all
@@ -38,15 +38,15 @@ pub struct AccessFlags {
     /// A URL at which people reach this node, besides its addresses; may be given several times
     #[arg(long, value_name = "URL", value_delimiter = ',', value_parser = public_url)]
     pub public_url: Vec<Uri>,
-    /// The URLs at which browsers reach all nodes: a page goes on at the next one when it loses its node [default: --public-url, or else
+    /// The browser-facing URLs of all nodes: a page fails over to the next one when it loses its node [default: --public-url, or else
     /// the addresses that the nodes advertise]
     #[arg(long, value_name = "URL,…", value_delimiter = ',', value_parser = public_url)]
     pub web_origins: Vec<Uri>,
-    /// Proxies in front of this node, as addresses or networks: they are believed when they say for whom they connect (X-Forwarded-For, or
+    /// Proxies in front of this node, as addresses or networks: they are trusted to report the client's address (X-Forwarded-For, or
     /// the PROXY protocol, version 2)
     #[arg(long, value_name = "CIDR,…", default_value = "", hide_default_value = true)]
     pub trusted_proxies: Proxies,
-    /// How many connections without a token one address (or one IPv6 /64) may have at a time [default: 64; this machine has no limit]
+    /// How many unauthenticated connections one address (or one IPv6 /64) may have at a time [default: 64; no limit for loopback]
     #[arg(long, value_name = "N", value_parser = strangers)]
     pub strangers_per_address: Option<usize>,
 }
@@ -114,7 +114,9 @@ impl AccessFlags {
             }
         }
         if self.peer_token_optional && self.peer_token_file.is_none() {
-            return usage("--peer-token-optional is of use only with --peer-token-file".to_owned());
+            return usage(
+                "--peer-token-optional has no effect without --peer-token-file".to_owned(),
+            );
         }
         let token = self.token_file.as_deref().map(token).transpose()?;
         let peer_tokens = self.peer_token_file.as_deref().map(peer_tokens).transpose()?;
@@ -122,7 +124,7 @@ impl AccessFlags {
             && peers.all().contains(token)
         {
             return usage(
-                "a token in --peer-token-file is the one in --token-file: whoever may listen would pass for a node; give \
+                "a token in --peer-token-file is the one in --token-file: any client could impersonate a node; give \
                  the nodes another one"
                     .to_owned(),
             );
@@ -161,7 +163,7 @@ impl AccessFlags {
         let Some(path) = &self.metrics_token_file else { return Ok(None) };
         if client_token.is_none() && !requires_login {
             return usage(
-                "--metrics-token-file is of use only with --token-file or --require-login: without them, every program on this machine may read the \
+                "--metrics-token-file has no effect without --token-file or --require-login: every program on this machine may read the \
                  metrics",
             );
         }
@@ -170,7 +172,7 @@ impl AccessFlags {
             || peer_tokens.is_some_and(|peers| peers.all().contains(&token))
         {
             return usage(
-                "the token in --metrics-token-file opens more than the metrics; make another one with `openssl rand -hex 32`",
+                "the token in --metrics-token-file gives access to more than the metrics; make another one with `openssl rand -hex 32`",
             );
         }
         Ok(Some(token))
@@ -189,8 +191,8 @@ impl AccessFlags {
         };
         if self.peer_token_file.is_none() && door.wants_peer_tokens {
             return Err(ConfigError::Usage(format!(
-                "{flag} {at} is reachable from {whom}, and without a --peer-token-file each of them would pass \
-                 for a node: make one with `openssl rand -hex 32`, give it to all nodes, or {instead}"
+                "{flag} {at} is reachable from {whom}, and without a --peer-token-file any of them could \
+                 impersonate a node: make one with `openssl rand -hex 32`, give it to all nodes, or {instead}"
             )));
         }
         Ok(true)
@@ -321,12 +323,15 @@ mod tests {
         for (flags, said) in [
             ("--peer-token-file @none", "can't read the peer token file"),
             ("--peer-token-file @short", "openssl rand"),
-            ("--peer-token-optional", "only with --peer-token-file"),
-            ("--metrics-token-file @short", "only with --token-file"),
-            ("--token-file @token --metrics-token-file @same", "opens more than the metrics"),
+            ("--peer-token-optional", "no effect without --peer-token-file"),
+            ("--metrics-token-file @short", "no effect without --token-file"),
+            (
+                "--token-file @token --metrics-token-file @same",
+                "gives access to more than the metrics",
+            ),
             (
                 "--token-file @token --peer-token-file @peers --metrics-token-file @peer",
-                "opens more than the metrics",
+                "gives access to more than the metrics",
             ),
         ] {
             let refusal = checked(near, flags).expect_err(flags).to_string();

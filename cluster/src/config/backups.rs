@@ -14,10 +14,10 @@ pub struct BackupFlags {
     /// Where the leader puts backups with all songs: s3://BUCKET/PREFIX or file:///FOLDER; give all nodes the same
     #[arg(long, value_name = "URL")]
     pub backup_store: Option<StoreUrl>,
-    /// How often it makes one
+    /// How often the leader makes a backup
     #[arg(long, value_name = "1d|6h|30m", default_value = "6h", value_parser = grace)]
     pub backup_every: Duration,
-    /// How many of them it keeps; older ones are removed, with the songs that only they need
+    /// How many backups to keep; older ones are removed, with the songs that only they need
     #[arg(long, value_name = "N", default_value = "14")]
     pub backup_keep: NonZeroUsize,
 }

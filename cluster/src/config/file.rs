@@ -5,13 +5,13 @@ use std::path::PathBuf;
 /// Where further settings are, and whether only to look at them.
 #[derive(Clone, Debug, clap::Args)]
 pub struct FileFlags {
-    /// A TOML file whose keys are these flags, as in: data = "/var/lib/jam". The environment and the command line go before it
+    /// A TOML file whose keys are these flags, as in: data = "/var/lib/jam". Environment variables and flags override it
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// Check the settings, and the tokens and certificates that they name, and end without starting the node
+    /// Validate the settings, and the tokens and certificates that they name, and exit without starting the node
     #[arg(long)]
     pub check_config: bool,
-    /// Print the settings as TOML, each with where it came from, and end without starting the node
+    /// Print the settings as TOML, each with its source, and exit without starting the node
     #[arg(long)]
     pub print_config: bool,
 }

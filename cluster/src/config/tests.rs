@@ -63,7 +63,7 @@ fn each_door_has_an_address() {
 #[test]
 fn wrong_flags_are_named() {
     for (flags, said) in [
-        (GOOD.replace("2=b:2", "2=b"), "'b' is no address"),
+        (GOOD.replace("2=b:2", "2=b"), "'b' is not an address"),
         (GOOD.replace("2=b:2", "1=b:2"), "named twice"),
         (GOOD.replace("--id 2", "--id 0"), "0"),
         (format!("{GOOD} --election-ms 120..75"), "60..95"),

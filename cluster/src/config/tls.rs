@@ -22,29 +22,29 @@ pub(super) struct Listens {
 /// How connections are encrypted, as flags.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct TlsFlags {
-    /// A file with the certificate that clients are shown (PEM): they are served by TLS then. A new one in the file counts within seconds
+    /// The certificate file (PEM) that enables TLS for clients. A changed file is reloaded within seconds
     #[arg(long, value_name = "FILE")]
     pub cert: Option<PathBuf>,
     /// The file with the private key of --cert
     #[arg(long, value_name = "FILE")]
     pub key: Option<PathBuf>,
-    /// Listen for clients and nodes without TLS where other machines can reach this one: a private network or a proxy protects it
+    /// Allow unencrypted connections from other machines; use it only on a private network or behind a TLS proxy
     #[arg(long)]
     pub insecure_listen: bool,
-    /// A file with this node's certificate (PEM), by which other nodes know it; `jam cluster certs` makes one
+    /// The certificate file (PEM) that identifies this node to other nodes; `jam cluster certs` creates one
     #[arg(long, value_name = "FILE")]
     pub peer_cert: Option<PathBuf>,
     /// The file with the private key of --peer-cert
     #[arg(long, value_name = "FILE")]
     pub peer_key: Option<PathBuf>,
-    /// A file with the CA that signs the nodes' certificates; with both, one after the other, while it is changed
+    /// A file with the CA that signs the nodes' certificates; during a rotation, include both the old and the new CA
     #[arg(long, value_name = "FILE")]
     pub peer_ca: Option<PathBuf>,
-    /// What the cluster is called in the certificates of its nodes
+    /// The cluster's name in the nodes' certificates
     #[arg(long, value_name = "NAME")]
     pub cluster_name: Option<ClusterName>,
-    /// Whether nodes without a certificate are taken too, by their peer token, until all nodes have one [default: required]
-    #[arg(long, value_name = "WHETHER", value_enum)]
+    /// Whether other nodes must present a certificate; use optional while migrating to TLS [default: required]
+    #[arg(long, value_name = "MODE", value_enum)]
     pub peer_tls: Option<PeerTls>,
 }
 
@@ -53,7 +53,7 @@ pub struct TlsFlags {
 pub enum PeerTls {
     /// A peer token is enough
     Optional,
-    /// They do
+    /// Every node must present a certificate
     Required,
 }
 
@@ -99,7 +99,7 @@ impl TlsFlags {
             TlsFiles { clients: self.clients(listens.nodes)?, nodes: self.nodes(listens.nodes)? };
         if files.nodes.as_ref().is_some_and(|nodes| nodes.allows_plaintext) && !has_peer_tokens {
             return usage(
-                "--peer-tls optional takes nodes by their peer token until all have certificates; give the \
+                "--peer-tls optional accepts nodes by their peer token until all have certificates; give the \
                  --peer-token-file of this cluster, or leave it out"
                     .to_owned(),
             );
@@ -117,8 +117,8 @@ impl TlsFlags {
         ];
         match plain.into_iter().flatten().find(|(_, at, _)| !at.ip().is_loopback()) {
             Some((flag, at, wanted)) if !self.insecure_listen => usage(format!(
-                "{flag} {at} is reachable from other machines, and nothing there is encrypted: give {wanted}, or say with \
-                 --insecure-listen that a private network or a proxy protects it"
+                "{flag} {at} is reachable from other machines, and nothing there is encrypted: give {wanted}, or pass \
+                 --insecure-listen if a private network or a proxy protects it"
             )),
             _ => Ok(files),
         }
@@ -144,7 +144,7 @@ impl TlsFlags {
                 ("--cluster-name", self.cluster_name.is_some()),
             ];
             if self.peer_tls.is_some() && given.iter().all(|(_, given)| !given) {
-                return usage("--peer-tls is of use only with --peer-cert".to_owned());
+                return usage("--peer-tls has no effect without --peer-cert".to_owned());
             }
             return incomplete("TLS between nodes", &given, peer_listen).map(|()| None);
         };
@@ -210,7 +210,7 @@ mod tests {
             ("127.0.0.1:7701", "--cert a --key b", "TLS for clients also needs --peer-listen"),
             (NEAR, "--peer-cert a --peer-key b", "also needs --peer-ca and --cluster-name"),
             (NEAR, "--cluster-name home", "also needs --peer-cert and --peer-key and --peer-ca"),
-            (NEAR, "--peer-tls required", "only with --peer-cert"),
+            (NEAR, "--peer-tls required", "no effect without --peer-cert"),
             (
                 NEAR,
                 "--peer-cert a --peer-key b --peer-ca c --cluster-name d --peer-tls optional",

@@ -25,7 +25,9 @@ impl FromStr for Peers {
                 .ok_or_else(|| format!("'{item}' must look like 1=127.0.0.1:7701"))?;
             let id = match id.trim().parse::<u64>() {
                 Ok(id) if (1..=PLACE_MAX).contains(&id) => id,
-                _ => return Err(format!("'{id}' is no node number: they are 1 to {PLACE_MAX}")),
+                _ => {
+                    return Err(format!("'{id}' is not a valid node id: ids are 1 to {PLACE_MAX}"));
+                }
             };
             if peers.insert(id, address(at.trim())?).is_some() {
                 return Err(format!("node {id} is named twice"));
@@ -52,7 +54,7 @@ impl FromStr for ElectionMs {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let wrong =
-            || format!("'{text}' must look like 60..95, the least and the most milliseconds");
+            || format!("'{text}' must look like 60..95, the minimum and maximum in milliseconds");
         let (min, max) = text.split_once("..").ok_or_else(wrong)?;
         let min: u64 = min.trim().parse().map_err(|_| wrong())?;
         let max: u64 = max.trim().parse().map_err(|_| wrong())?;
@@ -81,13 +83,12 @@ pub(super) fn admin_address(text: &str) -> Result<String, String> {
 pub(super) fn resolve(flag: &str, listen: &str) -> Result<SocketAddr, ConfigError> {
     let addresses = listen.to_socket_addrs().map_err(|error| {
         ConfigError::Usage(format!(
-            "{flag} '{listen}' is no address: {error}; it looks like 127.0.0.1:7701"
+            "{flag} '{listen}' is not an address: {error}; it must look like 127.0.0.1:7701"
         ))
     })?;
-    addresses
-        .into_iter()
-        .next()
-        .ok_or_else(|| ConfigError::Usage(format!("{flag} '{listen}' has no address")))
+    addresses.into_iter().next().ok_or_else(|| {
+        ConfigError::Usage(format!("{flag} '{listen}' does not resolve to an address"))
+    })
 }
 
 const GRACE_SECS_MAX: u64 = 10 * 365 * 24 * 3600;
@@ -113,13 +114,13 @@ pub(super) fn ladder(text: &str) -> Result<Ladder, String> {
     }
     let rung = |item: &str| {
         let kbps = item.trim().parse().ok().filter(|kbps| (6..=510).contains(kbps));
-        kbps.ok_or_else(|| format!("'{item}' is no bitrate of Opus: 6 to 510 kbit/s, or none"))
+        kbps.ok_or_else(|| format!("'{item}' is not an Opus bitrate: use 6 to 510 kbit/s, or none"))
     };
     let mut rungs: Vec<u32> = text.split(',').map(rung).collect::<Result<_, _>>()?;
     rungs.sort_unstable();
     rungs.dedup();
     match rungs.len() <= RUNGS_MAX {
         true => Ok(Ladder(rungs)),
-        false => Err(format!("a song may have {RUNGS_MAX} renditions")),
+        false => Err(format!("a song may have at most {RUNGS_MAX} renditions")),
     }
 }

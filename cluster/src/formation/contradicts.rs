@@ -54,7 +54,7 @@ fn contradictions(
         if *place == own_place {
             if member != own {
                 sentences.push(format!(
-                    "the cluster knows this node at {member}, and it was started at {own}: it tells the leader; until there is \
+                    "the cluster knows this node at {member}, but it was started at {own}: it will notify the leader; until there is \
                      one, only nodes whose --peers name the new address find it"
                 ));
             }
@@ -62,8 +62,8 @@ fn contradictions(
         }
         match peers.get(place) {
             Some(address) if *address != member.peers => sentences.push(format!(
-                "--peers says that node {place} is at {address}, and the cluster knows it at {}, where this node calls it: if node \
-                 {place} has not moved, correct --peers; if it has, it is looked for at {address} while no majority answers",
+                "--peers says that node {place} is at {address}, but the cluster knows it at {}, where this node calls it: if node \
+                 {place} has not moved, correct --peers; if it has, this node tries {address} while no majority answers",
                 member.peers
             )),
             Some(_) => {}
@@ -75,7 +75,7 @@ fn contradictions(
     }
     let strangers = peers.keys().filter(|place| !members.contains_key(place));
     sentences.extend(strangers.map(|place| {
-        format!("--peers names node {place}, which is no member of the cluster: it is ignored")
+        format!("--peers names node {place}, which is not a member of the cluster: it is ignored")
     }));
     sentences
 }
@@ -107,10 +107,10 @@ mod tests {
         let other = peers(&[(1, "a:9"), (2, "b:9"), (4, "d:1")]);
         let told = contradictions(1, &at("a:9"), &other, &members);
         let begins = [
-            "the cluster knows this node at a:1, and it was started at a:9",
-            "--peers says that node 2 is at b:9, and the cluster knows it at b:1",
+            "the cluster knows this node at a:1, but it was started at a:9",
+            "--peers says that node 2 is at b:9, but the cluster knows it at b:1",
             "--peers does not name node 3",
-            "--peers names node 4, which is no member",
+            "--peers names node 4, which is not a member",
         ];
         assert_eq!(told.len(), begins.len(), "{told:?}");
         for (told, begin) in told.iter().zip(begins) {

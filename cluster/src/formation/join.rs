@@ -48,12 +48,16 @@ impl Local {
                     tracing::warn!(
                         node = own.place,
                         reason = status.message(),
-                        "the leader does not let this node in"
+                        "the leader refuses to admit this node"
                     );
                     return Entry::Refused;
                 }
                 Err(status) => {
-                    tracing::info!(address, reason = status.message(), "can't be let in yet");
+                    tracing::info!(
+                        address,
+                        reason = status.message(),
+                        "not admitted to the cluster yet"
+                    );
                 }
             }
         }

@@ -61,7 +61,7 @@ impl Teller {
 
     /// Asks this node, then the others, until the leader has answered. The error says why it is not done.
     async fn tell(&self, handle: &Arc<Handle>) -> Result<(), String> {
-        let mut why = "no leader is reached".to_owned();
+        let mut why = "no leader is reachable".to_owned();
         let mut answer = handle.readdress(&self.request()).await;
         let own = &self.config.addresses.peers;
         let peers = self.config.peers.iter().filter(|(place, _)| **place != self.own.place);

@@ -26,7 +26,7 @@ pub(super) fn has_seed(world: &World, config: &GroupConfig) -> Result<bool, Star
     };
     if has(UNFINISHED_SEED)? {
         return Err(StartError::CantForm(format!(
-            "the restore into {} has not ended; run it again, or empty that folder",
+            "the restore into {} did not finish; run it again, or empty that folder",
             config.data.display()
         )));
     }
@@ -34,7 +34,7 @@ pub(super) fn has_seed(world: &World, config: &GroupConfig) -> Result<bool, Star
     match config.peers.keys().next() {
         Some(&founder) if has_seed && founder != config.place => {
             Err(StartError::CantForm(format!(
-                "{} holds a restored backup, and only the first node of --peers founds a cluster; give that folder to node \
+                "{} holds a restored backup, and only the first node of --peers bootstraps a cluster; give that folder to node \
              {founder}, and an empty one to this node",
                 config.data.display()
             )))
@@ -51,7 +51,7 @@ pub(super) fn expect_empty(
     match answers.find(|answer| answer.stage() != WireStage::Empty) {
         None => Ok(()),
         Some(HelloReply { place, .. }) => Err(StartError::CantForm(format!(
-            "this node is to found a new cluster from a backup, and node {place} still belongs to an old one; stop node \
+            "this node is set to bootstrap a new cluster from a backup, but node {place} still belongs to an old one; stop node \
              {place}, move its data folder away, and start both again"
         ))),
     }
@@ -74,7 +74,7 @@ impl Local {
             let file = BufReader::new(Cursor::new(disk.open(&path, Open::Read)?));
             let state = read_state(file, &path).map_err(io::Error::other)?;
             let (from, index) = (hex::encode(&state.head.cluster_id), state.head.index);
-            tracing::info!(from, index, "founding a new cluster from a backup");
+            tracing::info!(from, index, "bootstrapping a new cluster from a backup");
             let shard = state.shard.refounded().map_err(io::Error::other)?;
             Ok(Bytes::from(shard.to_wire().encode_to_vec()))
         };

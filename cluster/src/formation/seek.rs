@@ -53,7 +53,7 @@ impl Seeker {
                     node = member.place,
                     known,
                     told,
-                    "a member answers where --peers says: it is called there until the leader knows"
+                    "a member answers at its address in --peers; using that address until the leader records it"
                 );
             }
         }

@@ -58,7 +58,7 @@ impl PeerService {
         let handle = self.running()?;
         let caller = handle.caller(metadata).inspect_err(|refusal| {
             if self.refusals.allows(Instant::now()) {
-                tracing::warn!(reason = refusal.message(), "refused a call of another node");
+                tracing::warn!(reason = refusal.message(), "refused a call from another node");
             }
         });
         Ok((handle, caller?))
@@ -106,7 +106,7 @@ impl Peer for PeerService {
             Id::from_wire(&cluster).ok_or(Status::invalid_argument("a cluster id has 16 bytes"))?;
         if founder != self.founder {
             return Err(Status::failed_precondition(format!(
-                "by its --peers, node {} founds the cluster, not node {founder}; give all nodes the same --peers",
+                "according to its --peers, node {} bootstraps the cluster, not node {founder}; give all nodes the same --peers",
                 self.founder
             )));
         }
@@ -123,7 +123,7 @@ impl Peer for PeerService {
         }
         if own.stage != Stage::Joining || own.cluster != Some(cluster) || own.node != Some(place) {
             return Err(Status::failed_precondition(format!(
-                "the data folder of node {place} belongs to another cluster; if that one never began, empty the folder"
+                "the data folder of node {place} belongs to another cluster; if that one never formed, empty the folder"
             )));
         }
         Ok(Response::new(AdoptReply {

@@ -67,7 +67,7 @@ fn parse(op: &Op) -> Result<(), Malformed> {
         Op::RegisterTrack(RegisterTrack { track, .. }) => {
             parse_track(track.as_ref().ok_or(Malformed::Missing("the track"))?)
         }
-        Op::ReplaceNode(replace) => range("a node's place", replace.node, 1, PLACE_MAX),
+        Op::ReplaceNode(replace) => range("a node id", replace.node, 1, PLACE_MAX),
         _ => Ok(()),
     }
 }

@@ -76,8 +76,8 @@ impl Forwarder {
 fn is_up(member: &Member) -> ApiError {
     let Member { place, voter, .. } = member;
     let who = match voter {
-        true => format!("node {place} is up and well"),
-        false => format!("the new node {place} is up and catches up"),
+        true => format!("node {place} is up and healthy"),
+        false => format!("the new node {place} is up and catching up"),
     };
     ApiError::Invalid(format!("{who}; only a node whose disk was lost is replaced (stop it first)"))
 }

@@ -89,7 +89,7 @@ fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 7] {
         check(
             "quorum",
             contact.is_live(),
-            "it hears no leader that has a majority",
+            "it has no contact with a leader that has a majority",
             no_quorum(&pages.group, contact, status),
         ),
         check("caught up", pages.group.has_caught_up(), behind, behind.to_owned()),
@@ -101,13 +101,13 @@ fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 7] {
 fn no_quorum(group: &Group, contact: Contact, status: &GroupStatus) -> String {
     let Contact::Stale(silent) = contact else { return String::new() };
     let why = if group.lacks_majority() {
-        "no majority of the nodes answers: start the others, or look whether this one is cut off"
+        "no majority of the nodes answers: start the others, or check whether this one is cut off"
     } else if status.leader == Some(status.id) {
-        "this node leads, and no majority confirms it"
+        "this node leads, but no majority confirms it"
     } else if status.leader.is_some() {
-        "the leader that it hears has lost its majority"
+        "its leader has lost its majority"
     } else {
-        "a majority answers and elects a leader"
+        "a majority answers and is electing a leader"
     };
     format!("no leader with a lease was heard for {:.1} s; {why}", silent.as_secs_f64())
 }

@@ -21,7 +21,7 @@ pub async fn open(
 ) -> anyhow::Result<(Arc<Local>, ClockSaver)> {
     let (wait, data) = (DiskWait::default(), config.data.as_path());
     let room = wait.persevere(world, data, |_| ready(make_room_to_start(world, data))).await;
-    room.with_context(|| format!("can't look for room in {}", data.display()))?;
+    room.with_context(|| format!("can't check the free space in {}", data.display()))?;
     let local = wait.persevere(world, data, |_| ready(Local::open(world, config.clone()))).await?;
     let recorded = wait.persevere(world, data, |_| ready(legacy.record(world.disk.as_ref(), data)));
     recorded.await.with_context(|| format!("can't record legacy mode in {}", data.display()))?;

@@ -116,7 +116,7 @@ impl Audit {
             append(disk.as_ref(), &path, line.as_bytes())
         });
         if let Err(error) = written.await {
-            tracing::warn!(%error, action = record.action, "the audit log lacks a line");
+            tracing::warn!(%error, action = record.action, "could not write a line of the audit log");
         }
     }
 }

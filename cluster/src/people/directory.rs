@@ -108,9 +108,9 @@ impl Directory {
         let left = payload.exp.saturating_sub(self.now_unix());
         match payload.opens(track) && left >= -LEEWAY_SECS {
             true => Ok(left.max(0)),
-            false => Err(ApiError::Forbidden(
-                "this address has expired, or is that of another song".to_owned(),
-            )),
+            false => {
+                Err(ApiError::Forbidden("this URL has expired, or is for another song".to_owned()))
+            }
         }
     }
 

@@ -20,7 +20,7 @@ pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>)
     if founder.is_some()
         && let Err(error) = directory.in_folder(claim::propose).await
     {
-        tracing::warn!(%error, "could not write the first claim; `jamd claim` makes one");
+        tracing::warn!(%error, "could not write the first setup code; `jamd claim` makes one");
     }
     loop {
         if let Err(error) = directory.load_admin_token().await {
@@ -31,7 +31,7 @@ pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>)
         match claim::commit(&directory).await {
             Ok(Some(secret)) => founder.take().into_iter().for_each(|tell| tell(secret)),
             Ok(None) => {}
-            Err(error) => tracing::debug!(%error, "a claim is not committed yet"),
+            Err(error) => tracing::debug!(%error, "a setup code is not committed yet"),
         }
     }
 }
@@ -46,7 +46,7 @@ pub async fn erase_forgotten(group: Group) {
         if forgotten > erased {
             match group.snapshot_and_purge().await {
                 Ok(()) => erased = forgotten,
-                Err(error) => tracing::warn!(%error, "the log still has a name that was forgotten"),
+                Err(error) => tracing::warn!(%error, "the log still has a name that was deleted"),
             }
             sleep(ERASE_EVERY).await;
         }

@@ -65,7 +65,7 @@ impl Default for Limits {
         Self {
             address: Limit::new("logins from this address", count("address"), 100, 1000),
             device: Limit::new("new tokens for this device", count("device"), 20, 1000),
-            account: Limit::new("calls about accounts", count("account"), 60, 500),
+            account: Limit::new("account requests", count("account"), 60, 500),
             commands: Limit::new("commands of one person", count("commands"), 2000, 1),
             walks: Limit::new("renames, exports and deletions", count("walks"), 10, 5000),
             own_walks: Limit::new("renames and exports by you", count("walks"), 6, 60_000),

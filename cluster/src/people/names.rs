@@ -20,9 +20,9 @@ pub fn parse(typed: &str) -> Result<Name, ApiError> {
     let invalid = |why: String| Err(ApiError::Invalid(why));
     let letters: String = shown.chars().filter(|letter| *letter != ' ').collect();
     if let Some(odd) = letters.chars().find(|letter| !letter.identifier_allowed()) {
-        let odd = odd.escape_default();
+        let odd = odd.escape_debug();
         return invalid(format!(
-            "a name can't have '{odd}'; use letters, digits, blanks and - _ . '"
+            "a name can't contain emoji or other special characters (found '{odd}'); use letters, digits, spaces and - _ . '"
         ));
     }
     if !letters.as_str().check_restriction_level(RestrictionLevel::HighlyRestrictive) {
@@ -66,6 +66,15 @@ mod tests {
         {
             assert_eq!(fold(one), fold(other));
             assert!(are_confused(one, other), "{one}");
+        }
+    }
+
+    #[test]
+    fn a_refused_character_is_escaped_only_if_it_is_unprintable() {
+        for (name, shown) in [("Ann 🎉", "(found '🎉')"), ("A\u{e000}", r"(found '\u{e000}')")]
+        {
+            let Err(error) = parse(name) else { panic!("{name} was accepted") };
+            assert!(error.to_string().contains(shown), "{error}");
         }
     }
 

@@ -60,7 +60,7 @@ impl Passwords {
     pub async fn hash(&self, password: &str) -> Result<String, ApiError> {
         if password.chars().count() < CHARS_MIN || password.len() > BYTES_MAX {
             return Err(ApiError::Invalid(format!(
-                "a password has at least {CHARS_MIN} characters, and at most {BYTES_MAX} bytes"
+                "a password must have at least {CHARS_MIN} characters, and at most {BYTES_MAX} bytes"
             )));
         }
         let salt: [u8; 16] = rand::random();

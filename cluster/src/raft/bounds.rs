@@ -26,7 +26,7 @@ pub const INDEX_MAX: u64 = u64::MAX / 2;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OutOfBounds {
     /// Somebody speaks for another node.
-    #[error("node {} sent a message that is of node {}", place::of(*.from), place::of(*.of))]
+    #[error("node {} sent a message in the name of node {}", place::of(*.from), place::of(*.of))]
     NotTheSender {
         /// Who called.
         from: u64,
@@ -35,8 +35,8 @@ pub enum OutOfBounds {
     },
     /// A term that no election can have reached.
     #[error(
-        "node {} speaks of term {term}, and this node knows of no term above {own}: no election can have reached it. If \
-         that node says so of itself, a forged message set its term: run `jam --servers … cluster replace` for it",
+        "node {} reports term {term}, but this node knows of no term above {own}: no election can have reached it. If \
+         that node really is in that term, a forged message set its term: run `jam --servers … cluster replace` for it",
         place::of(*.from)
     )]
     TermTooHigh {
@@ -129,7 +129,7 @@ impl Bounds {
             return Err(self.contradiction("its membership is newer than the snapshot"));
         }
         if meta.last_membership.voter_ids().next().is_none() {
-            return Err(self.contradiction("nobody votes in its membership"));
+            return Err(self.contradiction("its membership has no voters"));
         }
         Ok(())
     }
@@ -163,7 +163,7 @@ impl Bounds {
             return Err(self.contradiction("a log entry of a later term than the message"));
         }
         if id.index > INDEX_MAX {
-            return Err(self.contradiction("a log index that no log reaches"));
+            return Err(self.contradiction("an impossibly high log index"));
         }
         Ok(())
     }
@@ -172,7 +172,7 @@ impl Bounds {
     fn follows_committed(&self, id: LogId) -> Result<(), OutOfBounds> {
         match self.committed {
             Some(committed) if id.index <= committed.index && term_of(id) > term_of(committed) => {
-                Err(self.contradiction("another log entry in the place of a committed one"))
+                Err(self.contradiction("a log entry that conflicts with a committed one"))
             }
             _ => Ok(()),
         }

@@ -81,7 +81,7 @@ impl StoreFault {
 
     /// The store was opened again, and has all that was acknowledged.
     pub fn resume(&self) {
-        tracing::info!("the disk works again, and the log goes on");
+        tracing::info!("the disk works again, and log writes have resumed");
         self.0.send_modify(|health| health.stall = None);
     }
 

@@ -44,7 +44,7 @@ pub fn serialize<T: Format, S: Serializer>(value: &T, out: S) -> Result<S::Ok, S
 /// For `#[serde(with = "format")]`.
 pub fn deserialize<'de, T: Format, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
     let value = T::from_record(T::Record::deserialize(from)?);
-    value.ok_or_else(|| serde::de::Error::custom("a value of Raft that can't be"))
+    value.ok_or_else(|| serde::de::Error::custom("an invalid Raft value"))
 }
 
 impl<T: Format> Format for Option<T> {

@@ -36,7 +36,7 @@ impl Refusals {
         let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if logged.is_none_or(|at| at.elapsed() >= REFUSAL_LOGGED_EVERY) {
             *logged = Some(Instant::now());
-            tracing::warn!(%refusal, "a message of another node was refused");
+            tracing::warn!(%refusal, "a message from another node was refused");
         }
         refusal.into()
     }
@@ -186,11 +186,11 @@ impl Handle {
         let head = match incoming.next(&mut parts).await? {
             Some(Part::Head(head)) => head,
             Some(Part::Bytes(_)) | None => {
-                return Err(Status::invalid_argument("a snapshot begins with what it covers"));
+                return Err(Status::invalid_argument("a snapshot must begin with its header"));
             }
         };
         let head: SnapshotHead = postcard::from_bytes(&head).map_err(|error| {
-            Status::invalid_argument(format!("a snapshot's head that can't be read: {error}"))
+            Status::invalid_argument(format!("an unreadable snapshot header: {error}"))
         })?;
         self.check(from, |bounds| bounds.snapshot(&head.vote, &head.meta))?;
         let body = incoming.receive(head.bytes, parts).await?;

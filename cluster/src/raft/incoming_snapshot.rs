@@ -104,7 +104,7 @@ impl Incoming {
         parts: &mut (impl Stream<Item = Result<Part, Status>> + Unpin),
     ) -> Result<Option<Part>, Status> {
         let until = self.deadline.min(Instant::now() + IDLE_TIMEOUT);
-        let late = |_| Status::deadline_exceeded("the snapshot took too long to come");
+        let late = |_| Status::deadline_exceeded("the snapshot transfer timed out");
         timeout_at(until, parts.next()).await.map_err(late)?.transpose()
     }
 
@@ -123,11 +123,13 @@ impl Incoming {
         let mut at = 0_u64;
         while let Some(part) = self.next(&mut parts).await? {
             let Part::Bytes(bytes) = part else {
-                return Err(Status::invalid_argument("a snapshot has one head"));
+                return Err(Status::invalid_argument("a snapshot must have only one header"));
             };
             let end = at.saturating_add(bytes.len() as u64);
             if bytes.is_empty() || end > announced {
-                return Err(Status::invalid_argument("the snapshot is not as long as it said"));
+                return Err(Status::invalid_argument(
+                    "the snapshot does not have its declared length",
+                ));
             }
             let into = file.clone();
             let writing = move || into.write_at(&bytes, at);
@@ -152,7 +154,7 @@ impl Incoming {
             Ok(room) => Ok(Ok((snapshots.world.disk.open(&path, Open::Anew)?, room))),
             Err(RoomError::Disk(error)) => Err(error),
             Err(_) => Ok(Err(Status::resource_exhausted(format!(
-                "there is no room on this node's disk for a snapshot of {announced} bytes"
+                "there is no space on this node's disk for a snapshot of {announced} bytes"
             )))),
         };
         self.snapshots.world.try_blocking(make).await
@@ -167,7 +169,7 @@ impl Drop for Incoming {
 }
 
 fn failed(error: io::Error) -> Status {
-    Status::internal(format!("the snapshot could not be kept: {error}"))
+    Status::internal(format!("the snapshot could not be stored: {error}"))
 }
 
 /// Whether a snapshot is one that this build can go on from. Takes its time.
@@ -180,7 +182,7 @@ pub fn check_content(bytes: Bytes) -> Result<(), String> {
     level::check_snapshot(&wire, FeatureLevel::CURRENT).map_err(|newer| {
         format!("the snapshot was made by a newer jamd: {newer}; update this node")
     })?;
-    Shard::from_wire(&wire).map_err(|error| format!("the snapshot can't be: {error}"))?;
+    Shard::from_wire(&wire).map_err(|error| format!("the snapshot is invalid: {error}"))?;
     Ok(())
 }
 

@@ -188,7 +188,7 @@ impl Journal {
         let (finished, end) = (self.generation, self.at);
         self.record.extend(self.records.to_le_bytes());
         let next = finished.checked_add(1);
-        self.generation = next.ok_or_else(|| io::Error::other("the journal can't go on"))?;
+        self.generation = next.ok_or_else(|| io::Error::other("the journal can't continue"))?;
         self.at = 0;
         self.write(0)?;
         self.records = 0;

@@ -42,7 +42,7 @@ pub enum Held {
     },
     /// Members that don't answer may run an older build.
     #[error(
-        "{} answer, and may run an older build: start them, or raise the level with --force if they are gone for good",
+        "{} answer, and may run an older build: start them, or raise the level with --force if they are permanently lost",
         silent_nodes(.0)
     )]
     Silent(Vec<u64>),
@@ -138,7 +138,7 @@ mod tests {
         assert_eq!(
             Held::Silent(vec![2, 3]).to_string(),
             "nodes 2, 3 do not answer, and may run an older build: start them, or raise the level with --force if they \
-             are gone for good"
+             are permanently lost"
         );
     }
 }

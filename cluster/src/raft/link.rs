@@ -166,8 +166,9 @@ pub fn check(
 ) -> Result<PeerHeader, Status> {
     let header = metadata.get_bin(HEADER_KEY).and_then(|value| value.to_bytes().ok());
     let header = header.and_then(|bytes| PeerHeader::decode(bytes).ok());
-    let header = header
-        .ok_or_else(|| Status::invalid_argument("a call between nodes must say who calls whom"))?;
+    let header = header.ok_or_else(|| {
+        Status::invalid_argument("a call between nodes must name its sender and recipient")
+    })?;
     let refuse = |message: String| Err(Status::failed_precondition(message));
     if own.cluster.is_none() || Id::from_wire(&header.cluster) != own.cluster {
         let name = |id: Option<Id>| id.map_or("none".to_owned(), String::from);
@@ -200,7 +201,7 @@ pub fn check(
     let certified = metadata.get(CERTIFIED_PLACE_KEY).and_then(|place| place.to_str().ok());
     if let Some(place) = certified.filter(|place| *place != sender.place.to_string()) {
         return refuse(format!(
-            "the certificate of node {} is for place {place}; give it its own with --peer-cert",
+            "the certificate of node {} is for node id {place}; give it its own with --peer-cert",
             sender.place
         ));
     }

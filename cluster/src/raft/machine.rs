@@ -209,7 +209,7 @@ impl RaftSnapshotBuilder<Types> for Builder {
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         let state = self.state.take();
         let State { shard, applied, membership } =
-            state.ok_or_else(|| io::Error::other("this state was written down already"))?;
+            state.ok_or_else(|| io::Error::other("this state was saved already"))?;
         let meta = SnapshotMeta { last_log_id: applied, last_membership: membership };
         // The shard is let go there too: what changed meanwhile is no longer shared, and takes its time.
         let encode = move || Ok(Bytes::from(shard.to_wire().encode_to_vec()));

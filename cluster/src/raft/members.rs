@@ -82,7 +82,7 @@ pub async fn follow_status(
             && folder.identity().stage != Stage::Member
             && let Err(error) = folder.take_step(|_| Some(Step::Begun)).await
         {
-            tracing::error!(%error, "can't write down that this node is a member");
+            tracing::error!(%error, "can't record that this node is a member");
         }
         let next = handle.status(&now);
         let addresses =
@@ -137,7 +137,7 @@ impl Handle {
         let _ = self.given_up.set(reason);
         self.store.stop_waiting();
         if let Err(error) = self.raft.shutdown().await {
-            tracing::error!(%error, "Raft ended in a panic");
+            tracing::error!(%error, "Raft panicked");
         }
     }
 
@@ -209,7 +209,7 @@ impl Handle {
         };
         if known.incarnation != incarnation.0 {
             return Err(Status::failed_precondition(format!(
-                "node {} has begun with another data folder, which it must not lose; run `jam --servers … cluster \
+                "node {} has started with another data folder, which it must not lose; run `jam --servers … cluster \
                  replace {}` again and start with an empty one",
                 request.place, request.place
             )));
@@ -246,7 +246,7 @@ impl Handle {
                 Err(ApiError::NodeReplaced(sentence).into())
             }
             _ => Err(Status::failed_precondition(format!(
-                "the cluster waits for no new node {place}; run `jam --servers … cluster replace {place}`"
+                "the cluster is not waiting for a new node {place}; run `jam --servers … cluster replace {place}`"
             ))),
         }
     }
@@ -294,7 +294,7 @@ impl Handle {
             }
         };
         self.change(change).await?;
-        tracing::info!(node = request.place, raft_id = request.node, "a new node votes");
+        tracing::info!(node = request.place, raft_id = request.node, "a new node became a voter");
         Ok(())
     }
 

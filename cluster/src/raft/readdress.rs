@@ -42,7 +42,7 @@ impl Handle {
                 && node.incarnation[..] == request.incarnation[..]
         });
         let Some(known) = is_known else {
-            return Err(Status::failed_precondition("this is no member of the cluster"));
+            return Err(Status::failed_precondition("this is not a member of the cluster"));
         };
         let waits = |what: &str| {
             let waiting_for = what.to_owned();
@@ -62,7 +62,7 @@ impl Handle {
         if self.own.node != Some(request.node) {
             self.check_answers(&addresses.peers, known).await?;
         }
-        tracing::info!(node = known.place, ?addresses, "a node is reached elsewhere from now on");
+        tracing::info!(node = known.place, ?addresses, "a node's address has changed");
         let node = PeerNode { addresses, ..known.clone() };
         self.change(ChangeMembers::SetNodes(BTreeMap::from([(request.node, node)]))).await?;
         Ok(done)
@@ -90,7 +90,7 @@ impl Handle {
         }
         if answer.address != address {
             return Err(ApiError::Invalid(format!(
-                "node {place} answers at {address}, but does not give that as its address; start it with this build, and with \
+                "node {place} answers at {address}, but does not advertise that as its address; start it with this build, and with \
                  {place}={address} in --peers"
             )));
         }

@@ -114,8 +114,8 @@ impl VoteFile {
 
     fn write(&mut self, promise: Promise) -> io::Result<()> {
         let sequence = self.sequence.checked_add(1);
-        let sequence =
-            sequence.ok_or_else(|| io::Error::other("the vote file can count no more writes"))?;
+        let sequence = sequence
+            .ok_or_else(|| io::Error::other("the vote file's write counter is exhausted"))?;
         let slot = Slot { sequence, promise };
         let body = postcard::to_stdvec(&slot).map_err(io::Error::other)?;
         let mut bytes = vec![0; SLOT_BYTES];

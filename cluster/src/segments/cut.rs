@@ -37,7 +37,7 @@ impl Segments {
                     packs.find(of)?.map_or(Ok(None), |file| Ok(Pack::open(file)?))
                 }
                 Err(CutError::Disk(error)) => {
-                    tracing::warn!(song = %id, %error, "the disk does not take a song's segments; they are cut when they are asked for");
+                    tracing::warn!(song = %id, %error, "can't cache a song's segments on the disk; they are generated on demand");
                     Ok(Some(Pack::loose(cut(file, &track, |_, _| Ok(()))?)))
                 }
                 Err(error) => Err(error.into()),

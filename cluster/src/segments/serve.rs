@@ -86,7 +86,8 @@ impl segments_server::Segments for Service {
         let bytes = self.segments.segment(of, index, &request.hash).await?;
         if offset > bytes.len() {
             let length = bytes.len();
-            let message = format!("the segment has {length} bytes; there are none at {offset}");
+            let message =
+                format!("the segment has {length} bytes; offset {offset} is out of range");
             return Err(SongError::Invalid(message).into());
         }
         self.segments.count_served(of);

@@ -33,7 +33,7 @@ pub async fn read(mut stream: Stream) -> io::Result<(Stream, Option<SocketAddr>)
     stream.read_exact(&mut bytes[FIXED_BYTES..]).await?;
     let config = ParseConfig { include_tlvs: false, allow_v1: false, allow_v2: true };
     let (header, _) = ProxyHeader::parse(&bytes, config).map_err(|why| {
-        let why = format!("a proxy began with what is no header of the PROXY protocol: {why}");
+        let why = format!("a proxy sent an invalid PROXY protocol header: {why}");
         io::Error::new(io::ErrorKind::InvalidData, why)
     })?;
     let named = header.proxied_address().map(|address| address.source);

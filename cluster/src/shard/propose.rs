@@ -98,7 +98,7 @@ impl Leading {
 
     pub fn check_running(&self, metrics: &RaftMetrics<Types>) -> Result<(), ProposeError> {
         if self.stopping.load(Ordering::Acquire) {
-            return Err(ProposeError::Stopped("it was told to".to_owned()));
+            return Err(ProposeError::Stopped("shutdown was requested".to_owned()));
         }
         match &metrics.running_state {
             Ok(()) => Ok(()),
@@ -158,7 +158,7 @@ impl Proposals {
         }
         let claimed = Arc::<AtomicBool>::default();
         let (answer, mut answered) = oneshot::channel();
-        let ended = || ProposeError::Stopped("it was told to".to_owned());
+        let ended = || ProposeError::Stopped("shutdown was requested".to_owned());
         let sender = Sender::of(&op, &self.leading.handle.state.read().shard);
         let request = request::current();
         let waiting = Waiting { op, request, opening, claimed: claimed.clone(), answer };

@@ -139,7 +139,7 @@ impl Group {
                     return;
                 }
                 Err(TransferError::Failed(error)) => {
-                    tracing::warn!(to = member.place, %error, "leadership was not handed over; the others will elect");
+                    tracing::warn!(to = member.place, %error, "leadership was not handed over; the others will hold an election");
                     return;
                 }
             }

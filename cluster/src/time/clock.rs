@@ -270,7 +270,7 @@ impl NodeClock {
             true
         });
         if first {
-            tracing::warn!("this machine slept: its clock can't be continued");
+            tracing::warn!("this machine was suspended, so its clock estimate is no longer valid");
             self.broken.send_modify(|times| *times += 1);
         }
         true

@@ -49,7 +49,7 @@ impl Follower {
             };
             if let Err(status) = failed {
                 self.links.credential().log_refusal(&leader.addresses.peers, &status);
-                tracing::debug!(leader = leader.place, %status, "the leader's time is out of reach");
+                tracing::debug!(leader = leader.place, %status, "can't reach the leader's clock");
             }
             sleep(LeaderClock::RETRY_PAUSE).await;
         }
@@ -70,7 +70,7 @@ impl Follower {
             if self.clock.learn(&burst, known) == Learned::StoodStill {
                 tracing::warn!(
                     leader = leader.place,
-                    "clocks stood still, here or there: measuring anew"
+                    "this node's or the leader's clock was paused; measuring again"
                 );
             }
             sleep(known.pause()).await;

@@ -32,7 +32,7 @@ pub async fn open_leaderships(voters: Voters, presence: Arc<Presence>) {
         } else if clock.leads_in() != Some(status.term)
             && let Err(error) = open(&voters, &presence, status.term, status.id).await
         {
-            tracing::debug!(term = status.term, %error, "could not open the leadership yet");
+            tracing::debug!(term = status.term, %error, "could not start serving as the leader yet");
             clock.step_down();
             sleep(RETRY_EVERY).await;
             continue;
@@ -80,14 +80,14 @@ async fn open(
         continued,
         bound_ns = opened.error_bound_ns,
         drift_ppb = opened.drift_bound_ppb,
-        "the leadership is open"
+        "serving as the leader"
     );
     Ok(())
 }
 
 /// What time the voters have. It takes a while, in which another node may have been elected.
 async fn others_time(voters: &Voters, term: u64, id: u64) -> Result<Vec<Reading>, ProposeError> {
-    tracing::info!(term, "this node's time can't be continued: asking the voters for theirs");
+    tracing::info!(term, "this node has no usable shared time; asking the voters for theirs");
     let watch = voters.clock.watch_for_sleep();
     let others = voters.read().await;
     if watch.has_slept() {

@@ -69,7 +69,7 @@ pub enum Unusable {
     #[error("it is damaged: its checksum is wrong")]
     Damaged,
     /// Its numbers are none that a clock can have.
-    #[error("no clock can be like that")]
+    #[error("its values are out of range")]
     Impossible,
 }
 
@@ -207,7 +207,7 @@ impl Files {
             Ok(saved) => Some(saved),
             Err(why) => {
                 let file = path.display();
-                tracing::warn!(%file, %why, "a saved clock can't be used; it counts as none");
+                tracing::warn!(%file, %why, "a saved clock can't be used; ignoring it");
                 None
             }
         };

@@ -55,7 +55,7 @@ impl ClockSaver {
             // the node: without the file, the next start takes a new epoch.
             let saved = self.world.try_blocking(save).await;
             if let (Err(error), false) = (&saved, has_failed) {
-                tracing::warn!(%error, "could not save the clock; this node tries on");
+                tracing::warn!(%error, "could not save the clock; retrying");
             }
             has_failed = saved.is_err();
         }

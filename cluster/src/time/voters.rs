@@ -49,7 +49,9 @@ impl Voters {
             // Its own: nothing that clients ask for stands before it.
             let mut client = match self.links.own(&voter.addresses.peers) {
                 Ok(channel) => ClocksClient::new(channel),
-                Err(refusal) => return tracing::debug!(node = voter.id, %refusal, "is no address"),
+                Err(refusal) => {
+                    return tracing::debug!(node = voter.id, %refusal, "is not an address");
+                }
             };
             for _ in 0..READINGS {
                 let reading = self.until_answered(voter.id, &mut client).await;
@@ -62,7 +64,7 @@ impl Voters {
             }
         };
         if timeout_at(deadline, asked).await.is_err() {
-            tracing::debug!(node = voter.id, "did not say in time what time it has");
+            tracing::debug!(node = voter.id, "did not report its time before the deadline");
         }
         quickest
     }
@@ -71,7 +73,7 @@ impl Voters {
         loop {
             match self.exchange(node, client).await {
                 Ok(reading) => return reading,
-                Err(status) => tracing::debug!(node, %status, "does not say what time it has"),
+                Err(status) => tracing::debug!(node, %status, "does not report its time"),
             }
             sleep(RETRY_EVERY).await;
         }
@@ -88,7 +90,7 @@ impl Voters {
         let reply = client.read(request).await?.into_inner();
         let back_ns = self.clock.raw_ns();
         if watch.has_slept() {
-            return Err(Status::aborted("this machine slept meanwhile"));
+            return Err(Status::aborted("this machine was suspended meanwhile"));
         }
         Reading::answered(sent_ns, &reply, back_ns)
             .map_err(|error| Status::internal(error.to_string()))

@@ -30,7 +30,7 @@ pub enum Unfit {
     },
     /// Another process of the same data folder runs.
     #[error(
-        "another process, which began earlier, runs as node {}{}: this data folder or that one is a copy of the other. \
+        "another process, which started earlier, runs as node {}{}: this data folder or that one is a copy of the other. \
          Remove the copy; only one of them may ever run",
         jam_proto::place::of(*.node),
         where_it_is(.address)

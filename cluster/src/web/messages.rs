@@ -51,7 +51,9 @@ impl From<HttpError> for Failure {
 
 pub fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, ApiError> {
     serde_json::from_slice(json).map_err(|error| {
-        ApiError::Invalid(format!("this is no message of the web API, version {VERSION}: {error}"))
+        ApiError::Invalid(format!(
+            "this is not a message of the web API, version {VERSION}: {error}"
+        ))
     })
 }
 

@@ -92,7 +92,7 @@ impl Relay {
                         hand_out(feeds, &codes, reply);
                     }
                     Err(error) => {
-                        tracing::debug!(%error, "could not tell the leader of the pages here");
+                        tracing::debug!(%error, "could not report this node's web listeners to the leader");
                         break;
                     }
                 }

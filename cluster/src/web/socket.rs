@@ -102,7 +102,7 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
     let (Ok(response), Some(tasks), Some(entrance)) =
         (response, extensions.remove::<Tasks>(), extensions.remove::<Entrance>())
     else {
-        let sentence = "this is a WebSocket: ask for it by HTTP/1.1, with an upgrade\n";
+        let sentence = "this is a WebSocket: connect with an HTTP/1.1 upgrade request\n";
         return (StatusCode::UPGRADE_REQUIRED, sentence).into_response();
     };
     let line = web.rooms.lines.of(RemoteAddress::of(&extensions));
@@ -182,8 +182,10 @@ impl Socket {
                     self.heard = Instant::now();
                     return Ok(text.into());
                 }
-                Ok(Some(Ok(Message::Binary(_)))) => return invalid("a message is text, in JSON"),
-                Ok(Some(Err(Error::Capacity(_)))) => return invalid("a message has 4 KiB at most"),
+                Ok(Some(Ok(Message::Binary(_)))) => return invalid("a message must be JSON text"),
+                Ok(Some(Err(Error::Capacity(_)))) => {
+                    return invalid("a message must be at most 4 KiB");
+                }
                 Ok(Some(Ok(_))) => self.heard = Instant::now(),
                 Ok(Some(Err(_)) | None) | Err(_) => return Err(End::Gone),
             }

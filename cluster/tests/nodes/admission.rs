@@ -200,7 +200,7 @@ async fn nodes_pass_on_only_what_a_follower_may_pass_on() {
         let refused =
             client.replace(ReplaceRequest { node: no_place }).await.expect_err("no place");
         assert_eq!(refused.metadata().get("jam-error").expect("a code"), "invalid", "{refused:?}");
-        assert!(refused.message().contains("places are 1 to 99"), "{refused:?}");
+        assert!(refused.message().contains("ids are 1 to 99"), "{refused:?}");
     }
     let request = ReplaceRequest { node: gone as u64 };
     let mut client = ClusterClient::new(cluster.channel(other));

@@ -186,7 +186,7 @@ async fn a_node_waits_for_the_disk_of_its_songs() {
     volume.hold(&songs);
     volume.fill();
     cluster.run(1);
-    wait("its complaint", async || cluster.log(1).contains("tries again").then_some(())).await;
+    wait("its complaint", async || cluster.log(1).contains("; retrying").then_some(())).await;
     volume.free();
     editor.expect_all_at(&cluster, 1).await;
 }

@@ -45,7 +45,7 @@ async fn a_drained_leader_hands_over_and_sends_its_clients_away_until_that_is_un
 
     let drained = Jam::at(&cluster, &[node % 3 + 1]).done(&["cluster", "drain", &name]).await;
     assert_ne!(drained["leader"], node);
-    assert_eq!(farewell(stream).await, "this node is drained; go on at another one");
+    assert_eq!(farewell(stream).await, "this node is drained; use another node");
     let refusal = watch(&cluster, node, &room).await.expect_err("it takes no new ones");
     assert_eq!(ErrorCode::of(&refusal), Some(ErrorCode::Unavailable));
     assert!(cluster.page(node, "/readyz?verbose").contains("[-] takes clients"));
@@ -74,7 +74,7 @@ async fn drained_nodes_lead_only_while_no_other_one_can() {
 
     let stream = watch(&cluster, last, &room).await.expect("it takes clients");
     assert!(cluster.stop(last), "SIGTERM ends it well");
-    assert_eq!(farewell(stream).await, "this node is stopping; go on at another one");
+    assert_eq!(farewell(stream).await, "this node is stopping; use another node");
     jam.done(&["create", "Friday"]).await;
     assert_eq!(jam.refusal(&["cluster", "drain", &last.to_string()]).0, "node_silent");
 

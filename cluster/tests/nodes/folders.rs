@@ -57,7 +57,7 @@ async fn songs_move_to_another_disk() {
     assert!(cluster.stop(3));
     fs::rename(&moved, volume.path("away")).expect("it is gone");
     cluster.run(3);
-    let says_why = || cluster.log(3).contains("leads nowhere; mount the disk");
+    let says_why = || cluster.log(3).contains("is a broken link; mount the disk");
     wait("a node that says why it ends", async || says_why().then_some(())).await;
 }
 

@@ -142,7 +142,7 @@ async fn wrong_peers_and_a_folder_of_another_cluster_leave_a_line() {
     cluster.set_flags(3, &[&peers]);
     cluster.run(3);
     let told = format!(
-        "--peers says that node 2 is at 127.0.0.1:9, and the cluster knows it at {}",
+        "--peers says that node 2 is at 127.0.0.1:9, but the cluster knows it at {}",
         cluster.address(2)
     );
     wait("a line about --peers", async || cluster.log(3).contains(&told).then_some(())).await;

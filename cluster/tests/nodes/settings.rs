@@ -66,7 +66,7 @@ fn what_is_wrong_is_named() {
         ("require-login = 'yes'", 2, "'require-login' must be true or false"),
         ("\nworkers =", 2, "jamd.toml: line 2: "),
         ("heartbeat-ms = 50", 2, "at least twice --heartbeat-ms 50"),
-        ("log = '=='", 2, "no tracing filter"),
+        ("log = '=='", 2, "not a tracing filter"),
         ("token-file = 'nowhere'", 1, "nowhere"),
         ("cert = 'jamd.toml'\nkey = 'jamd.toml'", 1, "jamd.toml"),
     ] {

@@ -119,7 +119,7 @@ async fn a_cluster_changes_from_a_token_to_certificates_and_renews_one() {
     let whole = std::fs::read(files.path("1.cert")).expect("a file");
     std::fs::write(files.path("1.cert"), &whole[..whole.len() / 4]).expect("a file");
     wait("a sentence in the log", async || {
-        cluster.log(1).contains("the one before stays").then_some(())
+        cluster.log(1).contains("keeping the previous one").then_some(())
     })
     .await;
     files.issue(1, 50 * DAY);

@@ -49,7 +49,10 @@ async fn tokens_come_and_change_without_a_stop() {
     for node in 1..=3 {
         let log = cluster.log(node);
         assert!(!log.contains("refuses this node's calls"), "node {node}: {log}");
-        assert!(log.contains("--peer-token-optional: whoever may listen"), "node {node}: {log}");
+        assert!(
+            log.contains("--peer-token-optional: any client can impersonate"),
+            "node {node}: {log}"
+        );
     }
 }
 
@@ -66,12 +69,14 @@ async fn a_node_without_the_token_says_so() {
     wait("a sentence in the log", async || {
         let log = cluster.log(3);
         let said = log.contains("another node refuses this node's calls")
-            && log.contains("start the node that calls with the --peer-token-file");
+            && log.contains("start the calling node with the --peer-token-file");
         said.then_some(())
     })
     .await;
     wait("a sentence in a log of the others", async || {
-        let said = |node| cluster.log(node).contains("refused a call as from another node");
+        let said = |node| {
+            cluster.log(node).contains("refused a call that claimed to be from another node")
+        };
         (said(1) || said(2)).then_some(())
     })
     .await;

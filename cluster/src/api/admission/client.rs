@@ -69,7 +69,7 @@ impl Pass {
                 if is_local && people?.is_admin_token(token) {
                     return Ok(Self::Own(Principal::Admin));
                 }
-                let rule = "an admin token counts at its own node only, from that machine or at --admin-listen";
+                let rule = "an admin token is valid only at its own node, over loopback or at --admin-listen";
                 Err(ApiError::Forbidden(rule.to_owned()))
             }
             _ => Ok(Self::Shared),

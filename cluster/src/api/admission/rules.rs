@@ -19,23 +19,23 @@ const AUTH_PATHS: &str = "/jam.v1.Auth/";
 const ACCOUNTS_PATHS: &str = "/jam.v1.Accounts/";
 const METRICS_PATH: &str = "/metrics";
 
-const MISSING: &str = "a node takes calls from other nodes only with a peer token: start the node that calls with the \
+const MISSING: &str = "a node accepts calls from other nodes only with a peer token: start the calling node with the \
                        --peer-token-file of this cluster";
 const UNKNOWN: &str = "this node does not know the peer token that it was given: give both nodes the same \
                        --peer-token-file, and while tokens change give every node both of them";
-const NO_CLIENT_TOKEN: &str = "this node has no --peer-token-file and asks nodes for the client token: start the node that \
-                               calls with the same --token-file, or give all nodes a --peer-token-file";
-const OTHER_DOOR: &str = "nodes have a door of their own here (--peer-listen): the address of this node in --peers must be \
+const NO_CLIENT_TOKEN: &str = "this node has no --peer-token-file and asks nodes for the client token: start the calling \
+                               node with the same --token-file, or give all nodes a --peer-token-file";
+const OTHER_DOOR: &str = "nodes use a separate port here (--peer-listen): the address of this node in --peers must be \
                           that of its --peer-advertise";
-const OPERATORS_DOOR: &str = "metrics and administration have a port of their own here (--admin-listen): ask at that address, which `jam \
-                              cluster` takes as --servers";
+const OPERATORS_DOOR: &str = "metrics and administration use a separate port here (--admin-listen): use that address, also as --servers \
+                              for `jam cluster`";
 const CLIENTS_DOOR: &str =
-    "this port is for metrics and administration (--admin-listen): ask at the address of --listen";
-const NO_CERTIFICATE: &str = "a node takes calls from other nodes only by their certificates: start the node that calls with --peer-cert";
+    "this port is for metrics and administration (--admin-listen): use the address of --listen";
+const NO_CERTIFICATE: &str = "a node accepts calls from other nodes only with a certificate: start the calling node with --peer-cert";
 const EXPOSED: &str = "this node has a public --public-url or was called through a proxy, so node calls need credentials: give all \
                        nodes the same --peer-token-file";
 const NOT_LOOPBACK: &str =
-    "this node has no --peer-token-file, so it takes calls from nodes on its own machine only";
+    "this node has no --peer-token-file, so it accepts calls from nodes on its own machine only";
 
 /// Who comes in at a door.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -37,7 +37,7 @@ impl Mirror {
                 tracing::error!(
                     store = text,
                     error,
-                    "no songs' store until this node starts again"
+                    "the song store is disabled until this node restarts"
                 );
                 return Ok(None);
             }

@@ -40,7 +40,7 @@ impl Mirror {
             page.gauge(&format!("jam_songs_store_{name}"), help, value as f64);
         };
         let is_up = u64::from(metrics.is_up.load(Relaxed));
-        gauge("up", "1 if the songs' store answered when it was last used.", is_up);
+        gauge("up", "1 if the song store answered when it was last used.", is_up);
         let owed = self.owed() as u64;
         gauge("owed", "Songs that this node, as the leader, has yet to put there.", owed);
         let there = metrics.there.load(Relaxed);

@@ -43,7 +43,7 @@ impl Blobs {
         match taken {
             Ok(()) => {
                 one_more(&mirror.metrics.taken);
-                tracing::info!(song = %id, "took a song from the songs' store: no other node gave it");
+                tracing::info!(song = %id, "restored a song from the song store: no other node provided it");
                 return Restored::Here;
             }
             // If it went on where a peer's bytes ended, those may have been the wrong ones: the next try begins anew.
@@ -52,11 +52,11 @@ impl Blobs {
                 mirror.spoilt(id);
                 tracing::error!(
                     song = %id,
-                    "the songs' store gave wrong bytes; they are not used, and replaced once this node has the song"
+                    "the song store returned corrupt data; it is ignored, and will be replaced once this node has the song"
                 );
             }
             Err(error) => {
-                tracing::warn!(song = %id, %error, "could not take a song from the songs' store");
+                tracing::warn!(song = %id, %error, "could not restore a song from the song store");
             }
         }
         if missing { Restored::Missing } else { Restored::Unknown }

@@ -53,7 +53,7 @@ impl Blobs {
                 Err(error) => {
                     one_more(&mirror.metrics.failed);
                     let (error, owed) = (told(&error), mirror.owed());
-                    tracing::warn!(error, owed, again_in = ?pause, "the songs' store is not complete");
+                    tracing::warn!(error, owed, again_in = ?pause, "the song store is not complete");
                     sleep(pause).await;
                     pause = (pause * 2).min(rhythm.pause_max);
                 }
@@ -97,7 +97,7 @@ impl Blobs {
             listed = listed.len(),
             owed = owed.len(),
             unknown = unknown.len(),
-            "compared the songs' store with the log"
+            "compared the song store with the log"
         );
         let is_there = |id: &ContentHash| {
             listed.get(id).is_some_and(|stored| committed.get(id) == Some(&stored.bytes))
@@ -130,7 +130,7 @@ impl Blobs {
             match self.put(mirror, id, song).await {
                 Ok(()) => in_a_row = 0,
                 Err(error) => {
-                    tracing::debug!(song = %id, error = told(&error), "could not put a song into the songs' store");
+                    tracing::debug!(song = %id, error = told(&error), "could not put a song into the song store");
                     in_a_row += 1;
                     failure = Some(error);
                 }
@@ -156,7 +156,7 @@ impl Blobs {
         mirror.settled(&id);
         one_more(&mirror.metrics.put);
         mirror.metrics.put_bytes.fetch_add(bytes, Relaxed);
-        tracing::debug!(song = %id, bytes, "a song is in the songs' store");
+        tracing::debug!(song = %id, bytes, "a song is in the song store");
         Ok(())
     }
 
@@ -172,7 +172,7 @@ impl Blobs {
                     return Err(error);
                 }
                 one_more(&mirror.metrics.removed);
-                tracing::info!(song = %id, "removed a song from the songs' store: the cluster forgot it");
+                tracing::info!(song = %id, "removed a song from the song store: the cluster deleted it");
             }
             gone.remove(&id);
         }
@@ -208,7 +208,7 @@ fn checked(id: ContentHash, bytes: ByteStream) -> Data {
                 Ok(Some((chunk, (bytes, Some(hasher)))))
             }
             None if hasher.finalize().as_bytes() == &id.0 => Ok(None),
-            None => Err(io::Error::other("its bytes do not have its hash")),
+            None => Err(io::Error::other("its bytes do not match its hash")),
         }
     })
     .boxed()
