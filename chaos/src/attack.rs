@@ -30,7 +30,7 @@ static DEEDS: AtomicU64 = AtomicU64::new(0);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Attack {
-    /// Burns processor time and attacks nobody: the control of the attacks before it. It burns as much as they took.
+    /// Uses as much CPU time as the preceding attacks but sends nothing, as a control.
     Burn,
     /// Thousands of connections that send the HTTP/2 preface and nothing more.
     Preface,
@@ -42,17 +42,17 @@ pub enum Attack {
     Frames,
     /// Many enqueues of one album at one time.
     Enqueues,
-    /// Watches of a room with a very long queue, of which nothing is taken.
+    /// Watches of a room with a very long queue that are never read.
     Watchers,
     /// Status requests for such a room, a hundred at a time.
     Statuses,
     /// Lists of all rooms, two hundred at a time.
     Lists,
-    /// Uploads that promise much and bring little.
+    /// Uploads that declare a large size and send little.
     Uploads,
-    /// Listeners that say that they are far away.
+    /// Listeners that report a high latency.
     Liars,
-    /// Fetches of a song of which nothing is taken.
+    /// Song downloads that are never read.
     Fetches,
 }
 
@@ -92,7 +92,7 @@ impl Attacker {
     /// # Errors
     /// If the arguments make no sense; what the nodes do to an attacker is no error.
     pub fn run(&self) -> anyhow::Result<()> {
-        let track = blake3::Hash::from_hex(&self.track).context("--track is no hash")?;
+        let track = blake3::Hash::from_hex(&self.track).context("--track is not a hash")?;
         let until = Instant::now() + Duration::from_secs(self.secs);
         let target = calls::Target {
             servers: self.servers.clone(),

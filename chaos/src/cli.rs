@@ -18,13 +18,13 @@ use crate::sim::command::Sim;
 const USAGE: u8 = 254;
 const HARNESS: u8 = 255;
 
-/// Breaks Jam clusters on purpose, and judges whether the promises held
+/// Injects faults into Jam clusters, and checks whether the promises held
 #[derive(Parser)]
 #[command(
     name = "jam-chaos",
     version,
     max_term_width = 100,
-    after_help = "Examples:\n  jam-chaos list\n  jam-chaos run leader-loss\n  jam-chaos sim --seeds 1..20\n\nEvery flag can also be set in the environment, as in JAM_SEED for --seed.\n\nExit codes:\n  0    every promise held\n  1    a promise was broken\n  2    it can't be told\n  254  wrong usage\n  255  jam-chaos itself failed"
+    after_help = "Examples:\n  jam-chaos list\n  jam-chaos run leader-loss\n  jam-chaos sim --seeds 1..20\n\nEvery flag can also be set in the environment, as in JAM_SEED for --seed.\n\nExit codes:\n  0    every promise held\n  1    a promise was broken\n  2    inconclusive\n  254  wrong usage\n  255  jam-chaos itself failed"
 )]
 struct Cli {
     /// Print one JSON object per line instead of text
@@ -40,7 +40,7 @@ enum Command {
     /// List the scenarios
     #[command(after_help = "Example:\n  jam-chaos list")]
     List,
-    /// Run a scenario: break a real cluster, and judge it
+    /// Run a scenario: inject faults into a real cluster, and check the result
     #[command(
         after_help = "Examples:\n  jam-chaos run leader-loss --seed 7\n  jam-chaos run my.toml --for 5m"
     )]
@@ -48,13 +48,13 @@ enum Command {
     /// Run the schedule of an earlier run again
     #[command(after_help = "Example:\n  jam-chaos replay target/chaos/ci-1/schedule.json")]
     Replay(Replay),
-    /// Judge an earlier run again, from the files that it left
+    /// Check an earlier run again, from the files that it left
     #[command(after_help = "Example:\n  jam-chaos check target/chaos/ci-1")]
     Check(Check),
     /// Run scenarios with one seed after the other, for hours
     #[command(after_help = "Example:\n  jam-chaos soak everything power --hours 8")]
     Soak(Soak),
-    /// Plant bugs in real nodes, and see whether the judges find them
+    /// Inject bugs into real nodes, and verify that the checkers find them
     #[command(after_help = "Example:\n  jam-chaos selftest stale-read")]
     Selftest(Selftest),
     /// Find a shorter schedule that still breaks a promise
@@ -63,7 +63,7 @@ enum Command {
     /// Show which faults this machine allows, and clean up after runs that were killed
     #[command(after_help = "Example:\n  jam-chaos doctor")]
     Doctor(Doctor),
-    /// Judge recordings of what listeners heard
+    /// Analyse recordings of what listeners heard
     #[command(
         after_help = "Example:\n  jam-chaos sound --song docs/tunes/*.opus --heard ann.wav --heard bob.wav"
     )]
@@ -77,7 +77,7 @@ enum Command {
         after_help = "Example:\n  jam-chaos attack pings --servers 127.0.0.1:7701 --room 2345-6789-ABCD --track 9f2c…"
     )]
     Attack(Attacker),
-    /// Measure; `scripts/bench` uses this
+    /// Run benchmarks; `scripts/bench` uses this
     #[command(subcommand, after_help = "Example:\n  jam-chaos bench idle --secs 20")]
     Bench(Bench),
 }

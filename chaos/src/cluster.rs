@@ -203,7 +203,7 @@ impl LocalCluster {
                 let log = fs::read_to_string(self.dir.join(format!("node{node}.log")))
                     .unwrap_or_default();
                 let last: Vec<&str> = log.lines().rev().take(5).collect();
-                bail!("node {node} ended with {status}: {last:?}");
+                bail!("node {node} exited with {status}: {last:?}");
             }
         }
         Ok(())
@@ -239,7 +239,7 @@ impl LocalCluster {
             let later = is_refused("no_quorum")
                 || is_refused("no_leader")
                 || output.status.code() == Some(UNKNOWN);
-            ensure!(later, "jam {args:?} ended with {}: {out}{err}", output.status);
+            ensure!(later, "jam {args:?} exited with {}: {out}{err}", output.status);
             Ok(None)
         })
     }
@@ -318,7 +318,7 @@ pub fn wait_until<T>(
         if let Some(found) = look()? {
             return Ok(found);
         }
-        ensure!(begun.elapsed() < TIMEOUT, "waited in vain for {what}");
+        ensure!(begun.elapsed() < TIMEOUT, "timed out waiting for {what}");
         std::thread::sleep(Duration::from_millis(10));
     }
 }

@@ -11,13 +11,13 @@ use crate::{Recording, Reference, Song, listen, read_song};
 const BROKEN: u8 = 1;
 const INCONCLUSIVE: u8 = 2;
 
-/// Judge recordings of what listeners heard, as `jam-chaos sound` does
+/// Analyse recordings of what listeners heard, as `jam-chaos sound` does
 #[derive(Parser)]
 #[command(
     name = "jam-ear",
     version,
     max_term_width = 100,
-    after_help = "Example:\n  jam-ear --song docs/tunes/*.opus --heard ann.wav --heard bob.wav\n\nExit codes:\n  0    every promise held\n  1    a promise was broken\n  2    it can't be told\n  254  wrong usage\n  255  jam-ear itself failed"
+    after_help = "Example:\n  jam-ear --song docs/tunes/*.opus --heard ann.wav --heard bob.wav\n\nExit codes:\n  0    every promise held\n  1    a promise was broken\n  2    inconclusive\n  254  wrong usage\n  255  jam-ear itself failed"
 )]
 pub struct Cli {
     /// What to judge.

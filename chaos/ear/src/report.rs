@@ -117,7 +117,7 @@ impl Report {
         }
         if let Some(untold_ns) = trace.map(|trace| trace.untold_ns).filter(|ns| *ns > 0) {
             let untold = millis(untold_ns);
-            self.broken.push(format!("{name}: its trace does not tell of {untold} of a silence"));
+            self.broken.push(format!("{name}: its trace does not report {untold} of a silence"));
         }
         match trace {
             Some(trace) if trace.compared == 0 => {
@@ -159,7 +159,7 @@ impl Report {
             }
             // A look or two at each seam may fall between the two songs.
             Some(skew) if skew.apart > 2 + skew.looks / 100 => {
-                self.broken.push(format!("{pair} heard different songs in {} looks", skew.apart));
+                self.broken.push(format!("{pair} heard different songs in {} samples", skew.apart));
             }
             Some(_) => {}
         }
@@ -226,7 +226,7 @@ impl fmt::Display for Report {
             writeln!(out, "BROKEN: {what}")?;
         }
         for what in &self.open {
-            writeln!(out, "not judged: {what}")?;
+            writeln!(out, "not checked: {what}")?;
         }
         if self.broken.is_empty() && self.open.is_empty() {
             writeln!(out, "Every promise held.")?;

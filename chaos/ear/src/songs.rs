@@ -9,7 +9,7 @@ const SECS_MAX: u64 = 3600;
 
 /// Why a song can't serve as a reference.
 #[derive(Debug, thiserror::Error)]
-#[error("can't take {path} as a song: {why}")]
+#[error("can't use {path} as a song: {why}")]
 pub struct SongError {
     path: PathBuf,
     why: String,

@@ -40,7 +40,7 @@ pub struct Keys {
     /// Play through ALSA, on the recording sound card that this plugin library makes
     #[arg(long, value_name = "FILE")]
     card: Option<PathBuf>,
-    /// A folder that is to keep the recordings, the traces and the logs
+    /// A folder for the recordings, the traces and the logs
     #[arg(long, value_name = "FOLDER")]
     keep: Option<PathBuf>,
 }

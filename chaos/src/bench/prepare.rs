@@ -36,7 +36,7 @@ pub struct Prepare {
     /// The room's code; a room that exists is left as it is
     #[arg(long, value_name = "CODE", value_parser = room_code)]
     room: RoomCode,
-    /// The beginning of the sessions' keys, before their numbers
+    /// The prefix of the session keys, before their numbers
     #[arg(long)]
     prefix: String,
     /// The sessions' numbers
@@ -130,7 +130,7 @@ impl Nodes {
                 Ok(reply) => return Ok(reply),
                 Err(status) if status.code() == tonic::Code::InvalidArgument => bail!(status),
                 Err(status) if begun.elapsed() > TIMEOUT => {
-                    return Err(status).context("nobody acknowledged for long");
+                    return Err(status).context("timed out waiting for an acknowledgement");
                 }
                 Err(_) => tokio::time::sleep(PAUSE).await,
             }

@@ -28,7 +28,7 @@ pub struct Stream {
     /// The room's code
     #[arg(long, value_name = "CODE", value_parser = room_code)]
     room: RoomCode,
-    /// The beginning of the sessions' keys, before their numbers
+    /// The prefix of the session keys, before their numbers
     #[arg(long)]
     prefix: String,
     /// The number of the first session

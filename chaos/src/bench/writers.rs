@@ -26,7 +26,7 @@ pub struct Writers {
     /// The nodes of a new cluster
     #[arg(long, value_name = "HOST:PORT,…")]
     servers: Addresses,
-    /// How many write, each one command at a time
+    /// How many clients write, each one command at a time
     #[arg(long, value_name = "N", default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..))]
     writers: u32,
     /// How many rooms each one makes first

@@ -165,7 +165,7 @@ impl fmt::Display for Request {
 impl fmt::Display for Stop {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Stop => out.write_str("it was told to"),
+            Self::Stop => out.write_str("shutdown was requested"),
             Self::Failed { why } => write!(out, "it could not go on: {why}"),
             Self::Crash => out.write_str("it was killed"),
             Self::Power => out.write_str("its machine lost power"),
@@ -276,10 +276,10 @@ fn op_text(op: Option<&Op>) -> String {
         Some(Op::MarkHeard(mark)) => format!("{} is heard", mark.room),
         Some(Op::ExpireRoom(expire)) => format!("{} expires", expire.room),
         Some(Op::PauseUnheard(pause)) => format!("{} pauses, nobody listens", pause.room),
-        Some(Op::ReplaceNode(replace)) => format!("place {} gets a new node", replace.node),
+        Some(Op::ReplaceNode(replace)) => format!("node id {} gets a new node", replace.node),
         Some(Op::HoldLevel(hold)) => format!("the feature level is held: {}", hold.is_held),
-        Some(Op::AddNode(add)) => format!("place {} is added", add.place),
-        Some(Op::RemoveNode(remove)) => format!("place {} is removed", remove.place),
+        Some(Op::AddNode(add)) => format!("node id {} is added", add.place),
+        Some(Op::RemoveNode(remove)) => format!("node id {} is removed", remove.place),
         None => "nothing".to_owned(),
     }
 }

@@ -104,7 +104,7 @@ pub(super) fn members_text(text: &str) -> String {
     };
     let voters = places.iter().map(|(place, node)| match place == node {
         true => format!("node {node}"),
-        false => format!("node {node} for place {place}"),
+        false => format!("node {node} for node id {place}"),
     });
     let voters = voters.collect::<Vec<_>>().join(", ");
     let changing = if sets > 1 { ", while the members change" } else { "" };
@@ -131,7 +131,7 @@ mod tests {
             format!("{id}:PeerNode {{ addresses: x, place: {place}, incarnation: y }}")
         };
         let text = format!("{{voters:[{{{},{}}}], learners:[]}}", node(1, 1), node(101, 2));
-        assert_eq!(members_text(&text), "the voters are node 1, node 101 for place 2");
+        assert_eq!(members_text(&text), "the voters are node 1, node 101 for node id 2");
         assert_eq!(members_text("nonsense"), "members that can't be read");
     }
 }

@@ -163,7 +163,7 @@ impl Drop for Attackers {
     fn drop(&mut self) {
         for Running { child, .. } in self.running.values_mut() {
             if let Err(error) = child.kill().and_then(|()| child.wait()) {
-                tracing::warn!("can't clear up an attacker: {error}");
+                tracing::warn!("can't clean up an attacker: {error}");
             }
         }
     }

@@ -20,7 +20,7 @@ use crate::page::Outcome;
 pub struct Shrink {
     /// The schedule.json of a run that broke a promise
     schedule: PathBuf,
-    /// How often to run each shorter schedule; chance plays a part in real runs
+    /// How often to run each shorter schedule; real runs are not deterministic
     #[arg(long, default_value_t = 2)]
     tries: u32,
     /// The folder for runs; each gets a folder in it

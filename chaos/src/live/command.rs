@@ -23,15 +23,15 @@ use crate::page::Facts;
 /// `jam-chaos run`.
 #[derive(Args, Debug)]
 pub struct Run {
-    /// The scenario: a name of `jam-chaos list`, or a TOML file
+    /// The scenario: a name from `jam-chaos list`, or a TOML file
     scenario: String,
-    /// The seed for everything that is drawn by chance [default: a new one, which is printed]
+    /// The random seed [default: a new one, which is printed]
     #[arg(long)]
     seed: Option<u64>,
     /// How long faults happen, such as 300 or 5m [default: as the scenario says]
     #[arg(long = "for", value_name = "TIME", value_parser = time_span)]
     lasts: Option<Duration>,
-    /// The faults of the scenario that happen, by name, such as kill, or enqueues of the attacks [default: all]
+    /// Inject only these of the scenario's faults or attacks, such as kill or enqueues [default: all]
     #[arg(long, value_delimiter = ',', value_name = "FAULT,…")]
     only: Vec<String>,
     /// The number of nodes [default: as the scenario says]
@@ -74,7 +74,7 @@ pub fn list(output: Output) {
     for scenario in Scenario::all() {
         let takes_root = scenario.needs_volumes();
         let Scenario { name, about, .. } = scenario;
-        let root = if takes_root { " (takes root)" } else { "" };
+        let root = if takes_root { " (needs root)" } else { "" };
         output.say(format_args!("{name:12} {about}{root}"));
         output.result(|| json!({"scenario": name, "about": about, "takes_root": takes_root}));
     }
@@ -149,7 +149,7 @@ impl Check {
         let file = fs::File::open(&path)
             .map_err(|error| WrongUsage(format!("can't read {}: {error}", path.display())))?;
         let history = History::read(std::io::BufReader::new(file))
-            .with_context(|| format!("{} is no history", path.display()))?;
+            .with_context(|| format!("{} is not a history", path.display()))?;
         let path = self.dir.join("facts.json");
         let facts: Facts = match fs::read(&path) {
             Ok(bytes) => serde_json::from_slice(&bytes)

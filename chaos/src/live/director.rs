@@ -314,7 +314,7 @@ impl Director {
                 if self.orders.read(place, &why) {
                     managed.wipe()?;
                 }
-                said.push(format!("node {place} ended by itself: {why}"));
+                said.push(format!("node {place} exited unexpectedly: {why}"));
                 self.restarts.insert(place, Instant::now() + RESTART_AFTER);
             }
             let is_due = self.restarts.get(&place).is_some_and(|at| *at <= Instant::now());

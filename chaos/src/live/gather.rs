@@ -20,7 +20,7 @@ use crate::promises::sometimes;
 const PANIC: &str = "panicked at";
 /// Words of a node's log, and what it has then come through.
 const REACHED: [(&str, &str); 2] = [
-    ("the one before stays", sometimes::CERTIFICATE_REFUSED),
+    ("keeping the previous one", sometimes::CERTIFICATE_REFUSED),
     ("a certificate has expired", sometimes::CERTIFICATE_EXPIRED),
 ];
 
@@ -42,7 +42,8 @@ pub fn node(managed: &ManagedNode, begun_ns: i64, until_ns: i64) -> anyhow::Resu
                 // A kill may cut the last line short.
                 Err(_) if !line.ends_with(b"}") => break,
                 Err(error) => {
-                    return Err(error).with_context(|| format!("{} is no record", path.display()));
+                    return Err(error)
+                        .with_context(|| format!("{} is not a record", path.display()));
                 }
             };
             let at_ns = line.mono_ns - begun_ns;

@@ -130,7 +130,7 @@ impl Impostor {
 impl Drop for Impostor {
     fn drop(&mut self) {
         if let Err(error) = self.kill() {
-            tracing::warn!("can't clear up: {error:#}");
+            tracing::warn!("can't clean up: {error:#}");
         }
     }
 }

@@ -232,7 +232,7 @@ impl ManagedNode {
     /// No power: what was not synced is lost.
     pub fn cut_power(&mut self) -> anyhow::Result<()> {
         let volume =
-            self.volume.as_ref().context("power is lost by nodes with disks of their own")?;
+            self.volume.as_ref().context("a power loss needs nodes with their own disks")?;
         if !self.is_dark {
             volume.cut_power()?;
             self.is_dark = true;
@@ -343,7 +343,7 @@ impl ManagedNode {
 impl Drop for ManagedNode {
     fn drop(&mut self) {
         if let Err(error) = self.clear() {
-            tracing::warn!(place = self.place, "can't clear up: {error:#}");
+            tracing::warn!(place = self.place, "can't clean up: {error:#}");
         }
     }
 }

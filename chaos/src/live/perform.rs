@@ -45,7 +45,7 @@ pub(super) fn perform(
         tokio::select! {
             ran = run(schedule, &dir, &mut tell) => ran,
             _ = tokio::signal::ctrl_c() => {
-                bail!("stopped; what ran was ended, and {} keeps what there is", dir.display())
+                bail!("stopped; all processes were terminated, and the partial results are in {}", dir.display())
             }
         }
     });

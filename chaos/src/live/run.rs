@@ -109,11 +109,11 @@ async fn play(
                 Due::Heal(number) => director.heal(number, &schedule.faults[number]).await?,
                 Due::Liveness => {
                     director.recorder.note(What::Phase(Phase::Liveness));
-                    tell(at(now_ms) + "all but one node is healed: things must happen");
+                    tell(at(now_ms) + "all but one node is healed: the cluster must make progress");
                 }
                 Due::Healed => {
                     director.recorder.note(What::Phase(Phase::Healed));
-                    tell(at(now_ms) + "nothing is broken any more: all must come together");
+                    tell(at(now_ms) + "nothing is broken any more: all nodes must converge");
                 }
             }
         }

@@ -213,7 +213,7 @@ impl Scenario {
             let text =
                 std::fs::read_to_string(path).with_context(|| format!("can't read {name}"))?;
             let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-            return Self::parse(&stem, &text).with_context(|| format!("{name} is no scenario"));
+            return Self::parse(&stem, &text).with_context(|| format!("{name} is not a scenario"));
         }
         bail!(
             "there is no scenario '{name}'; `jam-chaos list` names them, FILE.toml is one of your own"
@@ -272,7 +272,7 @@ impl Scenario {
         ensure!((3..=7).contains(&self.cluster.nodes), "[cluster] nodes must be 3 to 7");
         ensure!(
             self.load.clients > 0,
-            "[load] clients must be 1 or more: nothing is judged without"
+            "[load] clients must be 1 or more: nothing can be checked without clients"
         );
         ensure!((1..=3600).contains(&self.secs), "secs must be 1 to 3600");
         ensure!(self.every_ms >= 100, "every_ms must be 100 or more");
@@ -292,7 +292,7 @@ impl Scenario {
             );
             ensure!(
                 entry.lasts_ms.0 <= entry.lasts_ms.1,
-                "the fault '{what}' lasts at least longer than at most"
+                "the fault '{what}' has a minimum duration above its maximum"
             );
         }
         Ok(())

@@ -143,7 +143,7 @@ impl Schedule {
         let text = std::fs::read_to_string(path)
             .with_context(|| format!("can't read the schedule {}", path.display()))?;
         let schedule: Self = serde_json::from_str(&text).with_context(|| {
-            format!("{} is no schedule; a run keeps its own as schedule.json", path.display())
+            format!("{} is not a schedule; a run keeps its own as schedule.json", path.display())
         })?;
         schedule.scenario.check()?;
         Ok(schedule)

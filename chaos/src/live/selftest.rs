@@ -26,9 +26,9 @@ const PLANTED: &[(&str, &str, &str)] = &[
 /// `jam-chaos selftest`.
 #[derive(Args, Debug)]
 pub struct Selftest {
-    /// The bugs to plant [default: all]
+    /// The bugs to inject [default: all]
     bugs: Vec<String>,
-    /// How many runs a bug has to be found in; each run takes the next seed
+    /// The maximum number of runs to find each bug; each run takes the next seed
     #[arg(long, default_value_t = 4)]
     tries: u64,
     /// The folder for runs; each gets a folder in it
@@ -42,7 +42,7 @@ impl Selftest {
     pub fn run(&self, _: Output) -> anyhow::Result<u8> {
         let Self { bugs, tries, keep } = self;
         anyhow::bail!(
-            "this build has no bugs to plant (asked for: {bugs:?}, {tries} tries, in {}); `scripts/planted --real` makes one",
+            "this build has no bugs to inject (asked for: {bugs:?}, {tries} tries, in {}); `scripts/planted --real` makes one",
             keep.display()
         )
     }
@@ -59,7 +59,7 @@ impl Selftest {
 
         for bug in &self.bugs {
             let known = PLANTED.iter().any(|(name, ..)| name == bug);
-            anyhow::ensure!(known, WrongUsage(format!("there is no bug '{bug}' to plant")));
+            anyhow::ensure!(known, WrongUsage(format!("there is no bug '{bug}' to inject")));
         }
         let mut missed = 0;
         for (bug, scenario, judge) in PLANTED {

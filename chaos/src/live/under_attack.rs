@@ -51,7 +51,7 @@ pub fn measure(
     }
     let requests = requests(history);
     if !is_calm {
-        told.untold.push("the machine stalled, so no times are judged".to_owned());
+        told.untold.push("the machine stalled, so no times are checked".to_owned());
     }
     for (at, one) in attacked.iter().enumerate() {
         let before = attacked[..at].last().filter(|_| one.attack == Attack::Burn);

@@ -47,7 +47,7 @@ pub fn judge(schedule: &Schedule, facts: Facts, history: &History) -> Judgement 
         explained += &format!("reached: {name} {count}\n");
     }
     for what in &facts.untold {
-        explained += &format!("can't be told: {what}\n");
+        explained += &format!("inconclusive: {what}\n");
     }
     let outcome = Outcome::of(&facts, &judged);
     Judgement { facts, judged, outcome, explained }
@@ -74,7 +74,7 @@ impl Judgement {
                 let open = named(|verdict| !verdict.is_held());
                 let open = Some(open).filter(|open| !open.is_empty()).into_iter();
                 let all: Vec<_> = open.chain(self.facts.untold.iter().cloned()).collect();
-                format!("it can't be told: {}", all.join(", "))
+                format!("inconclusive: {}", all.join(", "))
             }
         }
     }

@@ -168,7 +168,7 @@ impl<'a> Then<'a> {
         let mut text = format!("It was evident {} into the run", moment(self.at_ns));
         match self.phase {
             Some(Phase::Safety) => text.push_str(", while anything may break"),
-            Some(Phase::Liveness) => text.push_str(", while a healthy majority must get on"),
+            Some(Phase::Liveness) => text.push_str(", while a healthy majority must make progress"),
             Some(Phase::Healed) => text.push_str(", when nothing was broken any more"),
             None => {}
         }

@@ -60,10 +60,10 @@ pub fn html(facts: &Facts, history: &History, judged: &Judged) -> String {
 fn machine(history: &History) -> String {
     let stalls = Stalls::of(history);
     match stalls.count() {
-        0 => "The machine that ran all this never stood still for long.".to_owned(),
+        0 => "The test machine never stalled for long.".to_owned(),
         times => format!(
-            "The machine that ran all this stood still {}, for {} at the longest. What fell into that is not held against Jam; \
-             where too much did, it can’t be told.",
+            "The test machine stalled {}, for {} at the longest. Delays during a stall are not counted against Jam; too many \
+             make a check inconclusive.",
             count(times, "time"),
             span(stalls.longest_ns()),
         ),
@@ -114,14 +114,11 @@ fn verdict(facts: &Facts, judged: &Judged, outcome: Outcome) -> String {
     match outcome {
         Outcome::Held => "Every promise held.".to_owned(),
         Outcome::Inconclusive => {
-            format!(
-                "It can’t be told whether {} of {all} promises held. None was broken.",
-                open.count()
-            )
+            format!("{} of {all} promises are inconclusive. None was broken.", open.count())
         }
         Outcome::Broken => match (broken, missed) {
             (0, missed) => {
-                format!("{} over budget; every promise was looked at.", count(missed, "figure"))
+                format!("{} over budget; every promise was checked.", count(missed, "figure"))
             }
             (broken, 0) => format!("{broken} of {all} promises broken."),
             (broken, missed) => {
@@ -145,7 +142,7 @@ fn reasons(facts: &Facts, judged: &Judged) -> Vec<String> {
                 reasons.push(format!("“{title}” is broken: {}", explain::cut(first, 300)));
             }
             Verdict::Inconclusive(why) => {
-                reasons.push(format!("“{title}” can’t be told: {}", why.join("; ")));
+                reasons.push(format!("“{title}” is inconclusive: {}", why.join("; ")));
             }
         }
     }
@@ -194,7 +191,7 @@ fn about(facts: &Facts) -> String {
         html.push_str("</ul></section>");
     }
     if !facts.untold.is_empty() {
-        html.push_str("<section><h2>What could not be judged</h2><ul>");
+        html.push_str("<section><h2>What could not be checked</h2><ul>");
         for one in &facts.untold {
             let _ = write!(html, "<li>{}</li>", escape(one));
         }

@@ -65,7 +65,7 @@ fn promise(facts: &Facts, history: &History, judgement: &Judgement) -> TestCaseS
         Verdict::Inconclusive(why) => {
             let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
             status.set_type("inconclusive");
-            status.set_message(format!("can't be told: {}", why.join("; ")));
+            status.set_message(format!("inconclusive: {}", why.join("; ")));
             status.set_description(format!("{means}\nAgain: {}", facts.again));
             status
         }

@@ -24,7 +24,7 @@ fn badge(outcome: Outcome) -> String {
         match outcome {
             Outcome::Held => "held",
             Outcome::Broken => "broken",
-            Outcome::Inconclusive => "can’t be told",
+            Outcome::Inconclusive => "inconclusive",
         },
     )
 }

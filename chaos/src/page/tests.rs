@@ -110,7 +110,7 @@ fn a_page_tells_all_of_a_run() {
     assert_well_formed(&page);
     for told in [
         "Every promise held.",
-        "never stood still for long",
+        "never stalled for long",
         "safety: anything may break",
         "log entries compared",
         "jam-chaos run leader-loss --seed 7",
@@ -167,7 +167,7 @@ fn what_broke_is_explained_and_marked() {
 fn what_cant_be_told_is_no_pass() {
     let page = html(&facts(), &History::default(), &open());
     assert_well_formed(&page);
-    assert!(page.contains("It can’t be told whether 1 of 1 promises held."));
+    assert!(page.contains("1 of 1 promises are inconclusive."));
     assert!(page.contains("the run ended too soon"));
     assert!(!page.contains("Every promise held"));
 }

@@ -20,11 +20,14 @@ pub fn judge(history: &History) -> Verdict {
             LoginStep::Refused(_) | LoginStep::Ended => drop(ended.entry(login).or_insert(place)),
             LoginStep::Taken => {
                 if let Some(end) = ended.get(login) {
-                    found.broken(format!("login {login} counts after its end"), [*end, place]);
+                    found.broken(
+                        format!("login {login} is accepted after it was revoked"),
+                        [*end, place],
+                    );
                 }
             }
             LoginStep::Deceived(what) => {
-                found.broken(format!("a node took {what} of login {login}"), [place])
+                found.broken(format!("a node accepted {what} of login {login}"), [place])
             }
         }
     }
@@ -52,8 +55,8 @@ mod tests {
         let refused = || Refused("logged out".into());
         judged([Taken, Ending, Taken, Ended, refused()]).assert_held();
         judged([Taken, refused()]).assert_broken("nobody ended");
-        judged([Ending, Ended, Taken]).assert_broken("after its end");
-        judged([Ending, refused(), Taken]).assert_broken("after its end");
+        judged([Ending, Ended, Taken]).assert_broken("after it was revoked");
+        judged([Ending, refused(), Taken]).assert_broken("after it was revoked");
         judged([Deceived("a forged token".into())]).assert_broken("forged");
         judged([]).assert_open("nobody logged in");
     }

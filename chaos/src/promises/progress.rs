@@ -36,7 +36,7 @@ pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict
             let end = healed.map_or(history.records.len(), |(healed, _)| healed);
             acknowledged(history, begin, end, bounds, &mut found);
         }
-        None => found.open("the run had no phase in which things must happen"),
+        None => found.open("the run had no phase that requires progress"),
     }
     match healed {
         Some((place, healed_ns)) => {
@@ -44,7 +44,7 @@ pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict
         }
         None => found.open("the run was never healed"),
     }
-    found.verdict("nothing had to happen")
+    found.verdict("no progress was required")
 }
 
 /// Between two records, no command waits for longer than the bound without any being acknowledged.
@@ -108,7 +108,7 @@ fn acknowledged(
 /// Why something can't be told of a machine that stood still.
 fn stood_still(stalls: usize, when: &str) -> String {
     let times = if stalls == 1 { "once" } else { &format!("{stalls} times") };
-    format!("the machine itself stood still {times} {when}")
+    format!("the machine itself stalled {times} {when}")
 }
 
 #[cfg(test)]
@@ -196,7 +196,7 @@ mod tests {
         short.note(stall(10, 11));
         verdict(&short).assert_broken("nothing was acknowledged for 18");
         story.note(stall(10, 18));
-        verdict(&story).assert_open("the machine itself stood still once while commands waited");
+        verdict(&story).assert_open("the machine itself stalled once while commands waited");
     }
 
     #[test]
@@ -245,7 +245,7 @@ mod tests {
     #[test]
     fn what_was_not_tried_is_no_pass() {
         let story = Story::begin();
-        verdict(&story).assert_open("no phase in which things must happen");
+        verdict(&story).assert_open("no phase that requires progress");
         verdict(&story).assert_open("never healed");
         let mut story = self::story();
         story.install(3);

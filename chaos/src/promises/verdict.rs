@@ -97,12 +97,12 @@ impl Verdict {
 impl fmt::Display for Verdict {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Held { judged } => write!(out, "held ({judged} judged)"),
+            Self::Held { judged } => write!(out, "held ({judged} checked)"),
             Self::Violated(findings) => {
                 out.write_str("BROKEN")?;
                 findings.iter().try_for_each(|finding| write!(out, "\n  {finding}"))
             }
-            Self::Inconclusive(why) => write!(out, "can't be told: {}", why.join("; ")),
+            Self::Inconclusive(why) => write!(out, "inconclusive: {}", why.join("; ")),
         }
     }
 }

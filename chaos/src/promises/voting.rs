@@ -41,8 +41,8 @@ pub fn judge(history: &History, within_ns: i64) -> Verdict {
     for place in began_with.places.keys() {
         let what = match ends_with.places.get(place) {
             Some(node) if running.contains(node) => continue,
-            Some(node) => format!("node {node}, the voter of place {place}, is lost or down"),
-            None => format!("place {place} has no voter"),
+            Some(node) => format!("node {node}, the voter for node id {place}, is lost or down"),
+            None => format!("node id {place} has no voter"),
         };
         found.broken(
             format!("{what} {} after all was healed", millis(passed_ns)),
@@ -122,7 +122,7 @@ mod tests {
         let life = story.life(3);
         story.note(What::Stopped { node: 3, life, how: Stop::Wiped });
         change(&mut story, &[OLD], &[(100, 3)]);
-        end(&mut story.clone()).assert_broken("node 3, the voter of place 3, is lost or down");
+        end(&mut story.clone()).assert_broken("node 3, the voter for node id 3, is lost or down");
         change(&mut story, &[OLD], &[(101, 3)]);
         story.note(What::Started { node: 101, life: 3 });
         change(&mut story, &[OLD, NEW], &[]);
@@ -135,7 +135,7 @@ mod tests {
     fn a_place_that_never_votes_again() {
         let mut story = Story::begin();
         change(&mut story, &[&OLD[..2]], &[(100, 3)]);
-        end(&mut story).assert_broken("place 3 has no voter");
+        end(&mut story).assert_broken("node id 3 has no voter");
     }
 
     #[test]

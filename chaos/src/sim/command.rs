@@ -32,7 +32,7 @@ pub struct Sim {
     /// The seeds, such as 1..20, which includes 20, or 7,9,30..40
     #[arg(long, value_name = "A..B", value_parser = seeds, default_value = "1..20")]
     seeds: Seeds,
-    /// How long each simulation lasts in its own time, from 30s to 1h
+    /// How long each simulation lasts in simulated time, from 30s to 1h
     #[arg(long = "for", value_name = "TIME", default_value = "60", value_parser = simulated)]
     lasts: Duration,
     /// How often and how badly things break
@@ -56,7 +56,7 @@ pub struct Sim {
     /// The folder for the plan, the history and the report of each seed that breaks a promise; with --plan, of any
     #[arg(long, value_name = "FOLDER", default_value = "target/sim")]
     keep: PathBuf,
-    /// Plant a bug that the judges must find; this needs a build with the feature `planted`
+    /// Inject a bug that the checkers must find; this needs a build with the feature `planted`
     #[arg(long, value_name = "BUG", conflicts_with = "plan")]
     planted: Option<String>,
     /// Run one plan in this very process, and write its history to this file
@@ -230,7 +230,7 @@ impl Batch {
 
     fn conclude(&self, real_secs: f64, is_batch: bool, output: Output) -> u8 {
         output.say(format_args!(
-            "{} seeds, {:.2} simulated hours in {:.0} s ({:.0} times as fast): {} broken, {} can't be told",
+            "{} seeds, {:.2} simulated hours in {:.0} s ({:.0} times as fast): {} broken, {} inconclusive",
             self.runs,
             self.simulated_secs / 3600.0,
             real_secs,

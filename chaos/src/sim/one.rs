@@ -131,7 +131,7 @@ impl Outcome {
         match &self.ending {
             Ending::Held => "all promises held".to_owned(),
             Ending::Broken => "BROKEN".to_owned(),
-            Ending::Open(why) => format!("can't be told: {why}"),
+            Ending::Open(why) => format!("inconclusive: {why}"),
             Ending::Crashed(status) => format!("CRASHED ({status})"),
         }
     }
@@ -243,7 +243,7 @@ fn plant(bug: &str) -> anyhow::Result<()> {
 
 #[cfg(not(feature = "planted"))]
 fn plant(bug: &str) -> anyhow::Result<()> {
-    anyhow::bail!("to plant {bug}, build jam-chaos with --features planted")
+    anyhow::bail!("to inject {bug}, build jam-chaos with --features planted")
 }
 
 /// Where a seed's plan is.
@@ -256,7 +256,7 @@ pub fn read_plan(path: &Path) -> anyhow::Result<Plan> {
     let file =
         File::open(path).with_context(|| format!("can't read the plan {}", path.display()))?;
     serde_json::from_reader(BufReader::new(file))
-        .with_context(|| format!("{} is no plan", path.display()))
+        .with_context(|| format!("{} is not a plan", path.display()))
 }
 
 /// Writes one.

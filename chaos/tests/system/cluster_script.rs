@@ -137,7 +137,7 @@ fn a_start_that_fails_leaves_nothing_running() {
     fs::write(place.path("node3"), "a file").expect("written");
     let failed = place.up().output().expect("it runs");
     assert!(!failed.status.success());
-    assert!(stderr(&failed).contains("node 3 ended"), "{}", stderr(&failed));
+    assert!(stderr(&failed).contains("node 3 exited"), "{}", stderr(&failed));
     assert_eq!(place.nodes(), Vec::<u32>::new());
     // And nothing but that file is in the way of another try.
     fs::remove_file(place.path("node3")).expect("what was there before stays");

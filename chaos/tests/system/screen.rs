@@ -197,6 +197,6 @@ fn keys_and_colours_are_the_users_own() -> Result<()> {
     let bob = party.join("bob", &[("XDG_CONFIG_HOME", &config), ("NO_COLOR", "1")])?;
     assert_eq!(colours(bob.screen()), []);
     ann.press(":room\r")?;
-    ann.shows("the role of whoever comes by the code alone")?;
+    ann.shows("the role of people who join with only the code")?;
     Ok(())
 }

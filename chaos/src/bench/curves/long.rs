@@ -46,7 +46,7 @@ pub struct Long {
     /// How many clients send them
     #[arg(long, default_value_t = 64)]
     clients: usize,
-    /// How many log entries lie between two snapshots
+    /// The number of log entries between snapshots
     #[arg(long, default_value_t = 20_000)]
     snapshot_every: u64,
     /// The song in the queues

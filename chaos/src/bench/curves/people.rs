@@ -40,10 +40,10 @@ const TRIALS_PER_FLOOD: usize = 5;
 /// How much to measure.
 #[derive(clap::Args)]
 pub struct People {
-    /// How often each figure is taken; all of them within the ten minutes of a token
+    /// How often each figure is measured; all trials must fit in a token's ten-minute lifetime
     #[arg(long, default_value_t = 40, value_parser = clap::value_parser!(u16).range(1..=1000))]
     trials: u16,
-    /// Takes only the figures that have this in their name
+    /// Measure only the figures that have this in their name
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     only: String,
     /// The song that the nodes store

@@ -18,7 +18,7 @@ pub fn harm_clock(data: &Path, harm: Harm, draws: &mut Stream) -> anyhow::Result
     files.retain(|file| is_clock_file(file));
     files.sort();
     for file in files {
-        let what = || format!("can't harm {}", file.display());
+        let what = || format!("can't damage {}", file.display());
         if harm == Harm::Lost {
             fs::remove_file(&file).with_context(what)?;
         } else {

@@ -23,8 +23,8 @@ impl Frozen {
         let note = journal.note(Leftover::Stopped(process.clone()))?;
         let frozen = Self { journal: journal.clone(), process: process.clone(), note: Some(note) };
         process.signal(Signal::STOP)?;
-        wait_until(&format!("process {} to stand still", process.pid), || {
-            ensure!(process.is_there(), "process {} ended instead of standing still", process.pid);
+        wait_until(&format!("process {} to pause", process.pid), || {
+            ensure!(process.is_there(), "process {} exited instead of pausing", process.pid);
             // Small t: a tracer stopped it.
             Ok(process.states().iter().all(|state| "Tt".contains(*state)).then_some(()))
         })?;
@@ -35,7 +35,7 @@ impl Frozen {
     pub fn thaw(mut self) -> anyhow::Result<()> {
         self.go_on()?;
         if !self.process.is_there() {
-            bail!("process {} ended while it stood still", self.process.pid);
+            bail!("process {} exited while it was paused", self.process.pid);
         }
         Ok(())
     }
@@ -52,7 +52,7 @@ impl Frozen {
 impl Drop for Frozen {
     fn drop(&mut self) {
         if let Err(error) = self.go_on() {
-            tracing::warn!("process {} still stands still: {error:#}", self.process.pid);
+            tracing::warn!("process {} is still paused: {error:#}", self.process.pid);
         }
     }
 }

@@ -24,7 +24,7 @@ impl Process {
         let stat = stat(&format!("/proc/{pid}/stat"));
         let (_, started_ticks) = stat.with_context(|| format!("there is no process {pid}"))?;
         let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id")
-            .context("can't tell which start of the machine this is; is /proc mounted?")?;
+            .context("can't read the boot id; is /proc mounted?")?;
         Ok(Self { pid, started_ticks, boot: boot.trim().to_owned() })
     }
 

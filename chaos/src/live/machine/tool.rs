@@ -82,7 +82,7 @@ impl Tool {
         let output = command.output().map_err(|error| self.unstarted(error))?;
         if !output.status.success() {
             let said = String::from_utf8_lossy(&output.stderr);
-            bail!("{command:?} ended with {}: {}", output.status, said.trim());
+            bail!("{command:?} exited with {}: {}", output.status, said.trim());
         }
         let text = String::from_utf8(output.stdout).context("it printed no UTF-8")?;
         Ok(text.trim().to_owned())

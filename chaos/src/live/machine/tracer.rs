@@ -126,7 +126,7 @@ impl Tracer {
                 if said.contains("Operation not permitted") && !is_root {
                     bail!(Needs::Ptrace);
                 }
-                bail!("strace ended with {status}: {}", said.trim());
+                bail!("strace exited with {status}: {}", said.trim());
             }
             // It says so after it has told all threads to stop for it.
             let tracers = self.process.tracers();
@@ -145,14 +145,14 @@ impl Tracer {
             // An error: it ended just now.
             let _ = Process::of(self.strace.id())?.signal(Signal::INT);
         }
-        wait_until("strace to end", || Ok(self.strace.try_wait()?.map(drop)))
+        wait_until("strace to exit", || Ok(self.strace.try_wait()?.map(drop)))
     }
 }
 
 impl Drop for Tracer {
     fn drop(&mut self) {
         if let Err(error) = self.let_go() {
-            tracing::warn!("strace did not let go of process {}: {error:#}", self.process.pid);
+            tracing::warn!("strace did not detach from process {}: {error:#}", self.process.pid);
         }
     }
 }

@@ -104,7 +104,7 @@ fn resume(process: &Process) -> anyhow::Result<Option<String>> {
         return Ok(None);
     }
     process.signal(Signal::CONT)?;
-    wait_until(&format!("process {} to go on", process.pid), || {
+    wait_until(&format!("process {} to resume", process.pid), || {
         Ok((!process.is_there() || !process.states().contains(&'T')).then_some(()))
     })?;
     Ok(Some(format!("continued process {}", process.pid)))
@@ -121,7 +121,7 @@ fn untrace(process: &Process, mark: &str) -> anyhow::Result<Option<String>> {
     // That is how strace is told to let go of what it traces.
     let mut signal = Signal::INT;
     tracer.signal(signal)?;
-    wait_until(&format!("strace to let go of process {}", process.pid), || {
+    wait_until(&format!("strace to detach from process {}", process.pid), || {
         if !process.is_there() || ours(process).is_none() {
             return Ok(Some(()));
         }
@@ -141,7 +141,7 @@ fn kill(process: &Process) -> anyhow::Result<Option<String>> {
         return Ok(None);
     }
     process.signal(Signal::KILL)?;
-    wait_until(&format!("process {} to end", process.pid), || {
+    wait_until(&format!("process {} to exit", process.pid), || {
         Ok((!process.is_there()).then_some(()))
     })?;
     Ok(Some(format!("killed process {}", process.pid)))

@@ -65,7 +65,7 @@ impl Volume {
             .with_context(|| format!("can't make {}", volume.mount.display()))?;
         volume.note(Leftover::Loop(image.clone()))?;
         let attach = LOSETUP.run(LOSETUP.command().args(["--find", "--show"]).arg(&image));
-        volume.device = PathBuf::from(attach.context("no loop device to be had here")?);
+        volume.device = PathBuf::from(attach.context("no loop device is available")?);
         volume.note(Leftover::Mount(volume.mount.clone()))?;
         volume.mount()?;
         let data = volume.path();

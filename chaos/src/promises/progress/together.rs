@@ -33,7 +33,7 @@ pub fn judge(
     {
         let (stalled, cost_ns) = stalls.within(from_ns, until_ns);
         if cost_ns > bounds.together_ns / 2 {
-            found.open(stood_still(stalled, "when all had to come to the same"));
+            found.open(stood_still(stalled, "when all had to converge"));
             continue;
         }
         let mut check = Check { from_ns, until_ns, top: None };

@@ -13,7 +13,7 @@ pub enum Change {
     Members,
     /// One node after the other is upgraded from an earlier feature level
     Upgrade,
-    /// Backups are taken all the time, and each one founds a new cluster
+    /// Backups are taken all the time, and each one is restored into a new cluster
     Backups,
 }
 

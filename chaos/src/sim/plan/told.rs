@@ -74,7 +74,7 @@ impl fmt::Display for FaultKind {
                     Some(harm) => format!("{harm:?}").to_lowercase(),
                     None => "put back".to_owned(),
                 };
-                write!(out, "{names}: started anew, with the clock file of n{node} {what}")
+                write!(out, "{names}: restarted, with the clock file of n{node} {what}")
             }
         }
     }

@@ -54,7 +54,7 @@ impl Volume {
         fs::remove_file(&path).with_context(|| format!("can't remove {}", path.display()))?;
         // Room that was freed can be used once the change is in ext4's journal.
         syncfs(File::open(&self.mount)?).context("can't sync the disk that was drained")?;
-        wait_until("room on the disk that was drained", || {
+        wait_until("free space on the disk that was drained", || {
             Ok((taken == 0 || self.free_bytes()? > 0).then_some(()))
         })
     }
@@ -62,7 +62,7 @@ impl Volume {
     /// Bytes that are free.
     pub fn free_bytes(&self) -> anyhow::Result<u64> {
         let room = statvfs(&self.mount)
-            .with_context(|| format!("can't tell the room on {}", self.mount.display()))?;
+            .with_context(|| format!("can't read the free space on {}", self.mount.display()))?;
         Ok(room.f_bavail * room.f_frsize)
     }
 
