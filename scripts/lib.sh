@@ -36,7 +36,7 @@ test_packages=(
 # install PACKAGE...: what of these Debian packages is missing.
 install() {
     local missing=() package
-    command -v dpkg-query >/dev/null || { note "not a Debian system: please see to $* yourself"; return; }
+    command -v dpkg-query >/dev/null || { note "not a Debian system: install $* yourself"; return; }
     for package in "$@"; do
         dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null | grep -qx installed || missing+=("$package")
     done

@@ -70,7 +70,7 @@ class Crowd:
         until = time.monotonic() + PATIENCE_SECS
         while not is_done():
             if time.monotonic() > until:
-                raise SystemExit(f"crowd: waited in vain for {what}; {len(self.served)} were served and {self.closed} closed")
+                raise SystemExit(f"crowd: timed out waiting for {what}; {len(self.served)} were served and {self.closed} closed")
             self.serve(0.02)
 
     def close(self):

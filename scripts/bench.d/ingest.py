@@ -104,7 +104,7 @@ try:
     repairs = [repair_secs(jam) for _ in range(options.runs)]
 finally:
     jam.close()
-print("| clients | | at rest | while songs are taken in and rendered | ratio |\n| --- | --- | --- | --- | --- |")
+print("| clients | | at rest | while songs are ingested and transcoded | ratio |\n| --- | --- | --- | --- | --- |")
 for clients, by_state in figures.items():
     for name, pick in (("writes/s", lambda run: run["ops_s"]), ("p50, ms", lambda run: run["ms"]["p50"]), ("p99, ms", lambda run: run["ms"]["p99"])):
         rest, busy = ([pick(run) for run in by_state[what]] for what in ("at rest", "taking songs in"))

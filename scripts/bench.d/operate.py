@@ -53,7 +53,7 @@ def wait(what, is_done, every=0.02):
     until = time.monotonic() + 600
     while not is_done():
         if time.monotonic() > until:
-            raise SystemExit(f"operate: waited in vain for {what}")
+            raise SystemExit(f"operate: timed out waiting for {what}")
         time.sleep(every)
 
 
