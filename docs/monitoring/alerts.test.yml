@@ -116,7 +116,7 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: { job: jam, instance: a, kind: node, severity: warning }
-            exp_annotations: { summary: "The node certificate of a ends within two weeks. Renew it." }
+            exp_annotations: { summary: "The node certificate of a expires within two weeks. Renew it." }
   - interval: 1m
     input_series:
       - { series: 'jam_clock_error_bound_seconds{job="jam",instance="a"}', values: 0.001x20 0.1x20 }
@@ -127,7 +127,7 @@ tests:
         eval_time: 35m
         exp_alerts:
           - exp_labels: { job: jam, instance: a, severity: warning }
-            exp_annotations: { summary: "a knows shared time too poorly to continue it as the leader. Look at its line." }
+            exp_annotations: { summary: "a has clock sync too poor to keep shared time as the leader. Check its network." }
   - interval: 1m
     input_series:
       - { series: 'jam_listener_gaps_total{job="jam",instance="a"}', values: 0+1x30 30+9x30 }

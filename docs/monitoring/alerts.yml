@@ -67,13 +67,13 @@ groups:
         expr: jam_tls_certificate_expires_seconds < 14 * 24 * 3600
         labels: { severity: warning }
         annotations:
-          summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} ends within two weeks. Renew it."
+          summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within two weeks. Renew it."
       - alert: JamClockErrorHigh
         expr: jam_clock_error_bound_seconds > 0.01 and jam_server_has_leader == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} knows shared time too poorly to continue it as the leader. Look at its line."
+          summary: "{{ $labels.instance }} has clock sync too poor to keep shared time as the leader. Check its network."
       - alert: JamListenersStarving
         # More than one gap a minute for each listener.
         expr: 60 * sum by (job) (rate(jam_listener_gaps_total[10m])) > clamp_min(max by (job) (jam_listeners), 1)
