@@ -17,6 +17,8 @@ const WINDOW: usize = 64;
 const CHANGE_NS_MAX: f64 = 1e6;
 /// The regression remembers about 256 callbacks.
 const DECAY: f64 = 1.0 - 1.0 / 256.0;
+/// How much earlier than by the promptest recent callback a frame may sound: room for drift and wakeup latency.
+const EARLIER_NS_MAX: i64 = 200_000;
 
 /// What is known at the start of a callback.
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +39,9 @@ pub(super) struct Callback {
 pub(super) struct PlaybackTime {
     /// How far the raw and the monotonic clock were ahead of recent timestamps.
     offsets_ns: [[i64; WINDOW]; 2],
+    /// When the stream's first frame sounded, by `now + delay` of recent callbacks.
+    origins_ns: [i64; WINDOW],
+    played_ns: i64,
     next: usize,
     last: Option<Callback>,
     covariance: f64,
@@ -46,12 +51,32 @@ pub(super) struct PlaybackTime {
 impl PlaybackTime {
     pub fn new() -> Self {
         let offsets_ns = [[i64::MAX; WINDOW]; 2];
-        Self { offsets_ns, next: 0, last: None, covariance: 0.0, variance: 0.0 }
+        Self {
+            offsets_ns,
+            origins_ns: [i64::MAX; WINDOW],
+            played_ns: 0,
+            next: 0,
+            last: None,
+            covariance: 0.0,
+            variance: 0.0,
+        }
     }
 
     /// When the first frame of this callback sounds.
     pub fn raw_ns(&mut self, now: Callback) -> i64 {
-        now.raw_ns + now.delay_ns - (self.weight(now) * self.age_ns(now) as f64) as i64
+        let stale_ns = (self.weight(now) * self.age_ns(now) as f64) as i64;
+        // A timestamp that steps at other instants than the pointer can seem almost a step older than the delay is.
+        let stale_ns = stale_ns.min(self.lateness_ns(now) + EARLIER_NS_MAX);
+        self.next = (self.next + 1) % WINDOW;
+        now.raw_ns + now.delay_ns - stale_ns
+    }
+
+    /// How much later `now + delay` is than it was in the promptest recent callback.
+    fn lateness_ns(&mut self, now: Callback) -> i64 {
+        let origin_ns = now.raw_ns + now.delay_ns - self.played_ns;
+        self.played_ns += now.length_ns;
+        self.origins_ns[self.next] = origin_ns;
+        origin_ns - self.origins_ns.iter().copied().fold(origin_ns, i64::min)
     }
 
     fn weight(&mut self, now: Callback) -> f64 {
@@ -74,7 +99,6 @@ impl PlaybackTime {
             recent[self.next] = offset_ns;
             age_ns = age_ns.min(offset_ns - recent.iter().copied().fold(offset_ns, i64::min));
         }
-        self.next = (self.next + 1) % WINDOW;
         age_ns
     }
 }
@@ -97,6 +121,8 @@ mod tests {
         /// How much faster CLOCK_MONOTONIC is than the raw clock.
         slew: f64,
         stamps_by_mono: bool,
+        /// How long after the pointer the timestamp steps.
+        phase_ns: f64,
     }
 
     /// The worst error of the device clock from 10 s to 60 s. Fails if the clock restarts, which is a silence.
@@ -112,7 +138,8 @@ mod tests {
             let now = ((sounds - PERIOD_NS) / step).ceil() * step + wakeup;
             let stepped = (now / step).floor() * step;
             let stamp_rate = if card.stamps_by_mono { 1.0 + card.slew } else { 1.0 };
-            let timestamp = stepped / speed * stamp_rate + random.random_range(0.0..100e3);
+            let stamped = ((now - card.phase_ns) / step).floor() * step;
+            let timestamp = stamped / speed * stamp_rate + random.random_range(0.0..100e3);
             let raw_ns = time.raw_ns(Callback {
                 raw_ns: (now / speed) as i64,
                 mono_ns: (now / speed * (1.0 + card.slew)) as i64,
@@ -135,6 +162,17 @@ mod tests {
                 let card = Card { step_ms, delay_runs_on, ppm, ..Card::default() };
                 let error_ns = worst_error_ns(card);
                 assert!(error_ns < 150e3, "{card:?}: {error_ns} ns");
+            }
+        }
+    }
+
+    #[test]
+    fn a_timestamp_that_steps_out_of_phase_causes_no_silence() {
+        for step_ms in [5, 10, 20] {
+            for phase_ns in [0.1e6, 0.7e6, 1.2e6, 3e6] {
+                let card = Card { step_ms, phase_ns, ..Card::default() };
+                let error_ns = worst_error_ns(card);
+                assert!(error_ns < 1.3e6, "{card:?}: {error_ns} ns is more than a wakeup takes");
             }
         }
     }
