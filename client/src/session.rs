@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use done::DoneLog;
+use jam_proto::command::CommandInfo;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, SessionId};
@@ -299,27 +300,5 @@ fn slot(slots: &Path, number: u32) -> PathBuf {
 
 /// The command in words, for "… has no known outcome".
 fn describe(command: &wire::Command) -> &'static str {
-    use wire::command::Kind;
-    match &command.kind {
-        Some(Kind::Create(_)) => "creating the room",
-        Some(Kind::Enqueue(_)) => "queueing the song",
-        Some(Kind::Remove(_)) => "removing the entry",
-        Some(Kind::Move(_)) => "moving the entry",
-        Some(Kind::Clear(_)) => "clearing the queue",
-        Some(Kind::Play(_)) => "play",
-        Some(Kind::Pause(_)) => "pause",
-        Some(Kind::Seek(_)) => "seek",
-        Some(Kind::Skip(_)) => "skip",
-        Some(Kind::Back(_)) => "back",
-        Some(Kind::Rename(_)) => "renaming the room",
-        Some(Kind::Jump(_)) => "playing the entry",
-        Some(Kind::Shuffle(_)) => "shuffling the queue",
-        Some(Kind::Repeat(_)) => "setting the repeat mode",
-        Some(Kind::Vote(_)) => "the vote",
-        Some(Kind::Note(_)) => "writing the note",
-        Some(Kind::Configure(_)) => "changing the setting",
-        Some(Kind::Member(_)) => "changing the member",
-        Some(Kind::Close(_)) => "closing the room",
-        None => "the command",
-    }
+    CommandInfo::of_message(Some(command)).map_or("the command", |info| info.phrase)
 }

@@ -5,8 +5,8 @@
 
 use std::fmt;
 
+use jam_proto::command::CommandInfo;
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::v1::command::Kind;
 
 /// Stands for a session or a room in the log.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -62,11 +62,8 @@ impl About {
                 ..alone("open session")
             },
             Op::Command(command) => Self {
-                what: command
-                    .command
-                    .as_ref()
-                    .and_then(|it| it.kind.as_ref())
-                    .map_or("command", name),
+                what: CommandInfo::of_message(command.command.as_ref())
+                    .map_or("command", |info| info.name),
                 session: Some(ShortHash::of_session(&command.session)),
                 room: Some(ShortHash::of_room(&command.room)),
             },
@@ -91,35 +88,11 @@ impl About {
     }
 }
 
-fn name(kind: &Kind) -> &'static str {
-    match kind {
-        Kind::Create(_) => "create",
-        Kind::Enqueue(_) => "enqueue",
-        Kind::Remove(_) => "remove",
-        Kind::Move(_) => "move",
-        Kind::Clear(_) => "clear",
-        Kind::Play(_) => "play",
-        Kind::Pause(_) => "pause",
-        Kind::Seek(_) => "seek",
-        Kind::Skip(_) => "skip",
-        Kind::Back(_) => "back",
-        Kind::Rename(_) => "rename",
-        Kind::Jump(_) => "jump",
-        Kind::Shuffle(_) => "shuffle",
-        Kind::Repeat(_) => "repeat",
-        Kind::Vote(_) => "vote",
-        Kind::Note(_) => "note",
-        Kind::Configure(_) => "configure",
-        Kind::Member(_) => "change member",
-        Kind::Close(_) => "close",
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use jam_proto::wire::log::v1::RoomCommand;
-    use jam_proto::wire::v1::{Command, CreateRoom};
+    use jam_proto::wire::v1::{Command, CreateRoom, command::Kind};
 
     #[test]
     fn a_log_has_neither_names_nor_codes_nor_ids() {

@@ -1,5 +1,8 @@
 //! What people ask of a room, and how a room says no.
 
+mod info;
+
+pub use self::info::{CommandInfo, Cost};
 use crate::author::Author;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
@@ -124,11 +127,6 @@ impl Command {
             (Self::Vote { entry, .. }, Self::Vote { entry: again, .. }) => entry == again,
             _ => self == other,
         }
-    }
-
-    /// Whether it can change what sounds, so that listeners need time to get ready for it.
-    pub(crate) fn is_audible(&self) -> bool {
-        !matches!(self, Self::Rename { .. } | Self::Note { .. } | Self::Member { .. })
     }
 }
 

@@ -10,8 +10,8 @@
 
 use std::fmt;
 
+use crate::command::CommandInfo;
 use crate::wire::log::v1 as log;
-use crate::wire::v1::command::Kind;
 use log::log_entry::Op;
 
 /// A set of operations, fields and rules. Each level includes those below it.
@@ -92,16 +92,14 @@ pub fn needed(op: &Op) -> FeatureLevel {
 }
 
 fn needed_by(command: &log::RoomCommand) -> FeatureLevel {
-    match command.command.as_ref().and_then(|command| command.kind.as_ref()) {
-        Some(
-            Kind::Vote(_) | Kind::Note(_) | Kind::Configure(_) | Kind::Member(_) | Kind::Close(_),
-        ) => FeatureLevel::RULES,
-        _ if command.private => FeatureLevel::RULES,
-        _ if !command.device.is_empty() => FeatureLevel::PEOPLE,
-        Some(Kind::Jump(_) | Kind::Shuffle(_) | Kind::Repeat(_)) => FeatureLevel::ORDERED,
-        Some(Kind::Enqueue(enqueue)) if !enqueue.title.is_empty() => FeatureLevel::NAMED,
-        _ => FeatureLevel::FIRST,
-    }
+    // Every field is named, so that a new one does not compile until it has a level.
+    let log::RoomCommand { session: _, number: _, room: _, command, device, private } = command;
+    let levels = [
+        CommandInfo::of_message(command.as_ref()).map(|info| info.level),
+        (!device.is_empty()).then_some(FeatureLevel::PEOPLE),
+        private.then_some(FeatureLevel::RULES),
+    ];
+    levels.into_iter().flatten().max().unwrap_or(FeatureLevel::FIRST)
 }
 
 fn has_album_artist(register: &log::RegisterTrack) -> bool {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use jam_proto::command::clock_text;
+use jam_proto::command::{CommandInfo, clock_text};
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::command::Kind;
 
@@ -48,27 +48,7 @@ pub(super) fn command_text(kind: &Kind) -> String {
 
 /// What a command is called.
 pub(crate) fn command_name(kind: &Kind) -> &'static str {
-    match kind {
-        Kind::Create(_) => "create the room",
-        Kind::Enqueue(_) => "enqueue",
-        Kind::Remove(_) => "remove",
-        Kind::Move(_) => "move",
-        Kind::Clear(_) => "clear the queue",
-        Kind::Play(_) => "play",
-        Kind::Pause(_) => "pause",
-        Kind::Seek(_) => "seek",
-        Kind::Skip(_) => "skip",
-        Kind::Back(_) => "back",
-        Kind::Rename(_) => "rename the room",
-        Kind::Jump(_) => "jump to",
-        Kind::Shuffle(_) => "shuffle the queue",
-        Kind::Repeat(_) => "repeat",
-        Kind::Vote(_) => "vote to skip",
-        Kind::Note(_) => "write a note on",
-        Kind::Configure(_) => "set",
-        Kind::Member(_) => "change a member",
-        Kind::Close(_) => "close the room",
-    }
+    CommandInfo::of(kind).name
 }
 
 /// Who votes, as a membership of the log says it.

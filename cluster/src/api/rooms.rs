@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, Empty};
 use jam_proto::author::Author;
-use jam_proto::command::{Command, RoomCommand};
+use jam_proto::command::{Command, CommandInfo, Cost, RoomCommand};
 use jam_proto::convert::session_user;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::{self, FeatureLevel};
@@ -253,18 +253,19 @@ impl RoomsService {
                 && in_force >= FeatureLevel::RULES
                 && matches!(command.command, Command::Create { .. });
         }
+        let cost = CommandInfo::of_message(logged.command.as_ref()).map(|info| info.cost);
         let op = Op::Command(logged);
         let needed = level::needed(&op);
         if needed > in_force {
             return Err(ApiError::LevelNeeded { command: About::op(&op).what, needed, in_force });
         }
-        self.rates.take(command.session, self.work_of(command), Instant::now())?;
+        self.rates.take(command.session, self.work_of(command, cost), Instant::now())?;
         Ok(op)
     }
 
     /// As how many ordinary commands one counts: a few look at each entry of the queue.
-    fn work_of(&self, command: &RoomCommand) -> usize {
-        let walks = matches!(command.command, Command::Shuffle { .. } | Command::Repeat { .. });
+    fn work_of(&self, command: &RoomCommand, cost: Option<Cost>) -> usize {
+        let walks = cost == Some(Cost::PerEntry);
         let entries = |shard: &Shard| {
             let room =
                 shard.room(&command.room).filter(|room| walks || room.settings().counts_songs());

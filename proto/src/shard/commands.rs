@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::sessions::Admission;
 use super::{Applied, Outcome, Shard, Times, weight};
 use crate::author::Author;
-use crate::command::{Command, Rejection, Reply, RoomCommand};
+use crate::command::{Command, CommandInfo, Rejection, Reply, RoomCommand};
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, Revision, RoomCode};
@@ -47,7 +47,9 @@ impl Shard {
                 (Reply { effective_at: times.audible, ..reply }, events)
             }
             (Ok(()), _) => {
-                let has_lead = command.is_audible() || self.room(code).is_none();
+                let info = CommandInfo::of_message(logged.command.as_ref());
+                let has_lead =
+                    info.is_some_and(|info| info.is_audible) || self.room(code).is_none();
                 let times = if has_lead { times } else { times.without_lead() };
                 let edited = self.edit(code, command, &user, times);
                 self.reply(code, edited, times)
