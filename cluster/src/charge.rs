@@ -7,6 +7,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use jam_world::Clock;
@@ -18,6 +19,10 @@ pub trait Payer: Send + Sync {
     fn clock(&self) -> &dyn Clock;
     /// So much was used, µs.
     fn charge(&self, used_us: u32);
+    /// How long it would have to wait to be within its share again.
+    fn overdraft(&self) -> Duration;
+    /// Lets the steps up to the next clock probe run without waiting. Only the first time is free of a wait for the overdraft.
+    fn expect_probe(&self, has_waited: bool);
 }
 
 tokio::task_local! {
@@ -71,6 +76,22 @@ pub fn passed_to_thread<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
         Some(payer) => charged(payer.as_ref(), work),
         None => work(),
     }
+}
+
+/// The running task is about to receive its first clock probe.
+pub(crate) fn expect_first_probe() {
+    payer().into_iter().for_each(|payer| payer.expect_probe(false));
+}
+
+/// Waits until the client is within its share. Call it between a clock probe's two stamps: the client subtracts that time, while
+/// a wait anywhere else would shift its clock.
+pub(crate) async fn wait_between_stamps() {
+    let Some(payer) = payer() else { return };
+    let overdraft = payer.overdraft();
+    if !overdraft.is_zero() {
+        tokio::time::sleep(overdraft).await;
+    }
+    payer.expect_probe(true);
 }
 
 /// Does `work`, and says for how long it had the processor, µs.

@@ -4,6 +4,7 @@
 //! What a single client may take is bounded here, below all services: connections, streams on one
 //! connection, headers, frames, requests, and the time until it has shown that it may come in.
 
+mod answer;
 pub(crate) mod bucket;
 mod connection;
 mod descriptors;
@@ -44,12 +45,13 @@ use streams::{Driver, Executor};
 use tasks::Shares;
 use visit::{End, Visit};
 
+pub use answer::Answer;
 pub use connection::Caller;
 pub use descriptors::reserve_descriptors;
 pub use proxies::Proxies;
-pub use slots::{Full, STRANGERS_MAX, Who};
+pub use slots::{Full, STRANGERS_MAX, STRANGERS_PER_ADDRESS, Who};
+pub(crate) use tasks::Holder;
 pub use tasks::Tasks;
-pub use visit::Answer;
 
 /// Streams at one time on one connection.
 const STREAMS_MAX: u32 = 512;

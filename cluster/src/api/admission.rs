@@ -178,7 +178,11 @@ impl Admission {
             {
                 Err(ApiError::Forbidden(legacy::ADVICE.to_owned()))
             }
-            judged => Ok((judged?, pass)),
+            judged => {
+                let who = judged?;
+                self.people.get().into_iter().for_each(|people| pass.charge(people, &caller.tasks));
+                Ok((who, pass))
+            }
         }
     }
 

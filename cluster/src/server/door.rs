@@ -54,6 +54,7 @@ impl Door {
     pub fn arrive(self: &Arc<Self>, from: SocketAddr) -> Result<Arc<Visit>, Full> {
         let now = Instant::now();
         self.arrivals().reserve(1, now);
+        self.evict_idle(from, now);
         let visit = Arc::new(Visit::new(self.clone(), now));
         let (slot, goes) = self.slots().arrive(from, visit.clone(), now)?;
         visit.takes(slot);
@@ -61,6 +62,16 @@ impl Door {
             goes.end(End::MakesRoom);
         }
         Ok(visit)
+    }
+
+    /// If an address is at its limit, closes its unauthenticated connection that has been idle longest.
+    pub(super) fn evict_idle(&self, from: SocketAddr, now: Instant) {
+        // A visit locks the slots while it holds its own lock, so they are unlocked before any visit is asked.
+        let crowding = self.slots().crowding(from);
+        let idle = crowding.iter().filter_map(|visit| Some((visit.idle_since(now)?, visit)));
+        if let Some((_, visit)) = idle.min_by_key(|(since, _)| *since) {
+            visit.evict();
+        }
     }
 
     /// As [`Slots::comes_from`].
@@ -87,5 +98,26 @@ impl Door {
 
     fn slots(&self) -> MutexGuard<'_, Slots<Arc<Visit>>> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn idle_connections_of_an_address_give_way_and_busy_ones_stay() {
+        let door = Arc::new(Door::new(Some(2), Proxies::default()));
+        let arrive = || door.arrive(([192, 0, 2, 1], 1).into());
+        let [busy, idle] = [(); 2].map(|()| arrive().expect("within the limit"));
+        assert!(arrive().is_err(), "both may be about to send a request");
+        let _open = busy.enter(Who::Stranger, 1).expect("a request");
+        drop(idle.enter(Who::Stranger, 1).expect("a request"));
+        let silent = arrive().expect("in place of the idle one");
+        assert_eq!(idle.ended().await, End::MakesRoom);
+        assert!(arrive().is_err());
+        tokio::time::advance(Duration::from_secs(1)).await;
+        assert!(arrive().is_ok());
+        assert_eq!(silent.ended().await, End::MakesRoom);
     }
 }

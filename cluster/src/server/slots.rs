@@ -20,11 +20,11 @@ pub const STRANGERS_MAX: usize = 1024;
 const CLIENTS_MAX: usize = 6912;
 /// Of nodes. Each has about six to each other one.
 const NODES_MAX: usize = 256;
-/// Strangers of one address, unless a flag says otherwise. A client is one for a round trip or two, so this is for a few
-/// hundred people behind one address who come in the same second.
-const STRANGERS_PER_ADDRESS: usize = 64;
+/// Unauthenticated connections of one address, unless a flag overrides it. A browser loads the page over six, so about 40 phones
+/// behind one address can do so at the same moment. Idle connections give way to new ones.
+pub const STRANGERS_PER_ADDRESS: usize = 256;
 /// A stranger that has been here for so long makes room for a newcomer when there is none.
-const UNDISTURBED: Duration = Duration::from_secs(1);
+pub(super) const UNDISTURBED: Duration = Duration::from_secs(1);
 
 /// What a connection has shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -174,7 +174,32 @@ impl<V> Slots<V> {
         }
     }
 
+    /// The unauthenticated connections of an address that is at its limit; otherwise none.
+    pub fn crowding(&self, from: SocketAddr) -> Vec<V>
+    where
+        V: Clone,
+    {
+        if !self.is_at_limit(from) {
+            return Vec::new();
+        }
+        let prefix = Prefix::of(from.ip());
+        self.strangers
+            .values()
+            .filter(|it| it.prefix == prefix)
+            .map(|it| it.visit.clone())
+            .collect()
+    }
+
     fn enter_prefix(&mut self, from: SocketAddr) -> Result<Prefix, Full> {
+        if self.is_at_limit(from) {
+            return Err(Full);
+        }
+        let prefix = Prefix::of(from.ip());
+        *self.prefixes.entry(prefix).or_default() += 1;
+        Ok(prefix)
+    }
+
+    fn is_at_limit(&self, from: SocketAddr) -> bool {
         let prefix = Prefix::of(from.ip());
         let share = match self.per_address {
             _ if self.proxies.trusts(from.ip()) => usize::MAX,
@@ -183,12 +208,7 @@ impl<V> Slots<V> {
             None if prefix.is_loopback() => usize::MAX,
             None => STRANGERS_PER_ADDRESS,
         };
-        let present = self.prefixes.entry(prefix).or_default();
-        if *present >= share {
-            return Err(Full);
-        }
-        *present += 1;
-        Ok(prefix)
+        self.prefixes.get(&prefix).copied().unwrap_or(0) >= share
     }
 
     fn leave_prefix(&mut self, prefix: Prefix) {
@@ -219,8 +239,8 @@ mod tests {
     async fn an_address_has_its_share_of_strangers() {
         let now = Instant::now();
         for (given, first, same, other, share) in [
-            (None, "10.0.0.1", "::ffff:10.0.0.1", "10.0.0.2", 64),
-            (None, "2001:db8::1", "2001:db8::ffff:2", "2001:db8:0:1::1", 64),
+            (None, "10.0.0.1", "::ffff:10.0.0.1", "10.0.0.2", 256),
+            (None, "2001:db8::1", "2001:db8::ffff:2", "2001:db8:0:1::1", 256),
             (Some(3), "127.0.0.1", "127.0.0.1", "127.0.0.2", 3),
         ] {
             let mut slots = Slots::new(given, Proxies::default());

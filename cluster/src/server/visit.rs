@@ -1,21 +1,18 @@
 //! One connection's stay: what it has shown, what it may still do, and when it must go.
 
 use std::net::SocketAddr;
-use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use axum::body::{Body, Bytes, HttpBody};
 use futures_util::task::AtomicWaker;
-use http_body::{Frame, SizeHint};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
 use super::bucket::Bucket;
 use super::door::Door;
-use super::slots::{Full, Slot, Who};
+use super::slots::{Full, Slot, UNDISTURBED, Who};
 use crate::people::tokens::LastToken;
 
 /// A stranger must have shown by then that it may come in.
@@ -106,6 +103,7 @@ struct State {
     who: Who,
     /// Requests whose answers are under way.
     open: usize,
+    has_asked: bool,
     is_upgraded: bool,
     quiet_since: Instant,
     bytes: usize,
@@ -122,6 +120,7 @@ impl Visit {
             came: now,
             who: Who::Stranger,
             open: 0,
+            has_asked: false,
             is_upgraded: false,
             quiet_since: now,
             bytes: 0,
@@ -150,6 +149,7 @@ impl Visit {
     /// # Errors
     /// That address has its share of strangers.
     pub(super) fn comes_from(&self, from: SocketAddr) -> Result<(), Full> {
+        self.door.evict_idle(from, Instant::now());
         match &self.state().slot {
             Some(slot) => self.door.comes_from(slot, from),
             None => Ok(()),
@@ -190,7 +190,25 @@ impl Visit {
             }
         };
         state.open += 1;
+        state.has_asked = true;
         Ok((Open(self.clone()), wait))
+    }
+
+    /// Since when it has been idle, if it may be closed for another connection. It gets a moment for its first request or hello.
+    pub(super) fn idle_since(&self, now: Instant) -> Option<Instant> {
+        let state = self.state();
+        let is_served = state.has_asked && !state.is_upgraded;
+        let is_idle = state.open == 0 && (is_served || now >= state.came + UNDISTURBED);
+        is_idle.then_some(state.quiet_since)
+    }
+
+    /// Frees its slot and ends it, unless it has authenticated meanwhile.
+    pub(super) fn evict(&self) {
+        let state = &mut *self.state();
+        if let Some(slot) = state.slot.take_if(|slot| slot.who() == Who::Stranger) {
+            self.door.leave(&slot);
+            self.set_end(state, End::MakesRoom);
+        }
     }
 
     /// Whether it has shown that it is another node's.
@@ -347,38 +365,5 @@ impl Drop for Open {
         let state = &mut *self.0.state();
         state.open -= 1;
         state.quiet_since = Instant::now();
-    }
-}
-
-/// An answer, under way until it is dropped.
-pub struct Answer {
-    body: Body,
-    _open: Open,
-}
-
-impl Answer {
-    /// This body, which holds `open` until then.
-    pub fn holding(body: Body, open: Open) -> Body {
-        Body::new(Self { body, _open: open })
-    }
-}
-
-impl HttpBody for Answer {
-    type Data = Bytes;
-    type Error = axum::Error;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        Pin::new(&mut self.body).poll_frame(context)
-    }
-
-    fn is_end_stream(&self) -> bool {
-        self.body.is_end_stream()
-    }
-
-    fn size_hint(&self) -> SizeHint {
-        self.body.size_hint()
     }
 }

@@ -7,9 +7,9 @@ use axum::response::Response;
 use http::{HeaderValue, Version, header};
 use jam_proto::error_code::METADATA_KEY;
 use jam_proto::ids::TrackId;
-use jam_proto::people::Denial;
 use jam_proto::people::rights::{Need, Principal};
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
+use jam_proto::people::{Denial, Kind};
 
 use super::token::{bearer, presented};
 use crate::api::access_log::shown;
@@ -17,6 +17,7 @@ use crate::api_error::ApiError;
 use crate::http::parse_track;
 use crate::people::tokens::{self, LastToken};
 use crate::people::{Directory, Requester};
+use crate::server::{Holder, Tasks};
 
 /// The one call of operators that works without a quorum: it concerns this node alone.
 const SNAPSHOT_PATH: &str = "/jam.v1.Cluster/Snapshot";
@@ -74,6 +75,19 @@ impl Pass {
             }
             _ => Ok(Self::Shared),
         }
+    }
+
+    /// Charges a logged-in client's work to its device, and to its account or the link that it came by.
+    pub(super) fn charge(self, people: &Directory, tasks: &Tasks) {
+        let Self::Own(Principal::Person(claims)) = self else { return };
+        tasks.log_in(claims.device, || {
+            let invite = people.group.read(|shard| {
+                let guest =
+                    shard.people().get(claims.person).filter(|it| it.kind == Kind::Guest)?;
+                Some(guest.rooms.values().next()?.invite)
+            });
+            invite.map_or(Holder::Person(claims.person), Holder::Invite)
+        });
     }
 
     /// Has `next` answer, if the client may ask this. Without `people` there is nothing to judge.

@@ -10,20 +10,20 @@ use futures_util::future::BoxFuture;
 use http_body::{Frame, SizeHint};
 use tokio::time::{Sleep, sleep};
 
-use super::Account;
+use super::account::{Account, Reservation};
 use crate::charge::{self, timed};
 
 /// When the next step may be made.
 struct Steps {
     account: Arc<Account>,
     /// For the next step.
-    reserved_us: Option<u32>,
+    reserved: Option<Reservation>,
     rest: Option<Pin<Box<Sleep>>>,
 }
 
 impl Steps {
     fn new(account: Arc<Account>) -> Self {
-        Self { account, reserved_us: None, rest: None }
+        Self { account, reserved: None, rest: None }
     }
 
     /// Makes the next step once it may be made.
@@ -32,29 +32,26 @@ impl Steps {
         context: &mut Context<'_>,
         step: impl FnOnce(&mut Context<'_>) -> Poll<T>,
     ) -> Poll<T> {
-        let reserved_us = *self.reserved_us.get_or_insert_with(|| {
-            let (reserved_us, wait) = self.account.reserve();
-            self.rest = (!wait.is_zero()).then(|| Box::pin(sleep(wait)));
-            reserved_us
-        });
+        if self.reserved.is_none() {
+            self.reserved = self.account.reserve();
+            let wait = self.reserved.as_ref().map(|it| it.wait).filter(|wait| !wait.is_zero());
+            self.rest = wait.map(|wait| Box::pin(sleep(wait)));
+        }
         if let Some(rest) = &mut self.rest {
             ready!(rest.as_mut().poll(context));
             self.rest = None;
         }
-        self.reserved_us = None;
-        if reserved_us == 0 {
-            return step(context);
-        }
+        let Some(reserved) = self.reserved.take() else { return step(context) };
         let (polled, took_us) = timed(self.account.shares.clock.as_ref(), || step(context));
-        self.account.settle(reserved_us, Some(took_us));
+        reserved.settle(Some(took_us));
         polled
     }
 }
 
 impl Drop for Steps {
     fn drop(&mut self) {
-        if let Some(reserved_us) = self.reserved_us.take().filter(|reserved_us| *reserved_us > 0) {
-            self.account.settle(reserved_us, None);
+        if let Some(reserved) = self.reserved.take() {
+            reserved.settle(None);
         }
     }
 }
