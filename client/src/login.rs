@@ -14,8 +14,8 @@ use arc_swap::ArcSwap;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Denial;
 use jam_proto::people::secrets::RefreshToken;
-use jam_proto::wire::v1::RefreshRequest;
 use jam_proto::wire::v1::auth_client::AuthClient;
+use jam_proto::wire::v1::{Credentials, Person, RefreshRequest};
 use jam_world::World;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
@@ -96,6 +96,26 @@ impl Login {
     pub async fn rename(&self, name: &str) -> io::Result<()> {
         let (_lock, saved) = self.lock().await?;
         self.write(&Saved { name: name.to_owned(), ..saved }).await
+    }
+
+    /// Registers this guest login as an account. The request carries the device's current refresh token, which no other process can
+    /// rotate meanwhile.
+    pub(crate) async fn register(
+        &self,
+        channel: Channel,
+        asked: Credentials,
+    ) -> Result<Person, Status> {
+        let (_lock, mut saved) = self.lock().await.map_err(|error| self.trouble(&error))?;
+        if !saved.next.is_empty() {
+            saved = self.rotate(saved, channel.clone()).await?;
+        }
+        let asked = Credentials { refresh_token: saved.refresh.to_vec(), ..asked };
+        let reply = AuthClient::new(channel).register(asked).await?.into_inner();
+        let (person, now_unix) = (reply.person.clone(), self.world.clock.unix_secs());
+        let reach = Reach { as_guest: false, ..saved.reach };
+        let saved = Saved::new(reach, RefreshToken(saved.refresh), reply, now_unix);
+        self.write(&saved).await.map_err(|error| self.trouble(&error))?;
+        Ok(person.unwrap_or_default())
     }
 
     /// Saves the members' addresses, which must come from a node that this login trusts. A failure is only logged: the next

@@ -3,6 +3,7 @@
 //! Nothing here is logged. A leader that just took over knows nobody until the reports come in,
 //! and so it counts a room as unheard only from when it began to lead.
 
+mod guests;
 mod mishaps;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,6 +61,7 @@ struct Inner {
     /// When the listeners' needs are known, after this node began to lead.
     known_from: Option<Instant>,
     mishaps: mishaps::Mishaps,
+    guests: guests::Guests,
 }
 
 /// A room that somebody listens to.
@@ -135,6 +137,7 @@ impl Presence {
     /// Drops listeners that have been silent for too long.
     pub fn drop_silent(&self, now: Instant) {
         let mut inner = self.lock();
+        inner.guests.sweep(now);
         let silent: Vec<StreamId> = inner
             .rooms
             .values()

@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 pub use holders::TooFewCopies;
-use jam_proto::ids::RoomCode;
+use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::place;
 use jam_proto::shard::{Outcome, Shard};
@@ -57,6 +57,10 @@ pub trait Stamper: Send + Sync {
     fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks;
     /// How many people listen to `room`; `None`: that is not known yet.
     fn people(&self, room: &RoomCode) -> Option<usize>;
+    /// Whether a guest is known to be connected to no node, and so may be evicted.
+    fn is_idle(&self, _guest: PersonId) -> bool {
+        false
+    }
 }
 
 /// Why a proposal got no outcome.

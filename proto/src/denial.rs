@@ -95,6 +95,14 @@ pub enum Denial {
 }
 
 impl Denial {
+    pub(crate) const GUESTS_FULL: Self = Self::Full("guests", crate::limits::GUESTS_MAX);
+    pub(crate) const ROOM_FULL: Self = Self::Full("members of a room", crate::limits::MEMBERS_MAX);
+
+    /// Whether evicting an idle guest could let the request through.
+    pub fn is_for_lack_of_space(&self) -> bool {
+        [Self::GUESTS_FULL, Self::ROOM_FULL].contains(self)
+    }
+
     /// The stable code for programs.
     pub fn code(self) -> ErrorCode {
         match self {

@@ -47,8 +47,11 @@ impl FeatureLevel {
     pub const HOLD: Self = Self(9);
     /// The id of a new node tells its place.
     pub const PLACED: Self = Self(9);
+    /// Guests can register and can be evicted when idle. Invites have a wall-clock end, and end with any ban or when an
+    /// unverified maker may no longer invite. A room counts as used when somebody joins it or it stops being personal.
+    pub const GUESTS: Self = Self(10);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(9);
+    pub const CURRENT: Self = Self(10);
 }
 
 impl fmt::Display for FeatureLevel {
@@ -72,7 +75,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
     match op {
         Op::RaiseLevel(raise) => FeatureLevel(raise.level),
         Op::TimeMark(_) | Op::MarkLost(_) => FeatureLevel::GUARDED,
-        Op::People(_) => FeatureLevel::PEOPLE,
+        Op::People(change) => needed_for_people(change),
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
         Op::HoldLevel(_) => FeatureLevel::HOLD,
@@ -100,6 +103,34 @@ fn needed_by(command: &log::RoomCommand) -> FeatureLevel {
         private.then_some(FeatureLevel::RULES),
     ];
     levels.into_iter().flatten().max().unwrap_or(FeatureLevel::FIRST)
+}
+
+fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
+    use log::people_change::Kind;
+    let log::PeopleChange { device: _, admin: _, kind, expires_unix, idle_guests } = change;
+    let by_kind = match kind {
+        None
+        | Some(
+            Kind::Register(_)
+            | Kind::Enter(_)
+            | Kind::LogIn(_)
+            | Kind::Recover(_)
+            | Kind::Refresh(_)
+            | Kind::Accept(_)
+            | Kind::EndDevice(_)
+            | Kind::EndAllDevices(_)
+            | Kind::SetPassword(_)
+            | Kind::Rename(_)
+            | Kind::Forget(_)
+            | Kind::ForgetUnverified(_)
+            | Kind::Invite(_)
+            | Kind::Withdraw(_)
+            | Kind::SetKey(_)
+            | Kind::Uploaded(_),
+        ) => FeatureLevel::PEOPLE,
+    };
+    let has_fields = *expires_unix != 0 || !idle_guests.is_empty();
+    if has_fields { by_kind.max(FeatureLevel::GUESTS) } else { by_kind }
 }
 
 fn has_album_artist(register: &log::RegisterTrack) -> bool {

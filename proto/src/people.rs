@@ -20,6 +20,7 @@ use imbl::{OrdMap, OrdSet};
 use crate::author::Author;
 pub use crate::denial::Denial;
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode, TrackId};
+use crate::level::FeatureLevel;
 use crate::limits;
 use crate::room::Room;
 pub use crate::rules::Role;
@@ -33,6 +34,8 @@ pub use person::{Device, Kind, Membership, Name, Person};
 pub struct People {
     people: OrdMap<PersonId, Arc<Person>>,
     invites: OrdMap<InviteId, Invite>,
+    /// Only for invites whose terms differ from the default.
+    terms: OrdMap<InviteId, invites::Terms>,
     keys: OrdMap<u64, PublicKey>,
     forgotten: u64,
     // The rest are indexes of `people`.
@@ -65,12 +68,25 @@ pub(crate) struct Effects {
 /// The rooms, whose rules judge invites. `None`: below [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).
 pub(crate) type RuledRooms<'a> = Option<&'a OrdMap<RoomCode, Arc<Room>>>;
 
+/// What a request is applied under.
+#[derive(Clone, Copy)]
+pub(crate) struct Context<'a> {
+    /// The instant by which things expire.
+    pub now: SharedTime,
+    pub level: FeatureLevel,
+    pub rooms: &'a OrdMap<RoomCode, Arc<Room>>,
+    /// The wall-clock end of an invite that the request makes; 0 if it is not known.
+    pub expires_unix: i64,
+}
+
 /// One request while it is applied.
 struct Applying<'a> {
     state: &'a mut People,
     actor: Actor,
     now: SharedTime,
     rooms: RuledRooms<'a>,
+    level: FeatureLevel,
+    expires_unix: i64,
     effects: Effects,
 }
 
@@ -111,19 +127,29 @@ impl People {
         self.forgotten
     }
 
+    pub(crate) fn guest_count(&self) -> usize {
+        self.guests
+    }
+
+    /// The owner of each device, starting with the device that has gone longest without a new token.
+    pub(crate) fn least_recently_seen(&self) -> impl Iterator<Item = &Person> {
+        self.by_last_seen.iter().filter_map(|(_, device)| self.of_device(*device))
+    }
+
     pub(crate) fn key(&self, node: u64) -> Option<PublicKey> {
         self.keys.get(&node).copied()
     }
 
-    /// Applies a request at `now`, the instant by which things expire. Names may change also where it is denied.
+    /// Applies a request. Names may change also where it is denied.
     pub(crate) fn apply(
         &mut self,
         request: Request,
-        now: SharedTime,
-        rooms: RuledRooms<'_>,
+        Context { now, level, rooms, expires_unix }: Context<'_>,
     ) -> (Result<(), Denial>, Effects) {
+        let rooms = (level >= FeatureLevel::RULES).then_some(rooms);
+        let (actor, effects) = (request.actor, Effects::default());
         let mut applying =
-            Applying { state: self, actor: request.actor, now, rooms, effects: Effects::default() };
+            Applying { state: self, actor, now, rooms, level, expires_unix, effects };
         applying.end_idle_devices();
         (applying.change(request.change), applying.effects)
     }

@@ -6,6 +6,7 @@
 
 mod commands;
 mod derived;
+mod eviction;
 mod lifetimes;
 mod lost;
 mod nodes;

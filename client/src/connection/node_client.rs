@@ -59,6 +59,10 @@ impl NodeClient {
     pub fn auth(&self) -> AuthClient<Channel> {
         AuthClient::new(self.0.channel.clone())
     }
+    /// The connection itself, which adds no token.
+    pub(crate) fn unsigned(&self) -> Channel {
+        self.0.channel.clone()
+    }
     /// Accounts, devices and invites.
     pub fn accounts(&self) -> AccountsClient<Signed> {
         AccountsClient::new(self.0.clone()).max_decoding_message_size(64 << 20)

@@ -135,8 +135,10 @@ impl Accounts for AccountsService {
     ) -> Reply<wire::ListInvitesReply> {
         let (who, _) = self.take(request)?;
         let state = self.current().await?;
-        let now = self.directory.now(&state);
-        let open = state.people().invites_of(who.actor()).filter(|(_, invite)| invite.is_open(now));
+        let open = state
+            .people()
+            .invites_of(who.actor())
+            .filter(|(id, _)| self.directory.is_invite_open(**id));
         let invites = open.map(|(id, invite)| self.describe(&state, *id, invite)).collect();
         Ok(Response::new(wire::ListInvitesReply { invites }))
     }
@@ -214,7 +216,10 @@ impl AccountsService {
             id: id.to_wire(),
             purpose: Some(invite.purpose.to_wire()),
             uses_left: invite.uses_left,
-            expires_unix: self.directory.to_unix(state, invite.expires),
+            expires_unix: state
+                .people()
+                .invite_expires_unix(id)
+                .unwrap_or_else(|| self.directory.to_unix(state, invite.expires)),
         }
     }
 }

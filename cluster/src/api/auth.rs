@@ -63,12 +63,17 @@ impl AuthService {
 
     async fn admit(&self, way: Way, request: Request<Credentials>) -> Result<Login, ApiError> {
         let from = origin::line(&request);
-        self.0.limits.address.take(from)?;
+        let link = InviteSecret::from_wire(&request.get_ref().invite).ok().map(|it| it.id());
+        let link = link.filter(|id| matches!(way, Way::Enter) && self.0.is_invite_open(*id));
+        self.0.limits.take_login(link, from)?;
         let Credentials { name, password, invite, device, refresh_token } = request.into_inner();
         let token = RefreshToken::from_wire(&refresh_token)?;
         let invite = (!invite.is_empty()).then(|| InviteSecret::from_wire(&invite)).transpose()?;
+        // A guest who registers keeps their id, and the audit log must name that one.
+        let known = self.0.group.read(|shard| Some(shard.people().of_device(token.device())?.id));
+        let known = known.filter(|_| matches!(way, Way::Register));
         let admit = Admit {
-            person: PersonId(rand::random()).to_wire(),
+            person: known.unwrap_or_else(|| PersonId(rand::random())).to_wire(),
             invite: invite.map(|invite| invite.id().to_wire()).unwrap_or_default(),
             device: token.device().to_wire(),
             device_name: device,
@@ -108,8 +113,11 @@ impl AuthService {
         self.0.try_out(Actor::Anonymous, &trial).await?;
         let device = DeviceId::from_wire(&admit.device)?;
         // A repeated request sets no password, so it must have the one that was set.
-        let set =
-            self.0.group.read(|shard| Some(shard.people().of_device(device)?.password.clone()));
+        let set = self.0.group.read(|shard| {
+            let account =
+                shard.people().of_device(device).filter(|it| it.kind != people::Kind::Guest);
+            Some(account?.password.clone())
+        });
         if let Some(set) = set
             && !self.0.passwords.verify(password, set).await?
         {

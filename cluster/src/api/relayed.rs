@@ -27,6 +27,9 @@ impl RoomsService {
             let room = RoomCode::parse(&report.room)?;
             self.presence.report(StreamId::of_page(*page), &room, report, measured, now);
         }
+        for guest in &request.guests {
+            self.presence.report_guest(PersonId::from_wire(guest)?, now);
+        }
         request.gone.iter().for_each(|page| self.presence.end(StreamId::of_page(*page), now));
         let rooms = request.rooms.iter().map(|room| {
             let mut listeners = self.presence.listeners(&RoomCode::parse(room)?);

@@ -3,13 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::stream::{self, Empty};
+use futures_util::stream::{self, Empty, StreamExt};
 use jam_proto::author::Author;
 use jam_proto::command::{Command, CommandInfo, Cost, RoomCommand};
 use jam_proto::convert::session_user;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::people::Actor;
+use jam_proto::room::Room;
+use jam_proto::rules::MemberChange;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::OpenSession;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -183,6 +185,7 @@ impl Rooms for RoomsService {
             return Err(ApiError::Limit(message).into());
         }
         let ours = request.cluster_id.is_empty() || request.cluster_id == self.cluster_id;
+        let connected = who.guest().map(|guest| self.presence.connect(guest));
         let watcher = Watcher {
             who,
             group: self.group.clone(),
@@ -201,7 +204,10 @@ impl Rooms for RoomsService {
             // All of it is on its way behind this: the stream looks for events later.
             applied: self.hub.applied_index(),
         };
-        Ok(attach(stream::empty(), line, watcher.stream(hello)))
+        let messages = watcher.stream(hello).inspect(move |_| {
+            let _until_the_stream_ends = &connected;
+        });
+        Ok(attach(stream::empty(), line, messages))
     }
 }
 
@@ -228,14 +234,34 @@ impl RoomsService {
         }
         let op = self.operation(who.actor(), &mut command)?;
         who.expect_send(&command, self.clock.now()).await?;
+        let closes_link = self.closes_link(&command);
         let reply = match self.forwarder.propose(op, timeout).await? {
-            Outcome::Command(reply) => reply.to_wire(),
+            Outcome::Command(reply) => SubmitReply {
+                link_closed: closes_link && reply.rejection.is_none(),
+                ..reply.to_wire()
+            },
             other => return Err(ApiError::strange(&other)),
         };
         if let Some(began) = began {
             began.end(Trace::of_reply(&reply), Step::Submit { has_parent: is_traced });
         }
         Ok(reply)
+    }
+
+    /// Whether a command is a ban that would end an invite which is still open.
+    fn closes_link(&self, sent: &RoomCommand) -> bool {
+        let Command::Member { person, change: MemberChange::Ban } = &sent.command else {
+            return false;
+        };
+        let now = self.clock.now();
+        self.group.read(|shard| {
+            let is_banned = |room: &Arc<Room>| room.banned().any(|it| it.id() == person.id());
+            let invite = shard
+                .invite_ended_by_ban(person, &sent.room)
+                .and_then(|id| shard.people().invite(id));
+            invite.is_some_and(|invite| invite.is_open(shard.aged(now)))
+                && !shard.room(&sent.room).is_some_and(is_banned)
+        })
     }
 
     /// What the log is to hold of a command, if it may be proposed now.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jam_proto::ids::RoomCode;
+use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::time::{Flicks, SharedTime};
 use tokio::time::Instant;
 
@@ -25,6 +25,10 @@ impl Stamper for LeaderStamps {
 
     fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks {
         self.presence.lead(room, foreseen, self.metrics.recent_commit_ns(), Instant::now())
+    }
+
+    fn is_idle(&self, guest: PersonId) -> bool {
+        self.presence.is_idle(guest, Instant::now())
     }
 
     fn people(&self, room: &RoomCode) -> Option<usize> {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use jam_proto::ids::TrackId;
+use jam_proto::ids::{InviteId, TrackId};
 use jam_proto::level::FeatureLevel;
 use jam_proto::people::rights::{Circumstances, LEEWAY_SECS, Need, Principal};
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
@@ -19,6 +19,7 @@ use jam_proto::wire::log::v1::people_change::Kind;
 use jam_world::{Disk, World};
 use prometheus::IntCounterVec;
 use tokio::sync::OnceCell;
+use tokio::time::sleep;
 
 use super::audit::{Audit, Record};
 use super::files;
@@ -33,6 +34,9 @@ use crate::time::clock::NodeClock;
 
 /// For each step at the leader. A client that waits for longer asks another node.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Pauses before a guest who found no space is proposed again. Other arrivals may have used up the leader's candidates for
+/// eviction, and a new leader has none for two seconds.
+const EVICTION_RETRIES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(2)];
 
 /// What the flags say about people.
 #[derive(Clone, Debug, Default)]
@@ -195,7 +199,13 @@ impl Directory {
     pub async fn try_out(&self, actor: Actor, kind: &Kind) -> Result<(), ApiError> {
         let request = Request::from_wire(&actor.asks(kind.clone()))?;
         self.expect_level().await?;
-        Ok(self.group.read(Shard::clone).try_out(request)?)
+        Ok(self.group.read(Shard::clone).check_proposal(request, self.now_unix())?)
+    }
+
+    /// Whether an invite can be used now, by what this node has applied.
+    pub(crate) fn is_invite_open(&self, id: InviteId) -> bool {
+        let (now, now_unix) = (self.clock.now(), self.now_unix());
+        self.group.read(|shard| shard.is_invite_open(id, now, now_unix))
     }
 
     /// Has the log make a change, and returns when this node has applied it. What would be denied is not proposed, so a stranger
@@ -205,7 +215,12 @@ impl Directory {
             Err(ApiError::Denied(Denial::Stolen)) => true,
             tried => tried.map(|()| false)?,
         };
-        let asked = actor.asks(kind);
+        let mut asked = actor.asks(kind);
+        if let Some(Kind::Invite(invite)) = &asked.kind
+            && self.group.read(Shard::level) >= FeatureLevel::GUESTS
+        {
+            asked.expires_unix = self.now_unix() + i64::from(invite.lifetime_secs);
+        }
         let Request { change, .. } = Request::from_wire(&asked)?;
         let op = Op::People(Box::new(asked));
         if matches!(change, Change::Refresh { .. } | Change::Uploaded(_)) && !is_theft {
@@ -213,7 +228,13 @@ impl Directory {
         }
         let record = self.group.read(|shard| Record::of_change(shard.people(), actor, &change));
         self.audit.write(&record, "asked").await;
-        let committed = self.commit(op).await;
+        let mut committed = self.commit(op.clone()).await;
+        for pause in EVICTION_RETRIES {
+            if matches!(&committed, Err(ApiError::Denied(why)) if why.is_for_lack_of_space()) {
+                sleep(pause).await;
+                committed = self.commit(op.clone()).await;
+            }
+        }
         let code = committed.as_ref().err().map(ApiError::code);
         self.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
         committed

@@ -10,7 +10,7 @@ use governor::clock::Clock;
 use governor::middleware::NoOpMiddleware;
 use governor::state::keyed::HashMapStateStore;
 use governor::{Quota, RateLimiter};
-use jam_proto::ids::{DeviceId, PersonId};
+use jam_proto::ids::{DeviceId, InviteId, PersonId};
 use lru::{DefaultHasher, LruCache};
 use prometheus::{IntCounter, IntCounterVec};
 use tokio::time::Instant;
@@ -32,8 +32,10 @@ type Failures = LruCache<(blake3::Hash, Address), (u32, Instant)>;
 
 /// All limits.
 pub struct Limits {
-    /// Calls without a login. The guests of a party share one address.
+    /// Calls without a login or a valid invite.
     pub address: Limit<Address>,
+    /// Arrivals by one valid invite. The guests of a party share one address.
+    invite: Limit<InviteId>,
     /// Refreshes.
     pub device: Limit<DeviceId>,
     /// Calls about accounts and invites. All unverified people count as one.
@@ -64,6 +66,7 @@ impl Default for Limits {
         let count = |label: &str| limited.with_label_values(&[label]);
         Self {
             address: Limit::new("logins from this address", count("address"), 100, 1000),
+            invite: Limit::new("guests by this link", count("invite"), 500, 100),
             device: Limit::new("new tokens for this device", count("device"), 20, 1000),
             account: Limit::new("account requests", count("account"), 60, 500),
             commands: Limit::new("commands of one person", count("commands"), 2000, 1),
@@ -79,6 +82,21 @@ impl Default for Limits {
 }
 
 impl Limits {
+    /// Counts a login against its valid invite, or else its address. One guest who uses up a link's limit locks out no other.
+    pub(crate) fn take_login(
+        &self,
+        invite: Option<InviteId>,
+        from: Address,
+    ) -> Result<(), ApiError> {
+        let Some(invite) = invite else { return self.address.take(from) };
+        if self.invite.limiter.check_key(&invite).is_ok()
+            || self.address.limiter.check_key(&from).is_ok()
+        {
+            return Ok(());
+        }
+        self.invite.take(invite)
+    }
+
     /// Whether an address has lately sent a wrong password, or hung up before the answer.
     pub fn is_guessing(&self, from: Address) -> bool {
         lock(&self.wrong).get(&from).is_some_and(|at| at.elapsed() < GUESSING_FOR)
@@ -109,6 +127,7 @@ impl Limits {
     /// Forgets those who have not asked for a while.
     pub fn sweep(&self) {
         self.address.limiter.retain_recent();
+        self.invite.limiter.retain_recent();
         self.device.limiter.retain_recent();
         self.account.limiter.retain_recent();
         self.commands.limiter.retain_recent();
@@ -210,6 +229,15 @@ mod tests {
 
     fn wait_ms<T>(taken: Result<T, ApiError>) -> u64 {
         taken.err().map_or(0, |refusal| refusal.wait_ms().expect("it says when"))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn guests_count_against_their_link_before_their_address() {
+        let (limits, link) = (Limits::default(), Some(InviteId([1; 16])));
+        assert!((0..500).all(|_| limits.take_login(link, from(1)).is_ok()));
+        assert!((0..100).all(|_| limits.take_login(None, from(1)).is_ok()));
+        assert_eq!([link, None].map(|link| wait_ms(limits.take_login(link, from(1)))), [100, 1000]);
+        assert_eq!(limits.take_login(link, from(2)), Ok(()));
     }
 
     #[tokio::test(start_paused = true)]

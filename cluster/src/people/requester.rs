@@ -51,6 +51,11 @@ impl Requester {
         Ok(self.look(|person| person.kind)? == Some(Kind::Guest))
     }
 
+    /// The id of a guest; `None` for everybody else.
+    pub(crate) fn guest(&self) -> Option<PersonId> {
+        self.person().filter(|_| self.is_guest() == Ok(true))
+    }
+
     /// For an open stream: it lasts as long as the login does, however old its token is.
     pub fn expect_logged_in(&self) -> Result<(), ApiError> {
         self.look(|_| ()).map(drop)

@@ -14,6 +14,7 @@ use futures_util::future::BoxFuture;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::limits::OPERATION_BYTES_MAX;
+use jam_proto::people;
 use jam_proto::shard::Outcome;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::LogEntry;
@@ -294,6 +295,13 @@ impl Proposer {
             let people = room.as_ref().and_then(|room| self.stamper.people(room));
             // The voter is there, if nobody else is.
             vote.present = people.map_or(0, |people| people.max(1) as u32);
+        }
+        if let Op::People(change) = &mut op
+            && let Ok(request) = people::Request::from_wire(change)
+        {
+            let state = self.leading.handle.state.read().shard.clone();
+            let idle = state.eviction_candidates(&request, |guest| self.stamper.is_idle(guest.id));
+            change.idle_guests = idle.iter().map(|guest| guest.to_wire()).collect();
         }
         let now = self.stamper.now();
         let foreseen = self.is_foreseen(&op, room.as_ref(), now);

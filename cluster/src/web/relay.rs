@@ -76,13 +76,14 @@ impl Relay {
         loop {
             sleep(EVERY).await;
             let (mut pages, mut gone) = self.take(leader_rtt);
-            let mut wanted = feeds.rooms();
-            while !(pages.is_empty() && gone.is_empty() && wanted.is_empty()) {
+            let (mut wanted, mut guests) = (feeds.rooms(), rooms.presence.local_guests());
+            while !(pages.is_empty() && gone.is_empty() && wanted.is_empty() && guests.is_empty()) {
                 let codes = last(&mut wanted);
                 let request = PagesRequest {
                     cluster_id: rooms.cluster_id.clone().into(),
                     pages: last(&mut pages),
                     gone: last(&mut gone),
+                    guests: last(&mut guests).iter().map(|id| id.to_wire().into()).collect(),
                     rooms: codes.iter().map(|code| code.as_str().to_owned()).collect(),
                 };
                 match tell(rooms, &request).await {

@@ -160,6 +160,7 @@ impl Reply {
     /// For the wire.
     pub fn to_wire(&self) -> wire::SubmitReply {
         wire::SubmitReply {
+            link_closed: false,
             revision: self.revision.0,
             effective_at: self.effective_at.0,
             entry: or_zero(self.entry),

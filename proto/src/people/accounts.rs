@@ -29,7 +29,17 @@ impl Applying<'_> {
         {
             return Err(Denial::Full("accounts", limits::ACCOUNTS_MAX));
         }
-        self.add(Person::new(id, name, kind, password), invite, device)
+        let Some(guest) = self.state.of_device(device.id).map(|guest| guest.id) else {
+            return self.add(Person::new(id, name, kind, password), invite, device);
+        };
+        // The id stays, and with it the guest's rooms, songs, invites and bans.
+        self.set_name(guest, name)?;
+        self.state.edit(guest, |person| {
+            (person.kind, person.password) = (kind, password);
+            person.devices.entry(device.id).and_modify(|own| own.name = device.name);
+        });
+        invite.into_iter().for_each(|invite| self.use_invite(invite));
+        Ok(())
     }
 
     pub(super) fn enter(
@@ -43,7 +53,7 @@ impl Applying<'_> {
             return Err(Denial::InviteVoid);
         };
         if self.state.guests >= limits::GUESTS_MAX {
-            return Err(Denial::Full("guests", limits::GUESTS_MAX));
+            return Err(Denial::GUESTS_FULL);
         }
         let mut guest = Person::new(id, name, Kind::Guest, String::new());
         let joined = self.judge_joining(&guest, invite, &room, role)?;
@@ -117,8 +127,12 @@ impl Applying<'_> {
     }
 
     pub(super) fn rename(&mut self, name: Name) -> Result<(), Denial> {
-        let caller = self.caller()?;
-        let (id, author) = (caller.id, Author::new(Some(caller.id), &name.shown));
+        self.set_name(self.caller()?.id, name)
+    }
+
+    fn set_name(&mut self, id: PersonId, name: Name) -> Result<(), Denial> {
+        let caller = self.state.get(id).ok_or(Denial::LoggedOut)?;
+        let author = Author::new(Some(id), &name.shown);
         self.expect_free(&name, id)?;
         if caller.author != author {
             self.effects.names.push(name_change(caller, author.clone()));

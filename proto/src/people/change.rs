@@ -124,11 +124,27 @@ impl Actor {
     /// A change that this actor asks for, as the log holds it.
     pub fn asks(self, kind: Kind) -> log::PeopleChange {
         let device = if let Self::Device(device) = self { device.to_wire() } else { Vec::new() };
-        log::PeopleChange { device, admin: self == Self::Admin, kind: Some(kind) }
+        log::PeopleChange {
+            device,
+            admin: self == Self::Admin,
+            kind: Some(kind),
+            ..Default::default()
+        }
     }
 }
 
 impl Change {
+    /// The invite that this change uses.
+    pub(crate) fn used_invite(&self) -> Option<InviteId> {
+        match *self {
+            Self::Register { invite, .. } => invite,
+            Self::Enter { invite, .. } | Self::Recover { invite, .. } | Self::Accept(invite) => {
+                Some(invite)
+            }
+            _ => None,
+        }
+    }
+
     pub(super) fn new_device(&self) -> Option<&NewDevice> {
         match self {
             Self::Register { device, .. }

@@ -9,6 +9,7 @@ use super::change::{Change, NewDevice};
 use super::person::{Device, Kind};
 use crate::denial::Denial;
 use crate::ids::{DeviceId, PersonId, TokenHash};
+use crate::level::FeatureLevel;
 use crate::limits;
 use crate::time::{Flicks, SharedTime};
 
@@ -22,6 +23,14 @@ impl Applying<'_> {
     pub(super) fn repeated(&self, change: &Change) -> Option<Result<(), Denial>> {
         let new = change.new_device()?;
         let owner = self.state.of_device(new.id)?;
+        // A guest registers with the current token of their device, and repeats the request with it.
+        if self.level >= FeatureLevel::GUESTS
+            && let Change::Register { name, .. } = change
+            && owner.devices.get(&new.id)?.refresh.last() == Some(&new.refresh)
+            && (owner.kind == Kind::Guest || owner.name == *name)
+        {
+            return (owner.kind != Kind::Guest).then_some(Ok(()));
+        }
         let is_same = match change {
             Change::Enter { invite, .. } => owner.rooms.values().any(|has| has.invite == *invite),
             Change::LogIn { person, .. } => *person == owner.id,

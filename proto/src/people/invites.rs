@@ -5,6 +5,7 @@ use super::person::Kind;
 use super::{Applying, People};
 use crate::denial::Denial;
 use crate::ids::{InviteId, PersonId, RoomCode};
+use crate::level::FeatureLevel;
 use crate::limits;
 use crate::time::{Flicks, SharedTime};
 
@@ -24,6 +25,15 @@ pub struct Invite {
     pub by: Option<PersonId>,
 }
 
+/// What is also known of an invite that was made from [`FeatureLevel::GUESTS`] on.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Terms {
+    /// Its end by the wall clock; 0 if it is not known. `apply` only stores it.
+    pub expires_unix: i64,
+    /// Its maker had neither a login nor an admin token.
+    pub by_unverified: bool,
+}
+
 impl Invite {
     /// Whether it can be used at `now`.
     pub fn is_open(&self, now: SharedTime) -> bool {
@@ -39,6 +49,21 @@ impl People {
     /// An invite, also one that has ended of late.
     pub fn invite(&self, id: InviteId) -> Option<&Invite> {
         self.invites.get(&id)
+    }
+
+    /// When an invite ends by the wall clock, which also runs while every node is off.
+    pub fn invite_expires_unix(&self, id: InviteId) -> Option<i64> {
+        Some(self.terms(id).expires_unix).filter(|unix| *unix != 0)
+    }
+
+    pub(super) fn terms(&self, id: InviteId) -> Terms {
+        self.terms.get(&id).copied().unwrap_or_default()
+    }
+
+    pub(super) fn set_terms(&mut self, id: InviteId, terms: Terms) {
+        if terms != Terms::default() {
+            self.terms.insert(id, terms);
+        }
     }
 
     /// The invites that somebody may see and withdraw, also those that have ended of late.
@@ -91,6 +116,10 @@ impl Applying<'_> {
         }
         let invite = Invite { purpose, uses_left: uses, expires: self.now + lifetime, by };
         self.state.invites.insert(id, invite);
+        if self.level >= FeatureLevel::GUESTS {
+            let by_unverified = self.actor == Actor::Anonymous;
+            self.state.set_terms(id, Terms { expires_unix: self.expires_unix, by_unverified });
+        }
         Ok(())
     }
 
@@ -124,6 +153,7 @@ impl Applying<'_> {
         let kept_from = self.now - Flicks::from_secs(ENDED_KEPT_SECS);
         for id in self.invites_where(|invite| invite.expires < kept_from) {
             self.state.invites.remove(&id);
+            self.state.terms.remove(&id);
         }
         let is_operator = self.state.is_operator(self.actor);
         let limit = if is_operator { limits::INVITES_MAX } else { limits::INVITES_MAX / 2 };

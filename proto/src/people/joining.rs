@@ -76,6 +76,9 @@ impl Applying<'_> {
         {
             return Err(Denial::InviteVoid);
         }
+        if self.state.terms(invite).by_unverified && may_invite(None, room, role).is_err() {
+            return Err(Denial::InviteVoid);
+        }
         room.expect_place_for(&person.author)?;
         let role = match room.role_of(&person.author) {
             Err(Denial::Banned) => return Err(Denial::Banned),

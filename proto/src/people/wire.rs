@@ -2,7 +2,7 @@
 
 use super::People;
 use super::change::Purpose;
-use super::invites::Invite;
+use super::invites::{Invite, Terms};
 use super::person::{Device, Kind, Membership, Name, Person};
 use crate::convert::{Malformed, instant};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, TokenHash, TrackId};
@@ -18,6 +18,8 @@ impl People {
             uses_left: invite.uses_left,
             expires: invite.expires.0,
             by: invite.by.map(PersonId::to_wire).unwrap_or_default(),
+            expires_unix: self.terms(*id).expires_unix,
+            by_unverified: self.terms(*id).by_unverified,
         });
         let keys = self.keys.iter().map(|(&node, key)| log::NodeKey { node, key: key.to_wire() });
         log::People {
@@ -48,7 +50,10 @@ impl People {
                 expires: instant("an invite's end", invite.expires)?,
                 by: PersonId::optional(&invite.by)?,
             };
-            people.invites.insert(InviteId::from_wire(&invite.id)?, read);
+            let id = InviteId::from_wire(&invite.id)?;
+            let log::Invite { expires_unix, by_unverified, .. } = *invite;
+            people.invites.insert(id, read);
+            people.set_terms(id, Terms { expires_unix, by_unverified });
         }
         for log::NodeKey { node, key } in &wire.keys {
             people.keys.insert(*node, PublicKey::from_wire(key)?);

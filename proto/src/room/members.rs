@@ -29,6 +29,11 @@ impl Room {
         self.owner().map(|owner| (owner, Role::Owner)).into_iter().chain(others).collect()
     }
 
+    /// How many members it has besides the owner.
+    pub(crate) fn member_count(&self) -> usize {
+        self.rules.members.len()
+    }
+
     /// Who may not come in.
     pub fn banned(&self) -> impl Iterator<Item = &Author> {
         self.rules.banned.iter()
@@ -67,7 +72,7 @@ impl Room {
     /// Whether a person is a member, or can become one.
     pub(crate) fn expect_place_for(&self, person: &Author) -> Result<(), Denial> {
         let is_full = self.rules.members.len() >= MEMBERS_MAX && self.member_role(person).is_none();
-        if is_full { Err(Denial::Full("members of a room", MEMBERS_MAX)) } else { Ok(()) }
+        if is_full { Err(Denial::ROOM_FULL) } else { Ok(()) }
     }
 
     pub(super) fn judge_member(

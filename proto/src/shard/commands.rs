@@ -148,7 +148,8 @@ impl Shard {
         };
         self.expect_within_limits(code, &kind, user)?;
         if let EventKind::MemberChanged { person, change: MemberChange::Ban } = &kind {
-            self.end_invite_of_guest(person, code, times);
+            let invite = self.invite_ended_by_ban(person, code);
+            invite.into_iter().for_each(|invite| self.people.end_invite(invite, times.aged));
         }
         Ok(vec![self.append(code, kind, user, times)])
     }

@@ -6,10 +6,12 @@ use crate::author::Author;
 use crate::command::{Rejection, RoomCommand};
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
-use crate::ids::{DeviceId, PublicKey, RoomCode};
+use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode};
+use crate::level::FeatureLevel;
 use crate::limits;
-use crate::people::{Change, Denial, Kind, NameChange, People, Person, Purpose, Request};
+use crate::people::{Change, Context, Denial, Kind, NameChange, People, Person, Purpose, Request};
 use crate::rules::{MemberChange, Role};
+use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
 impl Shard {
@@ -26,8 +28,36 @@ impl Shard {
     /// What the log would say to a request now. Changes nothing.
     pub fn try_out(&self, request: Request) -> Result<(), Denial> {
         self.check_references(&request)?;
-        let rooms = self.has_rules().then_some(&self.rooms);
-        self.people.clone().apply(request, self.aged(self.last_stamp), rooms).0
+        let (now, level) = (self.aged(self.last_stamp), self.level);
+        self.people
+            .clone()
+            .apply(request, Context { now, level, rooms: &self.rooms, expires_unix: 0 })
+            .0
+    }
+
+    /// Whether a node whose wall clock reads `now_unix` should propose a request.
+    ///
+    /// Unlike `apply`, this refuses an invite after its wall-clock end. It accepts a guest for whom the leader may make space.
+    pub fn check_proposal(mut self, request: Request, now_unix: i64) -> Result<(), Denial> {
+        if let Some(invite) = request.change.used_invite()
+            && !self.is_invite_open(invite, self.last_stamp, now_unix)
+        {
+            // Ended, not refused: the repeat of a request that came in time still succeeds.
+            self.people.end_invite(invite, self.aged(self.last_stamp));
+        }
+        match self.try_out(request) {
+            Err(full) if full.is_for_lack_of_space() && self.level >= FeatureLevel::GUESTS => {
+                Ok(())
+            }
+            tried => tried,
+        }
+    }
+
+    /// Whether an invite can be used, by both shared time and the wall clock.
+    pub fn is_invite_open(&self, id: InviteId, now: SharedTime, now_unix: i64) -> bool {
+        let aged = self.aged(now.max(self.last_stamp));
+        self.people.invite(id).is_some_and(|invite| invite.is_open(aged))
+            && self.people.invite_expires_unix(id).is_none_or(|end| now_unix < end)
     }
 
     /// Whether a command was judged already, so that the log would only repeat its reply.
@@ -61,15 +91,32 @@ impl Shard {
         times: Times,
     ) -> Result<Applied, Malformed> {
         let request = Request::from_wire(change)?;
+        let idle = change.idle_guests.iter().map(|id| PersonId::from_wire(id));
+        let mut events = self.evict_for(&request, &idle.collect::<Result<Vec<_>, _>>()?, times);
+        let mut applied = self.apply_request(request, change.expires_unix, times);
+        events.append(&mut applied.events);
+        Ok(Applied { events, ..applied })
+    }
+
+    pub(super) fn apply_request(
+        &mut self,
+        request: Request,
+        expires_unix: i64,
+        times: Times,
+    ) -> Applied {
         if let Err(denial) = self.check_references(&request) {
-            return Ok(Applied::only(Outcome::People(Err(denial))));
+            return Applied::only(Outcome::People(Err(denial)));
         }
-        let rooms = self.has_rules().then_some(&self.rooms);
-        let (changed, effects) = self.people.apply(request, times.aged, rooms);
+        let context =
+            Context { now: times.aged, level: self.level, rooms: &self.rooms, expires_unix };
+        let (changed, effects) = self.people.apply(request, context);
         let times = times.without_lead();
         let mut events: Vec<_> =
             effects.names.into_iter().flat_map(|name| self.change_name(name, times)).collect();
         if let Some((code, person, role)) = effects.joined {
+            if self.level >= FeatureLevel::GUESTS {
+                self.mark_used(&code, times);
+            }
             // The same request may have found the owner idle, and made this person the heir.
             if self.room(&code).is_some_and(|room| room.owner() != Some(&person)) {
                 events.push((
@@ -78,7 +125,7 @@ impl Shard {
                 ));
             }
         }
-        Ok(Applied { events, ..Applied::only(Outcome::People(changed)) })
+        Applied { events, ..Applied::only(Outcome::People(changed)) }
     }
 
     fn check_references(&self, request: &Request) -> Result<(), Denial> {
@@ -110,6 +157,10 @@ impl Shard {
         codes.retain(|code| self.room(code).is_some_and(|room| room.mentions(&was)));
         let (mut told, cluster) = (Vec::new(), Author::default());
         for code in codes {
+            // Listening to a personal room is not recorded, so its idle time starts when it can expire.
+            if self.level >= FeatureLevel::GUESTS && self.is_personal(&code) {
+                self.mark_used(&code, times);
+            }
             let owned =
                 self.room(&code).filter(|room| now.is_forgotten() && room.owner() == Some(&was));
             let heir = owned.and_then(|room| room.heir().cloned());
@@ -148,13 +199,11 @@ impl Shard {
         told
     }
 
-    /// A guest who is banned could come back by the same link, as a new person.
-    pub(super) fn end_invite_of_guest(&mut self, person: &Author, code: &RoomCode, times: Times) {
-        let guest =
-            person.id().and_then(|id| self.people.get(id)).filter(|it| it.kind == Kind::Guest);
-        if let Some(came) = guest.and_then(|guest| guest.rooms.get(code)) {
-            self.people.end_invite(came.invite, times.aged);
-        }
+    /// The invite that a ban of this person ends. They could use it to come back as a new guest.
+    pub fn invite_ended_by_ban(&self, person: &Author, code: &RoomCode) -> Option<InviteId> {
+        let person = self.people.get(person.id()?)?;
+        let is_ended = person.kind == Kind::Guest || self.level >= FeatureLevel::GUESTS;
+        person.rooms.get(code).filter(|_| is_ended).map(|came| came.invite)
     }
 
     fn give_role(

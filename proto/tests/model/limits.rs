@@ -290,6 +290,7 @@ mod largest {
         };
         let rejection = Rejection::TrackGone(TrackId([255; 32])).to_wire();
         let reply = wire::SubmitReply {
+            link_closed: false,
             revision: u64::MAX,
             effective_at: i64::MIN,
             entry: u64::MAX,

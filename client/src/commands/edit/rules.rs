@@ -8,7 +8,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, check_user_name};
 use jam_proto::rules::{Access, MemberChange, Setting};
 
-use super::{Edit, Editor, nothing_current, song_of};
+use super::{Edit, Editor, edit_json, nothing_current, song_of};
 use crate::commands::View;
 use crate::error::Failure;
 use crate::text;
@@ -79,7 +79,16 @@ impl Editor<'_> {
             Edit::new(Command::Member { person, change }, done)
         };
         let intent = text::member_changed(&word.into(), change);
-        self.edit(&intent, &intent, edit).await
+        let (settled, mut done) = self.settle(&intent, &intent, edit).await?;
+        let mut json = edit_json(&self.target.room, &settled);
+        if change == MemberChange::Ban {
+            json["link_closed"] = settled.reply.link_closed.into();
+        }
+        if settled.reply.link_closed {
+            done += "; the link that they came by no longer works for anybody, so run `jam invite` for a new one";
+        }
+        self.output.show(|| json, || done);
+        Ok(())
     }
 
     /// `jam close`

@@ -7,6 +7,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::people::secrets::{RefreshToken, digest};
 use jam_proto::wire::v1::{AcceptRequest, Credentials, Person};
 use jam_world::{Disk, make_lasting_folder, replace_secret};
+use tonic::Response;
 
 use super::account::{end_login, forget_login};
 use super::calls::{change, person_json, person_text};
@@ -15,7 +16,7 @@ use crate::cli::{DeviceArgs, Options, RegisterArgs, RoomArg};
 use crate::connection::ask_as_stranger;
 use crate::error::Failure;
 use crate::invite_link::{InviteLink, NoInvite, is_link};
-use crate::login::{Reach, Saved};
+use crate::login::{Login, Reach, Saved};
 
 #[derive(Clone, Copy, Debug)]
 enum Way {
@@ -108,11 +109,41 @@ async fn admit_and_tell(
     asked: Credentials,
     device: DeviceArgs,
 ) -> Result<(), Failure> {
-    let person = admit(options, way, asked, device).await?;
+    let guest = options.login.as_ref().filter(|login| login.saved().reach.as_guest);
+    let registered = match (way, guest) {
+        (Way::Register, Some(guest)) => register_guest(options, guest, &asked, &device).await?,
+        _ => None,
+    };
+    let person = match registered {
+        Some(person) => person,
+        None => admit(options, way, asked, device).await?,
+    };
     options
         .output()
         .show(|| person_json(&person), || format!("Logged in as {}.", person_text(&person)));
     Ok(())
+}
+
+/// Turns this device's guest into an account, with the same rooms. `None`: the guest's login has ended.
+async fn register_guest(
+    options: &Options,
+    guest: &Login,
+    asked: &Credentials,
+    device: &DeviceArgs,
+) -> Result<Option<Person>, Failure> {
+    let device = device.device.clone().unwrap_or_else(machine_name);
+    let (asked, dialer) = (Credentials { device, ..asked.clone() }, options.dialer()?);
+    let registered = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
+        guest.register(node.unsigned(), asked.clone()).await.map(Response::new)
+    });
+    match registered.await {
+        Err(failure) if failure.code() == ErrorCode::LoggedOut => Ok(None),
+        Err(failure) if failure.code() == ErrorCode::Unauthenticated => {
+            let why = "this guest login can't become an account, which needs feature level 10; upgrade all nodes, or run `jam logout` first, which gives up your rooms";
+            Err(Failure::refused(failure.code(), why.to_owned()))
+        }
+        registered => registered.map(Some),
+    }
 }
 
 /// Gets a login and keeps it, in place of the one that this device had at the cluster.
