@@ -27,6 +27,7 @@ export const labels = {
   chooseFiles: 'Choose songs from this device',
   orDrop: 'or drop them anywhere on the page',
   search: 'Search songs in your rooms',
+  inviteUses: 'Number of people',
   inviteAs: 'Invite people as',
   link: 'Link',
   openScreen: 'Wall screen',
@@ -124,7 +125,7 @@ export const invite = {
   copied: 'Link copied.',
   copyYourself: 'The link is selected: copy it.',
   /** @param {number} uses @param {number} hours */
-  lasts: (uses, hours) => `It lets ${uses} people in during the next ${hours} hours.`,
+  lasts: (uses, hours) => `It lets ${uses} ${uses === 1 ? 'person' : 'people'} in during the next ${hours} hours.`,
 };
 
 export const sound = {

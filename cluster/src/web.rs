@@ -4,6 +4,7 @@
 //! differs is that a page folds nothing. The node sends it the room as it is.
 
 mod calls;
+mod changes;
 mod commands;
 mod feeds;
 mod files;

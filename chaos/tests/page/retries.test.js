@@ -91,6 +91,18 @@ for (const error of [...FAILURES, EXPIRED]) {
   });
 }
 
+for (const error of [...FAILURES, { ...BUSY, code: 'session_expired', outcome: 'refused' }]) {
+  test(`a command backs off and gives up (${error.outcome}, wait ${error.wait_ms})`, async () => {
+    const replies = { hello: WELCOME, open: { type: 'answer' }, command: { type: 'answer', error } };
+    const { room, requests } = visit(({ type }) => [replies[type]]);
+    const failures = [];
+    room.send({ kind: 'skip' }).catch(({ code }) => failures.push(code));
+    await advance(MINUTE_MS);
+    assertWithin(requests.filter(({ type }) => type === 'command').length, 2, 101);
+    assert.deepEqual(failures, [error.code]);
+  });
+}
+
 test('a socket waits as long as the node asks', async () => {
   const { sockets } = visit(() => [{ type: 'bye', error: { ...BUSY, wait_ms: 25_000 } }]);
   await advance(MINUTE_MS);

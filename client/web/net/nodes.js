@@ -18,6 +18,8 @@ export class Nodes {
   /** All that are known, the page's own first. */
   #origins = [location.origin];
   #timer = 0;
+  /** By invite. @type {Record<string, string>} */
+  #attempts = {};
   /** @type {Promise<void> | null} */
   #renewing = null;
   /** The one that is asked. */
@@ -48,8 +50,11 @@ export class Nodes {
   }
 
   /** Comes in as a guest. @param {string} name @param {string} invite */
-  enter(name, invite) {
-    return this.#session({ action: 'enter', name, invite, attempt: randomHex(32) });
+  async enter(name, invite) {
+    // An attempt whose answer was lost may have used the link up, so the next tap repeats it.
+    const attempt = (this.#attempts[invite] ??= randomHex(32));
+    await this.#session({ action: 'enter', name, invite, attempt });
+    delete this.#attempts[invite];
   }
 
   /** @param {string} name @param {string} password */
@@ -87,7 +92,7 @@ export class Nodes {
         const failure = /** @type {Failure} */ (caught);
         const isFinal = (failure.outcome === 'refused' && !needsToken(failure)) || (failure.wait_ms ?? 0) > 2_000;
         if (isFinal || tries === POST_TRIES) throw failure;
-        await new Promise((resolve) => setTimeout(resolve, failure.wait_ms ?? RETRY_MS));
+        await new Promise((resolve) => setTimeout(resolve, Math.max(failure.wait_ms ?? 0, RETRY_MS)));
       }
     }
   }
@@ -117,7 +122,7 @@ export class Nodes {
       this.needsLogin = needsLogin;
       if (!login) return;
       [this.token, this.person, this.isExpired] = [login.access_token, login.person, false];
-      renewMs = login.lifetime_secs * 500;
+      renewMs = Math.max(1_000, login.lifetime_secs * 500);
     } finally {
       if (this.token) this.#timer = setTimeout(() => this.renew().catch(() => {}), renewMs);
     }

@@ -39,6 +39,8 @@ export class Room extends EventTarget {
   #answer = null;
   #isFresh = true;
   #welcomedMs = 0;
+  /** The last message of each type, which a `change` refers to. @type {Record<string, any>} */
+  #last = {};
 
   /**
    * @param {import('./nodes.js').Nodes} nodes
@@ -49,7 +51,7 @@ export class Room extends EventTarget {
     super();
     this.code = hello.room;
     this.#follow = follow;
-    this.#socket = new Socket(nodes, '/web/room', hello, {
+    this.#socket = new Socket(nodes, '/web/room', { ...hello, changes: true }, {
       message: (message) => this.#take(message),
       lost: () => {
         this.#answer?.({ error: UNANSWERED });
@@ -100,7 +102,8 @@ export class Room extends EventTarget {
       const failure = /** @type {Failure} */ (caught);
       if (failure.code !== 'session_expired') throw failure;
       this.#session = null;
-      if (failure.outcome === 'unknown') throw failure;
+      if (failure.outcome === 'unknown' || performance.now() >= untilMs) throw failure;
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
       return this.#submit(command, untilMs);
     }
   }
@@ -123,12 +126,14 @@ export class Room extends EventTarget {
       // Without a majority an edit is refused at once.
       const isHopeless = (error.code === 'no_quorum' && !mayBeApplied) || this.failure;
       if (isHopeless || performance.now() >= untilMs) throw { ...error, outcome: mayBeApplied ? 'unknown' : 'later' };
-      await new Promise((resolve) => setTimeout(resolve, error.wait_ms ?? RETRY_MS));
+      await new Promise((resolve) => setTimeout(resolve, Math.max(error.wait_ms ?? 0, RETRY_MS)));
     }
   }
 
   /** @param {any} message */
   #take(message) {
+    if (message.type === 'change') message = changed(this.#last[message.of], message);
+    this.#last[message.type] = message;
     switch (message.type) {
       case 'welcome':
         [this.#isFresh, this.#welcomedMs] = [true, performance.now()];
@@ -164,4 +169,18 @@ export class Room extends EventTarget {
     this.link = link;
     this.dispatchEvent(new Event('change'));
   }
+}
+
+/**
+ * The next version of a message. A part of a list is a new item, or a range of the old list.
+ * @param {Record<string, any>} old
+ * @param {{set: object, lists: Record<string, (object | [number, number])[]>}} change
+ */
+function changed(old, { set, lists }) {
+  /** @type {Record<string, any>} */
+  const next = { ...old, ...set };
+  for (const [name, parts] of Object.entries(lists)) {
+    next[name] = parts.flatMap((part) => (Array.isArray(part) ? old[name].slice(...part) : [part]));
+  }
+  return next;
 }

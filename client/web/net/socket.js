@@ -37,7 +37,7 @@ export class Socket {
   /**
    * @param {import('./nodes.js').Nodes} nodes
    * @param {string} path
-   * @param {{room: string, user: string}} hello
+   * @param {{room: string, user: string, changes?: boolean}} hello
    * @param {Handlers} handlers
    */
   constructor(nodes, path, hello, handlers) {

@@ -7,32 +7,33 @@ import { dialog, find, input, make, show, toast, write } from './dom.js';
 /** @import {Room} from '../net/room.js' */
 /** @import {Nodes} from '../net/nodes.js' */
 
-/** Enough for a party. `jam invite` makes others. */
-const [USES, HOURS] = [100, 24];
+/** `jam invite` makes links that last longer. */
+const HOURS = 24;
 const ROLES = ['listener', 'guest', 'dj'];
 /** Light modules around the code, as its standard asks. */
 const QUIET_ZONE = 4;
 
 /** Returns what draws it. @param {Room} room @param {Nodes} nodes */
 export function inviteView(room, nodes) {
-  /** By role: a person may have only so many invites open. @type {Map<string, {link: string, secret: string}>} */
+  /** By role and size: a person may have only so many invites open. @type {Map<string, {link: string, secret: string}>} */
   const made = new Map();
-  const [role, link] = [input('invite-role'), input('invite-link')];
+  const [role, uses, link] = [input('invite-role'), input('invite-uses'), input('invite-link')];
   const say = (/** @type {string} */ text) => write('invite-state', text);
+  const chosen = () => `${role.value} ${uses.value}`;
   const invite = async () => {
-    const wanted = role.value;
+    const wanted = chosen();
     link.value = '';
     show({ 'invite-qr': false });
-    const invite = made.get(wanted) ?? (await makeInvite(room, nodes, wanted));
+    const invite = made.get(wanted) ?? (await makeInvite(room, nodes, role.value, Number(uses.value)));
     made.set(wanted, invite);
     await drawQr('invite-qr', nodes, invite.link);
-    if (wanted !== role.value) return;
+    if (wanted !== chosen()) return;
     link.value = invite.link;
     find('open-screen').setAttribute('href', `/j/${room.code}/screen#${invite.secret}`);
     show({ 'invite-qr': true });
-    say(texts.lasts(USES, HOURS));
+    say(texts.lasts(Number(uses.value), HOURS));
   };
-  role.onchange = () => invite().catch((failure) => say(explain(failure)));
+  role.onchange = uses.onchange = () => invite().catch((failure) => say(explain(failure)));
   find('open-invite').onclick = () => {
     const offered = ROLES.slice(0, ROLES.indexOf(room.you?.role ?? '') + 1 || ROLES.length);
     role.replaceChildren(...offered.map((value) => make('option', { value, selected: value === 'guest' }, people.roles[value])));
@@ -50,10 +51,10 @@ export function showWallInvite(room, nodes, secret) {
   drawQr('wall-qr', nodes, link).catch((failure) => toast(explain(failure)));
 }
 
-/** @param {Room} room @param {Nodes} nodes @param {string} role */
-async function makeInvite(room, nodes, role) {
+/** @param {Room} room @param {Nodes} nodes @param {string} role @param {number} uses */
+async function makeInvite(room, nodes, role, uses) {
   const secret = randomHex(16);
-  const made = await nodes.post('/web/invites', { room: room.code, role, secret, uses: USES, lifetime_secs: HOURS * 3600 });
+  const made = await nodes.post('/web/invites', { room: room.code, role, secret, uses, lifetime_secs: HOURS * 3600 });
   return { secret, link: `${made.public_url ?? location.origin}/j/${room.code}#${secret}` };
 }
 

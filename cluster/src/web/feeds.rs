@@ -6,31 +6,26 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bytes::Bytes;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::peer::v1::RoomListeners;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
-use super::messages::encode;
+use super::changes::Versioned;
 use super::view::{Here, RoomView, Spans};
 use crate::api::rooms::RoomsService;
-use crate::server::bucket::Bucket;
 use crate::watch::Subscription;
 
 /// Songs end, and renditions are made, without an event. A feed looks so often for that.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Between two states, so that a flood of commands costs a bounded number of them.
 const REST: Duration = Duration::from_millis(20);
-/// A page is sent 100 kB a second at most, and ten times as much at once: a flood must leave its line to the sound.
-const BYTE_EVERY: Duration = Duration::from_micros(10);
-const BYTES_BURST: u32 = 1_000_000;
 
 /// The messages that all pages of a room get. Each is empty until it is known.
 #[derive(Clone, Default)]
 pub struct Feed {
-    pub room: Bytes,
-    pub here: Bytes,
+    pub(super) room: Arc<Versioned>,
+    pub(super) here: Arc<Versioned>,
 }
 
 /// The feeds of the rooms that have a page here.
@@ -67,9 +62,10 @@ impl Feeds {
     }
 
     pub fn tell_listeners(&self, code: &RoomCode, listeners: &RoomListeners) {
-        let here = encode(&Here::of(listeners));
-        if let Some(feed) = self.lock().get(code) {
-            feed.send_if_modified(|feed| std::mem::replace(&mut feed.here, here.clone()) != here);
+        let Some(feed) = self.lock().get(code).cloned() else { return };
+        let last = feed.borrow().here.clone();
+        if let Some(here) = last.followed_by(&Here::of(listeners)) {
+            feed.send_modify(|feed| feed.here = here);
         }
     }
 
@@ -81,7 +77,6 @@ impl Feeds {
         feed: watch::Sender<Feed>,
     ) {
         let (mut revision, mut spans) = (0, Spans::default());
-        let mut budget = Bucket::new(BYTES_BURST, BYTE_EVERY, Instant::now());
         while self.keeps(&code, &feed) {
             let batches = events.all_after(revision);
             let last = batches.last().map(|batch| (batch.last, batch.stamp));
@@ -96,11 +91,11 @@ impl Feeds {
             });
             match view {
                 Some(Some(view)) => {
-                    let room = encode(&view);
-                    let wait = budget.reserve(room.len() as u32, Instant::now());
+                    let last = feed.borrow().room.clone();
+                    let room = last.followed_by(&view).unwrap_or(last);
                     feed.send_modify(|feed| feed.room = room);
                     batches.iter().for_each(|batch| events.deliver(batch));
-                    sleep(wait.max(REST)).await;
+                    sleep(REST).await;
                 }
                 Some(None) => {}
                 // Each page finds out why it is gone.

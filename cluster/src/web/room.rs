@@ -11,7 +11,7 @@ use jam_proto::author::Author;
 use jam_proto::rules::{Role, Settings};
 use serde_json::json;
 use tokio::sync::watch;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use super::Web;
 use super::commands::Ask;
@@ -20,12 +20,16 @@ use super::messages::{encode, parse};
 use super::socket::{Conversation, End, Socket, Visitor, accept};
 use super::view::You;
 use crate::api_error::ApiError;
+use crate::server::bucket::Bucket;
 
 /// As many as a node has watchers.
 const PAGES_MAX: usize = 10_000;
 const ALIVE_EVERY: Duration = Duration::from_secs(1);
 /// How long a node that is behind is given to hear of a room that the leader has.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+/// A page is sent 100 kB a second at most, and ten times as much at once: a flood must leave its connection to the sound.
+const BYTE_EVERY: Duration = Duration::from_micros(10);
+const BYTES_BURST: u32 = 1_000_000;
 
 pub async fn connect(State(web): State<Arc<Web>>, request: Request) -> Response {
     accept::<Told>(web, request)
@@ -34,7 +38,8 @@ pub async fn connect(State(web): State<Arc<Web>>, request: Request) -> Response 
 /// What a page was last sent.
 #[derive(Default)]
 struct Told {
-    feed: Feed,
+    room_version: usize,
+    here_version: usize,
     you: Option<(Author, Role, Settings)>,
 }
 
@@ -46,12 +51,19 @@ impl Conversation for Told {
         alive.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // A session has one command in flight. Boxed, since most pages never send one.
         let mut answering = Fuse::terminated();
+        let mut budget = Bucket::new(BYTES_BURST, BYTE_EVERY, Instant::now());
+        let mut over_budget = Fuse::terminated();
         loop {
             tokio::select! {
-                Ok(()) = feed.changed() => {
+                Ok(()) = feed.changed(), if over_budget.is_terminated() => {
                     let newest = feed.borrow_and_update().clone();
-                    told.tell(web, socket, &visitor, newest).await?;
+                    let bytes = told.tell(web, socket, &visitor, newest).await?;
+                    let wait = budget.reserve(bytes as u32, Instant::now());
+                    if !wait.is_zero() {
+                        over_budget = sleep(wait).boxed().fuse();
+                    }
                 }
+                () = &mut over_budget => {}
                 _ = alive.tick() => {
                     visitor.entered.who.expect_logged_in()?;
                     let stale_ms = web.rooms.group.contact().stale_ms();
@@ -70,13 +82,14 @@ impl Conversation for Told {
 
 impl Told {
     /// Sends what is new in `feed`. The right to it is judged after it was made, so nothing from after a kick goes out.
+    /// Returns the number of bytes.
     async fn tell(
         &mut self,
         web: &Web,
         socket: &mut Socket,
         visitor: &Visitor,
         feed: Feed,
-    ) -> Result<(), End> {
+    ) -> Result<usize, End> {
         visitor.entered.who.expect_enter(&visitor.room).await?;
         let author = visitor.author()?;
         let you = web.rooms.group.read(|shard| {
@@ -90,13 +103,17 @@ impl Told {
         if let Some(you) = you {
             socket.send(encode(&you)).await?;
         }
-        for (newest, sent) in [(&feed.room, &self.feed.room), (&feed.here, &self.feed.here)] {
-            if newest != sent {
-                socket.send(newest.clone()).await?;
+        let mut bytes = 0;
+        for (newest, sent) in
+            [(feed.room, &mut self.room_version), (feed.here, &mut self.here_version)]
+        {
+            for message in newest.since(*sent, visitor.takes_changes) {
+                bytes += message.len();
+                socket.send(message).await?;
             }
+            *sent = newest.version;
         }
-        self.feed = feed;
-        Ok(())
+        Ok(bytes)
     }
 }
 

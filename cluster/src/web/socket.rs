@@ -63,6 +63,8 @@ pub struct Visitor {
     pub room: RoomCode,
     /// What somebody without a login goes by.
     pub user: String,
+    /// It understands the message `change`.
+    pub takes_changes: bool,
 }
 
 impl Visitor {
@@ -82,6 +84,8 @@ enum First {
         room: String,
         #[serde(default)]
         user: String,
+        #[serde(default)]
+        changes: bool,
     },
 }
 
@@ -113,6 +117,7 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
         let talk = async {
             // Also at a drained node: the welcome names the other nodes.
             let visitor = socket.welcome(&web, entrance, extensions).await?;
+            let _connected = visitor.entered.who.guest().map(|it| web.rooms.presence.connect(it));
             tokio::select! {
                 biased;
                 farewell = intake::closed(&mut intake) => Err(farewell.into()),
@@ -154,7 +159,7 @@ impl Socket {
         entrance: Entrance,
         mut extensions: Extensions,
     ) -> Result<Visitor, End> {
-        let First::Hello { version, token, room, user } = parse(&self.receive().await?)?;
+        let First::Hello { version, token, room, user, changes } = parse(&self.receive().await?)?;
         if version != VERSION {
             let other =
                 format!("this node speaks version {VERSION} of the web API; load the page again");
@@ -170,7 +175,7 @@ impl Socket {
         let welcome =
             json!({"type": "welcome", "version": VERSION, "node": node, "origins": origins});
         self.send(encode(&welcome)).await?;
-        Ok(Visitor { entered, extensions, room, user })
+        Ok(Visitor { entered, extensions, room, user, takes_changes: changes })
     }
 
     /// The next message. Nothing is lost if this is cancelled.

@@ -1,0 +1,116 @@
+//! A message that changes over time, encoded once as a whole and once as the change from its previous version.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::Serialize;
+use serde_json::{Map, Value, json};
+
+use super::messages::encode;
+
+/// A page that is further behind gets the whole message.
+const CHANGES_KEPT: usize = 16;
+
+/// The newest version of a message. Version 0 is empty.
+#[derive(Default)]
+pub(super) struct Versioned {
+    pub version: usize,
+    value: Value,
+    whole: Bytes,
+    /// The changes that led to it, oldest first.
+    changes: VecDeque<Bytes>,
+}
+
+impl Versioned {
+    /// The next version, or `None` if the message is the same.
+    pub fn followed_by(&self, message: &impl Serialize) -> Option<Arc<Self>> {
+        let whole = Some(encode(message)).filter(|whole| *whole != self.whole)?;
+        let (value, mut changes) = (json!(message), self.changes.clone());
+        if self.version > 0 {
+            changes.push_back(encode(&change(&self.value, &value)));
+        }
+        changes.drain(..changes.len().saturating_sub(CHANGES_KEPT));
+        Some(Arc::new(Self { version: self.version + 1, value, whole, changes }))
+    }
+
+    /// The messages that bring a page up to date from version `known`.
+    pub fn since(&self, known: usize, takes_changes: bool) -> Vec<Bytes> {
+        let behind = self.version - known;
+        let first = self.changes.len().checked_sub(behind).filter(|_| takes_changes || behind == 0);
+        first
+            .map(|first| self.changes.range(first..))
+            .filter(|changes| changes.clone().map(Bytes::len).sum::<usize>() <= self.whole.len())
+            .map_or_else(|| vec![self.whole.clone()], |changes| changes.cloned().collect())
+    }
+}
+
+/// The message `change`. Both versions have the same fields.
+fn change(old: &Value, new: &Value) -> Value {
+    let (mut set, mut lists) = (Map::new(), Map::new());
+    for (name, value) in new.as_object().into_iter().flatten() {
+        match (&old[name], value) {
+            (old, new) if old == new => None,
+            (Value::Array(old), Value::Array(new)) => lists.insert(name.clone(), parts(old, new)),
+            _ => set.insert(name.clone(), value.clone()),
+        };
+    }
+    json!({"type": "change", "of": new["type"], "set": set, "lists": lists})
+}
+
+/// A list of objects, as new objects and `[start, end]` ranges of the old list.
+fn parts(old: &[Value], mut new: &[Value]) -> Value {
+    let mut parts = Vec::new();
+    while let Some(item) = new.first() {
+        let start = old.iter().position(|known| known == item).unwrap_or(old.len());
+        let kept = old[start..].iter().zip(new).take_while(|(old, new)| old == new).count();
+        parts.push(if kept > 0 { json!([start, start + kept]) } else { item.clone() });
+        new = &new[kept.max(1)..];
+    }
+    parts.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn room(ids: &[u8]) -> Value {
+        let entries = ids.iter().map(|id| json!({"entry": id, "title": "x".repeat(200)}));
+        json!({"type": "room", "total": ids.len(), "entries": Value::from_iter(entries)})
+    }
+
+    fn receive(page: &mut Value, message: &[u8]) {
+        let message: Value = serde_json::from_slice(message).expect("JSON");
+        let Some(set) = message["set"].as_object() else { return *page = message };
+        set.iter().for_each(|(name, value)| page[name] = value.clone());
+        for (name, parts) in message["lists"].as_object().expect("lists") {
+            let items = |part: &Value| match serde_json::from_value::<(usize, usize)>(part.clone())
+            {
+                Ok((start, end)) => page[name].as_array().expect("a list")[start..end].to_vec(),
+                Err(_) => vec![part.clone()],
+            };
+            page[name] = parts.as_array().expect("parts").iter().flat_map(items).collect();
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn a_page_has_the_newest_version_however_many_it_missed(
+            versions in vec((vec(0..6_u8, 0..12), 0..6_u8), 1..40),
+        ) {
+            let (mut newest, mut page, mut known) = (Arc::<Versioned>::default(), Value::Null, 0);
+            for (ids, turn) in versions {
+                newest = newest.followed_by(&room(&ids)).unwrap_or(newest);
+                if turn == 0 {
+                    newest.since(known, true).iter().for_each(|it| receive(&mut page, it));
+                    known = newest.version;
+                    prop_assert_eq!(&page, &room(&ids));
+                    prop_assert!(newest.since(known, false).is_empty());
+                }
+            }
+        }
+    }
+}
