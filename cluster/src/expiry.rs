@@ -12,11 +12,10 @@ use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{ExpireRoom, MarkHeard};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
+use crate::leader_jobs::{Job, Leader, Needs};
 use crate::presence::Presence;
-use crate::shard::Group;
-use crate::time::clock::NodeClock;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// Whoever listens for less than this may go unnoticed.
@@ -45,28 +44,6 @@ impl Expiry {
         Some(self.after.saturating_sub(idle).as_secs())
     }
 
-    /// Runs for as long as the node does. Only a leader with a live lease proposes.
-    pub async fn run(self, group: Group, presence: Arc<Presence>, clock: Arc<NodeClock>) {
-        let leads = || clock.leads_in().is_some() && group.status().leads_with_lease;
-        loop {
-            sleep(POLL_INTERVAL.min(self.mark_every / 2)).await;
-            let state = group.read(Shard::clone);
-            let mut rooms = state.rooms().peekable();
-            while leads() && rooms.peek().is_some() {
-                let mut proposals = Vec::new();
-                for (code, room) in rooms.by_ref().take(AT_ONCE) {
-                    let due = self
-                        .due(&state, room, clock.now(), || presence.people(code, Instant::now()));
-                    proposals.extend(due.map(|op| group.propose(op, PROPOSE_TIMEOUT)));
-                }
-                if let Some(error) = join_all(proposals).await.into_iter().find_map(Result::err) {
-                    tracing::debug!(%error, "could not mark a room as active, or let it expire");
-                }
-                tokio::task::yield_now().await;
-            }
-        }
-    }
-
     /// What is to be proposed about a room. `people` says how many listen, if that is known.
     fn due(
         self,
@@ -84,6 +61,38 @@ impl Expiry {
         // Somebody may have listened after the last mark, until the next one was due.
         let has_expired = idle >= self.after + self.mark_every;
         has_expired.then(|| Op::ExpireRoom(ExpireRoom { room: code.to_string(), revision, used }))
+    }
+}
+
+/// Marks the rooms that are heard, and closes those that have expired.
+pub(crate) struct ExpireRooms {
+    pub expiry: Expiry,
+    pub presence: Arc<Presence>,
+}
+
+impl Job for ExpireRooms {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL.min(self.expiry.mark_every / 2)
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        let (Self { expiry, presence }, Leader { group, clock }) = (self, leader);
+        let state = group.read(Shard::clone);
+        let mut rooms = state.rooms().peekable();
+        while leader.has(Self::NEEDS) && rooms.peek().is_some() {
+            let mut proposals = Vec::new();
+            for (code, room) in rooms.by_ref().take(AT_ONCE) {
+                let due =
+                    expiry.due(&state, room, clock.now(), || presence.people(code, Instant::now()));
+                proposals.extend(due.map(|op| group.propose(op, PROPOSE_TIMEOUT)));
+            }
+            if let Some(error) = join_all(proposals).await.into_iter().find_map(Result::err) {
+                tracing::debug!(%error, "could not mark a room as active, or let it expire");
+            }
+            tokio::task::yield_now().await;
+        }
     }
 }
 

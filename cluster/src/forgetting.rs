@@ -1,7 +1,6 @@
 //! Songs that no room needs any more: after a while the leader has the log forget them, and each node removes their bytes
 //! once it has applied that.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -10,33 +9,33 @@ use jam_proto::shard::Outcome;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::ForgetTrack;
 use jam_proto::wire::log::v1::log_entry::Op;
-use tokio::time::{MissedTickBehavior, interval};
 
+use crate::leader_jobs::{Job, Leader, Needs};
 use crate::shard::Group;
-use crate::time::clock::NodeClock;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 const FORGET_TIMEOUT: Duration = Duration::from_secs(2);
 /// Songs that are forgotten at one look, so that a log full of it keeps nobody waiting.
 const AT_ONCE: usize = 64;
 
-/// Runs for as long as the node does. Only a leader with a live lease proposes; since when nobody needs a song is in the
-/// replicated state, so the next leader goes on where this one was.
-pub async fn forget_unused(group: Group, clock: Arc<NodeClock>, after: Duration) {
-    let grace = Flicks::from_millis(i64::try_from(after.as_millis()).unwrap_or(i64::MAX));
-    let mut ticks = interval(POLL_INTERVAL.min(after));
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        ticks.tick().await;
-        if clock.leads_in().is_none() || !group.status().leads_with_lease {
-            continue;
-        }
+/// Forgets the songs that no room has needed for this long.
+pub(crate) struct ForgetUnused(pub Duration);
+
+impl Job for ForgetUnused {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL.min(self.0)
+    }
+
+    async fn run(&mut self, Leader { group, clock }: &Leader) {
+        let grace = Flicks::from_millis(i64::try_from(self.0.as_millis()).unwrap_or(i64::MAX));
         let now = clock.now();
         let (before, unused): (_, Vec<_>) = group.read(|shard| {
             let before = shard.aged(now) - grace;
             (before, shard.unused_before(before).take(AT_ONCE).collect())
         });
-        join_all(unused.iter().map(|id| forget(&group, id, before))).await;
+        join_all(unused.iter().map(|id| forget(group, id, before))).await;
     }
 }
 

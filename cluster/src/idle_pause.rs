@@ -7,34 +7,36 @@ use std::time::Duration;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::log::v1::PauseUnheard;
 use jam_proto::wire::log::v1::log_entry::Op;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
 
 use crate::about::ShortHash;
+use crate::leader_jobs::{Job, Leader, Needs};
 use crate::presence::Presence;
 use crate::shard::Group;
-use crate::time::clock::NodeClock;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const PAUSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Runs for as long as the node does. Only a leader that could open its leadership pauses: so a
-/// majority is there, and its listeners had time to come over.
-pub async fn pause_idle_rooms(
-    group: Group,
-    presence: Arc<Presence>,
-    clock: Arc<NodeClock>,
-    unheard: Duration,
-) {
-    let mut ticks = interval(POLL_INTERVAL.min(unheard));
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        ticks.tick().await;
-        presence.drop_silent(Instant::now());
-        if clock.leads_in().is_none() {
-            continue;
-        }
-        for room in presence.unheard_for(unheard, Instant::now()) {
-            pause(&group, &presence, &room).await;
+/// Pauses the rooms that nobody has heard for `unheard`.
+pub(crate) struct PauseIdleRooms {
+    pub presence: Arc<Presence>,
+    pub unheard: Duration,
+}
+
+impl Job for PauseIdleRooms {
+    const NEEDS: Needs = Needs::Clock;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL.min(self.unheard)
+    }
+
+    fn clean_up(&mut self) {
+        self.presence.drop_silent(Instant::now());
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        for room in self.presence.unheard_for(self.unheard, Instant::now()) {
+            pause(&leader.group, &self.presence, &room).await;
         }
     }
 }

@@ -62,6 +62,7 @@ mod idle_pause;
 mod intake;
 mod last_backup;
 mod leader_changes;
+mod leader_jobs;
 pub mod lines;
 mod links;
 mod lost;

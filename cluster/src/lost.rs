@@ -10,31 +10,38 @@ use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::MarkLost;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::{LostSong, Track};
-use tokio::time::sleep;
 
 use crate::api_error::ApiError;
 use crate::blobs::Blobs;
+use crate::leader_jobs::{Job, Leader, Needs};
 use crate::shard::Group;
 
 /// Between two looks for songs that are lost.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const MARK_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Runs for as long as the node does. Only a leader with a live lease proposes, and only what all other nodes said twice
-/// that they do not have: see [`Blobs::surely_lost`].
-pub async fn mark_lost_songs(group: Group, blobs: Arc<Blobs>) {
-    loop {
-        sleep(POLL_INTERVAL).await;
-        if !group.status().leads_with_lease || group.read(Shard::level) < FeatureLevel::GUARDED {
-            continue;
+/// Marks the songs that all other nodes said twice that they do not have: see [`Blobs::surely_lost`].
+pub(crate) struct MarkLostSongs(pub Arc<Blobs>);
+
+impl Job for MarkLostSongs {
+    const NEEDS: Needs = Needs::Lease;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL
+    }
+
+    async fn run(&mut self, Leader { group, .. }: &Leader) {
+        if group.read(Shard::level) < FeatureLevel::GUARDED {
+            return;
         }
+        let blobs = &self.0;
         let lost = blobs.surely_lost();
         let is_new = |shard: &Shard, id: &TrackId| shard.track(id).is_some() && !shard.is_lost(id);
         let lost: Vec<_> = group.read(|shard| {
             lost.into_iter().map(ContentHash::track).filter(|id| is_new(shard, id)).collect()
         });
         for id in lost {
-            match mark(&group, &id).await {
+            match mark(group, &id).await {
                 Ok(Outcome::Lost) => tracing::error!(
                     song = %id,
                     "no node has this song any more: it is marked as lost, until somebody adds the file again"

@@ -16,9 +16,10 @@ use jam_proto::wire::log::v1::SetDerived;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::{Derived, Track};
 use jam_world::{Cursor, File, World};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::blobs::{Blobs, SongError, has_hash};
+use crate::leader_jobs::{Job, Leader, Needs};
 use crate::packs::{is_rendition, pack_tail};
 use crate::shard::Group;
 use crate::temp_file::TempFile;
@@ -43,6 +44,8 @@ pub struct Rendering {
     pub world: World,
     /// The bitrates, in kbit/s.
     pub ladder: Vec<u32>,
+    /// Songs that failed, and when each is tried again.
+    pub passed_over: Vec<(TrackId, Instant)>,
 }
 
 /// Why a song was not rendered.
@@ -64,37 +67,36 @@ enum Failure {
     NotTaken,
 }
 
-impl Rendering {
-    /// Runs for as long as the node does. Only a leader with a live lease renders; which songs are still to be rendered is in
-    /// the replicated state, so the next leader goes on where this one was.
-    pub async fn run(self) {
-        let mut passed_over: Vec<(TrackId, Instant)> = Vec::new();
-        loop {
-            sleep(POLL_INTERVAL).await;
-            if !self.group.status().leads_with_lease {
-                continue;
+impl Job for Rendering {
+    const NEEDS: Needs = Needs::Lease;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL
+    }
+
+    async fn run(&mut self, _: &Leader) {
+        self.passed_over.retain(|(_, until)| *until > Instant::now());
+        let Some(track) = self.next(&self.passed_over) else { return };
+        let Ok(id) = TrackId::from_wire(&track.id) else { return };
+        let began = Instant::now();
+        match self.render(id, track).await {
+            Ok(count) => {
+                let took_ms = began.elapsed().as_millis() as u64;
+                tracing::info!(song = %id, renditions = count, took_ms, "transcoded a song");
             }
-            passed_over.retain(|(_, until)| *until > Instant::now());
-            let Some(track) = self.next(&passed_over) else { continue };
-            let Ok(id) = TrackId::from_wire(&track.id) else { continue };
-            let began = Instant::now();
-            match self.render(id, track).await {
-                Ok(count) => {
-                    let took_ms = began.elapsed().as_millis() as u64;
-                    tracing::info!(song = %id, renditions = count, took_ms, "transcoded a song");
-                }
-                Err(error) => {
-                    let again_in = match error {
-                        Failure::NotTaken => REFUSED_RETRY_AFTER,
-                        _ => RETRY_AFTER,
-                    };
-                    tracing::warn!(song = %id, %error, ?again_in, "could not transcode a song");
-                    passed_over.push((id, Instant::now() + again_in));
-                }
+            Err(error) => {
+                let again_in = match error {
+                    Failure::NotTaken => REFUSED_RETRY_AFTER,
+                    _ => RETRY_AFTER,
+                };
+                tracing::warn!(song = %id, %error, ?again_in, "could not transcode a song");
+                self.passed_over.push((id, Instant::now() + again_in));
             }
         }
     }
+}
 
+impl Rendering {
     /// A song that is still to be rendered, or of which every node has lost what was made. A song that is lost itself can't
     /// be rendered.
     fn next(&self, passed_over: &[(TrackId, Instant)]) -> Option<Track> {

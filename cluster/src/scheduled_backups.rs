@@ -14,6 +14,7 @@ use tokio::time::sleep;
 
 use crate::api::cluster::ClusterService;
 use crate::config::BackupSchedule;
+use crate::leader_jobs::{Job, Leader, Needs};
 use crate::on_runtime;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -30,25 +31,30 @@ pub struct ScheduledBackups {
     pub main: Handle,
 }
 
-impl ScheduledBackups {
-    /// Runs for as long as the node does. Encoding, hashing and signing take place `apart`, where they hold up no request.
-    pub async fn run(self, apart: Apart) {
-        let this = Arc::new(self);
-        loop {
-            sleep(POLL_INTERVAL).await;
-            let status = this.source.group.status();
-            if !status.leads_with_lease {
-                continue;
-            }
-            let mut statuses = this.source.group.status_changes();
-            let deposed = statuses.wait_for(|now| now.leader != Some(status.id));
-            tokio::select! {
-                () = on_runtime::run(apart.handle(), this.clone().lead()) => {}
-                _ = deposed => {}
-            }
-        }
+/// Encoding, hashing and signing take place `apart`, where they hold up no request.
+pub(crate) struct MakeBackups {
+    pub backups: Arc<ScheduledBackups>,
+    pub apart: Apart,
+}
+
+impl Job for MakeBackups {
+    const NEEDS: Needs = Needs::Lease;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL
     }
 
+    /// One round lasts for as long as this node leads.
+    async fn run(&mut self, leader: &Leader) {
+        let (id, mut statuses) = (leader.group.status().id, leader.group.status_changes());
+        tokio::select! {
+            () = on_runtime::run(self.apart.handle(), self.backups.clone().lead()) => {}
+            _ = statuses.wait_for(|now| now.leader != Some(id)) => {}
+        }
+    }
+}
+
+impl ScheduledBackups {
     async fn lead(self: Arc<Self>) {
         let mut pause = POLL_INTERVAL;
         loop {

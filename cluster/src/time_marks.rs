@@ -3,7 +3,6 @@
 //! What the log says of time is all that is left if every node's clock file is lost: so little music is heard twice. And a
 //! new epoch begins at most two hours after the last stamp, so there must be one each hour.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::level::FeatureLevel;
@@ -11,10 +10,8 @@ use jam_proto::shard::Shard;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::TimeMark;
 use jam_proto::wire::log::v1::log_entry::Op;
-use tokio::time::{MissedTickBehavior, interval};
 
-use crate::shard::Group;
-use crate::time::clock::NodeClock;
+use crate::leader_jobs::{Job, Leader, Needs};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const MARK_TIMEOUT: Duration = Duration::from_secs(2);
@@ -24,16 +21,17 @@ const PLAYING_EVERY: Flicks = Flicks::from_secs(10);
 /// While none does, nothing is heard twice. Half of what a new epoch may go ahead.
 const IDLE_EVERY: Flicks = Flicks::from_secs(3600);
 
-/// Runs for as long as the node does. Only a leader that could open its leadership marks time, from the feature level on that
-/// knows the entry.
-pub async fn mark_time(group: Group, clock: Arc<NodeClock>) {
-    let mut ticks = interval(POLL_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        ticks.tick().await;
-        if clock.leads_in().is_none() || !group.status().leads_with_lease {
-            continue;
-        }
+/// Marks the time, from the feature level on that knows the entry.
+pub(crate) struct MarkTime;
+
+impl Job for MarkTime {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL
+    }
+
+    async fn run(&mut self, Leader { group, clock }: &Leader) {
         // A clone costs next to nothing, and the look at all the rooms holds up nobody.
         if is_due(&group.read(Shard::clone), clock.now())
             && let Err(error) = group.propose(Op::TimeMark(TimeMark {}), MARK_TIMEOUT).await

@@ -18,15 +18,16 @@ use crate::browsers::WebOrigins;
 use crate::certificates::Certificates;
 use crate::config::{BackupSchedule, Config};
 use crate::credential::{Credential, PeerTokens};
-use crate::expiry::Expiry;
-use crate::forgetting::forget_unused;
+use crate::expiry::{ExpireRooms, Expiry};
+use crate::forgetting::ForgetUnused;
 use crate::formation::Local;
 use crate::forward::Forwarder;
-use crate::idle_pause::pause_idle_rooms;
+use crate::idle_pause::PauseIdleRooms;
 use crate::leader_changes::LeaderChanges;
+use crate::leader_jobs::Leader;
 use crate::lines::Lines;
 use crate::links::NodeChannels;
-use crate::lost::mark_lost_songs;
+use crate::lost::MarkLostSongs;
 use crate::metrics::Metrics;
 use crate::observer::NodeObserver;
 use crate::on_runtime;
@@ -45,7 +46,7 @@ use crate::time::leadership::open_leaderships;
 use crate::time::leadership_log::log_leadership;
 use crate::time::saver::ClockSaver;
 use crate::time::voters::Voters;
-use crate::time_marks::mark_time;
+use crate::time_marks::MarkTime;
 use crate::watch::WatchHub;
 
 /// What a node is made of, but for its group.
@@ -175,12 +176,17 @@ impl Parts {
             Voters { group: group.clone(), links: self.links.clone(), clock: clock.clone() };
         tasks.spawn_on(open_leaderships(voters, presence.clone()), runtime);
         tasks.spawn(log_leadership(group.clone()));
-        tasks.spawn(mark_time(group.clone(), clock.clone()));
+        let leader = || self.leader(group);
+        tasks.spawn(leader().repeat(MarkTime));
         let (moves, moving) = (self.moves.clone(), group.clone());
         tasks.spawn(async move { moves.count(moving).await });
-        tasks.spawn(pause_idle_rooms(group.clone(), presence.clone(), clock.clone(), self.unheard));
-        tasks.spawn(forget_unused(group.clone(), clock.clone(), self.forget_after));
-        tasks.spawn(self.expiry.run(group.clone(), presence.clone(), clock.clone()));
+        tasks.spawn(
+            leader().repeat(PauseIdleRooms { presence: presence.clone(), unheard: self.unheard }),
+        );
+        tasks.spawn(leader().repeat(ForgetUnused(self.forget_after)));
+        tasks.spawn(
+            leader().repeat(ExpireRooms { expiry: self.expiry, presence: presence.clone() }),
+        );
         let follower = Follower {
             group: group.clone(),
             clock: clock.clone(),
@@ -206,10 +212,16 @@ impl Parts {
         let segments = Segments::new(&self.world, blobs.clone(), packs, self.hot_bytes);
         self.applied.connect(group, &blobs);
         tasks.spawn(blobs.clone().run());
-        tasks.spawn(mark_lost_songs(group.clone(), blobs.clone()));
+        tasks.spawn(leader().repeat(MarkLostSongs(blobs.clone())));
         let (world, ladder) = (self.world.clone(), self.ladder.clone());
-        let rendering = Rendering { group: group.clone(), blobs: blobs.clone(), world, ladder };
-        tasks.spawn(rendering.run());
+        let rendering = Rendering {
+            group: group.clone(),
+            blobs: blobs.clone(),
+            world,
+            ladder,
+            passed_over: Vec::new(),
+        };
+        tasks.spawn(leader().repeat(rendering));
         let people = self.open_people(group, &forwarder, tasks);
         // Set once: `run` calls this once.
         let _ = served.people.set(people.clone());
@@ -218,6 +230,10 @@ impl Parts {
         let _ = served.main.set(self.routes(&joined, tasks)?);
         (self.observer.started)(group, &self.clock);
         Ok(())
+    }
+
+    pub(super) fn leader(&self, group: &Group) -> Leader {
+        Leader { group: group.clone(), clock: self.clock.clone() }
     }
 
     fn open_people(

@@ -38,7 +38,7 @@ use crate::people::Directory;
 use crate::receipts::Receipts;
 use crate::report::Reporter;
 use crate::routing::Services;
-use crate::scheduled_backups::ScheduledBackups;
+use crate::scheduled_backups::{MakeBackups, ScheduledBackups};
 use crate::segments::{self, Receipt, Segments};
 use crate::shard::Group;
 use crate::web::{self, Web};
@@ -116,9 +116,11 @@ impl Parts {
 
     fn schedule_backups(&self, source: &ClusterService, tasks: &mut JoinSet<()>) -> io::Result<()> {
         if let Some(schedule) = self.backups.clone() {
+            let leader = self.leader(&source.group);
             let (source, main) = (source.clone(), Handle::current());
-            let backups = ScheduledBackups { schedule, source, main };
-            tasks.spawn(backups.run(self.world.apart("backups")?));
+            let backups = Arc::new(ScheduledBackups { schedule, source, main });
+            tasks
+                .spawn(leader.repeat(MakeBackups { backups, apart: self.world.apart("backups")? }));
         }
         Ok(())
     }
