@@ -126,3 +126,13 @@ test('a connection that was stable is replaced at once', async () => {
   await advance(100);
   assert.equal(sockets.length, before + 1);
 });
+
+test('changes apply to what a node sent last, also while that node is behind', async () => {
+  const [a, b, c] = [1, 2, 3].map((entry) => ({ entry }));
+  const whole = (revision, entries) => ({ type: 'room', revision, spans: [], entries });
+  const change = { type: 'change', of: 'room', set: { revision: 6 }, lists: { entries: [[1, 2], c, [0, 1]] } };
+  const { room, requests } = visit(() => [WELCOME, whole(5, []), whole(4, [a, b]), change]);
+  await advance(100);
+  assert.equal(requests[0].changes, true);
+  assert.deepEqual(room.state, whole(6, [b, c, a]));
+});

@@ -201,3 +201,23 @@ fn a_guest_listens_by_a_link_and_a_forgotten_name_leaves_the_disk() -> Result<()
     assert_eq!(site.jam("Sam", &["status"])?["queue"][0]["added_by"], "someone");
     Ok(())
 }
+
+#[test]
+fn a_guest_who_registers_keeps_their_room_until_a_ban_that_ends_their_link() -> Result<()> {
+    let site = Site::start()?;
+    let room = site.text("olga", &["create", "Party"], "room")?;
+    site.jam("olga", &["room", &room, "access", "private"])?;
+    let link = site.text("olga", &["invite", &room, "--as=dj"], "link")?;
+    let join = ["join", &link, "--headless", "--output=none", "--for=1s"];
+    site.jam("sam", &join)?;
+    let id = site.text("sam", &["whoami"], "person")?;
+    site.register("sam")?;
+    site.jam("sam", &["clear", &room])?;
+    assert_eq!(site.text("laptop", &["login", "sam"], "person")?, id);
+    site.jam("laptop", &["clear", &room])?;
+
+    assert_eq!(site.jam("olga", &["ban", &room, "sam"])?["link_closed"], true);
+    assert_eq!(site.refusal("other", &join)?, "invite_void");
+    assert_eq!(site.jam("olga", &["ban", &room, "sam"])?["link_closed"], false);
+    Ok(())
+}

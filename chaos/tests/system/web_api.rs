@@ -1,6 +1,7 @@
 //! The web API of real nodes, without a browser: what a page does, and what somebody else might try.
 
 mod doors;
+mod party;
 mod site;
 mod songs;
 

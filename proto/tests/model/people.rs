@@ -1,5 +1,6 @@
 //! Accounts, guests, devices and invites in the replicated state.
 
+mod guests;
 mod members;
 mod steps;
 

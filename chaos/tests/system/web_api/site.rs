@@ -114,6 +114,13 @@ impl Site {
         Ok(Answer { status: head[9..12].parse()?, head, body: bytes[split + 4..].to_vec() })
     }
 
+    /// A socket to the first node that has sent nothing yet.
+    pub fn silent_socket(&self, path: &str) -> Result<Socket> {
+        let (world, address) = (&self.cluster.world, self.cluster.address(1));
+        let socket = self.runtime.block_on(WebSocket::open(world, &address, path))?;
+        Ok(Socket { socket, runtime: self.runtime.clone() })
+    }
+
     /// A socket that has said hello.
     pub fn socket(&self, node: usize, path: &str, token: &str) -> Result<Socket> {
         let opening = async {

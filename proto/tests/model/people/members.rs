@@ -20,13 +20,13 @@ use proptest::prelude::*;
 use crate::people::steps::{Cluster, DAY, ENQUEUE, TRACK, admit, by, id, invite, room};
 use crate::people::{BOB, GUEST, OPERATOR};
 
-fn member(person: u8, change: MemberChange) -> Command {
+pub fn member(person: u8, change: MemberChange) -> Command {
     Command::Member { person: Author::new(Some(PersonId([person; 16])), ""), change }
 }
 
 impl Cluster {
     /// Bob owns a private room. Its guest came in before rooms had rules.
-    fn with_rules() -> Self {
+    pub fn with_rules() -> Self {
         let mut cluster = Self::with_people(Role::Guest);
         cluster.apply(Op::RaiseLevel(RaiseLevel { level: FeatureLevel::RULES.0 }));
         cluster.does(0, member(BOB, MemberChange::Role(Role::Owner)));
@@ -35,11 +35,11 @@ impl Cluster {
     }
 
     #[track_caller]
-    fn does(&mut self, person: u8, command: Command) {
+    pub fn does(&mut self, person: u8, command: Command) {
         assert_eq!(self.send(person, person, command), None);
     }
 
-    fn role(&self, person: u8) -> Result<Role, Denial> {
+    pub fn role(&self, person: u8) -> Result<Role, Denial> {
         self.shard.role(
             &Author::new(Some(PersonId([person; 16])), ""),
             self.shard.room(&room()).expect("it is open"),
@@ -47,7 +47,7 @@ impl Cluster {
     }
 
     /// Invite 9, for many guests.
-    fn invite_many(&mut self, inviter: u8) {
+    pub fn invite_many(&mut self, inviter: u8) {
         let purpose = Some(Purpose::Room(room(), Role::Guest).to_wire());
         self.grant(
             by(inviter),
@@ -55,7 +55,7 @@ impl Cluster {
         );
     }
 
-    fn enter(&mut self, person: u8) -> Result<(), Denial> {
+    pub fn enter(&mut self, person: u8) -> Result<(), Denial> {
         self.change(Anonymous, Kind::Enter(admit(person, person, "Sam", 9)))
     }
 }

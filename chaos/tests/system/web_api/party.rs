@@ -1,0 +1,54 @@
+//! Many guests behind one address.
+
+use anyhow::{Context, Result};
+use jam_proto::limits::MEMBERS_MAX;
+use serde_json::json;
+
+use super::site::{SONG, Site};
+
+#[test]
+fn an_arrival_is_a_small_change_for_clients_that_ask_for_changes() -> Result<()> {
+    let site = Site::start(1, &[])?;
+    let token = site.enter("Sam", "guest")?.token;
+    site.host("add", &[SONG; 10])?;
+    let (mut old, mut new) =
+        (site.socket(1, "/web/room", &token)?, site.silent_socket("/web/room")?);
+    new.send(
+        &json!({"type": "hello", "version": 1, "room": site.room, "token": token, "changes": true}),
+    )?;
+    assert_eq!(old.until("room")?["entries"], new.until("room")?["entries"]);
+
+    site.enter("Kim", "guest")?;
+    let (whole, change) = (old.until("room")?, new.until("change")?);
+    assert_eq!(change["lists"]["members"], json!([[0, 2], whole["members"][2]]));
+    assert_eq!(change["set"]["revision"], whole["revision"]);
+    assert!(change["lists"]["entries"].is_null(), "{change}");
+    Ok(())
+}
+
+/// `count` guests come by one new link, without a second try after a rate limit.
+fn crowd(site: &Site, count: usize) -> Result<()> {
+    let link = site.host("invite", &["--uses=1000"])?["link"].clone();
+    let (_, secret) = link.as_str().and_then(|link| link.split_once('#')).context("a link")?;
+    (0..count).try_for_each(|number| {
+        let enter = json!({"action": "enter", "name": "Guest", "invite": secret, "attempt": format!("{secret}{number:032x}")});
+        site.session("", &enter).map(drop)
+    })
+}
+
+#[test]
+fn guests_from_one_address_fill_a_room_and_evict_only_an_idle_guest() -> Result<()> {
+    let mut site = Site::start(3, &[])?;
+    let (connected, idle) = (site.enter("Connected", "guest")?, site.enter("Idle", "guest")?);
+    for count in [500, 500, 500, MEMBERS_MAX - 1502] {
+        crowd(&site, count)?;
+    }
+    let follower = site.cluster.wait_for_leader()? % 3 + 1;
+    let mut page = site.socket(follower, "/web/room", &connected.token)?;
+    // The answer to the call that tells the leader of this guest.
+    page.until("here")?;
+    crowd(&site, 1)?;
+    let status = |bearer: String| site.post("/web/rooms", &bearer, &json!({})).map(|it| it.status);
+    assert_eq!((status(connected.bearer())?, status(idle.bearer())?), (200, 401));
+    Ok(())
+}

@@ -1,0 +1,197 @@
+//! The rules of feature level 10, and that earlier levels keep theirs.
+
+use jam_proto::command::Command;
+use jam_proto::ids::{PersonId, RoomCode};
+use jam_proto::level::FeatureLevel;
+use jam_proto::limits::{GUESTS_MAX, MEMBERS_MAX};
+use jam_proto::people::Actor::{Admin, Anonymous};
+use jam_proto::people::{Denial, Purpose, Request};
+use jam_proto::rules::{Access, MemberChange, Role, Setting, Switch};
+use jam_proto::shard::{Outcome, Shard};
+use jam_proto::time::Flicks;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::people_change::Kind;
+use jam_proto::wire::log::v1::{Admit, NewInvite, PeopleChange, RaiseLevel};
+
+use super::members::member;
+use super::steps::{Cluster, DAY, admit, by, id, invite, refresh, room};
+use super::{BOB, GUEST, OPERATOR};
+
+const BEFORE: FeatureLevel = FeatureLevel::HOLD;
+const GUESTS: FeatureLevel = FeatureLevel::GUESTS;
+
+fn at(level: FeatureLevel) -> Cluster {
+    let mut cluster = Cluster::with_rules();
+    cluster.apply(Op::RaiseLevel(RaiseLevel { level: level.0 }));
+    cluster
+}
+
+fn numbered(number: usize) -> PersonId {
+    PersonId((number as u128).to_be_bytes())
+}
+
+impl Cluster {
+    fn restart(&mut self) {
+        let read = Shard::from_wire(&self.shard.to_wire()).expect("its own snapshot");
+        assert_eq!(read, self.shard);
+        self.shard = read;
+    }
+
+    fn has(&self, person: PersonId) -> bool {
+        self.shard.people().get(person).is_some()
+    }
+
+    /// A guest comes by a link for a thousand, and the leader takes all guests as idle but the `connected`.
+    fn arrive(
+        &mut self,
+        number: usize,
+        code: &RoomCode,
+        connected: impl Fn(PersonId) -> bool,
+    ) -> Result<(), Denial> {
+        let (invite, purpose) =
+            (numbered(number / 1000).to_wire(), Purpose::Room(code.clone(), Role::Guest));
+        let link = NewInvite {
+            id: invite.clone(),
+            purpose: Some(purpose.to_wire()),
+            lifetime_secs: 600,
+            uses: 1000,
+        };
+        self.grant(Admin, Kind::Invite(link));
+        let person = numbered(number).to_wire();
+        let guest = Admit { device: person.clone(), person, invite, ..admit(0, 0, "Sam", 0) };
+        let mut change = Anonymous.asks(Kind::Enter(guest));
+        let request = Request::from_wire(&change).expect("a request");
+        let idle = self.shard.eviction_candidates(&request, |guest| !connected(guest.id));
+        change.idle_guests = idle.iter().map(|guest| guest.to_wire()).collect();
+        match self.apply(Op::People(Box::new(change))) {
+            Outcome::People(changed) => changed,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn create(&mut self, bits: usize) -> RoomCode {
+        let code = RoomCode::from_random(bits as u64 + 100);
+        assert_eq!(
+            self.send_to(code.clone(), BOB, BOB, Command::Create { name: "Bar".into() }),
+            None
+        );
+        code
+    }
+}
+
+#[test]
+fn a_guest_who_registers_keeps_their_id_role_and_links() {
+    let register =
+        |name, token| Kind::Register(Admit { refresh: id(token), ..admit(7, GUEST, name, 0) });
+    assert_eq!(at(BEFORE).change(Anonymous, register("Gustav", 0)), Err(Denial::Superseded));
+    let mut cluster = at(GUESTS);
+    cluster.does(BOB, member(GUEST, MemberChange::Role(Role::Dj)));
+    cluster.invite_many(GUEST);
+    cluster.grant(Anonymous, refresh(GUEST, 0, 1));
+    assert_eq!(cluster.change(Anonymous, register("Gustav", 0)), Err(Denial::Superseded));
+    assert_eq!(cluster.change(Anonymous, register("Bob", 1)), Err(Denial::NameTaken));
+    cluster.grant(Anonymous, register("Gustav", 1));
+    cluster.grant(Anonymous, register("Gustav", 1));
+    cluster.restart();
+    assert_eq!(cluster.shard.people().named("gustav").map(|it| it.id), Some(PersonId([GUEST; 16])));
+    assert_eq!((cluster.role(GUEST), cluster.enter(4)), (Ok(Role::Dj), Ok(())));
+}
+
+#[test]
+fn the_ban_of_an_account_ends_its_link() {
+    for (level, outcome) in [(BEFORE, Ok(())), (GUESTS, Err(Denial::InviteVoid))] {
+        let mut cluster = at(level);
+        cluster.invite_many(BOB);
+        cluster.grant(by(OPERATOR), Kind::Accept(id(9)));
+        cluster.does(BOB, member(OPERATOR, MemberChange::Ban));
+        assert_eq!(cluster.enter(4), outcome);
+    }
+}
+
+#[test]
+fn a_visitors_link_does_not_open_a_room_that_turned_private() {
+    let cases = [
+        (BEFORE, Anonymous, Ok(())),
+        (GUESTS, Anonymous, Err(Denial::InviteVoid)),
+        (GUESTS, Admin, Ok(())),
+    ];
+    for (level, maker, outcome) in cases {
+        let mut cluster = at(level);
+        cluster.does(BOB, Command::Configure(Setting::Access(Access::Open)));
+        cluster.grant(maker, invite(9, &Purpose::Room(room(), Role::Dj)));
+        cluster.does(BOB, Command::Configure(Setting::Access(Access::Private)));
+        cluster.restart();
+        assert_eq!(cluster.enter(4), outcome);
+    }
+}
+
+#[test]
+fn the_proposer_ends_a_link_by_the_wall_clock_and_apply_does_not() {
+    let sam = || admit(4, 4, "Sam", 9);
+    for (purpose, actor, kind) in [
+        (Purpose::Room(room(), Role::Dj), Anonymous, Kind::Enter(sam())),
+        (Purpose::Room(room(), Role::Dj), by(OPERATOR), Kind::Accept(id(9))),
+        (Purpose::Operator, Anonymous, Kind::Register(sam())),
+        (Purpose::Reset(PersonId([BOB; 16])), Anonymous, Kind::Recover(sam())),
+    ] {
+        let mut cluster = at(GUESTS);
+        let link = PeopleChange { expires_unix: 1000, ..Admin.asks(invite(9, &purpose)) };
+        cluster.apply(Op::People(Box::new(link)));
+        cluster.restart();
+        let request = Request::from_wire(&actor.asks(kind.clone())).expect("a request");
+        let check = |shard: &Shard, unix| shard.clone().check_proposal(request.clone(), unix);
+        assert_eq!(
+            [999, 1000].map(|unix| check(&cluster.shard, unix)),
+            [Ok(()), Err(Denial::InviteVoid)]
+        );
+        cluster.grant(actor, kind);
+        assert_eq!(check(&cluster.shard, 1000), Ok(()), "a repeat gets the same answer");
+    }
+}
+
+#[test]
+fn a_room_that_stops_being_personal_is_idle_only_from_then_on() {
+    for (level, is_fresh) in [(BEFORE, false), (GUESTS, true)] {
+        let mut cluster = at(level);
+        let (code, personal) = (cluster.create(0), Setting::Switch(Switch::Personal, true));
+        assert_eq!(cluster.send_to(code.clone(), BOB, BOB, Command::Configure(personal)), None);
+        cluster.now_secs += DAY;
+        cluster.grant(Admin, Kind::Forget(id(BOB)));
+        let used = cluster.shard.last_used(&code).expect("it can expire now");
+        let idle = cluster.shard.aged(cluster.shard.last_stamp()).since(used);
+        assert_eq!(idle == Flicks::ZERO, is_fresh);
+    }
+}
+
+#[test]
+fn a_full_room_evicts_its_longest_idle_guest_and_no_connected_one() {
+    let mut cluster = at(GUESTS);
+    let code = cluster.create(0);
+    cluster.grant(by(BOB), invite(9, &Purpose::Room(code.clone(), Role::Guest)));
+    cluster.grant(by(GUEST), Kind::Accept(id(9)));
+    (1..MEMBERS_MAX).for_each(|number| cluster.arrive(number, &code, |_| false).expect("space"));
+    let refusal = cluster.arrive(MEMBERS_MAX, &code, |_| true).expect_err("all are connected");
+    assert!(refusal.is_for_lack_of_space());
+    for number in [MEMBERS_MAX, MEMBERS_MAX + 1, MEMBERS_MAX + 1] {
+        assert_eq!(cluster.arrive(number, &code, |guest| guest == numbered(1)), Ok(()));
+    }
+    assert_eq!(
+        cluster.shard.may_enter(Some(PersonId([GUEST; 16])), &code),
+        Err(Denial::NotInvited)
+    );
+    assert_eq!(cluster.role(GUEST), Ok(Role::Guest), "they keep their other room");
+    assert_eq!([1, 2, 3].map(|number| cluster.has(numbered(number))), [true, false, true]);
+    cluster.restart();
+}
+
+#[test]
+fn a_full_cluster_forgets_an_idle_guest_and_keeps_bans() {
+    let mut cluster = at(GUESTS);
+    cluster.does(BOB, member(GUEST, MemberChange::Ban));
+    let codes: Vec<_> = (0..=GUESTS_MAX / 1000).map(|number| cluster.create(number)).collect();
+    for number in 1..=GUESTS_MAX {
+        assert_eq!(cluster.arrive(number, &codes[number / 1000], |it| it == numbered(1)), Ok(()));
+    }
+    assert_eq!([1, 2, 3].map(|number| cluster.has(numbered(number))), [true, false, true]);
+    assert_eq!(cluster.role(GUEST), Err(Denial::Banned));
+}
