@@ -12,7 +12,7 @@ use super::figures::figures;
 use super::machine::doctor;
 use super::machine::journal::folder;
 use super::machine::tidy::tidy_orphans;
-use super::run::{Ran, run};
+use super::run::{Ran, run_with_figures};
 use super::schedule::Schedule;
 use super::under_attack;
 use super::verdict::{Judgement, judge};
@@ -43,14 +43,14 @@ pub(super) fn perform(
     let begun = Instant::now();
     let ran = runtime.block_on(async {
         tokio::select! {
-            ran = run(schedule, &dir, &mut tell) => ran,
+            ran = run_with_figures(schedule, &dir, &mut tell) => ran,
             _ = tokio::signal::ctrl_c() => {
                 bail!("stopped; all processes were terminated, and the partial results are in {}", dir.display())
             }
         }
     });
     runtime.shutdown_timeout(Duration::from_secs(2));
-    let Ran { history, heard, attacked, stalls } = ran?;
+    let (Ran { history, heard, attacked, stalls }, of_guests) = ran?;
     let mut facts = Facts {
         scenario: scenario.name.clone(),
         purpose: scenario.about.clone(),
@@ -69,7 +69,7 @@ pub(super) fn perform(
     };
     let budget = &scenario.budget;
     let told = under_attack::measure(&history, &attacked, budget, stalls == 0);
-    facts.figures.extend(told.figures);
+    facts.figures.extend(told.figures.into_iter().chain(of_guests));
     facts.untold = told.untold;
     facts.figures.retain(|figure| figure.value.is_finite());
     fs::write(dir.join("facts.json"), serde_json::to_vec_pretty(&facts)?)?;

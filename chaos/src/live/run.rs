@@ -9,13 +9,14 @@ use futures_util::future::join_all;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use super::attackers::Attacked;
-use super::gather;
 use super::machine::journal::{Journal, folder};
 use super::schedule::{Due, Schedule};
 use super::stage::{Since, Stage, populate};
+use super::{gather, guests};
 use crate::cluster::monotonic_ns;
 use crate::history::{Answer, History, Phase, What};
 use crate::history_recorder::{HistoryRecorder, TrueTime};
+use crate::page::Figure;
 use crate::promises::report::{self, Report, report};
 use crate::stall_detector::StallDetector;
 use crate::workload::fetch::{fetch_all, kept};
@@ -50,6 +51,15 @@ pub async fn run(
     dir: &Path,
     tell: &mut (dyn FnMut(String) + Send),
 ) -> anyhow::Result<Ran> {
+    Ok(run_with_figures(schedule, dir, tell).await?.0)
+}
+
+/// As [`run`], with the figures that no history holds.
+pub(super) async fn run_with_figures(
+    schedule: &Schedule,
+    dir: &Path,
+    tell: &mut (dyn FnMut(String) + Send),
+) -> anyhow::Result<(Ran, Vec<Figure>)> {
     let journal = Journal::begin(&folder()?)?;
     // The first instant of all times.
     let since = Since { begun_ns: monotonic_ns() };
@@ -74,8 +84,16 @@ pub async fn run(
         .listener_processes
         .iter_mut()
         .try_for_each(super::listener_process::ListenerProcess::join)?;
-    play(schedule, &mut stage, &since, tell).await?;
-    finish(schedule, dir, stage, recorder, since, witness).await
+    let (nodes, room) = (stage.director.mesh.addresses(), stage.director.aim.room.clone());
+    let until = Instant::now() + Duration::from_secs(schedule.scenario.secs);
+    let party = async {
+        match guests::are_wanted(&schedule.scenario) {
+            true => guests::party(nodes, room, until).await,
+            false => Ok(Vec::new()),
+        }
+    };
+    let ((), figures) = tokio::try_join!(play(schedule, &mut stage, &since, tell), party)?;
+    Ok((finish(schedule, dir, stage, recorder, since, witness).await?, figures))
 }
 
 /// Everything that is due, in time.

@@ -30,6 +30,7 @@ const OWN: &[(&str, &str)] = &[
     ("network", include_str!("../../scenarios/network.toml")),
     ("operations", include_str!("../../scenarios/operations.toml")),
     ("outage", include_str!("../../scenarios/outage.toml")),
+    ("party", include_str!("../../scenarios/party.toml")),
     ("pauses", include_str!("../../scenarios/pauses.toml")),
     ("people", include_str!("../../scenarios/people.toml")),
     ("power", include_str!("../../scenarios/power.toml")),
@@ -64,7 +65,7 @@ pub struct Scenario {
     /// What is demanded.
     #[serde(default)]
     pub budget: Budget,
-    /// What a run must reach, or it can't be told: names of "sometimes" counters.
+    /// What a run must reach, or it can't be told: names of "sometimes" counters, or `party of 500`, which adds those guests.
     #[serde(default)]
     pub wants: Vec<String>,
 }

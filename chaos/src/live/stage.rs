@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use jam_client::audio::clocks::ClockPair;
+use jam_cluster::server::STRANGERS_PER_ADDRESS;
 use jam_proto::ids::RoomCode;
 use jam_world::World;
 use tokio::sync::watch;
@@ -272,6 +273,9 @@ fn node_flags(schedule: &Schedule, place: u64, mesh: &ProxyMesh, detours: String
         .zip(mesh.peer_addresses())
         .map(|(place, address): (u64, _)| format!("{place}={address}"))
         .collect();
+    // Loopback addresses are exempt from this limit unless the flag is given.
+    let limit = super::guests::are_wanted(&schedule.scenario)
+        .then(|| ("--strangers-per-address", STRANGERS_PER_ADDRESS.to_string()));
     let own_door = cluster.peer_door.then(|| ("--peer-listen", mesh.peer_address(place)));
     [
         ("--id", place.to_string()),
@@ -287,6 +291,7 @@ fn node_flags(schedule: &Schedule, place: u64, mesh: &ProxyMesh, detours: String
     ]
     .into_iter()
     .chain(own_door)
+    .chain(limit)
     .flat_map(|(flag, value)| [flag.to_owned(), value])
     .collect()
 }

@@ -35,6 +35,8 @@ pub fn judge(schedule: &Schedule, facts: Facts, history: &History) -> Judgement 
     bounds.shared_time.bumps_max = budget.bumps_max.unwrap_or(u64::MAX);
     let mut judged = judge_all(history, &bounds);
     let mut wants: Vec<&str> = schedule.scenario.wants.iter().map(String::as_str).collect();
+    // The party has figures with budgets instead of a counter.
+    wants.retain(|wanted| *wanted != super::guests::WANTED);
     if facts.listeners > 0 {
         wants.push(MUSIC_HEARD);
     }
