@@ -16,6 +16,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::origin;
 use crate::api_error::ApiError;
+use crate::charge;
 use crate::metrics::Metrics;
 use crate::people::Requester;
 use crate::presence::{Measured, Presence, StreamId};
@@ -63,6 +64,7 @@ impl Time for TimeService {
             probes: request.into_inner(),
             id: StreamId(self.next_stream.fetch_add(1, Relaxed)),
         };
+        charge::expect_first_probe();
         // Polled by the connection itself: no task lies between a probe and its stamps.
         let replies = stream::unfold(Some(stream), |stream| async {
             let mut stream = stream?;
@@ -103,6 +105,7 @@ impl ProbeStream {
             let (presence, now) = (&exchange.service.presence, Instant::now());
             presence.report(self.id, &room, &report, exchange.measured, now);
         }
+        charge::wait_between_stamps().await;
         Ok(Some(exchange.stamped(probe.seq, received_ns)))
     }
 }
