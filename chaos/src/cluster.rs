@@ -6,18 +6,18 @@
 mod join_process;
 mod terminal;
 
-use std::ffi::OsStr;
-use std::fs::{self, File};
-use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
+use jam_testkit::Nodes;
 use jam_world::World;
 use serde_json::Value;
 
 use crate::tls::Tls;
+pub(crate) use jam_testkit::free_ports;
+pub use jam_testkit::program;
 pub use join_process::{JoinProcess, at_terminal};
 pub use terminal::Terminal;
 
@@ -46,11 +46,10 @@ pub struct LocalCluster {
     /// How those within this process reach the nodes.
     pub world: World,
     tls: Option<Tls>,
-    ports: Vec<u16>,
-    /// Where nodes reach each other, if not at the same ones.
+    /// Where nodes reach each other, if not at the ports for clients.
     peer_ports: Vec<u16>,
     flags: Vec<String>,
-    nodes: Vec<Option<Child>>,
+    nodes: Nodes,
 }
 
 impl LocalCluster {
@@ -89,13 +88,11 @@ impl LocalCluster {
             Some(tls) => tls.connector()?.apply_to(World::real()),
             None => World::real(),
         };
-        let doors = if wires == Wires::OnePort { count } else { 2 * count };
-        let mut ports = free_ports(doors)?;
-        let peer_ports = ports.split_off(count);
+        let peer_ports = free_ports(if wires == Wires::OnePort { 0 } else { count })?;
         let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
-        let nodes = (0..count).map(|_| None).collect();
+        let nodes = Nodes::new(dir, count)?;
         let dir = dir.to_owned();
-        let mut cluster = Self { dir, bin, world, tls, ports, peer_ports, flags, nodes };
+        let mut cluster = Self { dir, bin, world, tls, peer_ports, flags, nodes };
         for node in 1..=count {
             cluster.start_node(node)?;
         }
@@ -109,66 +106,43 @@ impl LocalCluster {
             true => format!("127.0.0.1:{}", self.peer_ports[node - 1]),
             false => self.address(node),
         };
-        let peers: Vec<String> =
-            (1..=self.ports.len()).map(|n| format!("{n}={}", peer_address(n))).collect();
         let own_door = own_ports.then(|| ["--peer-listen".to_owned(), peer_address(node)]);
         let certificates = self.tls.as_ref().map(|tls| tls.node_flags(node as u64));
-        let origins: Vec<String> = (1..=self.ports.len()).map(|node| self.url(node)).collect();
-        let log = File::options()
-            .create(true)
-            .append(true)
-            .open(self.dir.join(format!("node{node}.log")))?;
-        let child = program(self.bin.join("jamd"))
-            .args([
-                "--id",
-                &node.to_string(),
-                "--listen",
-                &self.address(node),
-                "--peers",
-                &peers.join(","),
-            ])
-            .arg("--data")
-            .arg(self.dir.join(format!("node{node}")))
+        let origins: Vec<String> = self.nodes.ids().map(|node| self.url(node)).collect();
+        let mut jamd = program(self.bin.join("jamd"));
+        jamd.arg(self.nodes.peers_flag(peer_address))
             .args(own_door.into_iter().flatten())
             .args(certificates.into_iter().flatten())
-            .args(self.flags.iter().map(|flag| flag.replace("{origins}", &origins.join(","))))
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(log)
-            .spawn()
-            .context("can't start jamd")?;
-        self.nodes[node - 1] = Some(child);
-        Ok(())
+            .args(self.flags.iter().map(|flag| flag.replace("{origins}", &origins.join(","))));
+        self.nodes.start(node, &mut jamd).context("can't start jamd")
     }
 
     /// SIGKILL, as a crash would.
     pub fn kill(&mut self, node: usize) -> anyhow::Result<()> {
-        let mut child = self.nodes[node - 1].take().context("the node is down already")?;
-        child.kill()?;
-        child.wait()?;
+        ensure!(self.nodes.kill(node)?, "the node is down already");
         Ok(())
     }
 
     /// The nodes that run.
     pub fn running(&self) -> impl Iterator<Item = usize> {
-        (1..=self.nodes.len()).filter(|node| self.nodes[node - 1].is_some())
+        self.nodes.running()
     }
 
     /// The process ids of the nodes that run.
     pub fn pids(&self) -> impl Iterator<Item = u32> {
-        self.nodes.iter().flatten().map(Child::id)
+        self.nodes.ids().filter_map(|node| self.nodes.child(node)).map(Child::id)
     }
 
     /// The servers, as `--servers` takes them.
     pub fn servers(&self) -> String {
         let scheme = if self.tls.is_some() { "https://" } else { "" };
-        let all = (1..=self.ports.len()).map(|node| format!("{scheme}{}", self.address(node)));
+        let all = self.nodes.ids().map(|node| format!("{scheme}{}", self.address(node)));
         all.collect::<Vec<_>>().join(",")
     }
 
     /// Where a node listens.
     pub fn address(&self, node: usize) -> String {
-        format!("127.0.0.1:{}", self.ports[node - 1])
+        self.nodes.address(node)
     }
 
     /// Where a browser reaches a node.
@@ -185,7 +159,7 @@ impl LocalCluster {
             let level = nodes
                 .iter()
                 .all(|node| node["alive"] == true && applied(node) == applied(&nodes[0]));
-            Ok((level && nodes.len() == self.ports.len()).then_some(()))
+            Ok((level && nodes.len() == self.nodes.ids().count()).then_some(()))
         })
     }
 
@@ -197,11 +171,9 @@ impl LocalCluster {
 
     /// Fails if a node has ended by itself, with what it logged last.
     pub fn check_running(&mut self) -> anyhow::Result<()> {
-        for node in 1..=self.nodes.len() {
-            let ended = self.nodes[node - 1].as_mut().map(Child::try_wait).transpose()?.flatten();
-            if let Some(status) = ended {
-                let log = fs::read_to_string(self.dir.join(format!("node{node}.log")))
-                    .unwrap_or_default();
+        for node in self.nodes.ids() {
+            if let Some(status) = self.nodes.exited(node)? {
+                let log = self.nodes.log(node);
                 let last: Vec<&str> = log.lines().rev().take(5).collect();
                 bail!("node {node} exited with {status}: {last:?}");
             }
@@ -215,10 +187,7 @@ impl LocalCluster {
             self.check_running()?;
             let leader = self.status()?["leader"].as_u64().unwrap_or(0) as usize;
             // Until a new one is elected, nodes still name the one that is gone.
-            Ok((1..=self.nodes.len())
-                .contains(&leader)
-                .then_some(leader)
-                .filter(|n| self.nodes[n - 1].is_some()))
+            Ok(self.running().find(|node| *node == leader))
         })
     }
 
@@ -283,31 +252,6 @@ impl LocalCluster {
     }
 }
 
-impl Drop for LocalCluster {
-    fn drop(&mut self) {
-        for mut child in self.nodes.iter_mut().filter_map(Option::take) {
-            // It may have ended by itself; either way it is gone.
-            let _ = child.kill();
-            let _ = child.wait();
-        }
-    }
-}
-
-/// Ports of 127.0.0.1 that Linux gives to nobody else for a minute, unless it is asked for them by number.
-///
-/// A port that is merely closed may be the next one that a link gets. So each is left in TCP's state TIME-WAIT.
-pub(crate) fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
-    let reserve = |_| {
-        let listener = TcpListener::bind("127.0.0.1:0")?;
-        let address = listener.local_addr()?;
-        let _dialled = TcpStream::connect(address)?;
-        // The end that closes first is the one that waits.
-        drop(listener.accept()?);
-        Ok(address.port())
-    };
-    (0..count).map(reserve).collect()
-}
-
 /// Looks again and again until there is something to see, or [`TIMEOUT`] is over.
 pub fn wait_until<T>(
     what: &str,
@@ -321,18 +265,6 @@ pub fn wait_until<T>(
         ensure!(begun.elapsed() < TIMEOUT, "timed out waiting for {what}");
         std::thread::sleep(Duration::from_millis(10));
     }
-}
-
-/// One of Jam's programs, to be started with the flags that it is given. It would read others from the environment, where they
-/// are meant for this process. `JAM_LOG` alone is for the nodes.
-pub fn program(path: impl AsRef<OsStr>) -> Command {
-    let mut command = Command::new(path);
-    for (name, _) in std::env::vars_os() {
-        if name.as_encoded_bytes().starts_with(b"JAM_") && name != "JAM_LOG" {
-            command.env_remove(name);
-        }
-    }
-    command
 }
 
 /// This machine's CLOCK_MONOTONIC.
@@ -350,5 +282,5 @@ pub fn binaries() -> anyhow::Result<PathBuf> {
         .flatten()
         .find(|dir| dir.join("jamd").is_file() && dir.join("jam").is_file())
         .map(Path::to_owned)
-        .context("jamd and jam are not built; run: cargo build -p jam-cluster -p jam-client")
+        .context("jamd and jam are not built; run: cargo build --workspace --bins")
 }

@@ -79,17 +79,16 @@ fn an_iphone_on_a_slow_network_has_a_default_delay_and_a_warning() -> Result<()>
 #[test]
 fn a_wall_screen_accepts_the_invite_to_a_second_room() -> Result<()> {
     with_phone("", |party, page| {
-        let show = |party: &Party| {
-            page.driver.call("open", &[&party.link(1, "guest")?.replace('#', "/screen#")])
-        };
-        show(party)?;
-        page.wait_for_text("come-in", "wall screen")?;
         page.tap("come-in")?;
         page.wait_for_text("room-name", "Party")?;
 
         let created = party.cluster.jam(&["create", "Saturday"])?;
         party.room = created["room"].as_str().context("a code")?.to_owned();
-        show(party)?;
+        let link = party.link(1, "guest")?.replace('#', "/screen#");
+        let (without_invite, _) = link.split_once('#').context("an invite")?;
+        page.driver.call("open", &[without_invite])?;
+        page.wait_for_text("door-about", "You are not in this room")?;
+        page.driver.call("open", &[&link])?;
         page.wait_for_text("room-name", "Saturday")
     })
 }

@@ -3,7 +3,6 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use jam_link::{Address, Options};
@@ -14,14 +13,13 @@ use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::{
     ClusterStatusReply, ClusterStatusRequest, OpenSessionRequest, RaiseLevelRequest,
 };
+use jam_testkit::{Nodes, program};
 use jam_world::World;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 use tonic::transport::Channel;
-
-use crate::ports::free_ports;
 
 /// Far more than anything here takes: it only ends a test that hangs.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
@@ -34,14 +32,14 @@ pub fn channel(address: &str) -> Channel {
 
 /// `jamd` processes, numbered from 1. They are killed with it.
 pub struct Cluster {
-    folder: TempDir,
-    ports: Vec<u16>,
+    nodes: Nodes,
     flags: Vec<String>,
     /// Of one node each, besides.
     own_flags: Vec<Vec<String>>,
     /// Of one node each: the words of `env` before `jamd`.
     launchers: Vec<Vec<String>>,
-    running: Vec<Option<Child>>,
+    /// Last, so that it outlives the processes.
+    _folder: TempDir,
 }
 
 impl Cluster {
@@ -54,8 +52,7 @@ impl Cluster {
 
     /// What a node has logged so far.
     pub fn log(&self, node: usize) -> String {
-        let log = std::fs::read_to_string(self.folder.path().join(format!("n{node}.log")));
-        log.unwrap_or_default()
+        self.nodes.log(node)
     }
 
     pub fn start_without_waiting(size: usize, flags: &[&str]) -> Self {
@@ -66,24 +63,24 @@ impl Cluster {
 
     /// Nodes with their ports and folders, none of which runs yet.
     pub fn of_nodes(size: usize, flags: &[&str]) -> Self {
+        let folder = tempfile::tempdir().expect("a folder");
         Self {
-            folder: tempfile::tempdir().expect("a folder"),
-            ports: free_ports(size),
+            nodes: Nodes::new(folder.path(), size).expect("free ports"),
             flags: flags.iter().map(|flag| flag.to_string()).collect(),
             own_flags: vec![Vec::new(); size],
             launchers: vec![Vec::new(); size],
-            running: (0..size).map(|_| None).collect(),
+            _folder: folder,
         }
     }
 
     /// Gives all nodes other ports, from their next start on.
     pub fn move_all(&mut self) {
-        self.ports = free_ports(self.ports.len());
+        self.nodes.ids().for_each(|node| self.move_one(node));
     }
 
     /// Gives one node another port, from its next start on.
     pub fn move_one(&mut self, node: usize) {
-        self.ports[node - 1] = free_ports(1)[0];
+        self.nodes.change_port(node).expect("a free port");
     }
 
     /// What a node is started with from its next start on, besides the flags of all.
@@ -103,64 +100,44 @@ impl Cluster {
 
     /// With another election timeout.
     pub fn run_with(&mut self, node: usize, election_ms: &str) {
-        let peers = self.ports.iter().enumerate();
-        let peers: Vec<String> =
-            peers.map(|(index, port)| format!("{}=127.0.0.1:{port}", index + 1)).collect();
         let names_peers = self.own_flags[node - 1].iter().any(|flag| flag.starts_with("--peers="));
-        let log = std::fs::OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open(self.folder.path().join(format!("n{node}.log")))
-            .expect("a log");
-        let child = Command::new("env")
-            .args(&self.launchers[node - 1])
+        let mut jamd = program("env");
+        jamd.args(&self.launchers[node - 1])
             .arg(env!("CARGO_BIN_EXE_jamd"))
-            .args(["--id", &node.to_string(), "--listen", &self.address(node)])
-            .arg("--data")
-            .arg(self.data(node))
             .args(["--heartbeat-ms", "50", "--election-ms", election_ms])
             .args(&self.flags)
             .args(&self.own_flags[node - 1])
-            .args((!names_peers).then(|| format!("--peers={}", peers.join(","))))
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(log)
-            .spawn()
-            .expect("jamd starts");
-        self.running[node - 1] = Some(child);
+            .args((!names_peers).then(|| self.nodes.peers_flag(|node| self.address(node))));
+        self.nodes.start(node, &mut jamd).expect("jamd starts");
     }
 
     /// SIGKILL, and gone.
     pub fn kill(&mut self, node: usize) {
-        if let Some(mut child) = self.running[node - 1].take() {
-            child.kill().expect("it runs");
-            child.wait().expect("it ends");
-        }
+        self.nodes.kill(node).expect("it exits");
     }
 
     pub fn pid(&self, node: usize) -> u32 {
-        self.running[node - 1].as_ref().expect("it runs").id()
+        self.nodes.child(node).expect("it runs").id()
     }
 
     /// SIGSTOP, SIGCONT, …
     pub fn signal(&self, node: usize, signal: Signal) {
-        let child = self.running[node - 1].as_ref().expect("it runs");
+        let child = self.nodes.child(node).expect("it runs");
         kill_process(Pid::from_child(child), signal).expect("it runs");
     }
 
     /// SIGTERM; answers whether it ended well.
     pub fn stop(&mut self, node: usize) -> bool {
         self.signal(node, Signal::TERM);
-        let mut child = self.running[node - 1].take().expect("it runs");
-        child.wait().expect("it ends").success()
+        self.nodes.wait(node).expect("it exits").expect("it ran").success()
     }
 
     pub fn data(&self, node: usize) -> PathBuf {
-        self.folder.path().join(format!("n{node}"))
+        self.nodes.data(node)
     }
 
     pub fn address(&self, node: usize) -> String {
-        format!("127.0.0.1:{}", self.ports[node - 1])
+        self.nodes.address(node)
     }
 
     pub fn channel(&self, node: usize) -> Channel {
@@ -172,7 +149,7 @@ impl Cluster {
     }
 
     pub fn up(&self) -> Vec<usize> {
-        (1..=self.running.len()).filter(|node| self.running[node - 1].is_some()).collect()
+        self.nodes.running().collect()
     }
 
     /// `jam cluster raise`
@@ -241,18 +218,6 @@ impl Cluster {
 
     pub async fn wait_until_ready(&self, node: usize) {
         wait("a node that serves", async || self.ready(node).await.then_some(())).await;
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        let running: Vec<usize> = self.up();
-        running.into_iter().for_each(|node| self.kill(node));
-        if std::thread::panicking() {
-            for node in 1..=self.ports.len() {
-                eprintln!("--- node {node}\n{}", self.log(node));
-            }
-        }
     }
 }
 

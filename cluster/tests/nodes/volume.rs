@@ -5,6 +5,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+pub use jam_testkit::not_run;
 use rustix::fs::{FallocateFlags, fallocate};
 use tempfile::TempDir;
 
@@ -67,9 +68,4 @@ impl Drop for Volume {
 
 pub fn succeeds(command: &mut Command) -> bool {
     command.output().is_ok_and(|output| output.status.success())
-}
-
-/// Past the test harness, which would hide the line.
-pub fn not_run(test: &str, needs: &str) {
-    writeln!(std::io::stderr(), "not run here: {test}, which takes {needs}").expect("a line");
 }

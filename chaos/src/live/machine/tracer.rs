@@ -210,7 +210,7 @@ mod tests {
     fn has_strace() -> bool {
         let missing = STRACE.run(STRACE.command().arg("-V")).err();
         if let Some(error) = &missing {
-            println!("skipped: {error}");
+            jam_testkit::not_run("faults in system calls", &format!("strace: {error}"));
         }
         missing.is_none()
     }

@@ -144,7 +144,7 @@ mod tests {
     #[test]
     fn the_wall_clock_jumps_and_no_other_clock_does() -> anyhow::Result<()> {
         if library().is_none() || Command::new("python3").arg("-V").output().is_err() {
-            println!("skipped: takes libfaketime and python3");
+            jam_testkit::not_run("a wrong wall clock", "libfaketime and python3");
             return Ok(());
         }
         let folder = tempfile::tempdir()?;
@@ -168,7 +168,7 @@ mod tests {
     #[test]
     fn a_strobe_ends_where_it_began() -> anyhow::Result<()> {
         if library().is_none() {
-            println!("skipped: takes libfaketime");
+            jam_testkit::not_run("a wrong wall clock", "libfaketime");
             return Ok(());
         }
         let folder = tempfile::tempdir()?;

@@ -18,7 +18,7 @@ fn volume() -> anyhow::Result<Option<(Volume, TempDir)>> {
     let dir = tempfile::tempdir()?;
     let journal = Journal::begin(&dir.path().join("active"))?;
     if !geteuid().is_root() || !Path::new("/dev/loop-control").exists() {
-        println!("skipped: volumes take root and loop devices");
+        jam_testkit::not_run("volumes", "root and loop devices");
         return Ok(None);
     }
     let volume = Volume::create(dir.path(), "n1", 64 * MIB, &journal)?;
@@ -96,7 +96,7 @@ fn a_process_in_the_way_of_a_remount_is_named() -> anyhow::Result<()> {
 fn a_slow_disk_is_slow_until_it_is_not() -> anyhow::Result<()> {
     let Some((mut volume, _dir)) = volume()? else { return Ok(()) };
     let Some(throttle) = throttle() else {
-        println!("skipped: {}", Needs::Blkio);
+        jam_testkit::not_run("a slow disk", "the blkio controller of cgroup v1");
         return Ok(());
     };
     volume.slow(50)?;

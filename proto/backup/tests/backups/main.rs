@@ -1,6 +1,8 @@
 //! Backups as files and folders: whole ones are read, all others are refused, and one that broke off is continued.
 #![allow(missing_docs)]
 
+mod stores;
+
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;

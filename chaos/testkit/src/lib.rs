@@ -1,0 +1,50 @@
+//! The process harness: `jamd` processes on loopback, with their ports, folders and logs.
+//!
+//! The node's tests talk to these processes by gRPC, and `jam-chaos` through `jam`. This crate depends on neither.
+
+mod nodes;
+
+use std::ffi::OsStr;
+use std::io::{self, Write};
+use std::net::{TcpListener, TcpStream};
+use std::process::Command;
+
+pub use nodes::Nodes;
+
+/// Ports of 127.0.0.1 that Linux gives to nobody else for a minute, unless it is asked for them by number.
+///
+/// A port that is merely closed may be the next one that another test gets. So each is left in TCP's state TIME-WAIT.
+pub fn free_ports(count: usize) -> io::Result<Vec<u16>> {
+    let reserve = |_| {
+        let listener = TcpListener::bind("127.0.0.1:0")?;
+        let address = listener.local_addr()?;
+        let _dialled = TcpStream::connect(address)?;
+        // The end that closes first is the one that waits.
+        drop(listener.accept()?);
+        Ok(address.port())
+    };
+    (0..count).map(reserve).collect()
+}
+
+/// One of Jam's programs, without the `JAM_` variables of this process, which it would read as flags. Only `JAM_LOG` is kept.
+pub fn program(path: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(path);
+    for (name, _) in std::env::vars_os() {
+        if name.as_encoded_bytes().starts_with(b"JAM_") && name != "JAM_LOG" {
+            command.env_remove(name);
+        }
+    }
+    command
+}
+
+/// Reports that this machine cannot run a test.
+///
+/// # Panics
+///
+/// If `CI` is set, where no test may pass by being skipped.
+pub fn not_run(test: &str, needs: &str) {
+    let is_ci = std::env::var_os("CI").is_some_and(|value| !value.is_empty());
+    assert!(!is_ci, "CI must run every test, but \"{test}\" needs {needs}");
+    // The test harness would capture `eprintln!`.
+    writeln!(io::stderr(), "not run here: \"{test}\" needs {needs}").expect("stderr is open");
+}
