@@ -1,7 +1,7 @@
 //! Figures: what a cluster and its listeners can do on this machine.
 //!
 //! Every figure comes from real processes on loopback. Nothing is asserted: a figure is recorded with its
-//! spread, and the command that repeats it stands beside it in `docs/benchmarks.md`. Load on a cluster, and other
+//! spread, and the command that repeats it stands beside it in `docs/reference/benchmarks.md`. Load on a cluster, and other
 //! systems beside it, come from a harness of their own, which `scripts/bench` calls; what it needs from Jam is here.
 
 pub mod curves;

@@ -2,7 +2,7 @@
 //!
 //! A node's error travels as a gRPC status with its code in the metadata [`METADATA_KEY`]. What the log judged and turned
 //! down travels in an OK reply, as a [`Rejection`](crate::command::Rejection), with a code of this list too. `jam --json`
-//! prints these codes, and some of its own. `docs/errors.md` lists them all.
+//! prints these codes, and some of its own. `docs/reference/errors.md` lists them all.
 
 /// The metadata of a gRPC status that holds the code.
 pub const METADATA_KEY: &str = "jam-error";
@@ -10,9 +10,9 @@ pub const METADATA_KEY: &str = "jam-error";
 /// What an error says about the request that got it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorKind {
-    /// It was not applied and never will be. To repeat it as it is does not help.
+    /// It was not applied and never will be. Retrying it unchanged does not help.
     Refused,
-    /// It was not applied and never will be. To repeat it may help, at another node or a little later.
+    /// It was not applied and never will be. A retry may succeed, later or on another node.
     Retryable,
     /// It may have been applied, or may still be.
     Unknown,
@@ -73,37 +73,37 @@ macro_rules! error_codes {
 }
 
 error_codes! {
-    /// The majority of the nodes is gone. To repeat it helps only when more nodes are up.
+    /// A majority of the nodes is unreachable.
     NoQuorum = "no_quorum", Retryable, Unavailable;
     /// The nodes are electing a leader.
     NoLeader = "no_leader", Retryable, Unavailable;
-    /// The node was asked as the leader, and is not. Only nodes see it.
+    /// The node is not the leader. Used only between nodes.
     NotLeader = "not_leader", Retryable, Unavailable;
-    /// The node is stopping, or can't do it now.
+    /// The node is stopping or temporarily unavailable.
     Unavailable = "unavailable", Retryable, Unavailable;
-    /// The node is behind what the caller knows.
+    /// The node lags behind the caller.
     Behind = "behind", Retryable, Unavailable;
-    /// A session, person, device or address asks too often. The metadata `jam-wait-ms` says how long to wait.
+    /// A rate limit was reached. The metadata `jam-wait-ms` says how long to wait.
     TooFast = "too_fast", Retryable, ResourceExhausted;
     /// The watcher did not read what it was sent.
     SlowWatcher = "slow_watcher", Retryable, ResourceExhausted;
-    /// A call between nodes had no peer token that this node knows.
+    /// A call between nodes had no valid peer token.
     PeerToken = "peer_token", Retryable, Unauthenticated;
-    /// The access token does not count any more. `Auth.Refresh` gives a new one.
+    /// The access token has expired. `Auth.Refresh` renews it.
     TokenExpired = "token_expired", Retryable, Unauthenticated;
 
-    /// It was not committed in time, and may still be. To repeat it with the same number is safe.
+    /// It was not committed in time, and may still be. Retrying with the same number is safe.
     Unknown = "unknown", Unknown, DeadlineExceeded;
     /// A bug, or a disk that failed.
     Internal = "internal", Unknown, Internal;
 
-    /// The request makes no sense, or does not fit the state.
+    /// The request is malformed or conflicts with the state.
     Invalid = "invalid", Refused, InvalidArgument;
-    /// A stated limit. The message names it.
+    /// A limit was reached. The message names it.
     Limit = "limit", Refused, ResourceExhausted;
-    /// All sessions that may be open are in use.
+    /// The session limit was reached.
     SessionsFull = "sessions_full", Refused, ResourceExhausted;
-    /// It was done several times in a row. The message says when it may be done again.
+    /// It was repeated too often. The message says when to retry.
     TooSoon = "too_soon", Refused, ResourceExhausted;
     /// No token, or a wrong one.
     Unauthenticated = "unauthenticated", Refused, Unauthenticated;
@@ -111,13 +111,13 @@ error_codes! {
     Forbidden = "forbidden", Refused, PermissionDenied;
     /// There is no such node.
     NodeUnknown = "node_unknown", Refused, NotFound;
-    /// The node that is to do it does not answer.
+    /// The target node does not answer.
     NodeSilent = "node_silent", Refused, FailedPrecondition;
     /// The node is drained, or lacks log entries or songs. The message says which.
     NodeNotReady = "node_not_ready", Refused, FailedPrecondition;
-    /// The place of the node that asks was given to a later one.
+    /// The calling node has been replaced.
     NodeReplaced = "node_replaced", Refused, FailedPrecondition;
-    /// The feature level can't rise. The message names what holds it.
+    /// The feature level cannot be raised. The message says why.
     LevelHeld = "level_held", Refused, FailedPrecondition;
     /// The cluster does not know the command yet. The message names the feature level that it needs.
     LevelNeeded = "level_needed", Refused, FailedPrecondition;
@@ -135,23 +135,23 @@ error_codes! {
     /// There is no such person.
     PersonUnknown = "person_unknown", Refused, NotFound;
 
-    /// The leader counts fewer copies of a song than are needed.
+    /// Too few nodes have stored the song.
     TooFewCopies = "too_few_copies", Refused, Unavailable;
-    /// The node's disk has no room for the song.
+    /// The node's disk has no space for the song.
     DiskFull = "disk_full", Refused, ResourceExhausted;
-    /// The bytes that came do not have the promised hash.
+    /// The upload does not match its declared hash.
     HashMismatch = "hash_mismatch", Refused, FailedPrecondition;
-    /// The upload goes on at another place than the node holds bytes up to.
+    /// The upload resumed at the wrong offset.
     WrongOffset = "wrong_offset", Refused, FailedPrecondition;
     /// The upload stopped before its end.
     Incomplete = "incomplete", Refused, Aborted;
-    /// The song's segments were made again since the client asked for its manifest.
+    /// The song's segments changed after the client fetched its manifest.
     ManifestChanged = "manifest_changed", Refused, FailedPrecondition;
-    /// Not a song that Jam plays right. The metadata `jam-song-error` says why.
+    /// The file is not supported. The metadata `jam-song-error` says why.
     UnsupportedSong = "unsupported_song", Refused, InvalidArgument;
     /// The cluster does not have the song, or not any more.
     TrackGone = "track_gone", Refused, NotFound;
-    /// The limit of songs.
+    /// The song limit was reached.
     TracksFull = "tracks_full", Refused;
 
     /// There is no such room.
@@ -178,11 +178,11 @@ error_codes! {
     TooShort = "too_short", Refused;
     /// The sender's role in the room does not allow the command.
     NotAllowed = "not_allowed", Refused, PermissionDenied;
-    /// The limit of entries in a queue.
+    /// The queue is full.
     QueueFull = "queue_full", Refused;
-    /// The limit of rooms.
+    /// The room limit was reached.
     RoomsFull = "rooms_full", Refused;
-    /// The limit of what all rooms hold together.
+    /// The total size limit for rooms was reached.
     StateFull = "state_full", Refused;
     /// The session is not open, or not any more. An earlier attempt may have been applied.
     SessionExpired = "session_expired", Refused;
@@ -195,17 +195,17 @@ error_codes! {
     Usage = "usage", Refused;
     /// `jam`: no node was reached.
     Unreachable = "unreachable", Retryable;
-    /// `jam`: no node answered the question in time.
+    /// `jam`: no node answered in time.
     Timeout = "timeout", Retryable;
-    /// `jam`: the upload broke off. The same command goes on from there.
+    /// `jam`: the upload was interrupted. Run the command again to resume.
     UploadBroken = "upload_broken", Retryable;
-    /// `jam`: an earlier attempt may have been applied, and its session was closed. The same command is a new one.
+    /// `jam`: an earlier attempt may have been applied, and its session was closed. A retry could apply it twice.
     Forgotten = "unknown_session_expired", Unknown;
     /// `jam`: the node does not know the request.
     Unimplemented = "unimplemented", Refused;
-    /// `jam`: the node's answer makes no sense.
+    /// `jam`: the node's reply is malformed.
     MalformedReply = "malformed_reply", Refused;
-    /// `jam`: a file of a session is damaged.
+    /// `jam`: a session file is damaged.
     SessionDamaged = "session_damaged", Refused;
     /// `jam`: too many commands of one user are under way on this machine.
     TooManySessions = "too_many_sessions", Refused;
@@ -217,13 +217,13 @@ error_codes! {
     SomeFailed = "some_failed", Refused;
     /// `jam`: the check of the cluster found errors.
     Unhealthy = "unhealthy", Refused;
-    /// `jam`: the backup is damaged, cut off, or of a newer build. The message says where.
+    /// `jam`: the backup is damaged, truncated, or from a newer build. The message says where.
     BackupUnusable = "backup_unusable", Refused;
     /// `jam`: the command may lose data, and needs `--yes`. The message says what may be lost.
     NotConfirmed = "not_confirmed", Refused;
     /// `jam`: the sound card or its driver failed.
     Audio = "audio", Refused;
-    /// `jam`: a file or the like on this machine failed.
+    /// `jam`: a local operation failed, such as reading a file.
     Local = "local", Refused;
     /// `jam`: standard output can't be written. The exit code says whether the command was done.
     Unwritten = "unwritten", Refused;
@@ -286,18 +286,18 @@ mod tests {
         let mut page = String::from(
             "# Errors\n\n\
              Every error has a stable code: `jam --json` prints it as `error.code`, and a node sends it in the gRPC metadata `jam-error`.\n\
-             What the code says about the request ([decision 3](decisions/0003-refused-rejected-unknown.md)):\n\n\
-             - *refused*: it was not applied and never will be. To repeat it as it is does not help.\n\
-             - *retryable*: it was not applied and never will be. To repeat it may help, at another node or a little later.\n\
+             Each code implies an outcome ([decision 3](../decisions/0003-refused-rejected-unknown.md)):\n\n\
+             - *refused*: it was not applied and never will be. Retrying it unchanged does not help.\n\
+             - *retryable*: it was not applied and never will be. A retry may succeed, later or on another node.\n\
              - *unknown*: it may have been applied, or may still be.\n\n\
-             Codes whose sentence begins with `jam` come from the command itself, not from a node.\n\n\
-             | code | says | why |\n| --- | --- | --- |\n",
+             Codes marked `jam` come from the client, not from a node.\n\n\
+             | Code | Outcome | Meaning |\n| --- | --- | --- |\n",
         );
         for (code, about) in ALL {
             let kind = format!("{:?}", code.kind()).to_lowercase();
             writeln!(page, "| `{code}` | {kind} | {} |", about.trim()).expect("into a string");
         }
-        expect_file!["../../docs/errors.md"].assert_eq(&page);
+        expect_file!["../../docs/reference/errors.md"].assert_eq(&page);
     }
 
     #[test]

@@ -1,5 +1,5 @@
 // What phones need so that a page keeps sounding with the mute switch on and the screen locked, and what the lock screen shows.
-// docs/web.md says which of this could be tried.
+// docs/internals/web-player.md says which of this could be tried.
 
 const isIos = /iPhone|iPad|Macintosh/.test(navigator.userAgent) && navigator.maxTouchPoints > 1;
 export const isPhone = isIos || /Android/.test(navigator.userAgent);

@@ -4,7 +4,7 @@
 //! Nothing rests on it. A song is acknowledged by a majority of the nodes' disks alone, listeners are served from those, and
 //! a mirror that is slow, down or lost costs nothing but itself. The leader keeps it complete behind what is committed
 //! (`sync.rs`), and a node that gets a song from no peer takes it from there and checks it as always (`restore.rs`). Why:
-//! `docs/decisions/0019-songs-state-the-nodes.md`.
+//! `docs/decisions/0019-songs-outside-the-nodes.md`.
 
 mod claim;
 mod metrics;
