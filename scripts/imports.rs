@@ -1,7 +1,9 @@
-//! Finds circles of imports in the folders that it is given. `scripts/check` compiles and runs it, so it depends on nothing.
+//! Checks the imports in the folders that it is given. `scripts/check` compiles and runs it, so it depends on nothing.
 //!
 //! Modules that lie beside each other must not import each other in a circle, except for two files that belong together. A
 //! module counts as one with its folder, and what lies in the folder may use what the module defines.
+//!
+//! If `lib.rs` has a table of layers, every top-level module must be in it, and may import only from the rows below its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -19,19 +21,61 @@ struct Crate {
 }
 
 fn main() {
-    let mut circles = 0;
+    let mut has_failed = false;
     for folder in env::args().skip(1) {
         let mut found = Crate::default();
         found.read(Path::new(&folder), &Vec::new());
-        for circle in found.circles() {
-            println!("{folder}: a circle of imports: {circle}");
-            circles += 1;
+        let root = fs::read_to_string(Path::new(&folder).join("lib.rs")).unwrap_or_default();
+        let circles = found.circles().into_iter().map(|it| format!("a circle of imports: {it}"));
+        for problem in circles.chain(found.layer_violations(&layers(&root))) {
+            println!("{folder}: {problem}");
+            has_failed = true;
         }
     }
-    process::exit(i32::from(circles > 0));
+    process::exit(i32::from(has_failed));
+}
+
+/// The first column of the table under `# Layers`, from the top down.
+fn layers(root: &str) -> Vec<&str> {
+    let table = root.lines().skip_while(|line| *line != "//! # Layers");
+    table.filter_map(|line| line.strip_prefix("//! | `")?.split('`').next()).collect()
 }
 
 impl Crate {
+    fn layer_violations(&self, layers: &[&str]) -> BTreeSet<String> {
+        let row = |module: &Module| {
+            layers.iter().position(|it| module.first().is_some_and(|top| top == it))
+        };
+        let compat = vec!["compat".to_owned()];
+        let is_old = |name: &String| {
+            self.modules.get(&compat).into_iter().flatten().any(|(old, _)| old == name)
+        };
+        let mut problems = BTreeSet::new();
+        for (module, imports) in &self.modules {
+            if layers.is_empty() || module.is_empty() || *module == compat {
+                continue;
+            }
+            let Some(own) = row(module) else {
+                problems.insert(format!("{} is not in the table of layers in lib.rs", module[0]));
+                continue;
+            };
+            for (_, path) in imports {
+                let target = self.find(module, path);
+                let why = match target.as_ref().map(row) {
+                    Some(Some(other)) if other < own => "a higher layer",
+                    Some(None) if path.iter().any(is_old) => "a path of compat.rs",
+                    _ => continue,
+                };
+                problems.insert(format!(
+                    "{} imports {}, {why}",
+                    module.join("::"),
+                    path.join("::")
+                ));
+            }
+        }
+        problems
+    }
+
     fn read(&mut self, folder: &Path, module: &Module) {
         let entries = fs::read_dir(folder).expect("a folder of a crate");
         for path in entries.map(|entry| entry.expect("an entry").path()) {
@@ -39,7 +83,7 @@ impl Crate {
             let mut inner = module.clone();
             match name.as_str() {
                 // What tests import is no part of the structure, and a program is above its library.
-                "tests" | "main" => continue,
+                "tests" | "main" | "bin" => continue,
                 "lib" | "mod" => {}
                 _ => inner.push(name),
             }
@@ -89,6 +133,9 @@ impl Crate {
     fn neighbours(&self) -> BTreeMap<Module, BTreeMap<Module, BTreeSet<Module>>> {
         let mut all: BTreeMap<Module, BTreeMap<Module, BTreeSet<Module>>> = BTreeMap::new();
         for (module, imports) in &self.modules {
+            if module == &["compat"] {
+                continue;
+            }
             for target in imports.iter().filter_map(|(_, path)| self.find(module, path)) {
                 let shared =
                     module.iter().zip(&target).take_while(|(one, other)| one == other).count();

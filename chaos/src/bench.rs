@@ -19,7 +19,7 @@ use anyhow::Context;
 use jam_proto::ids::RoomCode;
 use serde_json::json;
 
-use crate::output::Output;
+use crate::history::output::Output;
 
 /// What to measure, or to get ready for a measurement.
 #[derive(clap::Subcommand)]

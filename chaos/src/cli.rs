@@ -6,12 +6,12 @@ use clap::{Parser, Subcommand};
 use jam_cli::Program;
 use jam_ear::command::Sound;
 
-use crate::attack::Attacker;
 use crate::bench::Bench;
+use crate::harness::attack::Attacker;
+use crate::history::output::{Output, WrongUsage};
 use crate::live::batch::{Shrink, Soak};
 use crate::live::command::{self, Check, Doctor, Replay, Run};
 use crate::live::selftest::Selftest;
-use crate::output::{Output, WrongUsage};
 use crate::sim::command::Sim;
 
 /// Exit codes, after Jepsen's.

@@ -13,9 +13,12 @@ mod digest;
 mod heard;
 mod hex;
 mod login;
+pub mod output;
 mod page_room;
 mod read;
+pub mod recorder;
 mod restore;
+pub mod seed;
 mod show;
 mod words;
 

@@ -1,27 +1,35 @@
 //! Breaks real Jam clusters and judges, from the sound itself, whether the promises held.
+//!
+//! # Layers
+//!
+//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
+//!
+//! | Layer | Job |
+//! | --- | --- |
+//! | `cli` | The command line |
+//! | `bench` | Benchmarks |
+//! | `live` | Runs of real clusters |
+//! | `sim` | Simulated clusters |
+//! | `report` | The reports of a run |
+//! | `workload` | Clients that put load on a cluster |
+//! | `promises` | The checkers |
+//! | `harness` | Starts, reaches and disturbs real processes |
+//! | `sound` | Test signals, the test sound card, and the alignment of recordings |
+//! | `history` | What a run records, and its seed |
 
-pub mod alignment;
-pub mod attack;
 pub mod bench;
-pub mod card;
-pub mod certificates;
 pub mod cli;
-pub mod clock_file;
-pub mod cluster;
-pub mod coded_pcm;
+mod compat;
+pub mod harness;
 pub mod history;
-pub mod history_recorder;
 pub mod live;
-pub mod output;
-pub mod page;
 pub mod promises;
-mod reach;
-pub mod seed;
+pub mod report;
 pub mod sim;
-pub mod stall_detector;
-pub mod tagged;
-pub mod tls;
-pub mod web_socket;
+pub mod sound;
 pub mod workload;
+
+#[doc(hidden)]
+pub use compat::*;
 
 pub use jam_ear::coded_noise;

@@ -5,7 +5,7 @@
 //! | a kind of run, as people write it | [`scenario`], [`fault`] |
 //! | what is going to break in one run, and when | [`schedule`] |
 //! | one run, and its folder | [`run`], [`perform`] |
-//! | who takes part | [`stage`], [`managed_node`], [`listener_process`], [`stuck`], [`impostor`], `backups`, `guests`, [`attackers`] with [`crate::attack`], and [`crate::workload`] |
+//! | who takes part | [`stage`], [`managed_node`], [`listener_process`], [`stuck`], [`impostor`], `backups`, `guests`, [`attackers`] with [`crate::harness::attack`], and [`crate::workload`] |
 //! | who breaks it | [`director`], by [`proxy_mesh`], [`links`] and [`machine`] |
 //! | who leads | [`status_poller`] |
 //! | one history of it all | [`gather`] |

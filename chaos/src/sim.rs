@@ -17,7 +17,7 @@
 //! | messages are lost or wait | [`SimHosts::cut`], [`SimHosts::hold`] |
 //! | a disk fails, is full, is slow | [`Machine::disk`] |
 //!
-//! Every draw comes from a [`Stream`](crate::seed::Stream) of its own purpose, so that one draw more in one place leaves all other places as they
+//! Every draw comes from a [`Stream`](crate::history::seed::Stream) of its own purpose, so that one draw more in one place leaves all other places as they
 //! were. What the process draws from the operating system is taken over by [`entropy`], and time goes on by [`SimHosts::step`]
 //! only.
 

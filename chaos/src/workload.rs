@@ -22,9 +22,9 @@ use jam_proto::ids::RoomCode;
 use jam_world::World;
 use tonic::transport::Channel;
 
-use crate::history_recorder::HistoryRecorder;
-use crate::reach;
-use crate::seed::Stream;
+use crate::harness::reach;
+use crate::history::recorder::HistoryRecorder;
+use crate::history::seed::Stream;
 
 pub use client::Client;
 pub use host::Host;
@@ -48,7 +48,7 @@ pub struct WorkloadContext {
     pub rooms: Arc<[RoomCode]>,
     /// The songs that everybody queues.
     pub songs: Arc<[Song]>,
-    /// The songs that the host queues: each frame tells its place ([`crate::coded_pcm`]).
+    /// The songs that the host queues: each frame tells its place ([`crate::sound::coded_pcm`]).
     pub concert: Arc<[Song]>,
     /// Where the nodes are, by place.
     pub addresses: Arc<[String]>,

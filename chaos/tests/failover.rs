@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Mutex;
 
-use jam_chaos::alignment::{Heard, Recording, Reference, listen, read_song};
-use jam_chaos::cluster::{JoinProcess, LocalCluster, at_terminal, monotonic_ns};
 use jam_chaos::coded_noise::position_coded;
+use jam_chaos::harness::cluster::{JoinProcess, LocalCluster, at_terminal, monotonic_ns};
+use jam_chaos::harness::stall_detector::StallDetector;
 use jam_chaos::promises::report::{self, report};
 use jam_chaos::promises::sound::broken;
 use jam_chaos::promises::trace;
-use jam_chaos::stall_detector::StallDetector;
+use jam_chaos::sound::alignment::{Heard, Recording, Reference, listen, read_song};
 use serde_json::Value;
 
 /// Listeners are paced in real time: two of these tests at once would take the time from each other.

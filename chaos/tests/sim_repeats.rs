@@ -10,7 +10,7 @@ use std::process::{Command, Output, exit};
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
-use jam_chaos::seed::Stream;
+use jam_chaos::history::seed::Stream;
 use jam_chaos::sim::{Machine, Pace, SimHosts, Time, entropy};
 use jam_world::{Open, World};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -6,8 +6,10 @@ mod config_file;
 mod entries;
 mod finding;
 mod help;
+pub(crate) mod known_rooms;
 mod logins;
 mod position;
+pub(crate) mod target;
 mod tls;
 mod verbs;
 
@@ -39,8 +41,8 @@ use jam_proto::author::Author;
 
 use crate::audio::Trims;
 use crate::error::Failure;
-use crate::login::Login;
-use crate::output::Output;
+use crate::net::login::Login;
+use crate::print::output::Output;
 
 /// Listen to the same music at the same instant, on servers you own.
 #[derive(Parser, Debug)]

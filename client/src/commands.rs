@@ -1,6 +1,7 @@
 //! What each command does. Each takes what it needs and says how it ended.
 
 pub mod add;
+pub(crate) mod calibrate;
 mod certs;
 mod cluster;
 mod dry_run;
@@ -31,12 +32,12 @@ use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use tokio::time::timeout;
 
+use crate::cli::target::Target;
 use crate::cli::{Options, Verb};
 use crate::error::{Failure, malformed};
 use crate::join::Commands;
-use crate::output::Output;
-use crate::target::Target;
-use crate::text;
+use crate::print::output::Output;
+use crate::print::text;
 use edit::Editor;
 
 fn for_join() -> Commands {
@@ -62,7 +63,7 @@ pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), 
         Verb::Remove { words } => remove::remove(options, &words, output).await,
         Verb::Join(args) => crate::join::join(options, args, for_join(), output).await,
         Verb::Outputs { host } => crate::join::outputs(options, host.as_deref(), output),
-        Verb::Calibrate(args) => crate::calibrate::run(options, args, output).await,
+        Verb::Calibrate(args) => crate::commands::calibrate::run(options, args, output).await,
         Verb::Cluster(verb) => cluster::run(options, verb, output).await,
         Verb::Completions { shell } => shell::completions(shell),
         Verb::Man { command } => shell::manual(command.as_deref()),

@@ -4,13 +4,15 @@
 //! applied or may still be, exit 3): a script may do the first again in its own way, the second only by
 //! running the same command again, and one whose session was closed (`unknown_session_expired`) only after a look.
 
+pub(crate) mod call_error;
+
 use std::fmt;
 
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::InvalidName;
 
-use crate::call_error::CallError;
+use crate::error::call_error::CallError;
 
 /// Why a command did not do what was asked.
 #[derive(Debug, thiserror::Error)]

@@ -9,14 +9,14 @@
 //!        songs (the bytes) ─┘
 //! ```
 //!
-//! Everything but the terminal can be used without it. A [`ClusterConnection`](connection::ClusterConnection) is a connection to
-//! whichever node answers; a [`Session`](session::Session) has an edit applied once, whatever gets lost on the way; a
+//! Everything but the terminal can be used without it. A [`ClusterConnection`](net::connection::ClusterConnection) is a connection to
+//! whichever node answers; a [`Session`](net::session::Session) has an edit applied once, whatever gets lost on the way; a
 //! [`Listener`](listener::Listener) plays a room.
 //!
 //! ```
 //! use std::time::Duration;
 //!
-//! use jam_client::connection::{ClusterConnection, Dialer};
+//! use jam_client::net::connection::{ClusterConnection, Dialer};
 //! use jam_link::{Addresses, Bearer};
 //! use jam_world::World;
 //!
@@ -32,35 +32,36 @@
 //! # Ok(())
 //! # }
 //! ```
+//!
+//! # Layers
+//!
+//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
+//!
+//! | Layer | Job |
+//! | --- | --- |
+//! | `commands` | What each command does |
+//! | `join` | The terminal of `jam join` |
+//! | `cli` | Flags, arguments and the config file |
+//! | `listener` | Follows a room and its clock, and drives the player |
+//! | `songs` | Uploads, downloads and the cache |
+//! | `audio` | Decoding, mixing and sound devices |
+//! | `net` | Connections to nodes, sessions and logins |
+//! | `print` | What `jam` prints: text, JSON, templates and its log |
+//! | `error` | Failures and exit codes |
 
 pub mod audio;
-mod calibrate;
-mod call_error;
 pub mod cli;
-pub mod clock;
-mod colour;
 mod commands;
-pub mod connection;
+mod compat;
 pub mod error;
-pub mod fields;
-pub mod follow;
-pub mod invite_link;
 mod join;
-mod known_rooms;
 pub mod listener;
-mod log;
-pub mod login;
-mod met_by_tls;
-pub mod news;
-pub mod nodes;
-mod output;
-mod reaction;
-pub mod session;
-mod signals;
+pub mod net;
+pub mod print;
 pub mod songs;
-mod target;
-pub mod template;
-pub mod text;
+
+#[doc(hidden)]
+pub use compat::*;
 
 use std::process::ExitCode;
 
@@ -69,7 +70,8 @@ use clap_complete::CompleteEnv;
 use cli::{Cli, Unread};
 use error::Failure;
 use jam_cli::is_json_asked_for;
-use output::Output;
+use print::log;
+use print::output::{self, Output};
 
 /// The `jam` command: reads the command line, does what it says, and returns the exit code. `commit`: what it was built from.
 pub fn run(commit: Option<&'static str>) -> ExitCode {

@@ -15,6 +15,10 @@
 //! # }
 //! ```
 
+pub mod clock;
+pub mod follow;
+pub(crate) mod reaction;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -37,12 +41,12 @@ use tokio::time::sleep;
 use crate::audio::{
     ClockView, Player, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus, SongSource,
 };
-use crate::clock::{Clock, ClockConfig, Commits};
-use crate::connection::Dialer;
 use crate::error::Failure;
-use crate::follow::{FollowConfig, Followed, Follower, Way};
-use crate::news::{News, Reporter};
-use crate::nodes::NodeDirectory;
+use crate::listener::clock::{Clock, ClockConfig, Commits};
+use crate::listener::follow::{FollowConfig, Followed, Follower, Way};
+use crate::net::connection::Dialer;
+use crate::net::connection::nodes::NodeDirectory;
+use crate::net::news::{News, Reporter};
 use crate::songs::cache::SongCache;
 use crate::songs::disk::DiskCache;
 use crate::songs::plan::WantedTrack;
@@ -59,7 +63,7 @@ const SONGS_AHEAD: usize = 4;
 pub struct ListenerConfig {
     /// How nodes are reached, and on which machine this is.
     pub dialer: Dialer,
-    /// The cluster's id: nodes of another one don't count. [`ClusterConnection::id`](crate::connection::ClusterConnection::id)
+    /// The cluster's id: nodes of another one don't count. [`ClusterConnection::id`](crate::net::connection::ClusterConnection::id)
     /// has it.
     pub cluster: Vec<u8>,
     /// The nodes that are known already; they tell of others.

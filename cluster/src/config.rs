@@ -2,10 +2,12 @@
 
 mod access;
 mod backups;
+pub(crate) mod certificates;
 mod exposure;
 mod file;
 mod help;
 pub(crate) mod legacy;
+pub(crate) mod origins;
 mod startup;
 mod tls;
 mod values;

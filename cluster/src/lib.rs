@@ -18,7 +18,8 @@
 //! ```
 //! use clap::Parser;
 //! use jam_cluster::config::Args;
-//! use jam_cluster::{node, observer::NodeObserver};
+//! use jam_cluster::node;
+//! use jam_cluster::node::observer::NodeObserver;
 //! use jam_world::World;
 //!
 //! # #[tokio::main]
@@ -32,67 +33,48 @@
 //! node::run(config, World::real(), NodeObserver::default(), None, stop).await
 //! # }
 //! ```
+//!
+//! # Layers
+//!
+//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
+//!
+//! | Layer | Job |
+//! | --- | --- |
+//! | `node` | Starts and stops a node, and wires its parts together |
+//! | `web` | The web page and its API |
+//! | `api` | gRPC services, HTTP routes and admission |
+//! | `config` | Flags, certificates and allowed origins |
+//! | `server` | Accepts connections and limits what each may use |
+//! | `songs` | Songs on disk: ingest, replication, segments, transcoding and retention |
+//! | `people` | Logins, tokens, passwords and their rate limits |
+//! | `rooms` | What a node does for rooms: event streams, rate limits, the idle pause and expiry |
+//! | `time` | Shared time, who is listening, and the runner of the leader's jobs |
+//! | `group` | The Raft group as the rest of a node sees it: formation, proposals and forwarding |
+//! | `raft` | The adapters for openraft: log store, state machine and transport |
+//! | `net` | Connections to peers, their credentials, and budgets for large responses |
+//! | `metrics` | Prometheus metrics and labels for logs |
+//! | `disk` | The data folder: its identity, free space and temporary files |
+//! | `task` | Building blocks for asynchronous work: CPU accounting, batching, fairness and request ids |
+//! | `error` | The errors that clients see, over gRPC and HTTP |
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
-mod about;
-pub mod answers;
 pub mod api;
-pub mod api_error;
-mod batches;
-pub mod blobs;
-mod browsers;
-mod certificates;
-mod charge;
+mod compat;
 pub mod config;
-mod credential;
-pub mod disk_room;
-mod disk_wait;
-mod doors;
-mod ends;
-mod evictions;
-mod expiry;
-mod fair;
-mod forgetting;
-pub mod formation;
-pub mod forward;
-pub mod http;
-mod http_error;
-pub mod identity;
-mod idle_pause;
-mod intake;
-mod last_backup;
-mod leader_changes;
-mod leader_jobs;
-pub mod lines;
-mod links;
-mod lost;
-mod media;
+pub mod disk;
+pub mod error;
+pub mod group;
 pub mod metrics;
+pub mod net;
 pub mod node;
-pub mod observer;
-mod on_runtime;
-pub mod packs;
 pub mod people;
-mod prefix;
-mod presence;
 pub mod raft;
-mod rates;
-mod receipts;
-pub mod record;
-mod rendering;
-mod report;
-mod request;
-mod routing;
-mod scheduled_backups;
-pub mod segments;
+mod rooms;
 pub mod server;
-pub mod shard;
-mod single_flight;
-mod slow;
-mod songs;
-mod temp_file;
+pub mod songs;
+mod task;
 pub mod time;
-mod time_marks;
-pub mod unique;
-mod watch;
 pub mod web;
+
+#[doc(hidden)]
+pub use compat::*;

@@ -1,5 +1,9 @@
 //! What a node counts, for Prometheus.
 
+pub(crate) mod evictions;
+pub(crate) mod labels;
+pub(crate) mod last_backup;
+
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
@@ -11,8 +15,8 @@ use prometheus::{
 };
 use tokio::time::Instant;
 
-use crate::api_error::ApiError;
-use crate::evictions::Evictions;
+use crate::error::api_error::ApiError;
+use crate::metrics::evictions::Evictions;
 
 /// Upper bounds of the buckets of commit times, round trips and lags, in seconds.
 pub(crate) const BUCKETS: [f64; 10] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0, 5.0];

@@ -3,8 +3,14 @@
 //! It opens the data folder and its clock, serves its peers (that is how a cluster forms), joins
 //! or founds the cluster, and then serves everybody.
 
+mod applied;
 mod folder;
+pub mod observer;
 mod parts;
+pub(crate) mod ports;
+pub mod record;
+pub(crate) mod routing;
+pub(crate) mod scheduled_backups;
 mod services;
 mod stamps;
 
@@ -19,18 +25,18 @@ use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 
 use self::parts::Parts;
-use crate::certificates::Certificates;
+use crate::config::certificates::Certificates;
 use crate::config::{Config, Startup};
-use crate::credential::Credential;
-use crate::disk_room;
-use crate::doors::Doors;
-use crate::formation::GroupConfig;
-use crate::lines::Lines;
-use crate::observer::NodeObserver;
+use crate::disk::space;
+use crate::group::formation::GroupConfig;
+use crate::group::shard::Group;
+use crate::net::credential::Credential;
+use crate::net::send_budget::Lines;
+use crate::node::observer::NodeObserver;
+use crate::node::ports::Doors;
+use crate::node::routing::Served;
 use crate::raft::addresses::Addresses;
 use crate::raft::handle::Levels;
-use crate::routing::Served;
-use crate::shard::Group;
 
 /// What is under way when the node stops gets this long to end.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -61,7 +67,7 @@ pub fn run_with_reload(
 ) -> BoxFuture<'static, anyhow::Result<()>> {
     let (machine, data) = (world.clone(), startup.config.data.clone());
     let ended = run_until(startup, world, observer, lost_lines, hangups, stop);
-    let advised = ended.map_err(move |error| match disk_room::advice_if_full(&machine, &data) {
+    let advised = ended.map_err(move |error| match space::advice_if_full(&machine, &data) {
         Some(advice) => error.context(advice),
         None => error,
     });

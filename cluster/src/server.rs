@@ -5,7 +5,6 @@
 //! connection, headers, frames, requests, and the time until it has shown that it may come in.
 
 mod answer;
-pub(crate) mod bucket;
 mod connection;
 mod descriptors;
 mod door;
@@ -26,7 +25,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::response::Response;
 use futures_util::future::BoxFuture;
-use http::{Extensions, Method, Request};
+use http::{Method, Request};
 use hyper::body::Incoming;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -37,14 +36,15 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::credential::LogLimit;
-use crate::lines::{Line, Lines};
+use crate::net::credential::LogLimit;
+use crate::net::send_budget::{Line, Lines};
 use connection::Connection;
 use door::Door;
 use streams::{Driver, Executor};
 use tasks::Shares;
 use visit::{End, Visit};
 
+pub use crate::net::prefix::RemoteAddress;
 pub use answer::Answer;
 pub use connection::Caller;
 pub use descriptors::reserve_descriptors;
@@ -295,22 +295,6 @@ async fn accept(listener: &dyn Listener, door: &Arc<Door>) -> (Connection, Arc<V
                 sleep(ACCEPT_PAUSE).await;
             }
         }
-    }
-}
-
-/// Where a request comes from: an extension of each request that came over a connection.
-#[derive(Clone, Copy, Debug)]
-pub struct RemoteAddress(pub SocketAddr);
-
-impl RemoteAddress {
-    /// That of the request which has these.
-    pub fn of(extensions: &Extensions) -> Option<SocketAddr> {
-        extensions.get().map(|Self(address)| *address)
-    }
-
-    /// Whether it is this machine's own, in IPv4, IPv6 or the one within the other.
-    pub fn is_loopback(&self) -> bool {
-        self.0.ip().to_canonical().is_loopback()
     }
 }
 

@@ -16,8 +16,11 @@
 pub mod awake;
 pub mod clock;
 pub(crate) mod follow;
+pub(crate) mod leader_jobs;
 pub(crate) mod leadership;
 pub(crate) mod leadership_log;
+pub(crate) mod marks;
+pub(crate) mod presence;
 pub mod saved;
 pub(crate) mod saver;
 pub(crate) mod voters;

@@ -29,9 +29,9 @@ pub use self::view::Spans;
 use crate::api::accounts::AccountsService;
 use crate::api::rooms::RoomsService;
 use crate::api::time::TimeService;
-use crate::blobs::Blobs;
-use crate::browsers::WebOrigins;
+use crate::config::origins::WebOrigins;
 use crate::people::Directory;
+use crate::songs::blobs::Blobs;
 
 /// Of a request in JSON, and of a message on a socket.
 const MESSAGE_BYTES_MAX: usize = 4 << 10;

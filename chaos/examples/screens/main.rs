@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use image::{ImageFormat, Rgb, RgbImage};
-use jam_chaos::cluster::{LocalCluster, Terminal};
-use jam_chaos::tagged::tagged;
+use jam_chaos::harness::cluster::{LocalCluster, Terminal};
+use jam_chaos::sound::tagged::tagged;
 use vt100::Screen;
 
 const WINDOW: (u16, u16) = (100, 28);

@@ -6,12 +6,12 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use jam_chaos::alignment::{Heard, listen};
 use jam_chaos::bench::curves::spread::percentile;
 use jam_chaos::bench::curves::usage::cpu_us;
 use jam_chaos::bench::keys::{Key, Press, heard_at};
-use jam_chaos::card::Card;
-use jam_chaos::cluster::{JoinProcess, monotonic_ns};
+use jam_chaos::harness::cluster::{JoinProcess, monotonic_ns};
+use jam_chaos::sound::alignment::{Heard, listen};
+use jam_chaos::sound::card::Card;
 
 use crate::Figures;
 use crate::chromium::Chromium;

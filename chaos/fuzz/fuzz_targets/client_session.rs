@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use jam_client::session::{Session, slot_path};
+use jam_client::net::session::{Session, slot_path};
 use jam_fuzz::{Memory, world};
 use libfuzzer_sys::fuzz_target;
 

@@ -3,7 +3,7 @@
 
 use jam_client::cli::SeekTo;
 use jam_cluster::config::{ElectionMs, Peers};
-use jam_cluster::http::{Range, parse_range, parse_track};
+use jam_cluster::api::http::{Range, parse_range, parse_track};
 use jam_proto::ids::{RoomCode, check_room_name, check_user_name};
 use jam_proto::time::Flicks;
 use libfuzzer_sys::fuzz_target;
@@ -27,7 +27,7 @@ fuzz_target!(|input: (&str, u64)| {
     let _ = text.parse::<Peers>();
     let _ = text.parse::<ElectionMs>();
     let _ = jam_media::title_from_file_name(text);
-    let _ = jam_client::text::pad(text, 20);
+    let _ = jam_client::print::text::pad(text, 20);
     if let Some(track) = parse_track(text) {
         assert_eq!(track.to_string(), text.to_ascii_lowercase());
     }

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use jam_cluster::identity::Folder;
+use jam_cluster::disk::identity::Folder;
 use jam_cluster::time::saved::Saved;
 use jam_fuzz::{Memory, world};
 use libfuzzer_sys::fuzz_target;

@@ -1,7 +1,7 @@
 //! What other nodes send: Raft's messages, who calls whom, a snapshot's head, answers to what was passed on.
 #![no_main]
 
-use jam_cluster::forward::answer;
+use jam_cluster::group::forward::answer;
 use jam_cluster::raft::bounds::Bounds;
 use jam_cluster::raft::incoming_snapshot::check_content;
 use jam_cluster::raft::layout;
@@ -52,6 +52,6 @@ fuzz_target!(|bytes: &[u8]| {
     let _ = PeerHeader::decode(bytes);
     let mut metadata = MetadataMap::new();
     metadata.insert_bin(HEADER_KEY, MetadataValue::from_bytes(bytes));
-    let nobody = jam_cluster::identity::Identity::fresh(1);
+    let nobody = jam_cluster::disk::identity::Identity::fresh(1);
     assert!(link::check(&metadata, &nobody, |_| None).is_err());
 });

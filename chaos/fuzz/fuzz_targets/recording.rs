@@ -1,7 +1,7 @@
 //! A listener's recording and its index, of any bytes.
 #![no_main]
 
-use jam_chaos::alignment::Recording;
+use jam_chaos::sound::alignment::Recording;
 use jam_fuzz::parts;
 use libfuzzer_sys::fuzz_target;
 

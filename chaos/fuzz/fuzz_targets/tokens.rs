@@ -3,8 +3,8 @@
 
 use std::sync::LazyLock;
 
-use jam_client::invite_link::{self, InviteLink};
-use jam_cluster::identity::Id;
+use jam_client::net::invite_link::{self, InviteLink};
+use jam_cluster::disk::identity::Id;
 use jam_cluster::people::names;
 use jam_cluster::people::tokens::{Grant, Payload, SigningKey, Verifier};
 use jam_proto::people::{Purpose, Role};

@@ -17,7 +17,7 @@ mod steady;
 mod tls;
 pub mod usage;
 
-use crate::output::Output;
+use crate::history::output::Output;
 
 /// What to measure.
 #[derive(clap::Subcommand)]

@@ -7,13 +7,13 @@ use anyhow::Context;
 use tokio::runtime::Runtime;
 
 use super::row;
-use crate::alignment::{Heard, Reference, Song, listen, read_song};
-use crate::card::Card;
-use crate::cluster::{JoinProcess, LocalCluster, at_terminal, monotonic_ns};
 use crate::coded_noise::{position_coded, wav};
+use crate::harness::cluster::{JoinProcess, LocalCluster, at_terminal, monotonic_ns};
+use crate::history::output::Output;
+use crate::history::seed::Stream;
 use crate::live::links::{Link, LinkCondition};
-use crate::output::Output;
-use crate::seed::Stream;
+use crate::sound::alignment::{Heard, Reference, Song, listen, read_song};
+use crate::sound::card::Card;
 
 /// Songs, and how long they are: longer than any of them plays.
 const SONGS: u64 = 3;

@@ -15,9 +15,9 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 
 use super::row;
-use crate::alignment::{Heard, Recording, Reference, Song, listen, read_song};
-use crate::cluster::{JoinProcess, LocalCluster};
-use crate::output::Output;
+use crate::harness::cluster::{JoinProcess, LocalCluster};
+use crate::history::output::Output;
+use crate::sound::alignment::{Heard, Recording, Reference, Song, listen, read_song};
 
 /// Songs are queued this often, so that none of it comes to the end of the queue.
 const LAPS: usize = 3;

@@ -17,7 +17,7 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 use super::room_code;
-use crate::cluster::TIMEOUT;
+use crate::harness::cluster::TIMEOUT;
 
 /// Requests in flight: enough for nodes to commit many with one sync.
 const AT_ONCE: usize = 64;

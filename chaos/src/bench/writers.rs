@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use futures_util::future::{join_all, try_join_all};
-use jam_client::connection::{ClusterConnection, Dialer};
 use jam_client::error::Failure;
+use jam_client::net::connection::{ClusterConnection, Dialer};
 use jam_link::{Addresses, Bearer};
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::command::Kind;

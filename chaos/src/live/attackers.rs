@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 
 use super::managed_node::ManagedNode;
-use crate::attack::Attack;
-use crate::cluster::program;
+use crate::harness::attack::Attack;
+use crate::harness::cluster::program;
 
 /// How far an attacker stands back behind everybody else on this machine.
 const NICE: &str = "19";

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 
 use super::machine::journal::{Journal, MARK};
 use super::managed_node::{ManagedNode, NodeOptions};
-use crate::cluster::{free_ports, program};
+use crate::harness::cluster::{free_ports, program};
 use crate::history::{Restore, Restored, What};
 use crate::promises::sometimes;
 use crate::workload::fetch::kept;

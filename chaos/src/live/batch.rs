@@ -12,8 +12,8 @@ use super::perform::perform;
 use super::scenario::Scenario;
 use super::schedule::Schedule;
 use super::totals::Totals;
-use crate::output::{Output, WrongUsage, wrong_usage};
-use crate::page::Outcome;
+use crate::history::output::{Output, WrongUsage, wrong_usage};
+use crate::report::Outcome;
 
 /// `jam-chaos shrink`.
 #[derive(Args, Debug)]

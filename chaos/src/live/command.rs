@@ -17,8 +17,8 @@ use super::scenario::Scenario;
 use super::schedule::Schedule;
 use super::verdict::{Judgement, judge};
 use crate::history::History;
-use crate::output::{Output, WrongUsage, wrong_usage};
-use crate::page::Facts;
+use crate::history::output::{Output, WrongUsage, wrong_usage};
+use crate::report::Facts;
 
 /// `jam-chaos run`.
 #[derive(Args, Debug)]

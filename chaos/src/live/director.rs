@@ -26,11 +26,11 @@ use super::ring::across;
 use super::schedule::Fault;
 use super::status_poller::ClusterStatus;
 use super::stuck;
-use crate::certificates::Flaw;
+use crate::harness::certificates::Flaw;
+use crate::harness::tls::Tls;
+use crate::history::recorder::HistoryRecorder;
+use crate::history::seed::Stream;
 use crate::history::{Stop, What};
-use crate::history_recorder::HistoryRecorder;
-use crate::seed::Stream;
-use crate::tls::Tls;
 use crate::workload::Orders;
 
 /// A node that ended is started again after so long, as a supervisor does.

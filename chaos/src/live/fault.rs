@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::links::LinkCondition;
 use super::machine::rot;
-use crate::attack::Attack;
-use crate::certificates::Flaw;
-use crate::clock_file::Harm;
+use crate::harness::attack::Attack;
+use crate::harness::certificates::Flaw;
+use crate::harness::clock_file::Harm;
 
 /// Which nodes. Who leads is looked up when the fault begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,9 +2,9 @@
 
 use super::scenario::Budget;
 use crate::history::{Answer, History, What};
-use crate::page::Figure;
 use crate::promises::report::{ListenerReport, Report};
 use crate::promises::trace::{Agreement, OFF_MAX_NS};
+use crate::report::Figure;
 
 /// The name of the first figure.
 pub(super) const ACKNOWLEDGED: &str = "requests acknowledged";

@@ -6,15 +6,15 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 
 use anyhow::Context;
-use jam_cluster::record;
+use jam_cluster::node::record;
 use serde::Deserialize;
 
 use super::listener_process::{ListenerProcess, Take};
 use super::managed_node::ManagedNode;
-use crate::alignment::{Heard, Recording, Reference, Song, listen, stretches};
 use crate::history::{Digest, Entry, Hex, History, ListenerSample, Record, Stop, TimeSample, What};
 use crate::promises::report::Listener;
 use crate::promises::sometimes;
+use crate::sound::alignment::{Heard, Recording, Reference, Song, listen, stretches};
 
 /// What begins the line of a panic in a log.
 const PANIC: &str = "panicked at";

@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 use self::http::{Http, Nat};
 use self::phone::{Phone, Seen};
 use super::scenario::Scenario;
-use crate::page::Figure;
+use crate::report::Figure;
 
 /// A scenario that has this in `wants` gets the party.
 pub(super) const WANTED: &str = "party of 500";

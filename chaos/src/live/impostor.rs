@@ -9,7 +9,7 @@ use anyhow::Context;
 
 use super::managed_node::ManagedNode;
 use crate::history::What;
-use crate::history_recorder::HistoryRecorder;
+use crate::history::recorder::HistoryRecorder;
 
 /// What a run can want to reach.
 const ENDED: &str = "an impostor ended by itself";

@@ -12,8 +12,8 @@ use super::machine::journal::{Journal, MARK};
 use super::machine::process::Process;
 use super::machine::rot::{Damage, FileKind, How, rot};
 use super::managed_node::PLANTED;
-use crate::cluster::{program, wait_until};
-use crate::seed::Stream;
+use crate::harness::cluster::{program, wait_until};
+use crate::history::seed::Stream;
 
 /// One who listens.
 pub struct ListenerProcess {

@@ -17,7 +17,7 @@ use super::machine::tracer::Tracer;
 use super::machine::volume::Volume;
 use super::machine::wall_clock::WallClock;
 use super::scenario::Older;
-use crate::cluster::{monotonic_ns, program, wait_until};
+use crate::harness::cluster::{monotonic_ns, program, wait_until};
 use crate::history::Stop;
 
 /// Room for a node that has a disk of its own, bytes.

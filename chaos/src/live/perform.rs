@@ -16,7 +16,7 @@ use super::run::{Ran, run_with_figures};
 use super::schedule::Schedule;
 use super::under_attack;
 use super::verdict::{Judgement, judge};
-use crate::page::{self, Facts};
+use crate::report::{self, Facts};
 
 /// Runs and judges a schedule; what came of it lies in the folder.
 pub(super) fn perform(
@@ -114,7 +114,7 @@ fn fresh_folder(keep: &Path, name: &str) -> anyhow::Result<PathBuf> {
     bail!("every name is taken in {}", keep.display())
 }
 
-fn links(dir: &Path) -> Vec<page::Link> {
+fn links(dir: &Path) -> Vec<report::Link> {
     let named = [
         ("history.jsonl", "all that happened"),
         ("schedule.json", "the schedule"),
@@ -123,7 +123,7 @@ fn links(dir: &Path) -> Vec<page::Link> {
     ];
     let mut links: Vec<_> = named
         .into_iter()
-        .map(|(path, text)| page::Link { text: text.to_owned(), path: path.to_owned() })
+        .map(|(path, text)| report::Link { text: text.to_owned(), path: path.to_owned() })
         .collect();
     let listed = fs::read_dir(dir).into_iter().flatten().flatten();
     let mut logs: Vec<String> = listed
@@ -132,8 +132,10 @@ fn links(dir: &Path) -> Vec<page::Link> {
         .collect();
     logs.sort();
     links.extend(
-        logs.into_iter()
-            .map(|name| page::Link { path: format!("{name}/log"), text: format!("log of {name}") }),
+        logs.into_iter().map(|name| report::Link {
+            path: format!("{name}/log"),
+            text: format!("log of {name}"),
+        }),
     );
     links
 }

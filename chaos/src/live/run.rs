@@ -13,12 +13,12 @@ use super::machine::journal::{Journal, folder};
 use super::schedule::{Due, Schedule};
 use super::stage::{Since, Stage, populate};
 use super::{gather, guests};
-use crate::cluster::monotonic_ns;
+use crate::harness::cluster::monotonic_ns;
+use crate::harness::stall_detector::StallDetector;
+use crate::history::recorder::{HistoryRecorder, TrueTime};
 use crate::history::{Answer, History, Phase, What};
-use crate::history_recorder::{HistoryRecorder, TrueTime};
-use crate::page::Figure;
 use crate::promises::report::{self, Report, report};
-use crate::stall_detector::StallDetector;
+use crate::report::Figure;
 use crate::workload::fetch::{fetch_all, kept};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -240,10 +240,10 @@ fn node_ids(stage: &Stage) -> Vec<(u64, u64)> {
     let last = |managed: &super::managed_node::ManagedNode| {
         let (_, path) = managed.records().last()?;
         let text = std::fs::read_to_string(path).ok()?;
-        let first: jam_cluster::record::RecordLine =
+        let first: jam_cluster::node::record::RecordLine =
             serde_json::from_str(text.lines().next()?).ok()?;
         match first.what {
-            jam_cluster::record::What::Begins { node } => Some((managed.place, node)),
+            jam_cluster::node::record::What::Begins { node } => Some((managed.place, node)),
             _ => None,
         }
     };

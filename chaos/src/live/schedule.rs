@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::fault::{FaultKind, Who};
 use super::scenario::Scenario;
-use crate::seed::Stream;
+use crate::history::seed::Stream;
 
 /// Before the first fault: songs are uploaded, listeners join, ms.
 const QUIET_MS: u64 = 5_000;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::output::Output;
+use crate::history::output::Output;
 
 /// What is planted, the scenario that it shows in, and the judge who has to find it.
 #[cfg(feature = "planted")]
@@ -55,7 +55,7 @@ impl Selftest {
         use super::perform::perform;
         use super::scenario::Scenario;
         use super::schedule::Schedule;
-        use crate::output::WrongUsage;
+        use crate::history::output::WrongUsage;
 
         for bug in &self.bugs {
             let known = PLANTED.iter().any(|(name, ..)| name == bug);

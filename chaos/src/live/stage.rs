@@ -23,13 +23,13 @@ use super::proxy_mesh::{Dialler, ProxyMesh};
 use super::scenario::Load;
 use super::schedule::Schedule;
 use super::status_poller::{ClusterStatus, look_out};
-use crate::alignment;
-use crate::cluster::{binaries, free_ports, monotonic_ns};
 use crate::coded_noise::{position_coded, wav};
-use crate::coded_pcm;
-use crate::history_recorder::{HistoryRecorder, TrueTime};
-use crate::seed::Stream;
-use crate::tls::Tls;
+use crate::harness::cluster::{binaries, free_ports, monotonic_ns};
+use crate::harness::tls::Tls;
+use crate::history::recorder::{HistoryRecorder, TrueTime};
+use crate::history::seed::Stream;
+use crate::sound::alignment;
+use crate::sound::coded_pcm;
 use crate::workload::{
     Client, Host, InProcessListener, Member, Orders, Party, Song, TrueClock, Watcher,
     WorkloadContext, operate,

@@ -5,7 +5,7 @@ use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::{ListRoomsRequest, WatchRequest};
 use jam_world::World;
 
-use crate::reach;
+use crate::harness::reach;
 
 /// Watches a room of some node until it is called off.
 pub async fn watch(world: World, addresses: Vec<String>, pick: u64) {

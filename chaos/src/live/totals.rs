@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::schedule::Schedule;
 use super::verdict::Judgement;
-use crate::page::Outcome;
+use crate::report::Outcome;
 
 /// Sums over runs.
 #[derive(Clone, Debug, Default, Serialize)]

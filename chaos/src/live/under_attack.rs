@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use super::announced::furthest_ms;
 use super::attackers::Attacked;
 use super::scenario::Budget;
-use crate::attack::Attack;
+use crate::harness::attack::Attack;
 use crate::history::{Answer, History, What};
-use crate::page::Figure;
+use crate::report::Figure;
 
 /// How much longer than in the control stretch a request may take at p99.
 const SLOWER_MAX: f64 = 3.0;

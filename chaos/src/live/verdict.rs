@@ -7,10 +7,10 @@ use anyhow::Context;
 
 use super::schedule::Schedule;
 use crate::history::History;
-use crate::page::{self, Facts, Outcome};
 use crate::promises::all::{Bounds, Judged, judge as judge_all};
 use crate::promises::sometimes::MUSIC_HEARD;
 use crate::promises::verdict::Verdict;
+use crate::report::{self, Facts, Outcome};
 
 /// What a run came to.
 pub struct Judgement {
@@ -87,11 +87,11 @@ impl Judgement {
     /// If the disk fails.
     pub fn write(&self, dir: &Path, history: &History) -> anyhow::Result<()> {
         let Self { facts, judged, .. } = self;
-        let result = serde_json::to_string_pretty(&page::result(facts, history, judged))?;
+        let result = serde_json::to_string_pretty(&report::result(facts, history, judged))?;
         for (name, text) in [
-            ("report.html", page::html(facts, history, judged)),
+            ("report.html", report::html(facts, history, judged)),
             ("result.json", result + "\n"),
-            ("junit.xml", page::junit(facts, history, judged)?),
+            ("junit.xml", report::junit(facts, history, judged)?),
         ] {
             let path = dir.join(name);
             fs::write(&path, text).with_context(|| format!("can't write {}", path.display()))?;

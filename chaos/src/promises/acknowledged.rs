@@ -16,7 +16,7 @@ use prost::Message;
 use super::operations::{CommandKey, Operation, operations};
 use super::replay::{Replay, Step};
 use super::verdict::{Findings, Verdict};
-use crate::attack::SESSION_MARK;
+use crate::harness::attack::SESSION_MARK;
 use crate::history::{Answer, Hex, History, Request, reply_text};
 
 /// Judges a history; `replay` is of the same one.

@@ -48,7 +48,7 @@ fn gives_a_reason(said: &str) -> bool {
 mod tests {
     use super::super::story::Story;
     use super::*;
-    use jam_cluster::unique::evidence::Unfit;
+    use jam_cluster::group::unique::evidence::Unfit;
 
     fn reasons() -> [String; 2] {
         let replaced = Unfit::Replaced { node: 3, place: 3, by: 101 };

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use super::time::Time;
-use crate::seed::Stream;
+use crate::history::seed::Stream;
 use crate::workload::TrueClock;
 
 /// What the worst crystal that a promise has to bear is off, in parts in 10^9.

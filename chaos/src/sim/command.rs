@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::one::{Ending, Outcome, Run, inside, plan_path, read_plan, write_plan};
 use super::plan::{Change, Plan, Profile};
-use crate::output::{Output, wrong_usage};
+use crate::history::output::{Output, wrong_usage};
 use crate::promises::sometimes::{self, Counters};
 
 /// What a batch must have reached, or it proves little.

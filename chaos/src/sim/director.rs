@@ -8,10 +8,10 @@ use super::Pace;
 use super::hosts::SimHosts;
 use super::node::{PACE, SimNode};
 use super::plan::{Fault, FaultKind, node_name};
-use crate::certificates::Flaw;
-use crate::clock_file::{Harm, is_clock_file};
+use crate::harness::certificates::Flaw;
+use crate::harness::clock_file::{Harm, is_clock_file};
+use crate::history::recorder::HistoryRecorder;
 use crate::history::{Stop, What};
-use crate::history_recorder::HistoryRecorder;
 use crate::workload::Orders;
 
 /// A disk that is slow: an operation takes some milliseconds, and now and then a third of a second.

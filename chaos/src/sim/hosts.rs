@@ -11,7 +11,7 @@ use super::links::Links;
 use super::machine::Machine;
 use super::process::Process;
 use super::time::{STEP, Time};
-use crate::seed::Stream;
+use crate::history::seed::Stream;
 
 /// Segments that wait at a card.
 const TCP_SEGMENTS: usize = 4096;

@@ -19,7 +19,15 @@ impl FormatTime for Simulated {
 
 /// Logs to standard error what `JAM_LOG` asks for, a tracing filter.
 pub fn start(time: Arc<Time>) {
-    let filter = EnvFilter::try_from_env("JAM_LOG").unwrap_or_else(|_| EnvFilter::new("off"));
+    let moved = [
+        crate::compat::MOVED_LOG_TARGETS,
+        jam_client::MOVED_LOG_TARGETS,
+        jam_cluster::MOVED_LOG_TARGETS,
+    ]
+    .concat();
+    let asked = std::env::var("JAM_LOG").unwrap_or_else(|_| "off".to_owned());
+    let filter = EnvFilter::try_new(jam_cli::with_moved_targets(&asked, &moved))
+        .unwrap_or_else(|_| EnvFilter::new("off"));
     let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
     log.with_timer(Simulated(time)).with_ansi(false).init();
 }

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use anyhow::Context;
 use jam_cluster::config::{Access, Config, NodeTlsFiles, PairFiles, TlsFiles};
-use jam_cluster::observer::NodeObserver;
+use jam_cluster::group::shard::Group;
+use jam_cluster::node::observer::NodeObserver;
 use jam_cluster::raft::handle::Timing;
 use jam_cluster::raft::observer::{AppliedEntry, ApplyObserver, Payload};
-use jam_cluster::shard::Group;
 use jam_cluster::time::clock::NodeClock;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
@@ -21,11 +21,11 @@ use jam_world::Clock;
 use super::Pace;
 use super::machine::Machine;
 use super::plan::{Plan, node_name};
-use crate::certificates::{CLUSTER, Certificates, Flaw};
+use crate::harness::certificates::{CLUSTER, Certificates, Flaw};
+use crate::history::recorder::HistoryRecorder;
+use crate::history::seed::Stream;
 use crate::history::{Digest, Entry, Hex, Stop, TimeSample, What};
-use crate::history_recorder::HistoryRecorder;
 use crate::promises::sometimes::LOG_RESUMED;
-use crate::seed::Stream;
 use crate::workload::Orders;
 
 /// What an operator has made on the disk of each node.

@@ -13,10 +13,10 @@ use super::plan::{CLIENTS, DESKS, LISTENERS, Plan};
 use super::stage;
 use super::time::Time;
 use crate::history::{History, What};
-use crate::page::{self, Facts, Link};
 use crate::promises::all::{Bounds, Judged, judge};
 use crate::promises::backups;
 use crate::promises::sometimes::Counters;
+use crate::report::{self, Facts, Link};
 
 /// A log's line of a panic begins so.
 const PANIC: &str = "panic:";
@@ -140,7 +140,7 @@ impl Outcome {
     pub fn report(&self) -> anyhow::Result<Option<PathBuf>> {
         let Some((history, judged)) = &self.judged else { return Ok(None) };
         let path = self.history.with_extension("html");
-        std::fs::write(&path, page::html(&self.facts(), history, judged))
+        std::fs::write(&path, report::html(&self.facts(), history, judged))
             .with_context(|| format!("can't write {}", path.display()))?;
         Ok(Some(path))
     }

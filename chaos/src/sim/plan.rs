@@ -15,9 +15,9 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 pub use self::changes::Change;
-use crate::certificates::Flaw;
-use crate::clock_file::Harm;
-use crate::seed::Stream;
+use crate::harness::certificates::Flaw;
+use crate::harness::clock_file::Harm;
+use crate::history::seed::Stream;
 
 /// Nodes of the cluster, unless its members change.
 const NODES: u64 = 3;

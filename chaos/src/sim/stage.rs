@@ -18,12 +18,12 @@ use super::plan::{
     CLIENTS, DESKS, LISTENERS, OFFICE, Plan, WATCH, WATCHERS, desk_name, listener_name, node_name,
 };
 use super::time::Time;
-use crate::certificates::Certificates;
 use crate::coded_noise::{position_coded, wav};
-use crate::coded_pcm;
+use crate::harness::certificates::Certificates;
+use crate::history::recorder::HistoryRecorder;
+use crate::history::seed::Stream;
 use crate::history::{History, Phase, What};
-use crate::history_recorder::HistoryRecorder;
-use crate::seed::Stream;
+use crate::sound::coded_pcm;
 use crate::workload::{
     Client, Host, InProcessListener, Member, Orders, Party, Song, Watcher, WorkloadContext, operate,
 };

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use super::entropy;
-use crate::history_recorder::TrueTime;
+use crate::history::recorder::TrueTime;
 
 /// A step of the simulation. tokio's timers count whole milliseconds, and messages arrive between steps only, so a shorter
 /// one would not tell more.

@@ -16,8 +16,8 @@ use tokio::time::{sleep, timeout};
 use tonic::Status;
 
 use super::{Nodes, Song, WorkloadContext};
+use crate::history::seed::Stream;
 use crate::history::{Answer, Digest, Hex, Request};
-use crate::seed::Stream;
 
 /// A request that takes longer is given up by its client.
 const TIMEOUT: Duration = Duration::from_millis(2500);

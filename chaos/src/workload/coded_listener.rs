@@ -1,7 +1,7 @@
 //! Hears what leaves a listener's device, frame by frame.
 
-use crate::coded_pcm::{Told, read};
 use crate::history::{Hex, Sound, Stretch};
+use crate::sound::coded_pcm::{Told, read};
 
 /// Two frames belong to one stretch if the song is as far on as time is, to this: less than one frame.
 const EVEN_NS: f64 = 12_000.0;
@@ -148,7 +148,7 @@ impl CodedListener {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::coded_pcm::song;
+    use crate::sound::coded_pcm::song;
 
     const FRAME_NS: f64 = 1e9 / 48_000.0;
 

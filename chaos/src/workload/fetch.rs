@@ -10,8 +10,8 @@ use jam_world::World;
 use tokio::time::timeout;
 use tonic::transport::Channel;
 
+use crate::harness::reach;
 use crate::history::{Answer, Hex, History, Request, What};
-use crate::reach;
 
 /// For one song.
 const TIMEOUT: Duration = Duration::from_secs(10);

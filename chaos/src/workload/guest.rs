@@ -3,15 +3,15 @@
 use std::path::Path;
 use std::time::Duration;
 
-use jam_client::connection::{ClusterConnection, Credential, Dialer};
 use jam_client::error::Failure;
-use jam_client::login::{Login, Reach, Saved};
+use jam_client::net::connection::{ClusterConnection, Credential, Dialer};
+use jam_client::net::login::{Login, Reach, Saved};
 use jam_proto::ids::RoomCode;
 use jam_proto::people::secrets::RefreshToken;
 use jam_proto::people::{Purpose, Role};
 use jam_proto::wire::v1::{Credentials, InviteRequest};
 
-use crate::seed::Stream;
+use crate::history::seed::Stream;
 
 const LIFETIME: Duration = Duration::from_secs(24 * 3600);
 

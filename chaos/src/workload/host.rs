@@ -7,9 +7,9 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use jam_client::connection::{ClusterConnection, Dialer};
 use jam_client::error::Failure;
-use jam_client::session::{Asked, Session};
+use jam_client::net::connection::{ClusterConnection, Dialer};
+use jam_client::net::session::{Asked, Session};
 use jam_link::{Address, Bearer};
 use jam_proto::ids::RoomCode;
 use jam_proto::time::Flicks;
@@ -20,8 +20,8 @@ use prost::Message;
 use tokio::time::{sleep, timeout};
 
 use super::{Client, WorkloadContext};
+use crate::history::seed::Stream;
 use crate::history::{Answer, Hex, Request};
-use crate::seed::Stream;
 
 /// A command line has one step here.
 const STEP: &str = "edit";

@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use jam_client::audio::{OutputSpec, PlayerConfig, Sink, Trims, VIRTUAL_RATE, VirtualSpec};
-use jam_client::connection::{ClusterConnection, Dialer};
 use jam_client::error::Failure;
 use jam_client::listener::{Listener, ListenerConfig};
-use jam_client::news::News;
+use jam_client::net::connection::{ClusterConnection, Dialer};
+use jam_client::net::news::News;
 use jam_client::songs::disk::DiskCache;
 use jam_client::songs::quality::QualityLimit;
 use jam_link::{Address, Bearer};
@@ -21,9 +21,9 @@ use tokio::time::{Instant, sleep};
 
 use super::coded_listener::{CodedListener, Known};
 use super::{Song, WorkloadContext, guest};
+use crate::history::seed::Stream;
 use crate::history::{ListenerSample, What};
 use crate::promises::sometimes;
-use crate::seed::Stream;
 
 /// Where a listener keeps its songs, in its home.
 const CACHE: &str = "songs";

@@ -20,9 +20,9 @@ use tonic::{Response, Status};
 
 use super::guest::{drawn, invitation};
 use super::{Nodes, WorkloadContext};
+use crate::history::seed::Stream;
 use crate::history::{LoginStep, What};
 use crate::promises::sometimes;
-use crate::seed::Stream;
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 /// Before each call: a node's limits leave room for that.

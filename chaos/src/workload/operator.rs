@@ -125,7 +125,7 @@ async fn ask(channel: Channel, order: Order, node: u64) -> Result<(), Status> {
 
 #[cfg(test)]
 mod tests {
-    use jam_cluster::unique::evidence::Unfit;
+    use jam_cluster::group::unique::evidence::Unfit;
 
     use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jam_client::connection::{ClusterConnection, Dialer};
+use jam_client::net::connection::{ClusterConnection, Dialer};
 use jam_link::{Address, Bearer};
 use jam_proto::author::Author;
 use jam_proto::command::{Command, RoomCommand};
@@ -17,10 +17,10 @@ use tokio::time::{sleep, timeout};
 use tonic::Status;
 
 use super::{WorkloadContext, guest};
-use crate::attack::SESSION_MARK;
+use crate::harness::attack::SESSION_MARK;
+use crate::history::seed::Stream;
 use crate::history::{Attempt, What};
 use crate::promises::sometimes;
-use crate::seed::Stream;
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 /// Before each call.

@@ -14,8 +14,8 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::transport::Channel;
 
 use super::fetch::fetch_all;
+use crate::harness::reach;
 use crate::history::{Hex, Restored, RestoredRoom, What};
-use crate::reach;
 
 /// For a new cluster to form and to answer.
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -11,10 +11,10 @@ use tokio::time::{sleep, timeout};
 use tonic::Streaming;
 
 use super::{Nodes, WorkloadContext};
+use crate::harness::web_socket::WebSocket;
+use crate::history::seed::Stream;
 use crate::history::{Got, Hex, What};
 use crate::promises::sometimes;
-use crate::seed::Stream;
-use crate::web_socket::WebSocket;
 
 /// A node says something about each second.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(4);

@@ -1,6 +1,6 @@
 /* A sound card in software for a program under test: an ALSA plugin that takes stereo at 48 kHz by its own clock.
  *
- * It has the type, the settings and the files that chaos/src/card.rs reads: FILE.s16 is what it was given, in mono, and FILE.idx
+ * It has the type, the settings and the files that chaos/src/sound/card.rs reads: FILE.s16 is what it was given, in mono, and FILE.idx
  * has a line "start NS RATE FRAME" for each time that it began to play.
  *
  * Settings that make it as imperfect as real cards:

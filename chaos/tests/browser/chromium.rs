@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result};
-use jam_chaos::alignment::Recording;
-use jam_chaos::card::Card;
-use jam_chaos::cluster::{monotonic_ns, wait_until};
+use jam_chaos::harness::cluster::{monotonic_ns, wait_until};
+use jam_chaos::sound::alignment::Recording;
+use jam_chaos::sound::card::Card;
 use rustix::process::{Pid, Signal, geteuid, kill_process_group};
 use serde_json::Value;
 

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, anyhow};
-use jam_chaos::cluster::binaries;
+use jam_chaos::harness::cluster::binaries;
 use serde_json::{Value, json};
 
 /// The process is killed when this is dropped.

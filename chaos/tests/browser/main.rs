@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use jam_chaos::alignment::{Heard, Recording, listen};
-use jam_chaos::card::Card;
-use jam_chaos::cluster::{JoinProcess, monotonic_ns, wait_until};
+use jam_chaos::harness::cluster::{JoinProcess, monotonic_ns, wait_until};
+use jam_chaos::harness::stall_detector::{StallDetector, Stalls};
 use jam_chaos::promises::sound::broken;
-use jam_chaos::stall_detector::{StallDetector, Stalls};
+use jam_chaos::sound::alignment::{Heard, Recording, listen};
+use jam_chaos::sound::card::Card;
 use jam_ear::skew::{common_span, skew_where};
 
 use self::chromium::{Chromium, INSECURE_HOST};

@@ -4,10 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use jam_chaos::alignment::{Reference, read_song};
-use jam_chaos::cluster::{LocalCluster, wait_until};
 use jam_chaos::coded_noise::{position_coded, wav};
-use jam_chaos::web_socket::WebSocket;
+use jam_chaos::harness::cluster::{LocalCluster, wait_until};
+use jam_chaos::harness::web_socket::WebSocket;
+use jam_chaos::sound::alignment::{Reference, read_song};
 use tokio::runtime::Runtime;
 
 use super::chromium::INSECURE_HOST;

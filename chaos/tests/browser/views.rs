@@ -1,8 +1,8 @@
 //! What the page does and shows on a phone and on a wall screen.
 
 use anyhow::{Context, Result};
-use jam_chaos::card::Card;
-use jam_chaos::cluster::wait_until;
+use jam_chaos::harness::cluster::wait_until;
+use jam_chaos::sound::card::Card;
 use serde_json::json;
 
 use super::build_card;

@@ -4,9 +4,9 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
-use jam_chaos::coded_pcm::song;
+use jam_chaos::history::seed::Stream;
 use jam_chaos::history::{Sound as Heard, Stretch};
-use jam_chaos::seed::Stream;
+use jam_chaos::sound::coded_pcm::song;
 use jam_chaos::workload::coded_listener::{CodedListener, Known};
 use jam_client::audio::{
     ClockStanding, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, SampleSource, Sink,

@@ -4,10 +4,10 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use jam_chaos::alignment::Heard;
-use jam_chaos::card::{Card, Steps};
-use jam_chaos::cluster::{JoinProcess, wait_until};
-use jam_chaos::stall_detector::{StallDetector, Stalls};
+use jam_chaos::harness::cluster::{JoinProcess, wait_until};
+use jam_chaos::harness::stall_detector::{StallDetector, Stalls};
+use jam_chaos::sound::alignment::Heard;
+use jam_chaos::sound::card::{Card, Steps};
 
 use crate::stage::{Stage, expect_unbroken, worst_skew};
 

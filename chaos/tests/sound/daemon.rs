@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::{Result, ensure};
-use jam_chaos::alignment::Recording;
-use jam_chaos::cluster::{monotonic_ns, program, wait_until};
+use jam_chaos::harness::cluster::{monotonic_ns, program, wait_until};
+use jam_chaos::sound::alignment::Recording;
 
 use crate::stage::{Process, RATE};
 

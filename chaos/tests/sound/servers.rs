@@ -1,8 +1,8 @@
 //! Playback through PipeWire and PulseAudio.
 
 use anyhow::{Result, ensure};
-use jam_chaos::cluster::{JoinProcess, wait_until};
-use jam_chaos::stall_detector::StallDetector;
+use jam_chaos::harness::cluster::{JoinProcess, wait_until};
+use jam_chaos::harness::stall_detector::StallDetector;
 
 use crate::daemon::{Daemon, Kind};
 use crate::stage::{Stage, expect_unbroken, worst_skew};

@@ -5,9 +5,9 @@ use std::net::{TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 
 use anyhow::Result;
-use jam_chaos::alignment::{Heard, Recording};
-use jam_chaos::cluster::{program, wait_until};
-use jam_chaos::stall_detector::StallDetector;
+use jam_chaos::harness::cluster::{program, wait_until};
+use jam_chaos::harness::stall_detector::StallDetector;
+use jam_chaos::sound::alignment::{Heard, Recording};
 
 use crate::cards::{hear_all, join_all, steps};
 use crate::daemon::{Daemon, Kind};

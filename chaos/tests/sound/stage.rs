@@ -6,12 +6,12 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context, Result, ensure};
-use jam_chaos::alignment::{Heard, Recording, Reference, listen, read_song};
-use jam_chaos::card::Card;
-use jam_chaos::cluster::{JoinProcess, LocalCluster};
 use jam_chaos::coded_noise::{position_coded, wav};
+use jam_chaos::harness::cluster::{JoinProcess, LocalCluster};
 use jam_chaos::promises::skew::{Skew, common_span, skew};
 use jam_chaos::promises::sound::broken;
+use jam_chaos::sound::alignment::{Heard, Recording, Reference, listen, read_song};
+use jam_chaos::sound::card::Card;
 use tempfile::TempDir;
 
 pub const RATE: u32 = 48_000;

@@ -3,7 +3,7 @@
 
 use std::process::{Command, Output};
 
-use jam_chaos::cluster::LocalCluster;
+use jam_chaos::harness::cluster::LocalCluster;
 use jam_link::{Address, Options, connect};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::command::Kind;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
-use jam_chaos::cluster::{LocalCluster, binaries, program, wait_until};
+use jam_chaos::harness::cluster::{LocalCluster, binaries, program, wait_until};
 use serde_json::Value;
 use tempfile::TempDir;
 

@@ -1,7 +1,7 @@
 //! Votes, kicks and the end of rooms, with real nodes and listeners.
 
 use anyhow::{Context, Result};
-use jam_chaos::cluster::{LocalCluster, wait_until};
+use jam_chaos::harness::cluster::{LocalCluster, wait_until};
 use serde_json::{Value, json};
 
 const SONG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/tunes/slow-tide.opus");

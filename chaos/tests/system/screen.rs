@@ -4,7 +4,7 @@ mod desktop;
 mod party;
 
 use anyhow::Result;
-use jam_chaos::cluster::wait_until;
+use jam_chaos::harness::cluster::wait_until;
 use party::{Party, in_order};
 use vt100::Color;
 

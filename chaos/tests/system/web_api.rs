@@ -6,7 +6,7 @@ mod site;
 mod songs;
 
 use anyhow::{Context, Result};
-use jam_chaos::cluster::wait_until;
+use jam_chaos::harness::cluster::wait_until;
 use serde_json::json;
 
 use self::site::{SONG, Site};

@@ -9,7 +9,7 @@ use clap_complete::engine::{ArgValueCompleter, CompletionCandidate};
 use jam_proto::ids::EntryId;
 
 use super::{Cli, Options, config_file};
-use crate::known_rooms::KnownRooms;
+use crate::cli::known_rooms::KnownRooms;
 
 /// Who waits for a completion at a prompt waits no longer.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);

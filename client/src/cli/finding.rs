@@ -8,9 +8,9 @@ use jam_world::World;
 use tokio::time::timeout;
 
 use super::Options;
-use crate::connection::{ClusterConnection, Credential, Dialer, Settles, from_loopback};
 use crate::error::Failure;
-use crate::met_by_tls::MetByTls;
+use crate::net::connection::{ClusterConnection, Credential, Dialer, Settles, from_loopback};
+use crate::net::met_by_tls::MetByTls;
 
 /// So long nobody wonders what a command is waiting for.
 const SILENT_FOR: Duration = Duration::from_millis(800);

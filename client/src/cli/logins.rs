@@ -12,9 +12,9 @@ use jam_world::World;
 
 use super::{Options, Servers};
 use crate::error::Failure;
-use crate::invite_link::InviteLink;
-use crate::login::{Login, Reach, Saved};
-use crate::nodes::{add_missing, parse_all};
+use crate::net::connection::nodes::{add_missing, parse_all};
+use crate::net::invite_link::InviteLink;
+use crate::net::login::{Login, Reach, Saved};
 
 impl Options {
     /// The same with the login for its servers, if there is one. Without servers, those of the last login count. A login goes before

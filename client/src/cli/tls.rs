@@ -10,7 +10,7 @@ use jam_link::{Address, NotAnAddress};
 use jam_world::World;
 
 use crate::error::Failure;
-use crate::met_by_tls::MetByTls;
+use crate::net::met_by_tls::MetByTls;
 
 /// By what nodes are known.
 #[derive(Args, Debug, Clone)]

@@ -15,16 +15,17 @@ use super::View;
 use super::dry_run;
 use super::edit::claim;
 use super::progress::{Progress, SongBar};
+use crate::cli::target::Target;
 use crate::cli::{AddArgs, Options};
 use crate::error::Failure;
-use crate::output::{Output, error_json};
-use crate::session::Session;
+use crate::net::session::Session;
+use crate::print::output::{Output, error_json};
+use crate::print::text;
+use crate::songs;
 use crate::songs::order::{Plan, Unread};
 use crate::songs::playlist;
 use crate::songs::steady::{Steady, changed};
 use crate::songs::upload::{Uploaded, known, upload};
-use crate::target::Target;
-use crate::{songs, text};
 
 /// A file that the cluster holds and that waits to be queued.
 struct Ready<'a> {

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use crate::cli::CertsArgs;
 use crate::error::Failure;
-use crate::output::Output;
+use crate::print::output::Output;
 
 /// A file for everybody, and one for its owner alone.
 const PUBLIC: u32 = 0o644;

@@ -16,10 +16,10 @@ use serde_json::{Value, json};
 use super::certs;
 use super::look::unanswered;
 use crate::cli::{ClusterVerb, Options};
-use crate::connection::ClusterConnection;
 use crate::error::Failure;
-use crate::output::Output;
-use crate::text;
+use crate::net::connection::ClusterConnection;
+use crate::print::output::Output;
+use crate::print::text;
 
 pub(super) async fn run(
     options: &Options,

@@ -8,13 +8,13 @@ use jam_proto::ids::TrackId;
 use jam_proto::wire::v1 as wire;
 use serde_json::json;
 
+use crate::cli::target::Target;
 use crate::error::Failure;
-use crate::output::{Output, error_json};
+use crate::print::output::{Output, error_json};
+use crate::print::text;
 use crate::songs::order::Plan;
 use crate::songs::upload::have;
 use crate::songs::{self, playlist};
-use crate::target::Target;
-use crate::text;
 
 /// Looks at each file, and changes nothing.
 pub(super) async fn show(target: &mut Target, plan: &Plan, output: Output) -> Result<(), Failure> {

@@ -12,14 +12,14 @@ use jam_proto::time::SharedTime;
 use serde_json::{Value, json};
 
 use super::View;
+use crate::cli::target::Target;
 use crate::cli::{MoveArgs, Options, SeekTo};
 use crate::error::Failure;
 use crate::join::Seen;
-use crate::output::Output;
-use crate::reaction::meant_by_skip;
-use crate::session::{Session, Settled};
-use crate::target::Target;
-use crate::text;
+use crate::listener::reaction::meant_by_skip;
+use crate::net::session::{Session, Settled};
+use crate::print::output::Output;
+use crate::print::text;
 
 /// The only step of a command line with one edit.
 const STEP: &str = "edit";

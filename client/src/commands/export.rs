@@ -1,11 +1,11 @@
 //! `jam export`: the queue as a list that other players open.
 
 use super::{View, entry_json};
+use crate::cli::target::Target;
 use crate::cli::{Options, RoomArg};
 use crate::error::{Failure, malformed};
-use crate::output::Output;
+use crate::print::output::Output;
 use crate::songs::playlist;
-use crate::target::Target;
 
 pub(super) async fn export(
     options: &Options,

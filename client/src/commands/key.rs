@@ -7,11 +7,11 @@ use jam_proto::time::Flicks;
 use tokio::sync::Mutex;
 
 use super::edit::Editor;
+use crate::cli::target::Target;
 use crate::cli::{Options, SeekTo};
 use crate::error::Failure;
 use crate::join::{Edit, Pressed, RoomKey, Submit};
-use crate::output::Output;
-use crate::target::Target;
+use crate::print::output::Output;
 
 /// Sends the edits that keys stand for, all over the connection of `target`. The room itself tells what came of them.
 pub(super) fn edits(options: &Options, target: Target) -> Edit<'_> {

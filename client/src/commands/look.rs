@@ -6,11 +6,11 @@ use jam_proto::error_code::ErrorCode;
 use serde_json::{Value, json};
 
 use super::View;
+use crate::cli::target::Target;
 use crate::cli::{LookArgs, Options};
 use crate::error::Failure;
-use crate::output::Output;
-use crate::target::Target;
-use crate::text;
+use crate::print::output::Output;
+use crate::print::text;
 
 impl View {
     /// The room that somebody asks about.

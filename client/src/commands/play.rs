@@ -3,10 +3,10 @@
 use jam_proto::ids::EntryId;
 
 use super::edit::Editor;
+use crate::cli::target::Target;
 use crate::cli::{Entries, Options};
 use crate::error::Failure;
-use crate::output::Output;
-use crate::target::Target;
+use crate::print::output::Output;
 
 pub(super) async fn play(
     options: &Options,

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use crate::output::Capture;
-use crate::text;
+use crate::print::output::Capture;
+use crate::print::text;
 
 /// All fit into 80 columns.
 const READING: &str = "{prefix} {spinner} reading";

@@ -8,10 +8,11 @@ use super::look::{tell_age, with_age};
 use super::remarks::Remarks;
 use crate::cli::{HistoryArgs, LookArgs, Options, QueueArgs};
 use crate::error::Failure;
-use crate::fields::EntryField;
-use crate::output::Output;
-use crate::template::Template;
-use crate::{colour, text};
+use crate::print::colour;
+use crate::print::fields::EntryField;
+use crate::print::output::Output;
+use crate::print::template::Template;
+use crate::print::text;
 
 /// `jam queue`
 pub(super) async fn queue(

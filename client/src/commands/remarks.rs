@@ -8,7 +8,7 @@ use jam_proto::room::{Room, Turn};
 use serde_json::{Value, json};
 
 use super::{View, entry_json};
-use crate::text;
+use crate::print::text;
 
 /// About all entries of one queue.
 pub(super) struct Remarks<'a> {

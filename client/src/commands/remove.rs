@@ -6,11 +6,11 @@ use jam_proto::ids::EntryId;
 
 use super::View;
 use super::edit::{claim, edit_json, finish, song_of};
+use crate::cli::target::Target;
 use crate::cli::{Entries, Options};
 use crate::error::Failure;
-use crate::output::Output;
-use crate::session::Session;
-use crate::target::Target;
+use crate::net::session::Session;
+use crate::print::output::Output;
 
 pub(super) async fn remove(
     options: &Options,

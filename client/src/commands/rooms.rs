@@ -13,13 +13,14 @@ use serde_json::{Value, json};
 use super::look::{SHOW_STALE, tell_age, unanswered, with_age};
 use super::remarks::Remarks;
 use super::{View, edit};
+use crate::cli::target::Target;
 use crate::cli::{Options, RoomsArgs, StatusArgs};
 use crate::error::Failure;
-use crate::fields::{StatusField, repeat_name};
-use crate::output::Output;
-use crate::session::Session;
-use crate::target::Target;
-use crate::{colour, text};
+use crate::net::session::Session;
+use crate::print::colour;
+use crate::print::fields::{StatusField, repeat_name};
+use crate::print::output::Output;
+use crate::print::text;
 
 /// How often a code may turn out to be taken before something else must be wrong: codes have 59 random bits.
 const CODES_TRIED: u32 = 3;

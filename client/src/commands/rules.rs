@@ -7,11 +7,12 @@ use serde_json::{Map, Value, json};
 
 use super::View;
 use super::edit::Editor;
+use crate::cli::target::Target;
 use crate::cli::{Options, RuleVerb};
 use crate::error::Failure;
-use crate::output::Output;
-use crate::target::Target;
-use crate::{colour, text};
+use crate::print::colour;
+use crate::print::output::Output;
+use crate::print::text;
 
 pub(super) async fn run(options: &Options, verb: RuleVerb, output: Output) -> Result<(), Failure> {
     let editor = async |room: Option<&str>| Editor::open(options, room, output).await;

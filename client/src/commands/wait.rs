@@ -14,15 +14,15 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
 use super::{View, entry_json};
+use crate::cli::target::Target;
 use crate::cli::{Awaited, Options, WaitArgs};
 use crate::error::Failure;
-use crate::follow::{FollowConfig, Follower, Way};
 use crate::join::{event_json, event_text};
-use crate::news::{News, Reporter};
-use crate::nodes::NodeDirectory;
-use crate::output::Output;
-use crate::target::Target;
-use crate::text;
+use crate::listener::follow::{FollowConfig, Follower, Way};
+use crate::net::connection::nodes::NodeDirectory;
+use crate::net::news::{News, Reporter};
+use crate::print::output::Output;
+use crate::print::text;
 
 /// A song that begins by itself is looked for so much later: then it surely has, also by a clock that is only nearly right.
 const MARGIN: Duration = Duration::from_millis(20);

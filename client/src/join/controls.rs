@@ -12,10 +12,10 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::SubmitReply;
 
 use super::keys::RoomKey;
+use crate::cli::target::Target;
 use crate::cli::{Options, Verb};
 use crate::error::Failure;
 use crate::listener::ListenerSnapshot;
-use crate::target::Target;
 
 /// More keys than this are not waited for: somebody leans on the keyboard.
 const WAITING_MAX: usize = 8;

@@ -11,7 +11,7 @@ use jam_proto::room::Room;
 use jam_proto::rules::MemberChange;
 
 use crate::error::Failure;
-use crate::news::News;
+use crate::net::news::News;
 
 /// Fails if the news puts the user out of the room. `room` has that news folded in.
 pub(super) fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(), Failure> {

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::follow::Followed;
-use crate::news::Outdated;
+use crate::listener::follow::Followed;
+use crate::net::news::Outdated;
 
 /// Another node is followed from now on.
 pub(super) fn changed(from: u64, to: u64, why: Outdated) -> (Value, String) {

@@ -13,9 +13,9 @@ use unicode_width::UnicodeWidthStr;
 use super::sync::Sync;
 use super::{followed, keys};
 use crate::audio::{PlayerState, PlayerStatus};
-use crate::follow::Followed;
-use crate::news::Unheard;
-use crate::text;
+use crate::listener::follow::Followed;
+use crate::net::news::Unheard;
+use crate::print::text;
 
 /// The least columns of the progress bar.
 const BAR_MIN: usize = 10;

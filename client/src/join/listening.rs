@@ -12,9 +12,9 @@ use super::expelled;
 use super::notices::Notices;
 use super::summary::Summary;
 use crate::error::Failure;
+use crate::join::signals::EndSignals;
 use crate::listener::{Listener, ListenerSnapshot};
-use crate::news::{News, Unheard};
-use crate::signals::EndSignals;
+use crate::net::news::{News, Unheard};
 
 /// How long the end waits for the last keys that change the room.
 pub(super) const LAST_EDIT_TIMEOUT: Duration = Duration::from_secs(1);

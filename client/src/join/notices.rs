@@ -13,8 +13,8 @@ use super::followed;
 use super::outage::{NEWS_AFTER_NS, Outage};
 use super::unheard::unheard;
 use crate::audio::PlayerState;
-use crate::news::News;
-use crate::text;
+use crate::net::news::News;
+use crate::print::text;
 
 /// Turns news into lines, and notices by itself what comes about without a message.
 pub(super) struct Notices {

@@ -14,8 +14,8 @@ use super::sync::Sync;
 use super::volume::Volume;
 use crate::cli::JoinArgs;
 use crate::error::Failure;
-use crate::output::Output;
-use crate::reaction::meant_by_skip;
+use crate::listener::reaction::meant_by_skip;
+use crate::print::output::Output;
 
 /// How often the line is drawn.
 const DRAW_EVERY: Duration = Duration::from_millis(200);

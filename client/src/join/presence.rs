@@ -9,8 +9,8 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::connection::NodeClient;
-use crate::nodes::NodeDirectory;
+use crate::net::connection::NodeClient;
+use crate::net::connection::nodes::NodeDirectory;
 
 const PAUSE: Duration = Duration::from_secs(5);
 /// The first answer shall find the own report there.

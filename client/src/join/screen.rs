@@ -20,8 +20,8 @@ use ratatui::layout::Rect;
 use rustix::process::{Signal, kill_current_process_group};
 use serde_json::json;
 
-use crate::output::Output;
-use crate::text;
+use crate::print::output::Output;
+use crate::print::text;
 pub(super) use frames::Frame;
 use paint::{Paint, Painter};
 

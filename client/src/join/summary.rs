@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::audio::{PlayerState, PlayerStatus};
-use crate::text;
+use crate::print::text;
 
 /// Looks during which a start is still being steered in: a second.
 const SETTLING_LOOKS: u32 = 5;

@@ -4,7 +4,7 @@ use jam_proto::place;
 use serde_json::{Value, json};
 
 use crate::audio::{ClockView, PlayerState, PlayerStatus};
-use crate::text;
+use crate::print::text;
 
 /// A leader answers every second; after so long without, time is held over: ns.
 const HELD_OVER_AFTER_NS: i64 = 3_000_000_000;

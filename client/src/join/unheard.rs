@@ -3,8 +3,8 @@
 use jam_link::NoAnswer;
 use serde_json::{Value, json};
 
-use crate::news::Unheard;
-use crate::text;
+use crate::net::news::Unheard;
+use crate::print::text;
 
 /// What is told of it once.
 pub(super) fn unheard(why: &Unheard, has_time: bool) -> (Value, String) {

@@ -25,8 +25,8 @@ use super::plan::{FetchJob, TrackState, WantedTrack, plan};
 use super::quality::{BitrateSelector, QualityLimit};
 use super::track_source::{SegmentReader, TrackSource};
 use crate::audio::{SampleSource, SongSource};
-use crate::news::Reporter;
-use crate::nodes::NodeDirectory;
+use crate::net::connection::nodes::NodeDirectory;
+use crate::net::news::Reporter;
 
 /// What the nodes have of a song is asked for anew so often, where another quality is wished for.
 pub(super) const ASK_AGAIN: Duration = Duration::from_secs(10);

@@ -17,7 +17,7 @@ use super::plan::{FetchJob, WantedTrack};
 use super::retry_queue::RetryQueue;
 use super::throughput::ThroughputMeter;
 use crate::audio::SongSource;
-use crate::news::News;
+use crate::net::news::News;
 
 /// Downloads that run at the same time: enough that a long line has no pauses.
 const AT_ONCE: usize = 3;

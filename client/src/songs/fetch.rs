@@ -19,10 +19,10 @@ use jam_proto::wire::v1::segments_client::SegmentsClient;
 use tokio::time::{error::Elapsed, sleep, timeout};
 
 use super::local::LocalRendition;
-use crate::call_error::CallError;
-use crate::connection::OPTIONS;
-use crate::connection::Signed;
-use crate::nodes::NodeDirectory;
+use crate::error::call_error::CallError;
+use crate::net::connection::OPTIONS;
+use crate::net::connection::Signed;
+use crate::net::connection::nodes::NodeDirectory;
 
 /// Without a byte for so long, another node is asked too: longer than a round trip around the world, and well within what
 /// is rendered ahead.

@@ -16,7 +16,7 @@ use jam_proto::ids::TrackId;
 use percent_encoding::percent_decode_str;
 
 use crate::error::Failure;
-use crate::text;
+use crate::print::text;
 
 /// Where nodes serve a song's original over plain HTTP.
 const AUDIO: &str = "/audio/";

@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use super::cache::SongCache;
 use super::local::LocalRendition;
-use crate::news::News;
+use crate::net::news::News;
 
 /// One of the segments that are ready is read so often.
 const REREAD_EVERY: Duration = Duration::from_secs(1);

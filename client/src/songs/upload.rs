@@ -18,9 +18,9 @@ use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
 use tokio::time::{Instant, sleep};
 
-use crate::call_error::CallError;
-use crate::connection::ClusterConnection;
 use crate::error::Failure;
+use crate::error::call_error::CallError;
+use crate::net::connection::ClusterConnection;
 use crate::songs::steady::Steady;
 
 /// Bytes in one message. Small enough for a progress bar that moves on a slow line.

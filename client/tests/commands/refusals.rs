@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
-use jam_client::clock::{Clock, ClockConfig};
-use jam_client::connection::Dialer;
-use jam_client::news::Reporter;
-use jam_client::nodes::NodeDirectory;
+use jam_client::listener::clock::{Clock, ClockConfig};
+use jam_client::net::connection::Dialer;
+use jam_client::net::connection::nodes::NodeDirectory;
+use jam_client::net::news::Reporter;
 use jam_link::{Address, Bearer};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::time::Flicks;

@@ -5,9 +5,9 @@ mod node;
 use std::sync::Arc;
 
 use jam_client::audio::{SampleSource, SongSource};
-use jam_client::connection::Dialer;
-use jam_client::news::{News, Reporter};
-use jam_client::nodes::NodeDirectory;
+use jam_client::net::connection::Dialer;
+use jam_client::net::connection::nodes::NodeDirectory;
+use jam_client::net::news::{News, Reporter};
 use jam_client::songs::cache::SongCache;
 use jam_client::songs::disk::DiskCache;
 use jam_client::songs::plan::WantedTrack;

@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex};
 
 use arc_swap::ArcSwapOption;
 use futures_util::{Stream, StreamExt, stream};
-use jam_client::clock::{BEHIND_MAX, Commits};
-use jam_client::connection::Dialer;
-use jam_client::follow::{FollowConfig, Follower, Way};
-use jam_client::news::{News, Outdated, Reporter};
-use jam_client::nodes::NodeDirectory;
+use jam_client::listener::clock::{BEHIND_MAX, Commits};
+use jam_client::listener::follow::{FollowConfig, Follower, Way};
+use jam_client::net::connection::Dialer;
+use jam_client::net::connection::nodes::NodeDirectory;
+use jam_client::net::news::{News, Outdated, Reporter};
 use jam_link::{Address, Bearer};
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::{Revision, RoomCode};

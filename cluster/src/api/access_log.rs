@@ -6,8 +6,8 @@ use jam_proto::error_code;
 use tokio::time::Instant;
 use tracing::field::display;
 
-use crate::request::{self, RequestIds};
 use crate::server::Who;
+use crate::task::request::{self, RequestIds};
 
 /// Raft's calls: many, and each is one of openraft's own steps.
 pub const RAFT_PATHS: &str = "/jam.peer.v1.Peer/";

@@ -17,7 +17,7 @@ use tonic::{Request, Response, Status};
 
 use super::large::AnswerEncoder;
 use super::origin;
-use crate::api_error::ApiError;
+use crate::error::api_error::ApiError;
 use crate::people::tokens::Grant;
 use crate::people::{Directory, Requester, names};
 

@@ -29,15 +29,15 @@ use self::rules::{Arrival, PeerRule, PeerToken, is_public, judge, need, price};
 use self::token::Token;
 use super::access_log::{self, shown};
 use super::patience;
-use crate::api_error::ApiError;
-use crate::browsers::{self, HostNames, WebOrigins, has_grpc_content};
+use crate::config::origins::{self, HostNames, WebOrigins, has_grpc_content};
 use crate::config::{Access, Exceptions, legacy};
-use crate::credential::{CERTIFIED_PLACE_KEY, LogLimit, PEER_TOKEN_KEY, PeerTokens};
-use crate::http_error::HttpError;
-use crate::links::FORWARDED_KEY;
+use crate::error::api_error::ApiError;
+use crate::error::http_error::HttpError;
+use crate::net::credential::{CERTIFIED_PLACE_KEY, LogLimit, PEER_TOKEN_KEY, PeerTokens};
+use crate::net::peers::FORWARDED_KEY;
 use crate::people::Directory;
-use crate::request::RequestIds;
 use crate::server::{Answer, Caller, Full, Handler, RemoteAddress, Who};
+use crate::task::request::RequestIds;
 
 /// The layer: what a node asks of requests.
 pub struct Admission {
@@ -233,12 +233,12 @@ async fn check_origin<F: Future<Output = Response>>(
     next: impl FnOnce(Request) -> F,
 ) -> Response {
     admission.mark_if_proxied(&mut request);
-    let verdict = browsers::check(&request, &admission.host_names, || admission.origins());
+    let verdict = origins::check(&request, &admission.host_names, || admission.origins());
     let origin = request.headers().get(header::ORIGIN).filter(|_| verdict.is_ok()).cloned();
-    let is_web = browsers::is_for_pages(request.uri().path());
+    let is_web = origins::is_for_pages(request.uri().path());
     let mut response = check(admission, verdict, request, caller, next).await;
     if is_web {
-        browsers::share(response.headers_mut(), origin);
+        origins::share(response.headers_mut(), origin);
     }
     response
 }
@@ -262,9 +262,7 @@ async fn check<F: Future<Output = Response>>(
     let (who, pass) = match verdict {
         Err((status, sentence)) => (Who::Stranger, Err(plain(status, &sentence))),
         // A browser asks without its token whether it may send one.
-        Ok(()) if request.method() == Method::OPTIONS => {
-            (Who::Stranger, Err(browsers::preflight()))
-        }
+        Ok(()) if request.method() == Method::OPTIONS => (Who::Stranger, Err(origins::preflight())),
         Ok(()) => match admission.judge(&request, &caller) {
             Ok((who, pass)) => (who, Ok(pass)),
             Err(refusal) => (Who::Stranger, Err(admission.refuse(refusal, is_grpc))),

@@ -8,9 +8,9 @@ use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 
 use super::cluster::ClusterService;
-use crate::api_error::ApiError;
-use crate::forward::{Leader, LeaderEndpoint, RequestKind};
-use crate::links::{is_forwarded, judge};
+use crate::error::api_error::ApiError;
+use crate::group::forward::{Leader, LeaderEndpoint, RequestKind};
+use crate::net::peers::{is_forwarded, judge};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const OLDER_LEADER: &str =

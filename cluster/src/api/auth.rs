@@ -13,8 +13,8 @@ use jam_proto::wire::v1::{Credentials, Login, RefreshRequest};
 use tonic::{Request, Response, Status};
 
 use super::origin;
-use crate::api_error::ApiError;
-use crate::identity::Id;
+use crate::disk::identity::Id;
+use crate::error::api_error::ApiError;
 use crate::people::tokens::{Grant, LIFETIME_SECS};
 use crate::people::{Directory, names};
 

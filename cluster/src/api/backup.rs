@@ -14,10 +14,10 @@ use prost::Message;
 use tonic::Status;
 
 use super::cluster::{ClusterService, Pieces};
-use crate::api_error::ApiError;
-use crate::blobs::Blobs;
-use crate::last_backup;
+use crate::error::api_error::ApiError;
+use crate::metrics::last_backup;
 use crate::people::Requester;
+use crate::songs::blobs::Blobs;
 
 /// Less than `jam` waits for one attempt.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);

@@ -6,7 +6,7 @@ use jam_proto::wire::peer::v1::clocks_server::Clocks;
 use jam_proto::wire::peer::v1::{ReadClockReply, ReadClockRequest};
 use tonic::{Request, Response, Status};
 
-use crate::shard::Group;
+use crate::group::shard::Group;
 use crate::time::clock::NodeClock;
 
 /// The `Clocks` service.

@@ -23,15 +23,15 @@ use tonic::{Request, Response, Status};
 use tracing::field::display;
 
 use super::replace;
-use crate::api_error::ApiError;
-use crate::blobs::Blobs;
-use crate::forward::{Forwarder, Leader, LeaderEndpoint, RequestKind};
-use crate::leader_changes::LeaderChanges;
-use crate::links::{is_forwarded, judge};
+use crate::api::report::Reporter;
+use crate::error::api_error::ApiError;
+use crate::group::forward::{Forwarder, Leader, LeaderEndpoint, RequestKind};
+use crate::group::leader_changes::LeaderChanges;
+use crate::group::shard::Group;
+use crate::net::peers::{is_forwarded, judge};
 use crate::people::Requester;
-use crate::report::Reporter;
-use crate::request;
-use crate::shard::Group;
+use crate::songs::blobs::Blobs;
+use crate::task::request;
 
 pub(super) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(5);

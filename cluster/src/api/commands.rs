@@ -11,12 +11,12 @@ use prost::Message as _;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::rooms::RoomsService;
-use crate::answers::{Message, attach, framed_all};
-use crate::api_error::ApiError;
-use crate::intake;
-use crate::lines::{Line, Share};
+use crate::error::api_error::ApiError;
+use crate::group::drain;
+use crate::net::responses::{Message, attach, framed_all};
+use crate::net::send_budget::{Line, Share};
 use crate::people::Requester;
-use crate::request;
+use crate::task::request;
 
 /// Commands of one stream that are under way at a time.
 const IN_FLIGHT_MAX: usize = 256;
@@ -29,7 +29,7 @@ pub struct CommandsService(pub Arc<RoomsService>);
 
 #[tonic::async_trait]
 impl Commands for CommandsService {
-    /// What is really sent is attached ([`crate::answers`]).
+    /// What is really sent is attached ([`crate::net::responses`]).
     type SubmitStream = Empty<Result<SubmitAnswer, Status>>;
 
     async fn submit(
@@ -39,7 +39,7 @@ impl Commands for CommandsService {
         let (rooms, line, id) = (self.0.clone(), self.0.line_of(&request), request::current());
         let who = Requester::of(request.extensions());
         let mut intake = rooms.intake.clone();
-        let stops = async move { drop(intake::closed(&mut intake).await) };
+        let stops = async move { drop(drain::closed(&mut intake).await) };
         let requests = within_budget(request.into_inner(), line.clone()).take_until(stops);
         let answers = requests.map(move |request| {
             let (rooms, who) = (rooms.clone(), who.clone());

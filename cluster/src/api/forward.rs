@@ -15,9 +15,9 @@ use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::rooms::RoomsService;
-use crate::api_error::ApiError;
-use crate::forward::{BARRIER_TIMEOUT, Forwarder, TIMEOUT_MAX, allowed, answer};
-use crate::request;
+use crate::error::api_error::ApiError;
+use crate::group::forward::{BARRIER_TIMEOUT, Forwarder, TIMEOUT_MAX, allowed, answer};
+use crate::task::request;
 
 /// Takes the proposals that other nodes pass on.
 pub struct ForwardService {

@@ -11,8 +11,8 @@ use tokio::time::{Instant, timeout};
 use tonic::Status;
 
 use super::cluster::ClusterService;
-use crate::forward::Asked;
-use crate::shard::Member;
+use crate::group::forward::Asked;
+use crate::group::shard::Member;
 
 /// Leaves a member the time that it gives its disk.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);

@@ -14,12 +14,12 @@ use prost::Message as _;
 use tokio::sync::Semaphore;
 
 use super::encodings::Encodings;
-use crate::answers::{Message, cut};
-use crate::charge::passed_to_thread;
-use crate::expiry::Expiry;
-use crate::lines::Line;
-use crate::on_runtime::in_own_task;
-use crate::presence::Presence;
+use crate::net::responses::{Message, cut};
+use crate::net::send_budget::Line;
+use crate::rooms::expiry::Expiry;
+use crate::task::cpu_share::passed_to_thread;
+use crate::task::on_runtime::in_own_task;
+use crate::time::presence::Presence;
 
 /// `WatchMessage.snapshot` and `StatusReply.room`.
 pub const SNAPSHOT_FIELD: u8 = 2;

@@ -10,10 +10,10 @@ use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::cluster::ClusterService;
-use crate::api_error::ApiError;
-use crate::forward::{Leader, LeaderEndpoint, RequestKind};
-use crate::links::{is_forwarded, judge};
-use crate::shard::RaiseError;
+use crate::error::api_error::ApiError;
+use crate::group::forward::{Leader, LeaderEndpoint, RequestKind};
+use crate::group::shard::RaiseError;
+use crate::net::peers::{is_forwarded, judge};
 
 const RAISE_TIMEOUT: Duration = Duration::from_secs(8);
 

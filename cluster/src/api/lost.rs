@@ -6,10 +6,10 @@ use jam_proto::wire::v1::{LostSongsReply, LostSongsRequest};
 use tokio::time::{Duration, Instant};
 
 use super::cluster::ClusterService;
-use crate::api_error::ApiError;
-use crate::forward::{Leader, LeaderEndpoint, RequestKind};
-use crate::links::judge;
-use crate::lost;
+use crate::error::api_error::ApiError;
+use crate::group::forward::{Leader, LeaderEndpoint, RequestKind};
+use crate::net::peers::judge;
+use crate::songs::lost;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 

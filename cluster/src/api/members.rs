@@ -16,8 +16,8 @@ use jam_proto::wire::v1::{
 
 use super::cluster::ClusterService;
 use super::replace::{check_place, no_such_node};
-use crate::api_error::ApiError;
-use crate::shard::Member;
+use crate::error::api_error::ApiError;
+use crate::group::shard::Member;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// A refusal travels in a header, which has little room.

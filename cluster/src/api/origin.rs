@@ -10,7 +10,7 @@ use jam_proto::ids::Origin;
 use jam_proto::level::FeatureLevel;
 use tonic::Request;
 
-use crate::prefix::Prefix;
+use crate::net::prefix::Prefix;
 use crate::server::RemoteAddress;
 
 /// Keeps these digests apart from all others that are made with the cluster's id.

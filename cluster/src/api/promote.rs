@@ -10,9 +10,9 @@ use tokio::time::timeout;
 
 use super::cluster::ClusterService;
 use super::replace::no_such_node;
-use crate::api_error::ApiError;
+use crate::error::api_error::ApiError;
+use crate::group::shard::GroupStatus;
 use crate::raft::members::LAG_ENTRIES_MAX;
-use crate::shard::GroupStatus;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// A learner asks for its vote four times a second.

@@ -24,13 +24,13 @@ use tonic::{Code, Response, Status};
 
 use super::large::{self, ROOM_FIELD};
 use super::rooms::RoomsService;
-use crate::answers::Message;
-use crate::api_error::ApiError;
-use crate::forward::{Leader, LeaderEndpoint, RequestKind};
-use crate::lines::Line;
-use crate::links::judge;
+use crate::error::api_error::ApiError;
+use crate::group::forward::{Leader, LeaderEndpoint, RequestKind};
+use crate::net::peers::judge;
+use crate::net::responses::Message;
+use crate::net::send_budget::Line;
 use crate::people::Requester;
-use crate::single_flight::SingleFlight;
+use crate::task::single_flight::SingleFlight;
 
 /// A current read that takes longer than this has no use any more.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);

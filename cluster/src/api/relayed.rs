@@ -5,8 +5,8 @@ use jam_proto::wire::peer::v1::{PageReport, PagesReply, PagesRequest, RoomListen
 use tokio::time::Instant;
 
 use super::rooms::RoomsService;
-use crate::api_error::ApiError;
-use crate::presence::{Measured, StreamId};
+use crate::error::api_error::ApiError;
+use crate::time::presence::{Measured, StreamId};
 
 /// So many listeners of a room are told to its pages.
 const LISTENERS_TOLD_MAX: usize = 50;

@@ -2,8 +2,8 @@
 
 use jam_proto::limits::PLACE_MAX;
 
-use crate::api_error::ApiError;
-use crate::shard::Member;
+use crate::error::api_error::ApiError;
+use crate::group::shard::Member;
 
 /// Refuses what is no place. Ids above those of places are given to replacements, each once.
 pub fn check_place(place: u64) -> Result<(), ApiError> {

@@ -30,21 +30,21 @@ use super::reading::{Questions, StatusAnswer, in_time};
 use super::session::session_id;
 use super::watching::Watcher;
 use super::{deadline, origin};
-use crate::about::About;
-use crate::answers::attach;
-use crate::api_error::ApiError;
-use crate::expiry::Expiry;
-use crate::forward::Forwarder;
-use crate::intake::Intake;
-use crate::lines::{Line, Lines};
-use crate::links::is_forwarded;
+use crate::error::api_error::ApiError;
+use crate::group::drain::Intake;
+use crate::group::forward::Forwarder;
+use crate::group::shard::Group;
+use crate::metrics::labels::About;
+use crate::net::peers::is_forwarded;
+use crate::net::responses::attach;
+use crate::net::send_budget::{Line, Lines};
 use crate::people::{Requester, names};
-use crate::presence::Presence;
-use crate::rates::Rates;
+use crate::rooms::expiry::Expiry;
+use crate::rooms::rates::Rates;
+use crate::rooms::watch::{Subscription, WatchHub};
 use crate::server::RemoteAddress;
-use crate::shard::Group;
 use crate::time::clock::NodeClock;
-use crate::watch::{Subscription, WatchHub};
+use crate::time::presence::Presence;
 
 /// Streams that one node serves; each costs a task and a few messages.
 const WATCHERS_MAX: usize = 10_000;
@@ -86,7 +86,7 @@ pub struct RoomsService {
 
 #[tonic::async_trait]
 impl Rooms for RoomsService {
-    /// What is really sent is attached ([`crate::answers`]), as for the other large answers.
+    /// What is really sent is attached ([`crate::net::responses`]), as for the other large answers.
     type WatchStream = Empty<Result<WatchMessage, Status>>;
 
     async fn open_session(

@@ -3,7 +3,7 @@
 use jam_proto::ids::SessionId;
 use jam_proto::limits::SESSION_KEY_BYTES_MAX;
 
-use crate::api_error::ApiError;
+use crate::error::api_error::ApiError;
 
 /// Bytes of a session's id.
 const ID_BYTES: usize = size_of::<SessionId>();

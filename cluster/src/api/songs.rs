@@ -18,11 +18,11 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::origin;
 use super::possession::{Proofs, Upload};
-use crate::answers::{attach_pieces, framed};
-use crate::blobs::{Added, Blobs, Received, SongError};
-use crate::lines::Lines;
+use crate::net::responses::{attach_pieces, framed};
+use crate::net::send_budget::Lines;
 use crate::people::Requester;
 use crate::server::RemoteAddress;
+use crate::songs::blobs::{Added, Blobs, Received, SongError};
 
 /// The service, with its limits. Answers go over `lines`.
 pub fn service(blobs: Arc<Blobs>, lines: Arc<Lines>) -> SongsServer<impl Songs> {
@@ -43,7 +43,7 @@ const CHUNK_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tonic::async_trait]
 impl Songs for Service {
-    /// What is really sent is attached ([`crate::answers`]).
+    /// What is really sent is attached ([`crate::net::responses`]).
     type FetchStream = Empty<Result<FetchChunk, Status>>;
 
     async fn have(&self, request: Request<HaveRequest>) -> Result<Response<HaveReply>, Status> {

@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 use jam_proto::wire::v1::{ClusterStatusReply, NodeStatus};
 
 use super::cluster::ClusterService;
-use crate::forward::Asked;
-use crate::shard::Member;
+use crate::group::forward::Asked;
+use crate::group::shard::Member;
 
 impl ClusterService {
     /// What this node knows once it has asked the others.

@@ -15,14 +15,14 @@ use tokio::time::Instant;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::origin;
-use crate::api_error::ApiError;
-use crate::charge;
+use crate::error::api_error::ApiError;
+use crate::group::shard::Group;
 use crate::metrics::Metrics;
 use crate::people::Requester;
-use crate::presence::{Measured, Presence, StreamId};
-use crate::receipts::Receipts;
-use crate::shard::Group;
+use crate::songs::receipts::Receipts;
+use crate::task::cpu_share;
 use crate::time::clock::NodeClock;
+use crate::time::presence::{Measured, Presence, StreamId};
 
 /// More probes than this in a second are no clock client's. A first sound needs 32.
 const PROBES_PER_SECOND_MAX: u32 = 256;
@@ -64,7 +64,7 @@ impl Time for TimeService {
             probes: request.into_inner(),
             id: StreamId(self.next_stream.fetch_add(1, Relaxed)),
         };
-        charge::expect_first_probe();
+        cpu_share::expect_first_probe();
         // Polled by the connection itself: no task lies between a probe and its stamps.
         let replies = stream::unfold(Some(stream), |stream| async {
             let mut stream = stream?;
@@ -105,7 +105,7 @@ impl ProbeStream {
             let (presence, now) = (&exchange.service.presence, Instant::now());
             presence.report(self.id, &room, &report, exchange.measured, now);
         }
-        charge::wait_between_stamps().await;
+        cpu_share::wait_between_stamps().await;
         Ok(Some(exchange.stamped(probe.seq, received_ns)))
     }
 }

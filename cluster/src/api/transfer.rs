@@ -8,10 +8,10 @@ use tonic::Code;
 
 use super::cluster::{ClusterService, TRANSFER_TIMEOUT};
 use super::replace::no_such_node;
-use crate::api_error::ApiError;
-use crate::forward::Asked;
-use crate::links::judge;
-use crate::shard::{Heir, TransferError};
+use crate::error::api_error::ApiError;
+use crate::group::forward::Asked;
+use crate::group::shard::{Heir, TransferError};
+use crate::net::peers::judge;
 
 impl ClusterService {
     /// Hands over to the voter `to`, a place or a node id; 0: to the best one. Answers who leads then.

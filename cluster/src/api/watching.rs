@@ -18,14 +18,14 @@ use tokio::time::{Instant, Sleep, sleep, timeout_at};
 use tonic::Status;
 
 use super::large::{AnswerEncoder, SNAPSHOT_FIELD};
-use crate::answers::{Message, framed};
-use crate::api_error::ApiError;
-use crate::intake::{self, Intake};
-use crate::lines::Line;
+use crate::error::api_error::ApiError;
+use crate::group::drain::{self, Intake};
+use crate::group::shard::Group;
+use crate::net::responses::{Message, framed};
+use crate::net::send_budget::Line;
 use crate::people::Requester;
-use crate::shard::Group;
+use crate::rooms::watch::{Next, Subscription};
 use crate::time::clock::NodeClock;
-use crate::watch::{Next, Subscription};
 
 /// How long a watcher that knows more than this node waits for it to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -67,7 +67,7 @@ impl Watcher {
             is_closed: false,
             progress_at: Instant::now() + PROGRESS_EVERY,
             timer: Box::pin(sleep(PROGRESS_EVERY)),
-            farewell: Box::pin(async move { intake::closed(&mut intake).await }),
+            farewell: Box::pin(async move { drain::closed(&mut intake).await }),
         };
         stream::unfold(Some(source), |source| async {
             let mut source = source?;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use http::uri::{Scheme, Uri};
 
 use super::{ConfigError, TlsFiles, exposure};
-use crate::browsers::{HostNames, WebOrigins};
-use crate::credential::PeerTokens;
+use crate::config::origins::{HostNames, WebOrigins};
+use crate::net::credential::PeerTokens;
 use crate::people::Settings;
 use crate::server::{Proxies, STRANGERS_MAX};
 

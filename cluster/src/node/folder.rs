@@ -6,11 +6,11 @@ use std::sync::Arc;
 use anyhow::Context;
 use jam_world::World;
 
-use crate::blobs::Store;
 use crate::config::legacy::LegacyMode;
-use crate::disk_room::{DiskRoom, make_room_to_start};
-use crate::disk_wait::DiskWait;
-use crate::formation::{GroupConfig, Local};
+use crate::disk::space::{DiskRoom, make_room_to_start};
+use crate::disk::wait::DiskWait;
+use crate::group::formation::{GroupConfig, Local};
+use crate::songs::blobs::Store;
 use crate::time::saver::ClockSaver;
 
 /// Opens the folder and its saved clock, and checks that its songs can be listed. Waits for a disk that is full or fails.

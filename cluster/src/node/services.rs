@@ -19,28 +19,28 @@ use tokio::task::JoinSet;
 use tonic::service::Routes;
 
 use super::Parts;
-use crate::answers;
 use crate::api::accounts::AccountsService;
 use crate::api::auth::{self, AuthService};
 use crate::api::clocks::ClocksService;
 use crate::api::cluster::ClusterService;
 use crate::api::commands::CommandsService;
 use crate::api::forward::ForwardService;
+use crate::api::http::{Pages, router, unknown_path};
 use crate::api::large::AnswerEncoder;
+use crate::api::report::Reporter;
 use crate::api::rooms::RoomsService;
 use crate::api::songs;
 use crate::api::time::TimeService;
-use crate::blobs::{self, Blobs};
-use crate::forward::Forwarder;
-use crate::http::{Pages, router, unknown_path};
-use crate::intake::{self, Intake};
+use crate::group::drain::{self, Intake};
+use crate::group::forward::Forwarder;
+use crate::group::shard::Group;
+use crate::net::responses;
+use crate::node::routing::Services;
+use crate::node::scheduled_backups::{MakeBackups, ScheduledBackups};
 use crate::people::Directory;
-use crate::receipts::Receipts;
-use crate::report::Reporter;
-use crate::routing::Services;
-use crate::scheduled_backups::{MakeBackups, ScheduledBackups};
-use crate::segments::{self, Receipt, Segments};
-use crate::shard::Group;
+use crate::songs::blobs::{self, Blobs};
+use crate::songs::receipts::Receipts;
+use crate::songs::segments::{self, Receipt, Segments};
 use crate::web::{self, Web};
 
 /// The parts that only exist once this node belongs to a cluster.
@@ -58,7 +58,7 @@ impl Parts {
     /// Everything that is served to clients, and to nodes besides Raft. What runs for it is added to `tasks`.
     pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> io::Result<Services> {
         let Joined { group, forwarder, blobs, segments, people, cluster_id, intake } = joined;
-        tasks.spawn(intake::follow((*group).clone(), self.stopping.clone(), intake.clone()));
+        tasks.spawn(drain::follow((*group).clone(), self.stopping.clone(), intake.clone()));
         let members = (*group).clone();
         let receipts = Receipts::new(self.peer_tokens.as_ref(), move || members.folders());
         let receipt: Receipt = {
@@ -105,7 +105,7 @@ impl Parts {
             .add_service(songs::service(blobs.clone(), self.lines.clone()))
             .add_service(segments::service(segments.clone(), receipt, self.lines.clone()))
             .into_axum_router()
-            .layer(map_response(answers::put_in_place))
+            .layer(map_response(responses::put_in_place))
             // The most frequent call needs neither that layer nor the parameters of a path.
             .route_service("/jam.v1.Rooms/Submit", rooms)
             .merge(router(pages.clone()))

@@ -6,10 +6,10 @@ use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::time::{Flicks, SharedTime};
 use tokio::time::Instant;
 
+use crate::group::shard::Stamper;
 use crate::metrics::Metrics;
-use crate::presence::Presence;
-use crate::shard::Stamper;
 use crate::time::clock::NodeClock;
+use crate::time::presence::Presence;
 
 /// The leader's stamps: shared time, and how far ahead the room's listeners need to know.
 pub(super) struct LeaderStamps {

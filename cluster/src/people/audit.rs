@@ -12,7 +12,7 @@ use jam_world::{Disk, Open, World};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::request;
+use crate::task::request;
 
 const FILE: &str = "audit.log";
 /// Has the lines of operators once more, where no flood of other lines pushes them out.

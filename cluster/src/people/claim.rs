@@ -5,6 +5,7 @@
 
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
@@ -20,6 +21,9 @@ use super::files::read;
 const PROPOSED: &str = "claim.new";
 const COMMITTED: &str = "claim";
 const LIFETIME: Duration = Duration::from_secs(24 * 3600);
+
+/// Called once in the life of a cluster, on its founder.
+pub type OnClaim = Arc<dyn Fn(InviteSecret) + Send + Sync>;
 
 /// What became of a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -26,10 +26,10 @@ use super::files;
 use super::limits::Limits;
 use super::passwords::Passwords;
 use super::tokens::{Grant, Payload, SigningKey, TokenError, Verified, Verifier};
-use crate::api_error::ApiError;
-use crate::forward::Forwarder;
+use crate::error::api_error::ApiError;
+use crate::group::forward::Forwarder;
+use crate::group::shard::Group;
 use crate::metrics::{Page, counters};
-use crate::shard::Group;
 use crate::time::clock::NodeClock;
 
 /// For each step at the leader. A client that waits for longer asks another node.

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use super::claim;
+use super::claim::{self, OnClaim};
 use super::directory::Directory;
-use crate::observer::OnClaim;
-use crate::shard::Group;
+use crate::group::shard::Group;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A snapshot of a large state is much work, and anybody with an account can have somebody forgotten.

@@ -15,7 +15,7 @@ use lru::{DefaultHasher, LruCache};
 use prometheus::{IntCounter, IntCounterVec};
 use tokio::time::Instant;
 
-use crate::api_error::ApiError;
+use crate::error::api_error::ApiError;
 use crate::metrics::{Page, counters};
 
 /// So many wrong passwords cost no time. Each further one doubles the wait, from a second on.

@@ -7,7 +7,7 @@ use jam_proto::wire::log::v1::Name;
 use unicode_normalization::UnicodeNormalization;
 use unicode_security::{GeneralSecurityProfile, RestrictionLevel, RestrictionLevelDetection};
 
-use crate::api_error::ApiError;
+use crate::error::api_error::ApiError;
 
 /// Reads a name that somebody wants to have.
 ///

@@ -10,8 +10,8 @@ use tokio::sync::{Mutex, Semaphore};
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization;
 
-use crate::api_error::ApiError;
-use crate::on_runtime::in_own_task;
+use crate::error::api_error::ApiError;
+use crate::task::on_runtime::in_own_task;
 
 const CHARS_MIN: usize = 8;
 const BYTES_MAX: usize = 1024;

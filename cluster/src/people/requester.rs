@@ -13,7 +13,7 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::people_change;
 
 use super::directory::Directory;
-use crate::api_error::ApiError;
+use crate::error::api_error::ApiError;
 
 /// Who asks. The default is a node, who may enter every room and hear every track.
 #[derive(Clone, Default)]

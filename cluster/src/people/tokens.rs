@@ -17,7 +17,7 @@ use lru::LruCache;
 use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde::{Deserialize, Serialize};
 
-use crate::identity::Id;
+use crate::disk::identity::Id;
 
 pub use last::LastToken;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use crate::identity::Id;
+use crate::disk::identity::Id;
 
 /// The admissions that this node, as the leader, has begun. They are in memory only: a leader that was started again, or
 /// is elected again, begins them anew, which asks the new node for more and never for less.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use super::addresses::Addresses;
 use super::handle::{Levels, Timing};
-use crate::credential::Credential;
+use crate::net::credential::Credential;
 
 /// Of one node.
 #[derive(Clone, Debug)]

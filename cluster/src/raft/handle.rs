@@ -23,7 +23,7 @@ use super::reach::{self, Reach};
 use super::store::Store;
 use super::transfers::Transfers;
 use super::types::{PeerNode, Types};
-use crate::identity::Identity;
+use crate::disk::identity::Identity;
 
 /// Replication to a node that is not there is tried again after these pauses.
 const BACKOFF: &str = "25ms 50ms 100ms ...400ms";

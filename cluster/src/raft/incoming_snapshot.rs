@@ -21,7 +21,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout_at};
 use tonic::Status;
 
-use crate::disk_room::{DiskRoom, Promise, RoomError};
+use crate::disk::space::{DiskRoom, Promise, RoomError};
 
 /// For a whole snapshot to be sent, stored and installed.
 pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);

@@ -15,9 +15,9 @@ use tonic::transport::Channel;
 use tonic::{Request, Status};
 
 use super::types::PeerNode;
-use crate::credential::{CERTIFIED_PLACE_KEY, Credential};
-use crate::identity::{Id, Identity};
-use crate::links;
+use crate::disk::identity::{Id, Identity};
+use crate::net::credential::{CERTIFIED_PLACE_KEY, Credential};
+use crate::net::peers;
 
 /// Who calls whom.
 pub const HEADER_KEY: &str = "jam-peer-bin";
@@ -53,7 +53,7 @@ impl RaftChannels {
     pub fn new(world: &World, credential: Credential) -> Self {
         Self {
             credential,
-            channels: Arc::new(ChannelPool::new(world, links::options(KEEP_ALIVE))),
+            channels: Arc::new(ChannelPool::new(world, peers::options(KEEP_ALIVE))),
             members: Arc::default(),
             elsewhere: Arc::default(),
         }
@@ -61,7 +61,7 @@ impl RaftChannels {
 
     /// A client for the node at `address`.
     pub fn client(&self, address: &str, lane: Traffic) -> Result<PeerClient<Channel>, Status> {
-        let client = PeerClient::new(self.channels.to(&links::parse(address)?, lane));
+        let client = PeerClient::new(self.channels.to(&peers::parse(address)?, lane));
         Ok(client
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX))
@@ -231,7 +231,7 @@ mod tests {
     fn only_the_node_that_is_meant_takes_a_call() -> Result<(), Box<dyn std::error::Error>> {
         let folder = |place| -> Result<(tempfile::TempDir, Identity), Box<dyn std::error::Error>> {
             let path = tempfile::tempdir()?;
-            let opened = crate::identity::Folder::open(&World::real(), path.path(), place)?;
+            let opened = crate::disk::identity::Folder::open(&World::real(), path.path(), place)?;
             let identity = opened.identity();
             Ok((path, Identity { cluster: Some(Id([9; 16])), node: Some(place), ..identity }))
         };

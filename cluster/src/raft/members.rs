@@ -15,8 +15,8 @@ use super::addresses::Addresses;
 use super::handle::Handle;
 use super::status::{GroupStatus, Member};
 use super::types::{PeerNode, StoredMembership, Types};
-use crate::api_error::ApiError;
-use crate::identity::{Folder, Id, Stage, Step};
+use crate::disk::identity::{Folder, Id, Stage, Step};
+use crate::error::api_error::ApiError;
 
 /// A learner this close to the end of the log can vote without holding anybody up.
 pub const LAG_ENTRIES_MAX: u64 = 64;

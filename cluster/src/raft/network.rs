@@ -35,7 +35,7 @@ use super::link::{Link, RaftChannels, Traffic};
 use super::open::Open;
 use super::reach::Reach;
 use super::types::{PeerNode, Snapshot, Types, Vote};
-use crate::identity::Identity;
+use crate::disk::identity::Identity;
 use messages::encode_append;
 pub use messages::{SnapshotHead, decode, encode};
 use pulse::{HEARTBEATS_OPEN_MAX, Pulse};

@@ -13,8 +13,8 @@ use tonic::Status;
 use super::addresses::Addresses;
 use super::handle::Handle;
 use super::types::PeerNode;
-use crate::api_error::ApiError;
-use crate::identity::Id;
+use crate::disk::identity::Id;
+use crate::error::api_error::ApiError;
 
 /// For the node to answer at its new address.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);

@@ -21,7 +21,7 @@ use super::recover::{Opened, SLED, describe};
 use super::store_error::StoreError;
 use super::types::after;
 use super::vote_file::{Promise, VoteFile};
-use crate::disk_wait::Pauses;
+use crate::disk::wait::Pauses;
 
 /// sled, and the way to the worker that writes it.
 pub struct OpenDatabase {

@@ -7,10 +7,10 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
-use super::bucket::Bucket;
 use super::proxies::Proxies;
 use super::slots::{Full, Slot, Slots, Who};
 use super::visit::{End, Visit};
+use crate::task::bucket::Bucket;
 
 /// So many connections are accepted at once, and then one each so often. To begin one takes a quarter of a millisecond of the thread that
 /// serves all the others: whoever opens a thousand may not hold them up for all that in one piece.

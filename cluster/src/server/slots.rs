@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::proxies::Proxies;
-use crate::prefix::Prefix;
+use crate::net::prefix::Prefix;
 
 /// Of strangers. Each of them goes within seconds, one way or the other.
 pub const STRANGERS_MAX: usize = 1024;

@@ -14,7 +14,7 @@ use futures_util::future::BoxFuture;
 use futures_util::task::AtomicWaker;
 
 use super::tasks::Tasks;
-use crate::ends::endable;
+use crate::task::abort::endable;
 
 /// How often a connection and its stream are polled before other tasks have their turn: a request is read, answered and written.
 const ROUNDS: usize = 2;

@@ -16,8 +16,8 @@ use axum::body::Body;
 use jam_proto::ids::DeviceId;
 
 use super::visit::Visit;
-use crate::ends::endable;
-use crate::prefix::Prefix;
+use crate::net::prefix::Prefix;
+use crate::task::abort::endable;
 use account::Account;
 pub(crate) use shares::Holder;
 pub use shares::Shares;

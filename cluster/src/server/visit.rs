@@ -10,10 +10,10 @@ use futures_util::task::AtomicWaker;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
-use super::bucket::Bucket;
 use super::door::Door;
 use super::slots::{Full, Slot, UNDISTURBED, Who};
 use crate::people::tokens::LastToken;
+use crate::task::bucket::Bucket;
 
 /// A stranger must have shown by then that it may come in.
 const STRANGER_TIMEOUT: Duration = Duration::from_secs(10);

@@ -11,10 +11,10 @@ use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::clock::{Learned, NodeClock};
-use crate::api_error::ApiError;
-use crate::links::NodeChannels;
+use crate::error::api_error::ApiError;
+use crate::group::shard::{Group, GroupStatus, Member};
 use crate::metrics::Metrics;
-use crate::shard::{Group, GroupStatus, Member};
+use crate::net::peers::NodeChannels;
 
 /// Who follows, and what with.
 pub struct Follower {

@@ -10,8 +10,8 @@ use jam_proto::wire::log::v1::log_entry::Op;
 use tokio::time::{Instant, sleep};
 
 use super::voters::Voters;
-use crate::presence::Presence;
-use crate::shard::ProposeError;
+use crate::group::shard::ProposeError;
+use crate::time::presence::Presence;
 
 /// For one attempt. The next one starts from what is true then.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);

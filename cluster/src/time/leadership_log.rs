@@ -8,8 +8,8 @@ use std::time::Duration;
 use jam_proto::place;
 use tokio::time::{Instant, sleep_until};
 
+use crate::group::shard::{Group, GroupStatus};
 use crate::raft::contact;
-use crate::shard::{Group, GroupStatus};
 
 /// A leader is logged once it has led for so long. One that is followed by another one within it is only counted.
 const SETTLED: Duration = Duration::from_secs(1);

@@ -12,8 +12,8 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 use super::clock::NodeClock;
-use crate::links::NodeChannels;
-use crate::shard::{Group, Member};
+use crate::group::shard::{Group, Member};
+use crate::net::peers::NodeChannels;
 
 /// For all of them, in parallel. Commands wait meanwhile, so that a voter that is down must not cost more than an election.
 const ASK_TIMEOUT: Duration = Duration::from_millis(300);

@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 
 use super::Web;
 use super::messages::{call, parse, respond};
-use crate::api_error::ApiError;
-use crate::http_error::HttpError;
+use crate::error::api_error::ApiError;
+use crate::error::http_error::HttpError;
 use crate::people::Requester;
 
 /// Enough for any link, and a code that a phone still reads from across a table.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::messages::{Failure, call};
 use super::socket::Visitor;
 use crate::api::rooms::RoomsService;
-use crate::http_error::HttpError;
+use crate::error::http_error::HttpError;
 
 /// A page repeats what is unknown, so it need not wait long.
 const DEADLINE_MS: u32 = 2_000;

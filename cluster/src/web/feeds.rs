@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 use super::changes::Versioned;
 use super::view::{Here, RoomView, Spans};
 use crate::api::rooms::RoomsService;
-use crate::watch::Subscription;
+use crate::rooms::watch::Subscription;
 
 /// Songs end, and renditions are made, without an event. A feed looks so often for that.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

@@ -19,8 +19,8 @@ use tonic::Status;
 use super::Web;
 use super::messages::{call, parse, respond};
 use crate::api::origin;
-use crate::api_error::ApiError;
-use crate::http_error::HttpError;
+use crate::error::api_error::ApiError;
+use crate::error::http_error::HttpError;
 use crate::people::Requester;
 
 const ROOMS_LISTED_MAX: usize = 100;

@@ -9,8 +9,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tonic::metadata::MetadataMap;
 
-use crate::api_error::ApiError;
-use crate::http_error::HttpError;
+use crate::error::api_error::ApiError;
+use crate::error::http_error::HttpError;
 
 /// Of the API. Additions keep it.
 pub const VERSION: u32 = 1;

@@ -13,7 +13,7 @@ use super::messages::{call, encode, parse};
 use super::socket::{Conversation, End, Socket, Visitor, accept};
 use crate::api::origin;
 use crate::api::time::Exchange;
-use crate::charge;
+use crate::task::cpu_share;
 
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -65,7 +65,7 @@ impl Conversation for Probes {
     async fn hold(web: &Web, socket: &mut Socket, visitor: Visitor) -> Result<(), End> {
         let origin = origin::of_stream(&call(&visitor.extensions, ()), &web.rooms.cluster_id);
         let mut exchange = Exchange::new(web.time.clone(), visitor.entered.who.clone(), origin);
-        charge::expect_first_probe();
+        cpu_share::expect_first_probe();
         let page = web.relay.add_page();
         loop {
             let message = socket.receive().await?;
@@ -73,7 +73,7 @@ impl Conversation for Probes {
             match parse(&message)? {
                 Sent::Probe { seq, immediate } => {
                     exchange.take(immediate, received_ns)?;
-                    charge::wait_between_stamps().await;
+                    cpu_share::wait_between_stamps().await;
                     socket.send(encode(&Reply::from(exchange.stamped(seq, received_ns)))).await?;
                 }
                 Sent::Report(report) => {

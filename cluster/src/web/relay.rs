@@ -14,10 +14,10 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::feeds::Feeds;
 use crate::api::MESSAGE_BYTES_MAX;
 use crate::api::rooms::RoomsService;
-use crate::api_error::ApiError;
-use crate::forward::{Leader, RequestKind};
-use crate::links::judge;
-use crate::presence::Measured;
+use crate::error::api_error::ApiError;
+use crate::group::forward::{Leader, RequestKind};
+use crate::net::peers::judge;
+use crate::time::presence::Measured;
 
 const EVERY: Duration = Duration::from_secs(1);
 /// A page reports each second. One that has stopped is not told of any more.

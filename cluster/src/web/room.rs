@@ -19,8 +19,8 @@ use super::feeds::Feed;
 use super::messages::{encode, parse};
 use super::socket::{Conversation, End, Socket, Visitor, accept};
 use super::view::You;
-use crate::api_error::ApiError;
-use crate::server::bucket::Bucket;
+use crate::error::api_error::ApiError;
+use crate::task::bucket::Bucket;
 
 /// As many as a node has watchers.
 const PAGES_MAX: usize = 10_000;

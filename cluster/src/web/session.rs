@@ -23,7 +23,7 @@ use super::Web;
 use super::messages::{Person, call, parse, respond};
 use crate::api::admission::Proxied;
 use crate::api::auth::AuthService;
-use crate::http_error::HttpError;
+use crate::error::http_error::HttpError;
 
 /// What `jam devices` calls a browser.
 const DEVICE: &str = "browser";

@@ -26,10 +26,10 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 use super::messages::{Failure, VERSION, encode, parse};
 use super::{MESSAGE_BYTES_MAX, Web};
 use crate::api::admission::{Entered, Entrance};
-use crate::api_error::ApiError;
-use crate::http_error::HttpError;
-use crate::intake;
-use crate::lines::Line;
+use crate::error::api_error::ApiError;
+use crate::error::http_error::HttpError;
+use crate::group::drain;
+use crate::net::send_budget::Line;
 use crate::server::{RemoteAddress, Tasks};
 
 /// A page that takes nothing for so long is dropped, as a watcher is.
@@ -120,7 +120,7 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
             let _connected = visitor.entered.who.guest().map(|it| web.rooms.presence.connect(it));
             tokio::select! {
                 biased;
-                farewell = intake::closed(&mut intake) => Err(farewell.into()),
+                farewell = drain::closed(&mut intake) => Err(farewell.into()),
                 ended = C::hold(&web, &mut socket, visitor) => ended,
             }
         };

@@ -14,8 +14,8 @@ use jam_proto::wire::peer::v1::RoomListeners;
 use serde::Serialize;
 
 use super::messages::Person;
-use crate::blobs::Blobs;
-use crate::packs::renditions;
+use crate::songs::blobs::Blobs;
+use crate::songs::packs::renditions;
 
 /// From the last command on. A page plays on by these while it has no node.
 const SPANS_AHEAD: usize = 8;

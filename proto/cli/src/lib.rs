@@ -10,6 +10,7 @@
 
 mod colour;
 mod complaint;
+mod log_filter;
 mod values;
 
 use std::ffi::OsString;
@@ -22,6 +23,7 @@ use clap_complete::CompleteEnv;
 use serde_json::json;
 
 pub use colour::{coloured, has_coloured_errors, spoken};
+pub use log_filter::with_moved_targets;
 pub use values::{expanded, time_span};
 
 /// Words that people try, each with the commands that they may mean.

@@ -41,7 +41,7 @@
 //!
 //! A node needs less, since Raft tells it who leads: [`LeaderClock`] has its part, and `cluster/src/time` brings the node's own
 //! clock to it. A listener is told by [`ClockFollower`]. Both have no clock, no connection and no task: readings go in, decisions
-//! come out. So `client/src/clock`, `cluster/src/time` and the simulation in `cluster/tests/time` run the same code.
+//! come out. So `client/src/listener/clock`, `cluster/src/time` and the simulation in `cluster/tests/time` run the same code.
 //!
 //! ```
 //! use jam_proto::sync::clock_follower::{ClockFollower, LinkId, Prober};

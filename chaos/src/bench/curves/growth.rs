@@ -19,7 +19,7 @@ use super::load::{Edits, Rate, Script, Seeks, closed_loop, seek};
 use super::spread::{Spread, percentile};
 use super::stage::Stage;
 use super::usage::{Memory, cpu_us, memory};
-use crate::output::Output;
+use crate::history::output::Output;
 
 /// How much to measure.
 #[derive(clap::Args)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
-use jam_client::connection::Signed;
+use jam_client::net::connection::Signed;
 use jam_link::{Address, Bearer, Options, connect};
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::command::Kind;
@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use super::spread::percentile;
-use crate::cluster::TIMEOUT;
+use crate::harness::cluster::TIMEOUT;
 
 /// The song that every room here begins with, and that stays current since the room is paused.
 pub const FIRST_ENTRY: u64 = 1;

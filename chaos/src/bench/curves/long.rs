@@ -19,7 +19,7 @@ use super::load::{Client, Edits, Script};
 use super::spread::percentile;
 use super::stage::Stage;
 use super::usage::{Memory, cpu_us, memory};
-use crate::output::Output;
+use crate::history::output::Output;
 use watch::{Acks, Sample, sample};
 
 /// What the nodes log of snapshots; the rest as by default.

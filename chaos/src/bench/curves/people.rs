@@ -21,8 +21,8 @@ use super::load::{Client, Rate, Seeks, closed_loop, dial};
 use super::spread::{Spread, percentile, table};
 use super::stage::Stage;
 use super::usage::cpu_us;
-use crate::output::Output;
-use crate::seed::Stream;
+use crate::history::output::Output;
+use crate::history::seed::Stream;
 use crate::workload::guest::{drawn, invitation};
 
 const CLIENTS: usize = 64;
@@ -178,7 +178,7 @@ fn flood(target: &str, turn: u16) -> anyhow::Result<JoinSet<()>> {
         strangers.spawn(async move {
             sleep(FLOOD_PAUSE * u32::from(number) / u32::from(FLOOD_ADDRESSES)).await;
             loop {
-                let name = crate::cluster::monotonic_ns().to_string();
+                let name = crate::harness::cluster::monotonic_ns().to_string();
                 let guess =
                     Credentials { name, refresh_token: vec![0; 48], ..Credentials::default() };
                 // Each is refused, one way or another.

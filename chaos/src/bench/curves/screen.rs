@@ -12,8 +12,8 @@ use super::spread::table;
 use super::stage::Stage;
 use super::steady::BusyLoop;
 use super::usage::cpu_us;
-use crate::cluster::Terminal;
-use crate::output::Output;
+use crate::harness::cluster::Terminal;
+use crate::history::output::Output;
 
 /// Clients that fill the queue.
 const CLIENTS: usize = 64;

@@ -16,7 +16,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::load::{Client, dial, share_out};
-use crate::cluster::{LocalCluster, Wires};
+use crate::harness::cluster::{LocalCluster, Wires};
 
 const NODES: usize = 3;
 /// A node that is fewer log entries behind than this has caught up: more come in all the time.

@@ -11,7 +11,7 @@ use super::load::{Seeks, closed_loop};
 use super::spread::{Spread, table};
 use super::stage::Stage;
 use super::usage::{Memory, cpu_us, memory};
-use crate::output::Output;
+use crate::history::output::Output;
 
 /// How long to look at three idle nodes.
 #[derive(clap::Args)]

@@ -17,8 +17,8 @@ use super::load::{Client, Rate, Seeks, closed_loop, dial, seek};
 use super::spread::{Spread, percentile, table};
 use super::stage::Stage;
 use super::usage::cpu_us;
-use crate::cluster::Wires;
-use crate::output::Output;
+use crate::harness::cluster::Wires;
+use crate::history::output::Output;
 
 /// Clients that send commands, in turns.
 const CLIENTS: [usize; 3] = [1, 16, 64];

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::SETTLED_SECS;
 use crate::bench::{proc_field, resident_kib, row};
-use crate::cluster::{LocalCluster, monotonic_ns};
-use crate::output::Output;
+use crate::harness::cluster::{LocalCluster, monotonic_ns};
+use crate::history::output::Output;
 
 const MEASURED_SECS: f64 = 30.0;
 /// Each counts.

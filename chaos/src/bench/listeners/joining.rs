@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use anyhow::Context;
 
 use super::{hear, row_us};
-use crate::alignment::{Heard, Recording, Song};
 use crate::bench::row;
-use crate::cluster::{LocalCluster, monotonic_ns};
-use crate::output::Output;
+use crate::harness::cluster::{LocalCluster, monotonic_ns};
+use crate::history::output::Output;
+use crate::sound::alignment::{Heard, Recording, Song};
 
 /// When the phase is looked at: as soon as the ear can tell it, and when it shall have settled.
 const FIRST_NS: i64 = 25_000_000;

@@ -1,10 +1,10 @@
 //! Two listeners at once, on cards that are off: how far apart they are, and how a lost leader moves them.
 
-use crate::alignment::{Heard, Song};
-use crate::cluster::{JoinProcess, LocalCluster, monotonic_ns};
-use crate::output::Output;
+use crate::harness::cluster::{JoinProcess, LocalCluster, monotonic_ns};
+use crate::history::output::Output;
 use crate::promises::phase::phase_change;
 use crate::promises::skew::skew;
+use crate::sound::alignment::{Heard, Song};
 
 use super::{SETTLED_SECS, hear_out, row_us};
 

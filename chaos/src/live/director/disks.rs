@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::Context;
 
 use super::Director;
+use crate::history::seed::Stream;
 use crate::history::{Stop, What};
 use crate::live::fault::FaultKind;
 use crate::live::machine::clock_file::harm_clock;
@@ -14,7 +15,6 @@ use crate::live::machine::journal::Journal;
 use crate::live::machine::rot::{Damage, rot};
 use crate::live::machine::tracer::{Injection, SYNCS, Tampering, Tracer};
 use crate::live::managed_node::ManagedNode;
-use crate::seed::Stream;
 
 impl Director {
     /// Breaks a node's disk, or what lies on it. Other faults are none of it.

@@ -7,10 +7,10 @@ use jam_proto::wire::v1::cluster_client::ClusterClient;
 use tokio::time::timeout;
 
 use super::{Director, EFFECT_TIMEOUT};
+use crate::harness::reach;
 use crate::history::{Stop, What};
 use crate::live::fault::FaultKind;
 use crate::promises::sometimes::NODE_DRAINED;
-use crate::reach;
 
 /// So many voters stand the loss of the one node that stays down at the end of a run.
 const VOTERS_MIN: usize = 3;

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::http::Http;
 use super::{Party, RETRY_AFTER, SECRET};
-use crate::web_socket::WebSocket;
+use crate::harness::web_socket::WebSocket;
 
 /// What Chromium opens to one host over plain HTTP.
 const CONNECTIONS: usize = 6;

@@ -17,7 +17,7 @@ use super::delay_line::{DelayLine, READ_BYTES};
 use super::direction::{Around, Ends, ProxyDirection, Stop};
 use super::tally::{Count, One, add};
 use super::{End, Orders};
-use crate::seed::Stream;
+use crate::history::seed::Stream;
 
 /// How long the listener rests if it can take no connection: there are no more file descriptors.
 const REST: Duration = Duration::from_millis(20);

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::condition::{Gate, LinkCondition};
-use crate::seed::Stream;
+use crate::history::seed::Stream;
 
 /// How much is taken from a source at once, and kept if nothing holds bytes back.
 pub(super) const READ_BYTES: usize = 64 << 10;

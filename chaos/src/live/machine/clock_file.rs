@@ -5,8 +5,8 @@ use std::path::Path;
 
 use anyhow::Context;
 
-use crate::clock_file::{Harm, is_clock_file};
-use crate::seed::Stream;
+use crate::harness::clock_file::{Harm, is_clock_file};
+use crate::history::seed::Stream;
 
 /// Harms all copies of it, in a node's data folder.
 pub fn harm_clock(data: &Path, harm: Harm, draws: &mut Stream) -> anyhow::Result<()> {

@@ -7,7 +7,7 @@ use rustix::process::Signal;
 
 use super::journal::{Journal, Leftover, Note};
 use super::process::Process;
-use crate::cluster::wait_until;
+use crate::harness::cluster::wait_until;
 
 /// A process that stands still. It goes on when this is dropped.
 #[derive(Debug)]

@@ -128,7 +128,9 @@ mod tests {
         let process = Process::of(victim.0.id())?;
         assert!(process.is_there());
         victim.0.kill()?;
-        crate::cluster::wait_until("it to end", || Ok((!process.is_there()).then_some(())))?;
+        crate::harness::cluster::wait_until("it to end", || {
+            Ok((!process.is_there()).then_some(()))
+        })?;
         Ok(())
     }
 }

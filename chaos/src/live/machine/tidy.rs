@@ -154,7 +154,7 @@ mod tests {
         let (ours, mut other) = (sleep(journal.mark())?, sleep("of another run")?);
         // The mark is there once the new program is.
         let program = format!("/proc/{}/comm", ours.0.id());
-        crate::cluster::wait_until("sleep to run", || {
+        crate::harness::cluster::wait_until("sleep to run", || {
             Ok((fs::read_to_string(&program)?.trim() == "sleep").then_some(()))
         })?;
         assert_eq!(tidy(journal.path()), [format!("killed process {}", ours.0.id())]);

@@ -18,7 +18,7 @@ use rustix::process::{Signal, geteuid};
 use super::journal::{Journal, Leftover, MARK, Note};
 use super::process::Process;
 use super::tool::{Needs, STRACE};
-use crate::cluster::wait_until;
+use crate::harness::cluster::wait_until;
 
 /// The calls that make files durable: a node's journal uses `fdatasync`, sled `sync_file_range` and `fsync`.
 pub const SYNCS: &[&str] = &["fdatasync", "fsync", "sync_file_range", "syncfs", "msync"];

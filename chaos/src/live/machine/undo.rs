@@ -12,7 +12,7 @@ use rustix::process::{Signal, geteuid};
 use super::journal::{Leftover, MARK};
 use super::process::{Process, all};
 use super::tool::{LOSETUP, UMOUNT};
-use crate::cluster::wait_until;
+use crate::harness::cluster::wait_until;
 
 /// How long strace may take to let go. It takes some milliseconds.
 const STRACE_TIMEOUT: Duration = Duration::from_secs(5);

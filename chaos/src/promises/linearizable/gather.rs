@@ -17,7 +17,7 @@ use super::super::operations::{CommandKey, Operation, operations};
 use super::super::replay::{Replay, Step, reached_the_room};
 use super::super::verdict::Findings;
 use super::model::{Act, Asked};
-use crate::attack::SESSION_MARK;
+use crate::harness::attack::SESSION_MARK;
 use crate::history::{Answer, History, Request, reply_text};
 
 /// One operation in one room.

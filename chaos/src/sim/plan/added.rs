@@ -1,7 +1,7 @@
 //! Faults that were added later. Each kind has draws of its own, so that a seed means what it meant before.
 
 use super::{Fault, FaultKind, Plan, Profile, QUIET_MS};
-use crate::seed::Stream;
+use crate::history::seed::Stream;
 
 impl Plan {
     /// Songs go bad on the disk of one node, whose copies the others can make good: not where another one may be lost. It has draws

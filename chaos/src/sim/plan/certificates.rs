@@ -1,8 +1,8 @@
 //! Certificates that are wrong.
 
 use super::{Fault, FaultKind, Plan, Profile, QUIET_MS};
-use crate::certificates::Flaw;
-use crate::seed::Stream;
+use crate::harness::certificates::Flaw;
+use crate::history::seed::Stream;
 
 impl Plan {
     /// In one run of four, nodes know each other by certificates, and some are wrong for a while. It has draws of its own, so that a seed

@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use jam_proto::level::FeatureLevel;
 
 use super::{Fault, FaultKind, NODES, Plan, Profile, QUIET_MS};
-use crate::seed::Stream;
+use crate::history::seed::Stream;
 
 /// What operators do during a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -1,8 +1,8 @@
 //! Saved clocks that are harmed.
 
 use super::{Fault, FaultKind, Plan, Profile, QUIET_MS};
-use crate::clock_file::Harm;
-use crate::seed::Stream;
+use crate::harness::clock_file::Harm;
+use crate::history::seed::Stream;
 
 impl Plan {
     /// Saved clocks are lost, old, damaged and wrong. It has draws of its own, so that a seed means what it meant before.

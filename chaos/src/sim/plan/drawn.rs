@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{FaultKind, Profile, clients, node_name};
-use crate::seed::Stream;
+use crate::history::seed::Stream;
 
 impl FaultKind {
     pub(super) fn draw(profile: Profile, nodes: u64, draws: &mut Stream) -> Self {

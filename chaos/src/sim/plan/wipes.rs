@@ -1,7 +1,7 @@
 //! Disks that are lost.
 
 use super::{Fault, FaultKind, Plan};
-use crate::seed::Stream;
+use crate::history::seed::Stream;
 
 impl Plan {
     /// The node that takes the place of one whose disk was lost loses its own, often before it votes. Never another node's:

@@ -1,6 +1,6 @@
 //! Shared time on the page, and the line through its output's stamps.
 
-use jam_chaos::seed::Stream;
+use jam_chaos::history::seed::Stream;
 use jam_proto::sync::{ClockFilter, Probe};
 use jam_proto::time::{Flicks, SharedTime};
 use serde_json::{Value, json};

@@ -3,7 +3,7 @@
 use std::f64::consts::TAU;
 use std::sync::Arc;
 
-use jam_chaos::seed::Stream;
+use jam_chaos::history::seed::Stream;
 use jam_cluster::web::Spans;
 use jam_proto::event::{Entry, Event, EventKind, Song};
 use jam_proto::ids::{EntryId, Revision, RoomCode, TrackId};

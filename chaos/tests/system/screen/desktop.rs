@@ -7,8 +7,8 @@ use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result};
 use image::{ImageFormat, Rgb, RgbImage};
-use jam_chaos::cluster::wait_until;
-use jam_chaos::tagged::tagged;
+use jam_chaos::harness::cluster::wait_until;
+use jam_chaos::sound::tagged::tagged;
 
 use crate::screen::party::Party;
 

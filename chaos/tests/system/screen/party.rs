@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use jam_chaos::cluster::{LocalCluster, Terminal, wait_until};
+use jam_chaos::harness::cluster::{LocalCluster, Terminal, wait_until};
 use jam_proto::level::FeatureLevel;
 use serde_json::Value;
 use tempfile::TempDir;

@@ -6,8 +6,8 @@ use std::net::TcpStream;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
-use jam_chaos::cluster::{LocalCluster, TIMEOUT, wait_until};
-use jam_chaos::web_socket::WebSocket;
+use jam_chaos::harness::cluster::{LocalCluster, TIMEOUT, wait_until};
+use jam_chaos::harness::web_socket::WebSocket;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;

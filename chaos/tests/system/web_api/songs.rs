@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use jam_chaos::alignment::read_song;
+use jam_chaos::sound::alignment::read_song;
 use serde_json::{Value, json};
 
 use crate::web_api::site::{Guest, SONG, Site};

@@ -9,8 +9,8 @@ use jam_cli::time_span;
 
 use super::RoomArg;
 use crate::cli::awaited::Awaited;
-use crate::fields::{EntryField, StatusField};
-use crate::template::Template;
+use crate::print::fields::{EntryField, StatusField};
+use crate::print::template::Template;
 
 /// What all that look at a room take.
 #[derive(Args, Debug, Clone)]

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 use super::download;
 use crate::cli::{BackupArgs, BackupPlace, BackupVerb, Options};
 use crate::error::Failure;
-use crate::output::Output;
-use crate::text::{self, count};
+use crate::print::output::Output;
+use crate::print::text::{self, count};
 
 pub(super) async fn run(
     options: &Options,

@@ -7,10 +7,10 @@ use serde_json::json;
 
 use super::status::roughly;
 use super::survey::{Member, Survey};
-use crate::connection::ClusterConnection;
 use crate::error::Failure;
-use crate::output::Output;
-use crate::text;
+use crate::net::connection::ClusterConnection;
+use crate::print::output::Output;
+use crate::print::text;
 
 /// Room for a few albums more.
 const DISK_LOW_BYTES: u64 = 1_000_000_000;

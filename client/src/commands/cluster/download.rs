@@ -9,11 +9,11 @@ use jam_proto::wire::v1::{BackupPiece, BackupSongsRequest, BackupStateRequest};
 use tokio::time::timeout;
 use tonic::Streaming;
 
-use crate::call_error::CallError;
 use crate::cli::Options;
-use crate::connection::ClusterConnection;
+use crate::error::call_error::CallError;
 use crate::error::{Failure, malformed};
-use crate::text;
+use crate::net::connection::ClusterConnection;
+use crate::print::text;
 
 /// Their hashes take half of what a request may have.
 const SONGS_PER_CALL: usize = 1000;

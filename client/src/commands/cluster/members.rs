@@ -4,10 +4,10 @@ use jam_link::Address;
 use jam_proto::wire::v1::{AddRequest, DrainRequest, MoveRequest, PromoteRequest, RemoveRequest};
 use serde_json::json;
 
-use crate::connection::ClusterConnection;
 use crate::error::Failure;
-use crate::output::Output;
-use crate::text::{clean, count};
+use crate::net::connection::ClusterConnection;
+use crate::print::output::Output;
+use crate::print::text::{clean, count};
 
 pub(super) async fn add(
     cluster: &mut ClusterConnection,

@@ -12,8 +12,8 @@ use super::survey::Survey;
 use super::{backup, download};
 use crate::cli::Options;
 use crate::error::Failure;
-use crate::output::Output;
-use crate::text::count;
+use crate::print::output::Output;
+use crate::print::text::count;
 
 pub(super) async fn recover(
     options: &Options,

@@ -4,10 +4,10 @@ use jam_proto::wire::v1::{NodeReport, NodeStatus};
 use serde_json::{Value, json};
 
 use super::survey::{Member, Survey};
-use crate::connection::ClusterConnection;
 use crate::error::Failure;
-use crate::output::Output;
-use crate::text;
+use crate::net::connection::ClusterConnection;
+use crate::print::output::Output;
+use crate::print::text;
 
 const UNKNOWN: &str = "-";
 

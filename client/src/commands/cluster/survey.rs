@@ -6,8 +6,8 @@ use jam_proto::wire::v1::{
     ClusterStatusReply, InspectReply, InspectRequest, NodeReport, NodeStatus,
 };
 
-use crate::connection::ClusterConnection;
 use crate::error::{Failure, malformed};
+use crate::net::connection::ClusterConnection;
 
 /// What `jam cluster status` shows, and what `jam cluster check` judges.
 #[derive(Clone, Debug, Default)]

@@ -7,7 +7,7 @@ use jam_proto::ids::EntryId;
 use super::{Edit, Editor, song_of};
 use crate::commands::View;
 use crate::error::Failure;
-use crate::text;
+use crate::print::text;
 
 impl Editor<'_> {
     /// `jam play ENTRY`

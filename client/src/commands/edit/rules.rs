@@ -11,7 +11,7 @@ use jam_proto::rules::{Access, MemberChange, Setting};
 use super::{Edit, Editor, edit_json, nothing_current, song_of};
 use crate::commands::View;
 use crate::error::Failure;
-use crate::text;
+use crate::print::text;
 
 /// Fewer characters of an id could be somebody's name.
 const ID_CHARS_MIN: usize = 8;

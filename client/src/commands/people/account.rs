@@ -13,8 +13,8 @@ use super::invites;
 use super::prompt::{Passwords, confirm};
 use crate::cli::{DeviceArgs, Options};
 use crate::error::Failure;
-use crate::login::Login;
-use crate::text;
+use crate::net::login::Login;
+use crate::print::text;
 
 pub(super) async fn whoami(options: &Options) -> Result<(), Failure> {
     let person = me(options, false).await?.person.unwrap_or_default();

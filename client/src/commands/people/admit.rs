@@ -13,10 +13,10 @@ use super::account::{end_login, forget_login};
 use super::calls::{change, person_json, person_text};
 use super::prompt::Passwords;
 use crate::cli::{DeviceArgs, Options, RegisterArgs, RoomArg};
-use crate::connection::ask_as_stranger;
 use crate::error::Failure;
-use crate::invite_link::{InviteLink, NoInvite, is_link};
-use crate::login::{Login, Reach, Saved};
+use crate::net::connection::ask_as_stranger;
+use crate::net::invite_link::{InviteLink, NoInvite, is_link};
+use crate::net::login::{Login, Reach, Saved};
 
 #[derive(Clone, Copy, Debug)]
 enum Way {

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use tonic::{Response, Status};
 
 use crate::cli::Options;
-use crate::connection::Signed;
 use crate::error::Failure;
-use crate::text;
+use crate::net::connection::Signed;
+use crate::print::text;
 
 /// The last second that has a date of four digits.
 const UNIX_MAX: i64 = 253_402_300_799;

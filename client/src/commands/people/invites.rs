@@ -11,12 +11,12 @@ use qrcode::{EcLevel, QrCode};
 use serde_json::{Value, json};
 
 use super::calls::{ask, change, is_id, minute, only, short, show_all};
+use crate::cli::target::Target;
 use crate::cli::{InviteArgs, Options};
-use crate::connection::{ClusterConnection, NodeClient};
 use crate::error::{Failure, malformed};
-use crate::invite_link::{self, InviteLink};
-use crate::target::Target;
-use crate::text;
+use crate::net::connection::{ClusterConnection, NodeClient};
+use crate::net::invite_link::{self, InviteLink};
+use crate::print::text;
 
 pub(super) async fn to_room(options: &Options, args: &InviteArgs) -> Result<(), Failure> {
     let room = Target::find(options, args.room.word()).await?.room;

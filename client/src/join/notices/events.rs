@@ -6,7 +6,7 @@ use jam_proto::room::Room;
 use jam_proto::rules::MemberChange;
 use serde_json::{Value, json};
 
-use crate::text;
+use crate::print::text;
 
 /// An event in words.
 pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::Notices;
 use crate::audio::{PlayerState, PlayerStatus};
-use crate::text;
+use crate::print::text;
 
 /// Looks (a few a second) between two lines about underruns.
 const QUIET_LOOKS: u32 = 25;

@@ -7,7 +7,7 @@ use std::io::{self, Write};
 
 use crossterm::{cursor, queue, style, terminal};
 
-use crate::colour;
+use crate::print::colour;
 
 /// What there is to draw.
 pub(super) enum Paint {

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use super::action::Control;
 use crate::cli::SeekTo;
-use crate::text;
+use crate::print::text;
 
 /// Widgets count on by themselves. They are told of a position that is further than this from their count: µs.
 const JUMP_US: i64 = 1_000_000;

@@ -8,7 +8,7 @@ use jam_proto::ids::TrackId;
 use jam_proto::wire::v1 as wire;
 use tokio::time::{sleep, timeout};
 
-use crate::nodes::NodeDirectory;
+use crate::net::connection::nodes::NodeDirectory;
 
 /// Pixels of a cover's side: twice what the largest cover on the screen has.
 pub(super) const COVER_SIDE: usize = 80;

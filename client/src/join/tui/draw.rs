@@ -16,7 +16,7 @@ use ratatui::layout::{Margin, Position, Rect};
 
 use super::action::{Action, View};
 use super::model::{Model, Target};
-use crate::text;
+use crate::print::text;
 use canvas::{Canvas, columns, take_left, take_top};
 
 /// A window of this size has space between its parts.

@@ -16,7 +16,7 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::SubmitReply;
 
 use super::rights;
-use crate::text;
+use crate::print::text;
 
 /// Each event has all pending edits folded in anew, and each edit takes a round trip.
 pub(super) const PENDING_MAX: usize = 200;

@@ -17,8 +17,8 @@ use tokio::time::{Instant, sleep, timeout};
 use super::details::{self, Details};
 use super::health::Node;
 use super::library::Item;
-use crate::connection::NodeClient;
-use crate::nodes::NodeDirectory;
+use crate::net::connection::NodeClient;
+use crate::net::connection::nodes::NodeDirectory;
 
 /// The library has the songs of so many other rooms. Each is asked for as a whole.
 const ROOMS_MAX: usize = 50;

@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use crate::cli::{Options, PersonVerb, Verb};
 use crate::error::Failure;
 use crate::join::controls::Run;
-use crate::output::Capture;
+use crate::print::output::Capture;
 
 /// The commands that run. They are called off when this is dropped.
 pub(super) struct Jobs {

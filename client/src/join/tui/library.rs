@@ -12,7 +12,7 @@ use nucleo_matcher::{Matcher, Utf32Str};
 
 use super::action::Motion;
 use super::cursor::Cursor;
-use crate::text;
+use crate::print::text;
 
 /// The sources, and which of them is shown.
 pub(super) struct Library {

@@ -37,8 +37,8 @@ use crate::join::notices::event_text;
 use crate::join::sync::Sync;
 use crate::join::volume::Volume;
 use crate::listener::ListenerSnapshot;
-use crate::news::{News, Unheard};
-use crate::text;
+use crate::net::news::{News, Unheard};
+use crate::print::text;
 
 /// What the model wants done.
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use jam_proto::room::{Room, may};
 use jam_proto::rules::Role;
 use jam_proto::time::{Flicks, SharedTime};
 
-use crate::text;
+use crate::print::text;
 
 /// No entry has this id, so a command with it is judged as one about another person's song.
 pub(super) const ANOTHERS: EntryId = EntryId(0);

@@ -25,10 +25,10 @@ use super::keymap::Keymap;
 use super::model::Model;
 use super::theme::{Depth, Theme};
 use crate::audio::{ClockStanding, ClockView, PlayerState, PlayerStatus};
-use crate::follow::Followed;
 use crate::join::volume::Volume;
 use crate::listener::ListenerSnapshot;
-use crate::news::News;
+use crate::listener::follow::Followed;
+use crate::net::news::News;
 
 /// Ann's screen, and the room as the cluster has it. Bob owns the room.
 struct Scene {

@@ -7,7 +7,7 @@ use jam_proto::people::{Actor, Denial};
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::{Device, MeReply, MeRequest, Mentions, Person};
 
-use crate::api_error::ApiError;
+use crate::error::api_error::ApiError;
 use crate::people::Directory;
 
 const DAY_SECS: i64 = 24 * 3600;

@@ -13,8 +13,8 @@ use jam_proto::people::{Denial, Kind};
 
 use super::token::{bearer, presented};
 use crate::api::access_log::shown;
-use crate::api_error::ApiError;
-use crate::http::parse_track;
+use crate::api::http::parse_track;
+use crate::error::api_error::ApiError;
 use crate::people::tokens::{self, LastToken};
 use crate::people::{Directory, Requester};
 use crate::server::{Holder, Tasks};

@@ -9,7 +9,7 @@ use jam_proto::people::rights::{Need, Principal};
 
 use super::client::Pass;
 use super::{Admission, Proxied};
-use crate::api_error::ApiError;
+use crate::error::api_error::ApiError;
 use crate::people::{Directory, Requester};
 use crate::server::{Caller, Full};
 

@@ -2,7 +2,7 @@
 
 use jam_proto::people::rights::Need;
 
-use crate::api_error::ApiError;
+use crate::error::api_error::ApiError;
 use crate::server::Who;
 
 /// The services that only other nodes call: `Peer`, `Forward`, `Clocks` and `Blobs`.

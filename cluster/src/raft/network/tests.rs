@@ -8,8 +8,8 @@ use futures_util::future::BoxFuture;
 use jam_world::{Listener, Net, World};
 
 use super::*;
-use crate::credential::Credential;
-use crate::identity::{Folder, Id, Stage, Step};
+use crate::disk::identity::{Folder, Id, Stage, Step};
+use crate::net::credential::Credential;
 use crate::raft::addresses::Addresses;
 
 fn network(links: RaftChannels, own: Identity, own_term: u64) -> Network {

@@ -9,8 +9,8 @@ use jam_world::Clock;
 use tokio::time::Instant;
 
 use super::shares::{Holder, Share, Shares};
-use crate::charge::Payer;
 use crate::server::visit::Visit;
+use crate::task::cpu_share::Payer;
 
 /// The steps from one clock probe's reply to the next one's stamp: writes, a report, pings and the read. They are charged but
 /// never wait. A connection that takes more is doing something else.

@@ -8,9 +8,9 @@ use jam_proto::ids::{DeviceId, InviteId, PersonId};
 use jam_world::Clock;
 use tokio::time::Instant;
 
-use crate::fair::Company;
-use crate::prefix::Prefix;
-use crate::server::bucket::Bucket;
+use crate::net::prefix::Prefix;
+use crate::task::bucket::Bucket;
+use crate::task::fair::Company;
 
 /// An eighth of a thread: each microsecond that is used comes back in this time.
 const EVERY: Duration = Duration::from_micros(8);

@@ -11,7 +11,7 @@ use http_body::{Frame, SizeHint};
 use tokio::time::{Sleep, sleep};
 
 use super::account::{Account, Reservation};
-use crate::charge::{self, timed};
+use crate::task::cpu_share::{self, timed};
 
 /// When the next step may be made.
 struct Steps {
@@ -67,7 +67,7 @@ impl<T: 'static> Task<T> {
         account: Arc<Account>,
         work: impl Future<Output = T> + Send + 'static,
     ) -> Self {
-        let work = charge::on_behalf_of(account.clone(), work).boxed();
+        let work = cpu_share::on_behalf_of(account.clone(), work).boxed();
         Self { steps: Steps::new(account), work }
     }
 }
@@ -104,7 +104,7 @@ impl HttpBody for Pieces {
         let Self { steps, body } = &mut *self;
         let payer = steps.account.clone();
         steps.poll(context, |context| {
-            charge::step_on_behalf_of(payer, || Pin::new(body).poll_frame(context))
+            cpu_share::step_on_behalf_of(payer, || Pin::new(body).poll_frame(context))
         })
     }
 

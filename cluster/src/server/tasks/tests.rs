@@ -14,7 +14,7 @@ use super::super::proxies::Proxies;
 use super::super::slots::Who;
 use super::shares::BURST_US;
 use super::*;
-use crate::charge;
+use crate::task::cpu_share;
 
 const STEP: Duration = Duration::from_millis(1);
 const BURST_NS: i64 = BURST_US as i64 * 1000;
@@ -136,7 +136,7 @@ async fn what_others_do_for_a_connection_is_charged_to_it() {
     let began = Instant::now();
     let asks = async move {
         let works = async move { clock.0.fetch_add(2 * BURST_NS, Ordering::Relaxed) };
-        tokio::spawn(charge::passed_on(works)).await.expect("it worked");
+        tokio::spawn(cpu_share::passed_on(works)).await.expect("it worked");
     };
     busy.task(asks).await;
     // Half of it was free.
@@ -216,14 +216,14 @@ async fn all_guests_of_one_link_get_half_of_the_thread() {
 async fn a_client_over_its_share_waits_only_between_the_stamps_of_a_probe() {
     let party = Party::new().await;
     let (probes, busy) = (party.guest(1, 1), party.guest(1, 1));
-    probes.task(async { charge::expect_first_probe() }).await;
+    probes.task(async { cpu_share::expect_first_probe() }).await;
     for _ in 0..20 {
         party.wait_of(&party.stranger, 0).await;
         party.wait_of(&busy, 50).await;
         let sent = Instant::now();
         let stamps = async move {
             let received = sent.elapsed();
-            charge::wait_between_stamps().await;
+            cpu_share::wait_between_stamps().await;
             (received, sent.elapsed())
         };
         let (received, replied) = probes.part(stamps).await;

@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::*;
-use crate::answers::{Message, attach, put_in_place};
+use crate::net::responses::{Message, attach, put_in_place};
 
 const HANGS: Duration = Duration::from_secs(60);
 

@@ -2,7 +2,8 @@
 //! members, and their data folders.
 
 use bytes::Bytes;
-use jam_cluster::identity::{Id, Identity};
+use jam_cluster::disk::identity::{Id, Identity};
+use jam_cluster::group::shard::TransferError;
 use jam_cluster::raft::addresses::Addresses;
 use jam_cluster::raft::bounds::{TERM_MAX, TERMS_AHEAD_MAX};
 use jam_cluster::raft::handle::Timing;
@@ -11,7 +12,6 @@ use jam_cluster::raft::network::{SnapshotHead, decode, encode};
 use jam_cluster::raft::types::{
     Entry, LogId, PeerNode, SnapshotMeta, StoredMembership, Types, Vote,
 };
-use jam_cluster::shard::TransferError;
 use jam_link::{Address, Options, channel};
 use jam_proto::shard::Outcome;
 use jam_proto::wire::log::v1::ReplaceNode;

@@ -1,10 +1,10 @@
 //! Nodes of two builds in one cluster: the feature level waits for the older one, which then stops at what it does not
 //! know, and one log gives the same state to all who replay it.
 
-use jam_cluster::formation::StartError;
+use jam_cluster::group::formation::StartError;
+use jam_cluster::group::shard::RaiseError;
 use jam_cluster::raft::handle::Levels;
 use jam_cluster::raft::levels::Held;
-use jam_cluster::shard::RaiseError;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ShardSnapshot;

@@ -4,7 +4,7 @@ use std::future::pending;
 use std::sync::{Arc, Mutex};
 
 use futures_util::StreamExt;
-use jam_cluster::blobs::{Data, Listing, MirrorError, MirrorStore, ObjectMirror};
+use jam_cluster::songs::blobs::{Data, Listing, MirrorError, MirrorStore, ObjectMirror};
 use jam_proto::ids::ContentHash;
 use object_store::memory::InMemory;
 use object_store::path::Path;

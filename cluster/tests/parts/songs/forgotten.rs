@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::time::{Duration, SystemTime};
 
-use jam_cluster::blobs::UNFINISHED_KEPT;
+use jam_cluster::songs::blobs::UNFINISHED_KEPT;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::wire::v1::HaveReply;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use jam_cluster::blobs::MirrorStore;
+use jam_cluster::songs::blobs::MirrorStore;
 use jam_proto::wire::v1::Track;
 
 use super::faulty_mirror::{FaultyMirror, Mood};

@@ -10,14 +10,16 @@ use std::time::Duration;
 use axum::middleware::map_response;
 use bytes::Bytes;
 use futures_util::stream;
-use jam_cluster::answers::put_in_place;
 use jam_cluster::api::songs;
-use jam_cluster::blobs::{Blobs, Mirror, MirrorStore, MirrorTiming, Neighbour, Pace, peer_service};
-use jam_cluster::disk_room::DiskRoom;
-use jam_cluster::lines::Lines;
+use jam_cluster::disk::space::DiskRoom;
 use jam_cluster::metrics::Page;
-use jam_cluster::packs::PackStore;
-use jam_cluster::segments::{self, Segments};
+use jam_cluster::net::responses::put_in_place;
+use jam_cluster::net::send_budget::Lines;
+use jam_cluster::songs::blobs::{
+    Blobs, Mirror, MirrorStore, MirrorTiming, Neighbour, Pace, peer_service,
+};
+use jam_cluster::songs::packs::PackStore;
+use jam_cluster::songs::segments::{self, Segments};
 use jam_link::{Address, Options};
 use jam_media::{Manifest, SegmentDecoder};
 use jam_proto::ids::TrackId;

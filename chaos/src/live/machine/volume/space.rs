@@ -9,7 +9,7 @@ use rustix::fs::{FallocateFlags, fallocate, statvfs, syncfs};
 use rustix::io::Errno;
 
 use super::Volume;
-use crate::cluster::wait_until;
+use crate::harness::cluster::wait_until;
 
 impl Volume {
     /// Takes all the room there is; writes that need more then fail with ENOSPC. To be called again if room

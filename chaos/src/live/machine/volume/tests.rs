@@ -11,7 +11,7 @@ use super::super::undo::loop_devices;
 use super::*;
 
 const MIB: u64 = 1 << 20;
-const TIMEOUT: Duration = crate::cluster::TIMEOUT;
+const TIMEOUT: Duration = crate::harness::cluster::TIMEOUT;
 
 /// A volume, unless this machine has none to offer.
 fn volume() -> anyhow::Result<Option<(Volume, TempDir)>> {

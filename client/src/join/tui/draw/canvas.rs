@@ -12,7 +12,7 @@ use unicode_width::UnicodeWidthStr;
 use crate::join::tui::messages::Log;
 use crate::join::tui::model::Target;
 use crate::join::tui::theme::Theme;
-use crate::text;
+use crate::print::text;
 
 /// Emoji that take joiners begin here, behind the alphabets that do.
 const FIRST_SYMBOL: char = '←';

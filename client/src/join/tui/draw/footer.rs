@@ -12,7 +12,7 @@ use crate::join::tui::action::{Action, Control, Shift, View};
 use crate::join::tui::jobs::Upload;
 use crate::join::tui::messages::Tone;
 use crate::join::tui::model::{Model, Prompt, Target};
-use crate::text;
+use crate::print::text;
 
 /// Rows for a message that says what went wrong, and for uploads.
 const ROWS_MAX: usize = 3;

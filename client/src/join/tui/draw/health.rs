@@ -10,7 +10,7 @@ use super::canvas::{Canvas, joined, take_bottom, take_top};
 use super::table::{Column, Table};
 use crate::join::tui::health::{Health, PLOTTED_NS};
 use crate::join::tui::model::Model;
-use crate::text;
+use crate::print::text;
 
 /// The least rows of a view with headings and the details of the clock.
 const IN_DETAIL: u16 = 14;

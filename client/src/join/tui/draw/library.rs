@@ -8,7 +8,7 @@ use super::table::{Column, Table};
 use crate::join::tui::action::Action;
 use crate::join::tui::library::{Content, Picker};
 use crate::join::tui::model::Model;
-use crate::text;
+use crate::print::text;
 
 const SONGS: [Column; 4] = [
     Column::fixed("", 1),

@@ -11,7 +11,7 @@ use super::cover;
 use super::table::{Column, Table};
 use crate::audio::PlayerState;
 use crate::join::tui::model::{Model, Target};
-use crate::text;
+use crate::print::text;
 
 /// The least size of a view that has a cover, and space between its parts.
 const WITH_COVER: (u16, u16) = (56, 14);

@@ -11,7 +11,7 @@ use super::canvas::{Canvas, columns, take_bottom, take_left, take_top};
 use crate::join::tui::action::{Binding, GROUPS};
 use crate::join::tui::model::{Model, Overlay, Page};
 use crate::join::tui::theme::Depth;
-use crate::text;
+use crate::print::text;
 
 /// Columns of the help: for the keys of an action, and for those with what it does.
 const KEYS_WIDTH: usize = 15;

@@ -11,7 +11,7 @@ use super::table::{Column, Table};
 use crate::join::tui::action::Action;
 use crate::join::tui::model::Model;
 use crate::join::tui::rights;
-use crate::text;
+use crate::print::text;
 
 /// The least rows of a view that spends one on the user's rights.
 const WITH_RIGHTS: u16 = 12;

@@ -9,7 +9,7 @@ use crate::error::Failure;
 use crate::join::tui::fetches::Fetched;
 use crate::join::tui::jobs::{Ended, Purpose};
 use crate::join::tui::messages::Tone;
-use crate::text;
+use crate::print::text;
 
 impl Model {
     /// Takes the outcome of the edit that was sent. Its event tells the user that it is done.

@@ -15,7 +15,7 @@ use crate::join::tui::edits::Edit;
 use crate::join::tui::messages::Tone;
 use crate::join::tui::rights::{self, ANOTHERS};
 use crate::join::volume::Volume;
-use crate::reaction::meant_by_skip;
+use crate::listener::reaction::meant_by_skip;
 
 const DRY: &str = "no song is current; add one first";
 

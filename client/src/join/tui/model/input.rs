@@ -9,7 +9,7 @@ use crate::join::tui::action::{Action, Motion, View};
 use crate::join::tui::command_line::{self, Asked};
 use crate::join::tui::keymap::{self, INTERRUPT};
 use crate::join::tui::messages::Tone;
-use crate::text;
+use crate::print::text;
 
 /// Characters of a command: enough for the paths of an album.
 const COMMAND_CHARS_MAX: usize = 16_384;

@@ -16,7 +16,7 @@ use super::super::jobs::{Ended, Purpose, Upload};
 use super::super::library::Item;
 use super::super::model::Target;
 use super::{Scene, song};
-use crate::news::News;
+use crate::net::news::News;
 
 const SIZES: [(u16, u16); 3] = [(40, 12), (80, 24), (200, 50)];
 const TITLES: [&str; 6] = [

@@ -1,0 +1,286 @@
+//! A real cluster and real listeners: processes of their own, on 127.0.0.1, in one temporary folder.
+//!
+//! Everything is done the way people do it, through `jamd` and `jam`. What is still running when a
+//! cluster is dropped is killed.
+
+mod join_process;
+mod terminal;
+
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail, ensure};
+use jam_testkit::Nodes;
+use jam_world::World;
+use serde_json::Value;
+
+use crate::harness::tls::Tls;
+pub(crate) use jam_testkit::free_ports;
+pub use jam_testkit::program;
+pub use join_process::{JoinProcess, at_terminal};
+pub use terminal::Terminal;
+
+/// How long anything may take before it counts as never going to happen. Far longer than it ever takes:
+/// machines that run tests are busy.
+pub const TIMEOUT: Duration = Duration::from_secs(90);
+
+/// The exit code of `jam` if the outcome is not known.
+const UNKNOWN: i32 = 3;
+
+/// How nodes are reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Wires {
+    /// Clients and nodes come to one port.
+    OnePort,
+    /// Nodes have another one.
+    TwoPorts,
+    /// The same, with TLS at both.
+    Encrypted,
+}
+
+/// Nodes on this machine.
+pub struct LocalCluster {
+    dir: PathBuf,
+    bin: PathBuf,
+    /// How those within this process reach the nodes.
+    pub world: World,
+    tls: Option<Tls>,
+    /// Where nodes reach each other, if not at the ports for clients.
+    peer_ports: Vec<u16>,
+    flags: Vec<String>,
+    nodes: Nodes,
+}
+
+impl LocalCluster {
+    /// Starts `count` nodes that keep their data below `dir`, and waits until they have a leader.
+    pub fn start(dir: &Path, count: usize) -> anyhow::Result<Self> {
+        Self::start_with(dir, count, &[])
+    }
+
+    /// The same, with more flags for each `jamd`. In them, `{origins}` stands for the URLs of all nodes.
+    pub fn start_with(dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
+        Self::start_on(Wires::OnePort, dir, count, flags)
+    }
+
+    /// The same, where nodes are reached so.
+    pub fn start_on(
+        wires: Wires,
+        dir: &Path,
+        count: usize,
+        flags: &[&str],
+    ) -> anyhow::Result<Self> {
+        let mut cluster = Self::spawn_on(wires, dir, count, flags)?;
+        cluster.wait_for_leader()?;
+        Ok(cluster)
+    }
+
+    /// As [`Self::start_with`], without the wait: nodes that require logins tell nobody who leads until `host` has one.
+    pub fn spawn(dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
+        Self::spawn_on(Wires::OnePort, dir, count, flags)
+    }
+
+    fn spawn_on(wires: Wires, dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
+        let bin = binaries()?;
+        let tls = (wires == Wires::Encrypted).then(|| Tls::create(dir, count as u64));
+        let tls = tls.transpose()?;
+        let world = match &tls {
+            Some(tls) => tls.connector()?.apply_to(World::real()),
+            None => World::real(),
+        };
+        let peer_ports = free_ports(if wires == Wires::OnePort { 0 } else { count })?;
+        let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
+        let nodes = Nodes::new(dir, count)?;
+        let dir = dir.to_owned();
+        let mut cluster = Self { dir, bin, world, tls, peer_ports, flags, nodes };
+        for node in 1..=count {
+            cluster.start_node(node)?;
+        }
+        Ok(cluster)
+    }
+
+    /// Starts a node (counted from 1) that is down.
+    pub fn start_node(&mut self, node: usize) -> anyhow::Result<()> {
+        let own_ports = !self.peer_ports.is_empty();
+        let peer_address = |node: usize| match own_ports {
+            true => format!("127.0.0.1:{}", self.peer_ports[node - 1]),
+            false => self.address(node),
+        };
+        let own_door = own_ports.then(|| ["--peer-listen".to_owned(), peer_address(node)]);
+        let certificates = self.tls.as_ref().map(|tls| tls.node_flags(node as u64));
+        let origins: Vec<String> = self.nodes.ids().map(|node| self.url(node)).collect();
+        let mut jamd = program(self.bin.join("jamd"));
+        jamd.arg(self.nodes.peers_flag(peer_address))
+            .args(own_door.into_iter().flatten())
+            .args(certificates.into_iter().flatten())
+            .args(self.flags.iter().map(|flag| flag.replace("{origins}", &origins.join(","))));
+        self.nodes.start(node, &mut jamd).context("can't start jamd")
+    }
+
+    /// SIGKILL, as a crash would.
+    pub fn kill(&mut self, node: usize) -> anyhow::Result<()> {
+        ensure!(self.nodes.kill(node)?, "the node is down already");
+        Ok(())
+    }
+
+    /// The nodes that run.
+    pub fn running(&self) -> impl Iterator<Item = usize> {
+        self.nodes.running()
+    }
+
+    /// The process ids of the nodes that run.
+    pub fn pids(&self) -> impl Iterator<Item = u32> {
+        self.nodes.ids().filter_map(|node| self.nodes.child(node)).map(Child::id)
+    }
+
+    /// The servers, as `--servers` takes them.
+    pub fn servers(&self) -> String {
+        let scheme = if self.tls.is_some() { "https://" } else { "" };
+        let all = self.nodes.ids().map(|node| format!("{scheme}{}", self.address(node)));
+        all.collect::<Vec<_>>().join(",")
+    }
+
+    /// Where a node listens.
+    pub fn address(&self, node: usize) -> String {
+        self.nodes.address(node)
+    }
+
+    /// Where a browser reaches a node.
+    pub fn url(&self, node: usize) -> String {
+        format!("{}://{}", if self.tls.is_some() { "https" } else { "http" }, self.address(node))
+    }
+
+    /// Waits until every node answers and has applied what the leader has.
+    pub fn wait_for_all(&self) -> anyhow::Result<()> {
+        wait_until("all nodes to be up to date", || {
+            let status = self.status()?;
+            let nodes = status["nodes"].as_array().map_or(&[][..], Vec::as_slice);
+            let applied = |node: &Value| node["applied"].as_u64();
+            let level = nodes
+                .iter()
+                .all(|node| node["alive"] == true && applied(node) == applied(&nodes[0]));
+            Ok((level && nodes.len() == self.nodes.ids().count()).then_some(()))
+        })
+    }
+
+    /// What `jam cluster status` says; null if nobody answers.
+    fn status(&self) -> anyhow::Result<Value> {
+        let output = self.command("host").args(["--json", "cluster", "status"]).output()?;
+        Ok(serde_json::from_slice(&output.stdout).unwrap_or_default())
+    }
+
+    /// Fails if a node has ended by itself, with what it logged last.
+    pub fn check_running(&mut self) -> anyhow::Result<()> {
+        for node in self.nodes.ids() {
+            if let Some(status) = self.nodes.exited(node)? {
+                let log = self.nodes.log(node);
+                let last: Vec<&str> = log.lines().rev().take(5).collect();
+                bail!("node {node} exited with {status}: {last:?}");
+            }
+        }
+        Ok(())
+    }
+
+    /// The node that leads, as soon as one of those that run does.
+    pub fn wait_for_leader(&mut self) -> anyhow::Result<usize> {
+        wait_until("a leader", || {
+            self.check_running()?;
+            let leader = self.status()?["leader"].as_u64().unwrap_or(0) as usize;
+            // Until a new one is elected, nodes still name the one that is gone.
+            Ok(self.running().find(|node| *node == leader))
+        })
+    }
+
+    /// Runs `jam` as user `host`; answers the last JSON line it printed. Repeats it as people would: while
+    /// there is no majority nothing was changed, and what is unknown is applied at most once.
+    pub fn jam(&self, args: &[&str]) -> anyhow::Result<Value> {
+        wait_until(&format!("jam {args:?} to be acknowledged"), || {
+            let output =
+                self.command("host").arg("--json").args(args).stdin(Stdio::null()).output()?;
+            let (out, err) =
+                (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+            let last = serde_json::from_str(out.lines().last().unwrap_or("null"))
+                .with_context(|| format!("jam {args:?} printed no JSON: {out}{err}"))?;
+            if output.status.success() {
+                return Ok(Some(last));
+            }
+            let is_refused = |code| out.contains(&format!(r#""code":"{code}""#));
+            let later = is_refused("no_quorum")
+                || is_refused("no_leader")
+                || output.status.code() == Some(UNKNOWN);
+            ensure!(later, "jam {args:?} exited with {}: {out}{err}", output.status);
+            Ok(None)
+        })
+    }
+
+    /// Somebody who joins `room`, on a sound card in software that is `drift_ppm` off.
+    pub fn listen(&self, user: &str, room: &str, drift_ppm: i32) -> anyhow::Result<JoinProcess> {
+        let wav = self.dir.join(format!("{user}.wav"));
+        let output = format!("virtual:drift={drift_ppm},wav={}", wav.display());
+        self.join(user, room, &output, true)
+    }
+
+    /// Somebody who joins `room` and leaves neither a recording nor a trace.
+    pub fn listen_unrecorded(&self, user: &str, room: &str) -> anyhow::Result<JoinProcess> {
+        self.join(user, room, "virtual", false)
+    }
+
+    fn join(
+        &self,
+        user: &str,
+        room: &str,
+        output: &str,
+        traced: bool,
+    ) -> anyhow::Result<JoinProcess> {
+        let mut command = self.command(user);
+        command.args(["join", room, "--headless", "--output", output]).stdin(Stdio::null());
+        if traced {
+            command.arg("--trace").arg(JoinProcess::trace_path(&self.dir, user));
+        }
+        JoinProcess::start(command, &self.dir, user)
+    }
+
+    /// `jam`, as this user of this cluster.
+    pub fn command(&self, user: &str) -> Command {
+        let mut command = program(self.bin.join("jam"));
+        command.args(["--servers", &self.servers(), "--user", user, "--deadline", "30"]);
+        command.args(self.tls.iter().flat_map(|tls| ["--ca".to_owned(), tls.ca()]));
+        // Each person has a home of their own.
+        command.arg("--state-dir").arg(self.dir.join(user).join("state"));
+        command.arg("--cache-dir").arg(self.dir.join(user).join("cache"));
+        command
+    }
+}
+
+/// Looks again and again until there is something to see, or [`TIMEOUT`] is over.
+pub fn wait_until<T>(
+    what: &str,
+    mut look: impl FnMut() -> anyhow::Result<Option<T>>,
+) -> anyhow::Result<T> {
+    let begun = Instant::now();
+    loop {
+        if let Some(found) = look()? {
+            return Ok(found);
+        }
+        ensure!(begun.elapsed() < TIMEOUT, "timed out waiting for {what}");
+        std::thread::sleep(Duration::from_millis(10));
+    }
+}
+
+/// This machine's CLOCK_MONOTONIC.
+pub fn monotonic_ns() -> i64 {
+    let now = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
+    now.tv_sec * 1_000_000_000 + now.tv_nsec
+}
+
+/// The folder of `jamd` and `jam`: the one of this very executable, or, in tests, the one above.
+pub fn binaries() -> anyhow::Result<PathBuf> {
+    let own = std::env::current_exe()?;
+    let here = own.parent().context("an executable lies in a folder")?;
+    [Some(here), here.parent()]
+        .into_iter()
+        .flatten()
+        .find(|dir| dir.join("jamd").is_file() && dir.join("jam").is_file())
+        .map(Path::to_owned)
+        .context("jamd and jam are not built; run: cargo build --workspace --bins")
+}

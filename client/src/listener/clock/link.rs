@@ -1,0 +1,156 @@
+//! One node's clock: a connection that carries probes and nothing else.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_link::{Address, Backoff, ProbeStream};
+use jam_proto::sync::clock_follower::{Burst, LinkId, ProbePolicy, Prober};
+use jam_proto::wire::v1::{ListenerReport, TimeProbe};
+use jam_world::Clock;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use crate::audio::clocks::{differ, slept_ns};
+use crate::error::call_error::CallError;
+use crate::net::connection::nodes::NodeDirectory;
+
+/// The leader is told of this listener no more often.
+const REPORT_PAUSE: Duration = Duration::from_millis(700);
+/// While connections keep failing, the least time between two of them grows to this.
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// A connection that lasted this long resets the backoff. An answered probe does not: the report after it may be refused.
+const STABLE_AFTER: Duration = Duration::from_secs(5);
+
+/// What one link brought.
+pub(super) struct Answer {
+    pub link: LinkId,
+    /// `Err`: the node does not answer.
+    pub burst: Result<Burst, String>,
+}
+
+pub(super) struct Link {
+    pub id: LinkId,
+    pub address: Address,
+    pub nodes: Arc<NodeDirectory>,
+    pub policy: watch::Receiver<ProbePolicy>,
+    pub report: watch::Receiver<Option<ListenerReport>>,
+    pub answers: mpsc::Sender<Answer>,
+}
+
+impl Link {
+    /// Probes until the task has gone.
+    pub async fn run(mut self) {
+        let mut backoff = Backoff::default();
+        loop {
+            let began = Instant::now();
+            let Err(why) = self.connected().await else { return };
+            if !self.tell(Err(why)).await {
+                return;
+            }
+            if began.elapsed() >= STABLE_AFTER {
+                backoff.reset();
+            }
+            let pause = Prober::retry_pause(*self.policy.borrow());
+            // Jitter, so that listeners who lost the same node don't come back in step.
+            let pause = pause.mul_f64(rand::random_range(0.7..1.0));
+            if !self.rest_until(Instant::now() + pause).await {
+                return;
+            }
+            // Losing the leader changes the policy, which ends the rest above at once.
+            sleep_until(began + backoff.next_pause(BACKOFF_MAX)).await;
+        }
+    }
+
+    /// As long as the connection lasts; `Ok`: the task has gone.
+    async fn connected(&mut self) -> Result<(), String> {
+        let mut exchange = self.open().await?;
+        let mut reported = None;
+        loop {
+            let (policy, began) = (*self.policy.borrow_and_update(), Instant::now());
+            let pause = exchange.prober.begin(policy, exchange.machine.raw_ns());
+            let is_due = reported.is_none_or(|at: Instant| at.elapsed() >= REPORT_PAUSE);
+            let reports = is_due && policy.leader == Some(self.id);
+            let report = reports.then(|| self.report.borrow().clone()).flatten();
+            if report.is_some() {
+                reported = Some(began);
+            }
+            let burst = exchange.burst(report).await?;
+            if !self.tell(Ok(burst)).await || !self.rest_until(began + pause).await {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn open(&self) -> Result<Exchange, String> {
+        // Another machine may have the address by now, and must not get the token.
+        if !self.nodes.all().contains(&self.address) {
+            return Err("it is no longer a member".into());
+        }
+        let dialer = self.nodes.dialer();
+        let door = dialer.dial(&self.address).await.map_err(|no_answer| no_answer.why)?;
+        let (machine, prober) = (dialer.world().clock.clone(), Prober::new(self.id));
+        let sync = |probes| async move { door.time().sync(probes).await };
+        let opening = ProbeStream::open(machine.clone(), sync);
+        match timeout(prober.reply_timeout(), opening).await {
+            Ok(Ok(probes)) => Ok(Exchange { machine, probes, prober, members: Vec::new() }),
+            Ok(Err(status)) => Err(CallError::of(&status).message),
+            Err(_) => Err("no answer".into()),
+        }
+    }
+
+    /// False: the task has gone.
+    async fn tell(&self, burst: Result<Burst, String>) -> bool {
+        self.answers.send(Answer { link: self.id, burst }).await.is_ok()
+    }
+
+    /// Rests, or until the policy change; false: the task has gone.
+    async fn rest_until(&mut self, until: Instant) -> bool {
+        tokio::select! {
+            () = sleep_until(until) => true,
+            changed = self.policy.changed() => {
+                if changed.is_ok() {
+                    // Orders come in small flurries while a leader changes.
+                    sleep(Duration::from_millis(1)).await;
+                }
+                changed.is_ok()
+            }
+        }
+    }
+}
+
+struct Exchange {
+    machine: Arc<dyn Clock>,
+    probes: ProbeStream,
+    prober: Prober,
+    /// The node sends these only when they change; each burst passes them on.
+    members: Vec<String>,
+}
+
+impl Exchange {
+    async fn burst(&mut self, mut report: Option<ListenerReport>) -> Result<Burst, String> {
+        let mut slept_before_ns = slept_ns(self.machine.as_ref());
+        loop {
+            let (immediate, longest) = (self.prober.is_immediate(), self.prober.reply_timeout());
+            let probe = TimeProbe { immediate, report: report.take(), ..TimeProbe::default() };
+            let answers = match self.prober.train() {
+                Some(train) => self.probes.train(train, longest).await,
+                None => self.probes.exchange(probe, longest).await.map(|answer| vec![answer]),
+            };
+            let mut answers = answers.map_err(|status| status.message().to_owned())?.into_iter();
+            let mut lists = answers.as_slice().iter().map(|(_, reply)| &reply.members);
+            if let Some(members) = lists.rfind(|members| !members.is_empty()) {
+                self.members.clone_from(members);
+            }
+            let slept_now_ns = slept_ns(self.machine.as_ref());
+            if differ(slept_now_ns, slept_before_ns) {
+                self.prober.forget();
+                slept_before_ns = slept_now_ns;
+            } else if let Some(mut burst) =
+                answers.find_map(|(probe, reply)| self.prober.take(probe, reply))
+            {
+                burst.last.members.clone_from(&self.members);
+                return Ok(burst);
+            }
+        }
+    }
+}

@@ -1,0 +1,277 @@
+//! Finding the node to talk to, and staying with the cluster when that node falls silent.
+//!
+//! A command knows several servers and needs one answer. [`ClusterConnection::find`] asks them all, a little apart,
+//! and settles on the node that leads, since every edit ends there; [`ClusterConnection::ask`] and [`ClusterConnection::edit`]
+//! ask it, and when it falls silent the next, until the deadline.
+
+mod find;
+pub(crate) mod from_loopback;
+mod node_client;
+pub mod nodes;
+mod signed;
+mod stranger;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_link::{Address, Backoff};
+use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::wire::v1::ClusterStatusReply;
+use tokio::time::{Instant, sleep, timeout};
+use tonic::{Response, Status};
+
+use self::find::{NotFound, best_answer, majority_answers, other_answer};
+pub use self::find::{Settles, each_once};
+pub(crate) use self::node_client::OPTIONS;
+pub use self::node_client::{Dialer, NodeClient};
+pub use self::signed::{Credential, Signed};
+pub use self::stranger::ask_as_stranger;
+use crate::error::Failure;
+use crate::error::call_error::CallError;
+use crate::net::connection::nodes::{NodeDirectory, add_missing};
+
+/// One attempt at a call. A node answers within this or says `unknown` itself; a stopped process does neither.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(2500);
+/// What a node gets less than we wait, so that its own `unknown` comes before we give up on it.
+const ANSWER_MARGIN: Duration = Duration::from_millis(200);
+
+/// The node that commands go to, and how to find another.
+#[derive(Clone)]
+pub struct ClusterConnection {
+    dialer: Dialer,
+    servers: Vec<Address>,
+    settles: Settles,
+    deadline: Instant,
+    door: NodeClient,
+    status: ClusterStatusReply,
+    /// Of a running listener, which knows of membership changes since `status`.
+    directory: Option<Arc<NodeDirectory>>,
+}
+
+impl ClusterConnection {
+    /// Finds a node to talk to, the leader if there is one, before `patience` has passed. All the calls
+    /// that follow share the same deadline.
+    ///
+    /// # Errors
+    /// If a node refuses us, if nothing listens at any of the addresses, or if no node has answered by then.
+    pub async fn find(
+        dialer: Dialer,
+        servers: Vec<Address>,
+        patience: Duration,
+    ) -> Result<Self, Failure> {
+        Self::settle(dialer, servers, Settles::OnLeader, patience).await
+    }
+
+    /// As [`Self::find`], where it is to settle.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn settle(
+        dialer: Dialer,
+        servers: Vec<Address>,
+        settles: Settles,
+        patience: Duration,
+    ) -> Result<Self, Failure> {
+        let deadline = Instant::now() + patience;
+        let mut backoff = Backoff::default();
+        loop {
+            match best_answer(&dialer, &servers, settles, deadline).await {
+                Ok((door, status)) => {
+                    let directory = None;
+                    return Ok(Self {
+                        dialer,
+                        servers,
+                        settles,
+                        deadline,
+                        door,
+                        status,
+                        directory,
+                    });
+                }
+                Err(NotFound::Silent(tried))
+                    if !tried.iter().all(|one| one.is_definite)
+                        && backoff.pause_before(deadline).await => {}
+                Err(not_found) => return Err(not_found.into()),
+            }
+        }
+    }
+
+    /// Gives the next piece of work the same patience again: a long upload is many calls.
+    pub fn extend(&mut self, patience: Duration) {
+        self.deadline = Instant::now() + patience;
+    }
+
+    /// The connection in use.
+    pub fn door(&self) -> NodeClient {
+        self.door.clone()
+    }
+
+    /// What the node in use said of the cluster when it was found.
+    pub fn status(&self) -> &ClusterStatusReply {
+        &self.status
+    }
+
+    /// The cluster's id.
+    pub fn id(&self) -> &[u8] {
+        &self.status.cluster_id
+    }
+
+    /// How connections are opened.
+    pub fn dialer(&self) -> &Dialer {
+        &self.dialer
+    }
+
+    /// Every known address: the servers given, then what the nodes advertise.
+    pub fn addresses(&self) -> Vec<Address> {
+        let mut all = known_addresses(&self.servers, &self.status);
+        if let Some(directory) = &self.directory {
+            add_missing(&mut all, &directory.all());
+        }
+        all
+    }
+
+    /// A copy that can also fail over to the nodes that a listener learns of.
+    pub(crate) fn with_directory(&self, directory: Arc<NodeDirectory>) -> Self {
+        Self { directory: Some(directory), ..self.clone() }
+    }
+
+    /// Switches to a node whose id is not `excluded`. Returns false, and keeps the current node, if none answers.
+    pub(crate) async fn switch_node(&mut self, excluded: &BTreeSet<u64>) -> bool {
+        let found = other_answer(&self.dialer, &self.addresses(), self.id(), excluded).await;
+        let Some(found) = found else { return false };
+        (self.door, self.status) = found;
+        true
+    }
+
+    /// Finds a node once more, before the deadline; keeps the one in use if none answers.
+    pub async fn refind(&mut self) -> Result<(), Failure> {
+        let addresses = match self.settles {
+            Settles::OnLeader => self.addresses(),
+            Settles::WhereTold => self.servers.clone(),
+        };
+        let found = best_answer(&self.dialer, &addresses, self.settles, self.deadline).await;
+        (self.door, self.status) = found.map_err(Failure::from)?;
+        Ok(())
+    }
+
+    /// Whether a majority of the nodes answers this client: then a node that has no quorum will soon have one, or another
+    /// has it. Takes a second at most.
+    pub async fn is_majority_here(&self) -> bool {
+        majority_answers(&self.dialer, &self.status, &self.addresses(), self.deadline).await
+    }
+
+    /// Asks until there is an answer or the deadline passes. `op` gets a connection and how long the node
+    /// may take. For questions, and for what may be done any number of times.
+    pub async fn ask<T, F>(&mut self, what: &str, op: F) -> Result<T, Failure>
+    where
+        F: AsyncFn(NodeClient, Duration) -> Result<Response<T>, Status>,
+    {
+        self.attempt(what, None, op).await
+    }
+
+    /// As [`Self::ask`], for an edit. `maybe_applied` says whether an earlier attempt, also one of a process before
+    /// this, may have been applied; it is set when the outcome of one of ours stays unknown.
+    pub async fn edit<T, F>(
+        &mut self,
+        what: &str,
+        maybe_applied: &mut bool,
+        op: F,
+    ) -> Result<T, Failure>
+    where
+        F: AsyncFn(NodeClient, Duration) -> Result<Response<T>, Status>,
+    {
+        self.attempt(what, Some(maybe_applied), op).await
+    }
+
+    async fn attempt<T, F>(
+        &mut self,
+        what: &str,
+        mut maybe_applied: Option<&mut bool>,
+        op: F,
+    ) -> Result<T, Failure>
+    where
+        F: AsyncFn(NodeClient, Duration) -> Result<Response<T>, Status>,
+    {
+        let mut backoff = Backoff::default();
+        loop {
+            let left = self.deadline.saturating_duration_since(Instant::now());
+            let wait = ATTEMPT_TIMEOUT.min(left);
+            let give = wait.saturating_sub(ANSWER_MARGIN).max(wait / 2);
+            let error = match timeout(wait, op(self.door(), give)).await {
+                Ok(Ok(response)) => return Ok(response.into_inner()),
+                Ok(Err(status)) => CallError::of(&status),
+                Err(_) => CallError::new(ErrorCode::Unknown, "the node did not answer in time"),
+            };
+            // While an earlier attempt may still be on its way, no refusal of a later one is the last word.
+            let open = maybe_applied.as_deref().is_some_and(|maybe| *maybe);
+            match error.kind() {
+                ErrorKind::Refused if !open => return Err(error.into()),
+                // Where a majority is gone, no patience helps. Where it is there, it elects a leader in a moment.
+                ErrorKind::Retryable
+                    if error.code == ErrorCode::NoQuorum
+                        && !open
+                        && !self.is_majority_here().await =>
+                {
+                    return Err(error.into());
+                }
+                ErrorKind::Retryable
+                    if !error.wait.is_zero() && Instant::now() + error.wait < self.deadline =>
+                {
+                    sleep(error.wait).await;
+                    continue;
+                }
+                ErrorKind::Retryable if !error.wait.is_zero() && !open => return Err(error.into()),
+                ErrorKind::Unknown => {
+                    if let Some(maybe) = maybe_applied.as_deref_mut() {
+                        *maybe = true;
+                    }
+                }
+                ErrorKind::Refused | ErrorKind::Retryable => {}
+            }
+            if !backoff.pause_before(self.deadline).await {
+                return Err(gave_up(what, maybe_applied.as_deref().copied(), error));
+            }
+            // Whoever answers now; if nobody does, the next attempt at the old door says so.
+            if let Err(failure @ Failure::Refused { .. }) = self.refind().await
+                && !maybe_applied.as_deref().is_some_and(|maybe| *maybe)
+            {
+                return Err(failure);
+            }
+            if Instant::now() >= self.deadline {
+                return Err(gave_up(what, maybe_applied.as_deref().copied(), error));
+            }
+        }
+    }
+}
+
+/// The deadline is there. `maybe_applied` is `None` for what may be done any number of times.
+fn gave_up(what: &str, maybe_applied: Option<bool>, error: CallError) -> Failure {
+    let CallError { code, message: last, .. } = error;
+    let is_of_cluster = matches!(code, ErrorCode::NoQuorum | ErrorCode::NoLeader);
+    let code_or = |other| if is_of_cluster { code } else { other };
+    match maybe_applied {
+        Some(true) => Failure::Unknown { what: what.to_owned(), last },
+        Some(false) => {
+            let message = format!("no node accepted {what}: {last}; try again");
+            Failure::refused(code_or(ErrorCode::Unavailable), message)
+        }
+        None => {
+            let message = format!("no answer to {what} in time: {last}; try again");
+            Failure::refused(code_or(ErrorCode::Timeout), message)
+        }
+    }
+}
+
+/// The servers given, then what the nodes advertise, each once.
+pub fn known_addresses(servers: &[Address], status: &ClusterStatusReply) -> Vec<Address> {
+    let mut all = servers.to_vec();
+    for node in &status.nodes {
+        if let Ok(address) = Address::parse(&node.address)
+            && !all.contains(&address)
+        {
+            all.push(address);
+        }
+    }
+    all
+}

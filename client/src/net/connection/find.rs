@@ -1,0 +1,293 @@
+//! Looks for a node to talk to.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use jam_link::{Address, NoAnswer};
+use jam_proto::error_code::ErrorKind;
+use jam_proto::wire::v1::{ClusterStatusReply, ClusterStatusRequest};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
+
+use super::{Dialer, NodeClient};
+use crate::error::Failure;
+use crate::error::call_error::{CallError, USE_HTTPS, is_not_http2};
+
+/// How long a node may take to say where the cluster stands: it needs nobody else for that, but may be far away.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+/// The servers are asked this far apart, so that a healthy first one spares the others the work.
+const PROBE_STAGGER: Duration = Duration::from_millis(40);
+/// How long answers that name no leader wait for one that does.
+const LEADERLESS_TIMEOUT: Duration = Duration::from_millis(200);
+/// How long the leader itself may take at least, once another node has answered: any node passes a request on.
+const LEADER_TIMEOUT: Duration = Duration::from_millis(250);
+/// A voter that says nothing for so long does not count as reachable.
+const VOTER_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// On which node to settle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Settles {
+    /// The leader, wherever it is, if it can be reached.
+    OnLeader,
+    /// One at the addresses that were given, which passes on what the leader must do.
+    WhereTold,
+}
+
+/// A node that answered, and what it said.
+pub(super) type Answer = (NodeClient, ClusterStatusReply);
+
+/// Why no node was found.
+pub(super) enum NotFound {
+    /// None answered: what happened at each address.
+    Silent(Vec<NoAnswer>),
+    /// One speaks, and will not have us: a wrong token, another program.
+    Refused(Failure),
+}
+
+impl From<NotFound> for Failure {
+    fn from(not_found: NotFound) -> Self {
+        match not_found {
+            NotFound::Silent(tried) => Failure::Unreachable { tried: each_once(&tried) },
+            NotFound::Refused(failure) => failure,
+        }
+    }
+}
+
+enum ProbeError {
+    Silent(NoAnswer),
+    Refused(Failure),
+}
+
+/// Asks all servers, a little apart. The first that knows a leader wins; answers without one, and those of drained nodes, wait a moment for
+/// better. Goes on to the leader itself if it is to settle there, and can reach it. Ends at the deadline at the latest.
+pub(super) async fn best_answer(
+    dialer: &Dialer,
+    servers: &[Address],
+    settles: Settles,
+    deadline: Instant,
+) -> Result<Answer, NotFound> {
+    let mut asking: FuturesUnordered<_> = (0u32..)
+        .zip(servers)
+        .map(|(place, server)| async move {
+            sleep(PROBE_STAGGER * place).await;
+            let began = Instant::now();
+            (server, began, probe(dialer, server).await)
+        })
+        .collect();
+    let mut leaderless: Option<Answer> = None;
+    let mut silent: Vec<NoAnswer> = Vec::new();
+    let mut refused = None;
+    let mut until = deadline;
+    while let Ok(Some((server, began, answer))) = timeout_at(until, asking.next()).await {
+        let answer = match answer {
+            Ok((door, status)) if status.leader != 0 && settles == Settles::OnLeader => {
+                let patience = LEADER_TIMEOUT.max(3 * began.elapsed());
+                let until = deadline.min(Instant::now() + patience);
+                Ok(to_leader(dialer, door, status, until).await)
+            }
+            answer => answer,
+        };
+        match answer {
+            Ok(answer)
+                if answer.1.leader != 0
+                    && (settles == Settles::WhereTold || takes_clients(&answer.1)) =>
+            {
+                return Ok(answer);
+            }
+            Ok(answer) => {
+                if leaderless.replace(answer).is_none() {
+                    until = deadline.min(Instant::now() + LEADERLESS_TIMEOUT);
+                }
+            }
+            Err(ProbeError::Silent(no_answer)) => {
+                silent.push(NoAnswer { address: server.clone(), ..no_answer });
+            }
+            Err(ProbeError::Refused(failure)) => refused = Some(failure),
+        }
+    }
+    match (leaderless, refused) {
+        (Some(answer), _) => Ok(answer),
+        (None, Some(failure)) => Err(NotFound::Refused(failure)),
+        (None, None) => Err(NotFound::Silent(in_order(servers, silent))),
+    }
+}
+
+/// The first node of a cluster that answers, takes clients, and is not one of the `excluded` ids.
+pub(super) async fn other_answer(
+    dialer: &Dialer,
+    addresses: &[Address],
+    cluster: &[u8],
+    excluded: &BTreeSet<u64>,
+) -> Option<Answer> {
+    let mut asking: FuturesUnordered<_> =
+        addresses.iter().map(|address| probe(dialer, address)).collect();
+    loop {
+        if let Ok((client, status)) = asking.next().await?
+            && status.cluster_id == cluster
+            && takes_clients(&status)
+            && !excluded.contains(&status.answered_by)
+        {
+            return Some((client, status));
+        }
+    }
+}
+
+/// Whether the node that gave a status takes clients. A drained one does only while it has to lead.
+fn takes_clients(status: &ClusterStatusReply) -> bool {
+    let is_drained =
+        status.nodes.iter().any(|node| node.id == status.answered_by && node.is_drained);
+    !is_drained || status.leader == status.answered_by
+}
+
+/// Each address once, those with the same trouble together: "a:1, b:1: nothing listens there; c:1: no answer".
+pub fn each_once(tried: &[NoAnswer]) -> String {
+    let mut groups: Vec<(&str, Vec<String>)> = Vec::new();
+    for NoAnswer { address, why, .. } in tried {
+        match groups.iter_mut().find(|(reason, _)| reason == why) {
+            Some((_, addresses)) => addresses.push(address.to_string()),
+            None => groups.push((why, vec![address.to_string()])),
+        }
+    }
+    let groups = groups.iter().map(|(why, addresses)| format!("{}: {why}", addresses.join(", ")));
+    groups.collect::<Vec<_>>().join("; ")
+}
+
+/// What happened at each server, in the order in which they were given, each once.
+fn in_order(servers: &[Address], mut silent: Vec<NoAnswer>) -> Vec<NoAnswer> {
+    let mut all: Vec<NoAnswer> = Vec::new();
+    for server in servers {
+        if all.iter().any(|one| one.address == *server) {
+            continue;
+        }
+        let place = silent.iter().position(|one| one.address == *server);
+        all.push(
+            place.map_or_else(
+                || NoAnswer::silent(server.clone()),
+                |place| silent.swap_remove(place),
+            ),
+        );
+    }
+    all
+}
+
+/// Dials a node and asks it where the cluster stands.
+async fn probe(dialer: &Dialer, address: &Address) -> Result<Answer, ProbeError> {
+    let door = dialer.dial(address).await.map_err(ProbeError::Silent)?;
+    match timeout(STATUS_TIMEOUT, door.cluster().status(ClusterStatusRequest {})).await {
+        Ok(Ok(reply)) => Ok((door, reply.into_inner())),
+        Ok(Err(status)) if is_not_http2(&status) => {
+            let (address, why) = (address.clone(), USE_HTTPS.to_owned());
+            Err(ProbeError::Silent(NoAnswer { address, why, is_definite: true }))
+        }
+        Ok(Err(status)) => {
+            let error = CallError::of(&status);
+            Err(match error.kind() {
+                ErrorKind::Refused => ProbeError::Refused(error.into()),
+                ErrorKind::Retryable | ErrorKind::Unknown => {
+                    let silent = NoAnswer::silent(address.clone());
+                    ProbeError::Silent(NoAnswer { why: error.message, ..silent })
+                }
+            })
+        }
+        Err(_) => Err(ProbeError::Silent(NoAnswer::silent(address.clone()))),
+    }
+}
+
+/// The leader's own connection, or `door` where that can't be had before `until`.
+async fn to_leader(
+    dialer: &Dialer,
+    door: NodeClient,
+    status: ClusterStatusReply,
+    until: Instant,
+) -> Answer {
+    if status.leader == status.answered_by {
+        return (door, status);
+    }
+    let leader = status.nodes.iter().find(|node| node.id == status.leader);
+    if let Some(Ok(address)) = leader.map(|leader| Address::parse(&leader.address))
+        && let Ok(Ok((leader, newer))) = timeout_at(until, probe(dialer, &address)).await
+        && newer.cluster_id == status.cluster_id
+        && newer.leader == newer.answered_by
+    {
+        return (leader, newer);
+    }
+    (door, status)
+}
+
+/// Whether a majority of the voters that `standing` names answers at `addresses`, so that they can elect a leader if they reach
+/// each other.
+/// Takes no longer than [`VOTER_TIMEOUT`], and ends at the deadline.
+pub(super) async fn majority_answers(
+    dialer: &Dialer,
+    status: &ClusterStatusReply,
+    addresses: &[Address],
+    deadline: Instant,
+) -> bool {
+    let voters: BTreeSet<u64> =
+        status.nodes.iter().filter(|node| node.role != "learner").map(|node| node.id).collect();
+    let mut asking: FuturesUnordered<_> =
+        addresses.iter().map(|address| probe(dialer, address)).collect();
+    let mut over = std::pin::pin!(sleep_until(deadline.min(Instant::now() + VOTER_TIMEOUT)));
+    let mut answered = BTreeSet::new();
+    loop {
+        let answer = tokio::select! {
+            answer = asking.next() => answer,
+            () = &mut over => None,
+        };
+        let Some(answer) = answer else { return false };
+        if let Ok((_, reply)) = answer
+            && reply.cluster_id == status.cluster_id
+            && voters.contains(&reply.answered_by)
+        {
+            answered.insert(reply.answered_by);
+        }
+        if 2 * answered.len() > voters.len() {
+            return true;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+    use std::net::SocketAddr;
+    use std::sync::Arc;
+
+    use futures_util::FutureExt;
+    use futures_util::future::{BoxFuture, pending};
+    use jam_link::Bearer;
+    use jam_world::{Listener, Net, Stream, World};
+
+    use super::*;
+    use crate::net::connection::ClusterConnection;
+
+    /// A network that drops every packet.
+    #[derive(Debug)]
+    struct BlackHole;
+
+    impl Net for BlackHole {
+        fn dial(&self, _: String) -> BoxFuture<'static, io::Result<Stream>> {
+            pending().boxed()
+        }
+        fn listen(&self, _: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>> {
+            pending().boxed()
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn no_search_goes_on_after_its_deadline() {
+        let world = World { net: Arc::new(BlackHole), ..World::real() };
+        let servers = vec![Address::parse("a:1").expect("an address"); 2];
+        for patience in [1, 4, 10].map(Duration::from_secs) {
+            let began = Instant::now();
+            let dialer = Dialer::new(world.clone(), Bearer::default());
+            let Err(failure) = ClusterConnection::find(dialer, servers.clone(), patience).await
+            else {
+                panic!("nobody is there")
+            };
+            assert!(began.elapsed() <= patience, "{:?} of {patience:?}", began.elapsed());
+            assert!(failure.to_string().contains("(a:1: no answer)"), "{failure}");
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! One connection to one node: the token on every request, and the services behind it.
+
+use std::future::poll_fn;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use http_body_util::{BodyExt, Limited};
+use jam_link::{Address, KeepAlive, NoAnswer, Options, connect};
+use jam_proto::wire::v1::accounts_client::AccountsClient;
+use jam_proto::wire::v1::auth_client::AuthClient;
+use jam_proto::wire::v1::cluster_client::ClusterClient;
+use jam_proto::wire::v1::rooms_client::RoomsClient;
+use jam_proto::wire::v1::segments_client::SegmentsClient;
+use jam_proto::wire::v1::songs_client::SongsClient;
+use jam_proto::wire::v1::time_client::TimeClient;
+use jam_world::World;
+use tonic::body::Body;
+use tonic::codegen::Service;
+use tonic::codegen::http::Request;
+use tonic::transport::Channel;
+
+use super::signed::{Credential, Signed};
+use crate::net::login::Login;
+
+/// How a client connects to a node.
+pub(crate) const OPTIONS: Options = Options {
+    // Far above any sane round trip, far below patience.
+    connect_timeout: Some(Duration::from_secs(3)),
+    keep_alive: Some(KeepAlive::millis(2000, 4000)),
+    // The snapshot of a large room has some, and 64 KiB would cap a long line.
+    window_bytes: Some(1 << 20),
+};
+
+/// An open connection to a node, and the services behind it.
+#[derive(Clone)]
+pub struct NodeClient(Signed);
+
+impl NodeClient {
+    /// Commands, status, watching.
+    pub fn rooms(&self) -> RoomsClient<Signed> {
+        // A snapshot of a room holds its whole queue, 10,000 entries of up to 1 KiB.
+        RoomsClient::new(self.0.clone()).max_decoding_message_size(64 << 20)
+    }
+    /// Uploads and fetches.
+    pub fn songs(&self) -> SongsClient<Signed> {
+        SongsClient::new(self.0.clone())
+    }
+    /// Songs in segments.
+    pub fn segments(&self) -> SegmentsClient<Signed> {
+        SegmentsClient::new(self.0.clone())
+    }
+    /// Clock probes.
+    pub fn time(&self) -> TimeClient<Signed> {
+        TimeClient::new(self.0.clone())
+    }
+    /// How a device gets its login. These calls carry no token.
+    pub fn auth(&self) -> AuthClient<Channel> {
+        AuthClient::new(self.0.channel.clone())
+    }
+    /// The connection itself, which adds no token.
+    pub(crate) fn unsigned(&self) -> Channel {
+        self.0.channel.clone()
+    }
+    /// Accounts, devices and invites.
+    pub fn accounts(&self) -> AccountsClient<Signed> {
+        AccountsClient::new(self.0.clone()).max_decoding_message_size(64 << 20)
+    }
+    /// For operators.
+    pub fn cluster(&self) -> ClusterClient<Signed> {
+        ClusterClient::new(self.0.clone())
+    }
+
+    /// What the node serves at an HTTP path, such as a cover. `None`: it does not answer, refuses, or sends more than `bytes_max`.
+    pub async fn page(&self, path: &str, bytes_max: usize) -> Option<Bytes> {
+        let (mut signed, request) = (self.0.clone(), Request::get(path).body(Body::empty()).ok()?);
+        poll_fn(|context| signed.poll_ready(context)).await.ok()?;
+        let response = signed.call(request).await.ok().filter(|it| it.status().is_success())?;
+        let body = Limited::new(response.into_body(), bytes_max).collect().await.ok()?;
+        Some(body.to_bytes())
+    }
+}
+
+/// Opens connections, all with the same token.
+#[derive(Clone, Debug)]
+pub struct Dialer {
+    world: World,
+    credential: Credential,
+}
+
+impl Dialer {
+    /// From a machine, with the token that every request carries.
+    pub fn new(world: World, credential: impl Into<Credential>) -> Self {
+        Self { world, credential: credential.into() }
+    }
+
+    /// The machine.
+    pub fn world(&self) -> &World {
+        &self.world
+    }
+
+    /// The login whose token requests carry, if any.
+    pub(crate) fn login(&self) -> Option<&Login> {
+        match &self.credential {
+            Credential::Login(login) => Some(login),
+            Credential::Fixed(_) => None,
+        }
+    }
+
+    /// Opens a connection of its own to one node.
+    pub fn dial(&self, address: &Address) -> BoxFuture<'static, Result<NodeClient, NoAnswer>> {
+        let (dialer, address) = (self.clone(), address.clone());
+        async move { Ok(dialer.door(connect(&dialer.world, &address, OPTIONS).await?)) }.boxed()
+    }
+
+    /// The services behind a channel.
+    pub(crate) fn door(&self, channel: Channel) -> NodeClient {
+        NodeClient(Signed::new(channel, self.credential.clone()))
+    }
+}

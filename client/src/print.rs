@@ -1,0 +1,8 @@
+//! What `jam` prints: text, JSON, templates and its log.
+
+pub(crate) mod colour;
+pub mod fields;
+pub(crate) mod log;
+pub(crate) mod output;
+pub mod template;
+pub mod text;

@@ -1,0 +1,155 @@
+//! `jamd`: reads its settings, runs one node, and says in one sentence why it could not.
+
+mod allocator;
+mod network_folder;
+mod settings;
+mod systemd;
+mod tools;
+
+use std::io::Write;
+use std::path::Path;
+use std::process::ExitCode;
+use std::sync::Arc;
+
+use anyhow::Context;
+use jam_cli::Program;
+use jam_cluster::config::{CommandLine, ConfigError, LogFormat};
+use jam_cluster::disk::identity;
+use jam_cluster::node;
+use jam_cluster::node::observer::NodeObserver;
+use jam_cluster::node::record::Recorder;
+use jam_cluster::people::claim;
+use jam_cluster::server;
+use jam_world::{LogLines, World};
+use rustix::fs::Mode;
+use rustix::io::Errno;
+use serde_json::json;
+use tokio::runtime::{Builder, Runtime};
+use tokio::signal::unix::{SignalKind, signal};
+use tracing_subscriber::EnvFilter;
+
+const FAILURE: u8 = 1;
+const WRONG_USAGE: u8 = 2;
+
+const JAMD: Program = Program {
+    name: "jamd",
+    version: env!("CARGO_PKG_VERSION"),
+    commit: option_env!("JAM_COMMIT"),
+    usage_code: WRONG_USAGE,
+    synonyms: &[],
+};
+
+fn main() -> ExitCode {
+    #[cfg(feature = "planted")]
+    jam_proto::planted::Bug::plant_as_told();
+    allocator::give_back_early();
+    server::reserve_descriptors();
+    // The store holds hashes of passwords.
+    rustix::process::umask(Mode::RWXG | Mode::RWXO);
+    if tools::is_asked_for() {
+        return tools::run(&JAMD);
+    }
+    let line = match settings::read(&JAMD) {
+        Ok(line) => line,
+        Err(code) => return code,
+    };
+    let (log, format) = (LogLines::to_stderr("jamd"), line.args.log_format);
+    match run(line, &log) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err((code, sentence)) => fail(&log, format, code, &sentence),
+    }
+}
+
+/// Runs the node, or only checks its settings. An error is the exit code and the sentence for it.
+fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
+    let args = &line.args;
+    let failed = |error: anyhow::Error| (FAILURE, format!("{error:#}"));
+    start_logging(log, args.log_format, &args.log).map_err(|error| (WRONG_USAGE, error))?;
+    let traces = |endpoint| jam_trace::start(endpoint, "jamd", args.id.to_string());
+    let traces = args.otlp_endpoint.as_deref().map(traces).transpose();
+    let _traces = traces.map_err(|error| (WRONG_USAGE, error))?;
+    let world = args.connect_to.clone().apply_to(World::real());
+    let (record, only_checks) = (args.record.clone(), args.file.check_config);
+    let startup = line.check(world.disk.as_ref()).map_err(|error| match error {
+        ConfigError::Usage(sentence) => (WRONG_USAGE, sentence),
+        ConfigError::File(sentence) => (FAILURE, sentence),
+    })?;
+    let config = &startup.config;
+    network_folder::refuse(&config.data).map_err(|sentence| (FAILURE, sentence))?;
+    if only_checks {
+        node::check(config, &world).map_err(failed)?;
+        println!("The settings of node {} are valid.", config.place);
+        return Ok(());
+    }
+    let observer = observer(&world, record.as_deref()).map_err(failed)?;
+    make_store_private(&config.data);
+    let runtime = runtime(config.workers).context("can't start").map_err(failed)?;
+    let hangups = runtime.block_on(async { signal(SignalKind::hangup()) });
+    let hangups = hangups.context("can't handle SIGHUP").map_err(failed)?;
+    let stop = Box::pin(node::terminated());
+    let running =
+        node::run_with_reload(startup, world, observer, Some(log.lost()), Some(hangups), stop);
+    let ended = runtime.block_on(running);
+    // What still runs (a song being decoded, a peer that does not answer) must not hold the exit up.
+    runtime.shutdown_background();
+    ended.map_err(failed)
+}
+
+fn observer(world: &World, record: Option<&Path>) -> anyhow::Result<NodeObserver> {
+    let mut observer = match record {
+        None => NodeObserver::default(),
+        Some(path) => Recorder::open(world, path)
+            .with_context(|| format!("--record {}", path.display()))?
+            .observer(),
+    };
+    // Not into the log, which holds no secrets. If nobody reads this, the data folder has the claim.
+    observer.claim =
+        Arc::new(|secret| drop(writeln!(std::io::stdout(), "{}", claim::advice(secret))));
+    systemd::notify_from(&mut observer);
+    Ok(observer)
+}
+
+/// An earlier release made it readable for all. A new folder is not there yet.
+fn make_store_private(data: &Path) {
+    let raft = data.join(identity::RAFT);
+    match rustix::fs::chmod(&raft, Mode::RWXU) {
+        Ok(()) | Err(Errno::NOENT | Errno::NOTDIR) => {}
+        Err(error) => tracing::warn!(
+            "can't make {} private: {error}; it holds password hashes, so give it mode 700",
+            raft.display()
+        ),
+    }
+}
+
+/// One worker needs no other thread to hand work to, and no way to wake it.
+fn runtime(workers: usize) -> std::io::Result<Runtime> {
+    let mut builder = match workers {
+        1 => Builder::new_current_thread(),
+        _ => Builder::new_multi_thread(),
+    };
+    builder.worker_threads(workers).enable_all().build()
+}
+
+fn start_logging(log: &LogLines, format: LogFormat, filter: &str) -> Result<(), String> {
+    let filter =
+        EnvFilter::try_new(jam_cli::with_moved_targets(filter, jam_cluster::MOVED_LOG_TARGETS))
+            .map_err(|error| format!("--log '{filter}' is not a tracing filter: {error}"))?;
+    let lines = tracing_subscriber::fmt().with_env_filter(filter).with_writer(log.writer());
+    match format {
+        LogFormat::Text => lines.with_ansi(jam_cli::has_coloured_errors()).init(),
+        LogFormat::Json => lines.json().init(),
+    }
+    Ok(())
+}
+
+/// The last line of the log. It goes the way of the others, so that a log that can't be written holds up no end.
+fn fail(log: &LogLines, format: LogFormat, code: u8, sentence: &str) -> ExitCode {
+    log.say(&match format {
+        LogFormat::Text => format!("jamd: {sentence}"),
+        LogFormat::Json => {
+            let kind = if code == WRONG_USAGE { "usage" } else { "local" };
+            json!({"error": {"code": kind, "message": sentence}}).to_string()
+        }
+    });
+    ExitCode::from(code)
+}

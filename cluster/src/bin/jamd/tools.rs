@@ -1,0 +1,117 @@
+//! `jamd claim` and `jamd compact`: what is done to a data folder from outside its node.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail, ensure};
+use clap::{Parser, Subcommand};
+use jam_cli::Program;
+use jam_cluster::config::refuse_legacy_mode;
+use jam_cluster::disk::identity::{Folder, place_of};
+use jam_cluster::people::claim::{self, State};
+use jam_cluster::raft::compact::compact;
+use jam_world::World;
+
+/// A node that runs looks for a claim each second.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(6);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+#[derive(Parser)]
+#[command(name = "jamd", max_term_width = 100)]
+enum Tool {
+    /// Create a new setup code (claim) for the first operator; it replaces the previous one
+    #[command(
+        after_help = "Example:\n  jamd claim --data ./n1\n  jam register ann --invite-file ./n1/claim"
+    )]
+    Claim {
+        /// The data folder of any node of the cluster
+        #[arg(long, value_name = "DIR")]
+        data: PathBuf,
+    },
+    /// Rewrite the store of a stopped node to purge data that was deleted before its last snapshot
+    #[command(
+        after_help = "Example:\n  jam --servers 127.0.0.1:7701 cluster snapshot    then stop that node\n  jamd compact --data ./n1"
+    )]
+    Compact {
+        /// The node's data folder
+        #[arg(long, value_name = "DIR")]
+        data: PathBuf,
+    },
+}
+
+/// Whether the command line names one of these commands, and no node to run.
+pub fn is_asked_for() -> bool {
+    std::env::args_os().nth(1).is_some_and(|word| word.to_str().is_some_and(Tool::has_subcommand))
+}
+
+pub fn run(program: &Program) -> ExitCode {
+    let world = World::real();
+    let done = match program.read() {
+        Ok(Tool::Claim { data }) => make_claim(&world, &data),
+        Ok(Tool::Compact { data }) => rewrite(&world, &data),
+        Err(code) => return code,
+    };
+    match done {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => program.fail(false, "local", &format!("{error:#}"), 1),
+    }
+}
+
+/// The place of a folder's node. The node could not read the files that another user writes there.
+fn expect_own(world: &World, data: &Path) -> anyhow::Result<u64> {
+    let place = place_of(world.disk.as_ref(), data);
+    let place = place.with_context(|| {
+        format!(
+            "{} is not a data folder of a node; pass the --data that jamd runs with",
+            data.display()
+        )
+    })?;
+    let owner = data.join(jam_cluster::disk::identity::FILE).metadata()?.uid();
+    ensure!(
+        owner == rustix::process::geteuid().as_raw(),
+        "run this as the user that runs the node: sudo -u '#{owner}' jamd …"
+    );
+    Ok(place)
+}
+
+fn make_claim(world: &World, data: &Path) -> anyhow::Result<()> {
+    expect_own(world, data)?;
+    let (disk, began) = (world.disk.as_ref(), Instant::now());
+    refuse_legacy_mode(disk, data)?;
+    let secret = claim::propose(disk, data).context("can't write the setup code")?;
+    loop {
+        match claim::state(disk, data, secret).context("can't read the setup code")? {
+            State::Committed => break,
+            State::Refused => bail!(
+                "this cluster has an operator; for another one, run `jam people invite --operator --token-file {}`",
+                data.join("admin-token").display()
+            ),
+            State::Proposed if began.elapsed() < CLAIM_TIMEOUT => std::thread::sleep(POLL_INTERVAL),
+            State::Proposed => {
+                eprintln!(
+                    "jamd: the setup code is not valid yet; it will be once this node runs, has a quorum, and all nodes are upgraded"
+                );
+                break;
+            }
+        }
+    }
+    println!("{}", claim::advice(secret));
+    Ok(())
+}
+
+fn rewrite(world: &World, data: &Path) -> anyhow::Result<()> {
+    let place = expect_own(world, data)?;
+    let folder = Folder::open(world, data, place)?;
+    ensure!(folder.raft_path().exists(), "this node has no store yet; there is nothing to compact");
+    match compact(world, &folder.raft_path(), place)? {
+        Some(index) => {
+            println!("The store has a snapshot up to log entry {index}, and the entries after it.")
+        }
+        None => println!(
+            "The store has no snapshot, so it keeps its whole log. Run `jam cluster snapshot` at this node first."
+        ),
+    }
+    Ok(())
+}

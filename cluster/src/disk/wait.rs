@@ -1,0 +1,107 @@
+//! Waiting for a disk that is full or fails.
+
+use std::error::Error;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use jam_world::World;
+use rustix::io::Errno;
+use tokio::time::sleep;
+
+use crate::disk::space::{START_BYTES, advice_if_full};
+
+/// Between two looks at the room, and before the first attempt.
+const PAUSE_MIN: Duration = Duration::from_millis(250);
+/// An attempt may write the whole store.
+const PAUSE_MAX: Duration = Duration::from_secs(4);
+
+/// The pauses between attempts to open what lies in a folder.
+pub struct Pauses {
+    world: World,
+    folder: PathBuf,
+    next: Duration,
+    /// What was logged last, so that it is logged once.
+    told: String,
+}
+
+impl Pauses {
+    /// For the disk where `folder` is.
+    pub fn new(world: &World, folder: &Path) -> Self {
+        Self { world: world.clone(), folder: folder.into(), next: PAUSE_MIN, told: String::new() }
+    }
+
+    /// Pauses, and goes on doing so while the disk is known to be full.
+    pub async fn until_there_is_room(&mut self) {
+        sleep(self.next).await;
+        loop {
+            let (world, folder) = (self.world.clone(), self.folder.clone());
+            let advice = self.world.blocking(move || advice_if_full(&world, &folder)).await;
+            let Ok(Some(advice)) = advice else { return };
+            self.tell(format!(
+                "{advice}; this node resumes once {} MiB are free",
+                START_BYTES >> 20
+            ));
+            sleep(PAUSE_MIN).await;
+        }
+    }
+
+    /// An attempt has failed, so the next pause is longer.
+    pub fn failed(&mut self, error: &dyn Error) {
+        self.next = PAUSE_MAX.min(self.next * 2);
+        self.tell(format!("{error}; retrying"));
+    }
+
+    fn tell(&mut self, sentence: String) {
+        if self.told != sentence {
+            tracing::error!("{sentence}");
+            self.told = sentence;
+        }
+    }
+}
+
+/// A start that may have to wait for the disk. Clones are the same one.
+#[derive(Clone, Debug, Default)]
+pub struct DiskWait(Arc<AtomicBool>);
+
+impl DiskWait {
+    /// Whether it does so now.
+    pub fn is_waiting(&self) -> bool {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    /// Makes attempts for as long as they find the disk of `folder` full or failing. Each is told whether one has failed before.
+    pub async fn persevere<T, E, Attempt>(
+        &self,
+        world: &World,
+        folder: &Path,
+        attempt: impl Fn(bool) -> Attempt,
+    ) -> Result<T, E>
+    where
+        E: Error + 'static,
+        Attempt: Future<Output = Result<T, E>>,
+    {
+        let mut pauses = Pauses::new(world, folder);
+        loop {
+            match attempt(self.is_waiting()).await {
+                Err(error) if may_pass(&error) => pauses.failed(&error),
+                done => {
+                    self.0.store(false, Ordering::Relaxed);
+                    return done;
+                }
+            }
+            self.0.store(true, Ordering::Relaxed);
+            pauses.until_there_is_room().await;
+        }
+    }
+}
+
+/// Whether an error comes from a disk that is full or fails. Wrong rights or a wrong path need an operator at once.
+fn may_pass(error: &(dyn Error + 'static)) -> bool {
+    let causes = std::iter::successors(Some(error), |&error| error.source());
+    let mut codes =
+        causes.filter_map(|cause| Errno::from_io_error(cause.downcast_ref::<io::Error>()?));
+    codes.any(|code| [Errno::NOSPC, Errno::DQUOT, Errno::IO].contains(&code))
+}

@@ -1,0 +1,63 @@
+//! An error as an answer of plain HTTP: a status, the sentence, and the same headers as gRPC's metadata has.
+
+use axum::response::{IntoResponse, Response};
+use http::{HeaderValue, StatusCode};
+use jam_proto::error_code::{ErrorCode, ErrorKind, METADATA_KEY};
+use tonic::{Code, Status};
+
+use crate::error::api_error::{ApiError, WAIT_KEY};
+
+/// Why a request has no result, whichever part of the node said so.
+#[derive(Clone, Debug)]
+pub struct HttpError {
+    pub code: ErrorCode,
+    pub message: String,
+    /// After how long to try again, if that is known.
+    pub wait_ms: Option<u64>,
+}
+
+impl HttpError {
+    /// 429 and 503 may be repeated, 504 may have been applied, and all others are refusals.
+    fn status(&self) -> StatusCode {
+        match (self.code.grpc(), self.code.kind()) {
+            (Code::Unauthenticated, _) => StatusCode::UNAUTHORIZED,
+            (Code::PermissionDenied, _) => StatusCode::FORBIDDEN,
+            (Code::NotFound, _) => StatusCode::NOT_FOUND,
+            (Code::ResourceExhausted, ErrorKind::Retryable) => StatusCode::TOO_MANY_REQUESTS,
+            (_, ErrorKind::Retryable) => StatusCode::SERVICE_UNAVAILABLE,
+            (_, ErrorKind::Unknown) => StatusCode::GATEWAY_TIMEOUT,
+            (_, ErrorKind::Refused) => StatusCode::BAD_REQUEST,
+        }
+    }
+}
+
+impl From<Status> for HttpError {
+    fn from(status: Status) -> Self {
+        let wait = status.metadata().get(WAIT_KEY).and_then(|wait| wait.to_str().ok());
+        Self {
+            code: ErrorCode::of(&status).unwrap_or(ErrorCode::Internal),
+            message: status.message().to_owned(),
+            wait_ms: wait.and_then(|wait| wait.parse().ok()),
+        }
+    }
+}
+
+impl From<ApiError> for HttpError {
+    fn from(error: ApiError) -> Self {
+        Self { code: error.code(), message: error.to_string(), wait_ms: error.wait_ms() }
+    }
+}
+
+impl IntoResponse for HttpError {
+    fn into_response(self) -> Response {
+        let mut response = (self.status(), format!("{}\n", self.message)).into_response();
+        let headers = response.headers_mut();
+        if let Ok(code) = HeaderValue::from_str(self.code.as_str()) {
+            headers.insert(METADATA_KEY, code);
+        }
+        if let Some(wait_ms) = self.wait_ms {
+            headers.insert(WAIT_KEY, wait_ms.into());
+        }
+        response
+    }
+}

@@ -1,0 +1,84 @@
+//! Whether this node takes clients: not while it is drained, and not once it stops.
+//!
+//! A drained node votes, stores songs and tells the time as ever. If it is elected, it hands over again. While nobody can take
+//! over, it leads and takes clients: the music comes first.
+
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use crate::error::api_error::ApiError;
+use crate::group::shard::Group;
+
+/// Between two attempts of a drained leader to hand over.
+const STEP_ASIDE_EVERY: Duration = Duration::from_secs(1);
+/// Rooms and songs. A client still finds the other nodes here, and a page its files and its login.
+const REFUSED_PATHS: [&str; 5] =
+    ["/jam.v1.Rooms/", "/jam.v1.Commands/", "/jam.v1.Songs/", "/jam.v1.Segments/", "/audio/"];
+
+/// What becomes of clients.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Intake {
+    /// They are served.
+    #[default]
+    Open,
+    /// Their streams end, and their requests are refused.
+    Drained,
+    /// Their streams end, and what is under way is answered.
+    Stopping,
+}
+
+impl Intake {
+    /// What a client is told that has to go.
+    pub fn farewell(self) -> ApiError {
+        let state = if self == Self::Drained { "drained" } else { "stopping" };
+        ApiError::Unavailable(format!("this node is {state}; use another node"))
+    }
+
+    /// Whether a client's request for a path is refused.
+    pub fn refuses(self, path: &str) -> bool {
+        self == Self::Drained && REFUSED_PATHS.iter().any(|refused| path.starts_with(refused))
+    }
+}
+
+/// Returns when clients have to go, with what they are told.
+pub async fn closed(intake: &mut watch::Receiver<Intake>) -> ApiError {
+    let closed = intake.wait_for(|intake| *intake != Intake::Open).await;
+    closed.map_or(Intake::Stopping, |intake| *intake).farewell()
+}
+
+/// Keeps `intake` true for as long as the node runs.
+pub async fn follow(
+    group: Group,
+    mut stopping: watch::Receiver<bool>,
+    intake: watch::Sender<Intake>,
+) {
+    tokio::select! {
+        biased;
+        _ = stopping.wait_for(|stopping| *stopping) => {}
+        () = follow_drain(&group, &intake) => {}
+    }
+    intake.send_replace(Intake::Stopping);
+    std::future::pending().await
+}
+
+async fn follow_drain(group: &Group, intake: &watch::Sender<Intake>) {
+    let (mut drained, mut statuses) = (group.drained().subscribe(), group.status_changes());
+    loop {
+        statuses.mark_unchanged();
+        let is_drained = *drained.borrow_and_update();
+        if is_drained {
+            group.step_aside().await;
+        }
+        let leads = group.status().leads_with_lease;
+        let now = if is_drained && !leads { Intake::Drained } else { Intake::Open };
+        intake.send_if_modified(|before| std::mem::replace(before, now) != now);
+        tokio::select! {
+            Ok(()) = drained.changed() => {}
+            Ok(()) = statuses.changed(), if is_drained => {}
+            () = sleep(STEP_ASIDE_EVERY), if is_drained => {}
+            else => return,
+        }
+    }
+}

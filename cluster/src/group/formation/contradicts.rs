@@ -1,0 +1,120 @@
+//! What the flags of a member say of addresses against what its cluster knows. A member calls the others where the membership
+//! says, and goes by the flags only while it hears no majority there: so a wrong `--peers` would go unnoticed.
+
+use std::collections::BTreeMap;
+
+use jam_proto::wire::peer::v1::HelloReply;
+
+use super::{GroupConfig, Local};
+use crate::group::shard::Group;
+use crate::raft::addresses::Addresses;
+
+impl Local {
+    /// Says where the flags and the membership differ, as soon as this node knows the membership.
+    pub(super) async fn log_contradictions(config: GroupConfig, group: Group) {
+        let mut statuses = group.status_changes();
+        let known = statuses.wait_for(|status| !status.members.is_empty()).await;
+        // An error means that the group has ended.
+        let Ok(members) = known.map(|status| status.members.clone()) else { return };
+        let members = members.into_iter().map(|member| (member.place, member.addresses)).collect();
+        let GroupConfig { place, addresses, peers, .. } = &config;
+        for sentence in contradictions(*place, addresses, peers, &members) {
+            tracing::warn!("{sentence}");
+        }
+    }
+
+    /// Says which peers do not answer.
+    pub(super) fn log_silent(&self, answers: &BTreeMap<u64, Result<HelloReply, String>>) {
+        let silent = silent(&self.config.peers, answers);
+        tracing::info!(silent, "waiting for all the peers, to form a cluster");
+    }
+}
+
+/// Who does not answer, where it was asked, and what happened.
+fn silent(
+    peers: &BTreeMap<u64, String>,
+    answers: &BTreeMap<u64, Result<HelloReply, String>>,
+) -> String {
+    let silent = answers.iter().filter_map(|(place, answer)| {
+        let (why, address) = (answer.as_ref().err()?, peers.get(place)?);
+        Some(format!("node {place} at {address}: {why}"))
+    });
+    silent.collect::<Vec<_>>().join("; ")
+}
+
+/// A sentence for each address that differs. `members`: by place, where the members are reached.
+fn contradictions(
+    own_place: u64,
+    own: &Addresses,
+    peers: &BTreeMap<u64, String>,
+    members: &BTreeMap<u64, Addresses>,
+) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for (place, member) in members {
+        if *place == own_place {
+            if member != own {
+                sentences.push(format!(
+                    "the cluster knows this node at {member}, but it was started at {own}: it will notify the leader; until there is \
+                     one, only nodes whose --peers name the new address find it"
+                ));
+            }
+            continue;
+        }
+        match peers.get(place) {
+            Some(address) if *address != member.peers => sentences.push(format!(
+                "--peers says that node {place} is at {address}, but the cluster knows it at {}, where this node calls it: if node \
+                 {place} has not moved, correct --peers; if it has, this node tries {address} while no majority answers",
+                member.peers
+            )),
+            Some(_) => {}
+            None => sentences.push(format!(
+                "--peers does not name node {place}, which is a member of the cluster at {}",
+                member.peers
+            )),
+        }
+    }
+    let strangers = peers.keys().filter(|place| !members.contains_key(place));
+    sentences.extend(strangers.map(|place| {
+        format!("--peers names node {place}, which is not a member of the cluster: it is ignored")
+    }));
+    sentences
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(address: &str) -> Addresses {
+        Addresses::one(address.to_owned())
+    }
+
+    #[test]
+    fn of_a_silent_peer_it_says_where_it_was_asked_and_why() {
+        let peers = BTreeMap::from([(2, "b:1".to_owned()), (3, "c:1".to_owned())]);
+        let answers =
+            BTreeMap::from([(2, Ok(HelloReply::default())), (3, Err("timed out".to_owned()))]);
+        assert_eq!(silent(&peers, &answers), "node 3 at c:1: timed out");
+    }
+
+    #[test]
+    fn each_difference_is_a_sentence() {
+        let members = BTreeMap::from([(1, at("a:1")), (2, at("b:1")), (3, at("c:1"))]);
+        let peers = |list: &[(u64, &str)]| -> BTreeMap<u64, String> {
+            list.iter().map(|(place, address)| (*place, address.to_string())).collect()
+        };
+        let same = peers(&[(1, "a:1"), (2, "b:1"), (3, "c:1")]);
+        assert_eq!(contradictions(1, &at("a:1"), &same, &members), [""; 0]);
+        let other = peers(&[(1, "a:9"), (2, "b:9"), (4, "d:1")]);
+        let told = contradictions(1, &at("a:9"), &other, &members);
+        let begins = [
+            "the cluster knows this node at a:1, but it was started at a:9",
+            "--peers says that node 2 is at b:9, but the cluster knows it at b:1",
+            "--peers does not name node 3",
+            "--peers names node 4, which is not a member",
+        ];
+        assert_eq!(told.len(), begins.len(), "{told:?}");
+        for (told, begin) in told.iter().zip(begins) {
+            assert!(told.starts_with(begin), "{told}");
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! The founder's part: it has each peer write down the new cluster's id, and begins the log.
+
+use std::collections::BTreeMap;
+
+use jam_proto::wire::peer::v1::AdoptRequest;
+use tonic::Code;
+
+use super::{ASK_TIMEOUT, Local, ROUND_EVERY, StartError};
+use crate::disk::identity::{Id, Identity};
+use crate::raft::addresses::Addresses;
+use crate::raft::handle::Handle;
+use crate::raft::link::Traffic;
+use crate::raft::types::PeerNode;
+
+impl Local {
+    /// Adopts the peers, all of them, and begins the log.
+    pub(super) async fn found(&self, own: &Identity, handle: &Handle) -> Result<(), StartError> {
+        handle.found(self.adopt_all(own).await?).await.map_err(StartError::Raft)?;
+        tracing::info!(cluster = ?own.cluster.map(String::from), "formed a new cluster");
+        Ok(())
+    }
+
+    /// Answers the members, once each of them is adopted.
+    pub(super) async fn adopt_all(
+        &self,
+        own: &Identity,
+    ) -> Result<BTreeMap<u64, PeerNode>, StartError> {
+        let mut members = BTreeMap::new();
+        let own_addresses = self.config.addresses.clone();
+        members.insert(own.place, (Some(own_addresses), own.incarnation));
+        for (place, address) in self.others() {
+            let (incarnation, clients) = self.adopt(own, place, address).await?;
+            // A build that has one door does not say where clients reach it.
+            let addresses = (!clients.is_empty()).then(|| Addresses::told(&clients, address));
+            members.insert(place, (addresses, incarnation));
+        }
+        // Nor does it know the record of two.
+        let all_know_it = members.values().all(|(addresses, _)| addresses.is_some());
+        let members = members.into_iter().map(|(place, (addresses, incarnation))| {
+            let addresses = addresses.filter(|_| all_know_it);
+            let addresses =
+                addresses.unwrap_or_else(|| Addresses::one(self.config.peers[&place].clone()));
+            (place, PeerNode { addresses, place, incarnation: incarnation.0 })
+        });
+        Ok(members.collect())
+    }
+
+    /// Answers its incarnation, and where clients reach it.
+    async fn adopt(
+        &self,
+        own: &Identity,
+        place: u64,
+        address: &str,
+    ) -> Result<(Id, String), StartError> {
+        let cluster = own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default();
+        let request = AdoptRequest { cluster, place, founder: own.place };
+        loop {
+            let attempt = async {
+                let mut client = self.links.client(address, Traffic::Quick)?;
+                client.adopt(self.links.request(request.clone(), ASK_TIMEOUT)).await
+            };
+            match tokio::time::timeout(ASK_TIMEOUT, attempt).await {
+                Ok(Ok(reply)) => {
+                    let reply = reply.into_inner();
+                    let incarnation = Id::from_wire(&reply.incarnation).ok_or_else(|| {
+                        StartError::CantForm(format!("node {place} has no incarnation"))
+                    })?;
+                    return Ok((incarnation, reply.client_address));
+                }
+                Ok(Err(status)) if status.code() == Code::FailedPrecondition => {
+                    return Err(StartError::CantForm(format!(
+                        "node {place} refuses: {}",
+                        status.message()
+                    )));
+                }
+                Ok(Err(status)) => tracing::info!(
+                    place,
+                    reason = status.message(),
+                    "waiting for a peer, to form a cluster"
+                ),
+                Err(_) => tracing::info!(place, "waiting for a peer, to form a cluster"),
+            }
+            tokio::time::sleep(ROUND_EVERY).await;
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! Founds a cluster with the state of a backup, which `jam cluster restore` has put into the founder's data folder.
+//!
+//! It is a new cluster in all else: a new id, new folders, and the members of `--peers`. So no node of the old one fits in.
+
+use std::collections::BTreeMap;
+use std::io::{self, BufReader};
+use std::path::PathBuf;
+
+use bytes::Bytes;
+use jam_backup::{SEED, UNFINISHED_SEED, read_state};
+use jam_proto::wire::peer::v1::{HelloReply, Stage as WireStage};
+use jam_world::{Cursor, Open, World, exists};
+use prost::Message;
+
+use super::{GroupConfig, Local, StartError};
+use crate::disk::identity::{FolderError, Identity, Stage};
+use crate::raft::seed::seed;
+use crate::raft::store::{Store, StoreError};
+
+/// Whether the data folder has a state to found a cluster with. Only the founder's may: at any other node it would be
+/// ignored, and the cluster would begin empty. Blocks.
+pub(super) fn has_seed(world: &World, config: &GroupConfig) -> Result<bool, StartError> {
+    let has = |name| {
+        exists(world.disk.as_ref(), &config.data.join(name))
+            .map_err(|source| FolderError::Io { folder: config.data.clone(), source })
+    };
+    if has(UNFINISHED_SEED)? {
+        return Err(StartError::CantForm(format!(
+            "the restore into {} did not finish; run it again, or empty that folder",
+            config.data.display()
+        )));
+    }
+    let has_seed = has(SEED)?;
+    match config.peers.keys().next() {
+        Some(&founder) if has_seed && founder != config.place => {
+            Err(StartError::CantForm(format!(
+                "{} holds a restored backup, and only the first node of --peers bootstraps a cluster; give that folder to node \
+             {founder}, and an empty one to this node",
+                config.data.display()
+            )))
+        }
+        _ => Ok(has_seed),
+    }
+}
+
+/// Refuses to go on while a peer belongs to a cluster. This node would join that one, and the backup would not count.
+pub(super) fn expect_empty(
+    answers: &BTreeMap<u64, Result<HelloReply, String>>,
+) -> Result<(), StartError> {
+    let mut answers = answers.values().flatten();
+    match answers.find(|answer| answer.stage() != WireStage::Empty) {
+        None => Ok(()),
+        Some(HelloReply { place, .. }) => Err(StartError::CantForm(format!(
+            "this node is set to bootstrap a new cluster from a backup, but node {place} still belongs to an old one; stop node \
+             {place}, move its data folder away, and start both again"
+        ))),
+    }
+}
+
+impl Local {
+    /// The state that this node has yet to found its cluster with, encoded.
+    pub(super) async fn read_seed(&self) -> Result<Option<Bytes>, StartError> {
+        if !self.has_seed {
+            return Ok(None);
+        }
+        if matches!(self.folder.identity().stage, Stage::Joining | Stage::Member) {
+            return Err(StartError::Usage(format!(
+                "this node belongs to a cluster already; remove {}, or restore into an empty folder",
+                self.seed_path().display()
+            )));
+        }
+        let (disk, path) = (self.world.disk.clone(), self.seed_path());
+        let read = move || {
+            let file = BufReader::new(Cursor::new(disk.open(&path, Open::Read)?));
+            let state = read_state(file, &path).map_err(io::Error::other)?;
+            let (from, index) = (hex::encode(&state.head.cluster_id), state.head.index);
+            tracing::info!(from, index, "bootstrapping a new cluster from a backup");
+            let shard = state.shard.refounded().map_err(io::Error::other)?;
+            Ok(Bytes::from(shard.to_wire().encode_to_vec()))
+        };
+        let state = self.world.try_blocking(read).await;
+        state
+            .map(Some)
+            .map_err(|error| StartError::CantForm(format!("can't read the backup: {error}")))
+    }
+
+    /// Adopts the peers and begins the log with that state, unless an earlier start has. Then the backup's file goes.
+    pub(super) async fn found_from(
+        &self,
+        state: Bytes,
+        own: &Identity,
+        store: &Store,
+    ) -> Result<(), StartError> {
+        let failed = |source| StoreError::Io { folder: self.config.data.clone(), source };
+        if store.is_pristine() {
+            let members = self.adopt_all(own).await?;
+            seed(store, own.place, members, state).await.map_err(failed)?;
+            tracing::info!(cluster = ?own.cluster.map(String::from), "formed a new cluster");
+        }
+        let (disk, path, data) =
+            (self.world.disk.clone(), self.seed_path(), self.config.data.clone());
+        let remove = move || disk.remove(&path).and_then(|()| disk.sync_folder(&data));
+        Ok(self.world.try_blocking(remove).await.map_err(failed)?)
+    }
+
+    fn seed_path(&self) -> PathBuf {
+        self.config.data.join(SEED)
+    }
+}

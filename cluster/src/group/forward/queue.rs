@@ -1,0 +1,153 @@
+//! Proposals on their way to a leader elsewhere: what waits of one origin goes in one call.
+//!
+//! A call is answered once the last of its proposals is. Those of others would wait there for whoever sends more than the log takes,
+//! so each origin has calls of its own.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use jam_proto::shard::Outcome;
+use jam_proto::wire::log::v1::LogEntry;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::peer::v1::forward_client::ForwardClient;
+use jam_proto::wire::peer::v1::{Proposal, ProposeRequest};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, timeout_at};
+use tonic::transport::Channel;
+
+use super::{LeaderEndpoint, answer};
+use crate::error::api_error::ApiError;
+use crate::net::peers::{NodeChannels, judge};
+use crate::task::batches::{BatchSink, Limits, run_batches};
+use crate::task::fair::{Line, Sender};
+use crate::task::request::{self, RequestId};
+
+/// How long the leader's answer may travel after its own deadline.
+const WAY_BACK: Duration = Duration::from_millis(100);
+/// Above the limit of a batch: an operation is at most as large as a request, and its fields come on top.
+const MESSAGE_BYTES_MAX: usize = 1 << 20;
+
+/// A proposal on its way.
+struct PendingProposal {
+    op: Op,
+    request: Option<RequestId>,
+    deadline: Instant,
+    answer: oneshot::Sender<Result<Outcome, ApiError>>,
+}
+
+/// With who sent it.
+type Queued = (Sender, PendingProposal);
+
+/// One queue for each leader's address and each origin, as long as it has something to carry.
+pub struct ForwardQueues {
+    links: Arc<NodeChannels>,
+    cluster_id: Vec<u8>,
+    queues: Mutex<BTreeMap<(String, Line), mpsc::WeakUnboundedSender<Queued>>>,
+}
+
+impl ForwardQueues {
+    pub fn new(links: Arc<NodeChannels>, cluster_id: Vec<u8>) -> Self {
+        Self { links, cluster_id, queues: Mutex::default() }
+    }
+
+    /// Proposes at the leader there.
+    pub async fn propose(
+        &self,
+        endpoint: LeaderEndpoint,
+        (sender, op): (Sender, Op),
+        deadline: Instant,
+    ) -> Result<Outcome, ApiError> {
+        let (answer, answered) = oneshot::channel();
+        let pending = PendingProposal { op, request: request::current(), deadline, answer };
+        // The queue is served for as long as somebody has this.
+        let queue = self.queue(endpoint, sender.line());
+        let _ = queue.send((sender, pending));
+        match timeout_at(deadline + WAY_BACK, answered).await {
+            Ok(Ok(answer)) => answer,
+            Ok(Err(_)) | Err(_) => Err(ApiError::Unknown),
+        }
+    }
+
+    fn queue(&self, endpoint: LeaderEndpoint, line: Line) -> mpsc::UnboundedSender<Queued> {
+        let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
+        let of = (endpoint.address, line);
+        if let Some(queue) = queues.get(&of).and_then(mpsc::WeakUnboundedSender::upgrade) {
+            return queue;
+        }
+        let (queue, pending) = mpsc::unbounded_channel();
+        let sink = ForwardSink {
+            links: self.links.clone(),
+            cluster_id: self.cluster_id.clone(),
+            channel: endpoint.channel,
+        };
+        tokio::spawn(run_batches(sink, pending));
+        queues.retain(|_, queue| queue.strong_count() > 0);
+        queues.insert(of, queue.downgrade());
+        queue
+    }
+}
+
+struct ForwardSink {
+    links: Arc<NodeChannels>,
+    cluster_id: Vec<u8>,
+    channel: Channel,
+}
+
+impl BatchSink for ForwardSink {
+    type Item = PendingProposal;
+    /// Two: the leader's disk has one call's proposals while the next call is on its way. The leader takes up all of a call in one go,
+    /// on the thread that Raft has, so there are no more in one than take it a millisecond.
+    const LIMITS: Limits = Limits { in_flight: 2, items: 256, each: 256, bytes: 256 << 10 };
+
+    fn size(pending: &PendingProposal) -> usize {
+        pending.op.encoded_len()
+    }
+
+    async fn hand_over(&mut self, batch: Vec<PendingProposal>) -> BoxFuture<'static, ()> {
+        let now = Instant::now();
+        let mut last = now;
+        let mut proposals = Vec::with_capacity(batch.len());
+        let mut answers = Vec::with_capacity(batch.len());
+        // Whoever gave up before it was sent is not bothered with it any more.
+        for pending in batch.into_iter().filter(|pending| !pending.answer.is_closed()) {
+            let left = pending.deadline.saturating_duration_since(now);
+            last = last.max(pending.deadline);
+            proposals.push(Proposal {
+                timeout_ms: u32::try_from(left.as_millis()).unwrap_or(u32::MAX),
+                entry: Some(LogEntry { op: Some(pending.op), ..Default::default() }),
+                request: pending.request.map_or_else(String::new, |id| id.to_string()),
+            });
+            answers.push(pending.answer);
+        }
+        let cluster_id = self.cluster_id.clone().into();
+        let request = self.links.request(ProposeRequest { cluster_id, proposals });
+        let mut client = ForwardClient::new(self.channel.clone())
+            .max_decoding_message_size(MESSAGE_BYTES_MAX)
+            .max_encoding_message_size(MESSAGE_BYTES_MAX);
+        Box::pin(async move {
+            if answers.is_empty() {
+                return;
+            }
+            match timeout_at(last + WAY_BACK, client.propose(request)).await {
+                Ok(Ok(reply)) => {
+                    let replies = reply.into_inner().answers;
+                    for (asked, answer) in answers.into_iter().zip(replies) {
+                        let _ = asked.send(answer::from_wire(answer));
+                    }
+                }
+                Ok(Err(status)) => {
+                    for asked in answers {
+                        let _ = asked.send(Err(judge(&status)));
+                    }
+                }
+                // Nobody waits any more.
+                Err(_) => {}
+            }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,73 @@
+//! Reads of what is current: a majority confirms that this node still leads, once for all who read at one time.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::async_runtime::WatchReceiver;
+use openraft::errors::{LinearizableReadError, RaftError};
+use openraft::raft::linearizable_read::LinearizerOption;
+use tokio::runtime::Handle;
+use tokio::time::{Instant, timeout_at};
+
+use super::propose::Leading;
+use super::{Group, ProposeError, not_leader};
+use crate::task::single_flight::SingleFlight;
+
+/// A read waits this many leases for a majority to confirm the leader.
+const LEASES_PER_READ: u32 = 4;
+/// And no longer than this for that and for what this node must apply.
+const TIMEOUT_MAX: Duration = Duration::from_secs(3);
+
+/// Those that wait.
+pub struct Reads {
+    leading: Arc<Leading>,
+    /// Raft's: clients hold nothing up there.
+    runtime: Handle,
+    questions: SingleFlight<(), Result<(), ProposeError>>,
+}
+
+impl Reads {
+    /// To be called on Raft's runtime.
+    pub fn new(leading: Arc<Leading>) -> Self {
+        Self { leading, runtime: Handle::current(), questions: SingleFlight::default() }
+    }
+}
+
+impl Group {
+    /// Returns when this node's state is at least as new as all that was acknowledged anywhere before
+    /// the call (ReadIndex). Leader only.
+    pub async fn read_barrier(&self, timeout: Duration) -> Result<(), ProposeError> {
+        let Reads { leading, runtime, questions } = &self.inner.reads;
+        let (deadline, leading) = (Instant::now() + timeout, leading.clone());
+        let confirmed =
+            questions.ask((), runtime.clone(), move || async move { leading.confirm().await });
+        timeout_at(deadline, confirmed).await.unwrap_or(Err(ProposeError::NoQuorum))
+    }
+}
+
+impl Leading {
+    async fn confirm(&self) -> Result<(), ProposeError> {
+        let (deadline, raft) = (Instant::now() + TIMEOUT_MAX, &self.handle.raft);
+        self.check_running(&raft.metrics().borrow_watched())?;
+        let wait = self.handle.timing.lease() * LEASES_PER_READ;
+        let option = LinearizerOption::new(Some(Duration::ZERO), true)
+            .with_wait_timeout(wait.min(TIMEOUT_MAX));
+        let confirmed = timeout_at(deadline, raft.get_read_linearizer(option)).await;
+        let linearizer = match confirmed.map_err(|_| ProposeError::NoQuorum)? {
+            Ok(linearizer) => linearizer,
+            Err(RaftError::Fatal(fatal)) => return Err(self.stopped(&fatal)),
+            Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward))) => {
+                return Err(not_leader(forward));
+            }
+            Err(RaftError::APIError(LinearizableReadError::QuorumNotEnough(_))) => {
+                return Err(ProposeError::NoQuorum);
+            }
+        };
+        let rest = deadline.saturating_duration_since(Instant::now());
+        match linearizer.try_await_ready(raft, Some(rest)).await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(_)) => Err(ProposeError::NoQuorum),
+            Err(fatal) => Err(self.stopped(&fatal)),
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! Connections to other nodes: one long-lived channel to each address, opened when it is needed.
+
+use std::time::Duration;
+
+use jam_link::{Address, ChannelPool, KeepAlive, Options};
+use jam_proto::error_code::{ErrorCode, never_sent};
+use jam_world::World;
+use tonic::metadata::MetadataValue;
+use tonic::transport::Channel;
+use tonic::{Code, Request, Status};
+
+use crate::error::api_error::ApiError;
+use crate::net::credential::Credential;
+use crate::task::request;
+
+/// On a request that another node passed on. It is served here or refused, never passed on again. It comes in only with
+/// the credential of a node, and at its door (`api/admission.rs`).
+pub const FORWARDED_KEY: &str = "jam-forwarded";
+
+/// A peer on the same continent answers a handshake well within it.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Only what is sent in this time has an unknown outcome; what comes later is refused.
+const KEEP_ALIVE: KeepAlive = KeepAlive::millis(250, 500);
+
+/// How a node connects to its peers. Each kind of traffic says how soon a silent one is given up.
+pub const fn options(keep_alive: KeepAlive) -> Options {
+    Options {
+        connect_timeout: Some(CONNECT_TIMEOUT),
+        keep_alive: Some(keep_alive),
+        window_bytes: None,
+    }
+}
+
+/// The address of a peer, as the membership has it.
+pub fn parse(address: &str) -> Result<Address, ApiError> {
+    Address::parse(address).map_err(|error| ApiError::Unavailable(error.to_string()))
+}
+
+/// Channels to the other nodes. A channel connects again by itself.
+#[derive(Debug)]
+pub struct NodeChannels {
+    credential: Credential,
+    channels: ChannelPool,
+}
+
+impl NodeChannels {
+    /// With what each call carries.
+    pub fn new(world: &World, credential: Credential) -> Self {
+        Self { credential, channels: ChannelPool::new(world, options(KEEP_ALIVE)) }
+    }
+
+    /// The shared channel to `address`.
+    pub fn to(&self, address: &str) -> Result<Channel, ApiError> {
+        Ok(self.channels.to(&parse(address)?, ()))
+    }
+
+    /// A channel of one's own to `address`, which nothing else queues on.
+    pub fn own(&self, address: &str) -> Result<Channel, ApiError> {
+        Ok(self.channels.own(&parse(address)?))
+    }
+
+    /// A request to a peer, with the credential and marked as passed on.
+    pub fn request<T>(&self, message: T) -> Request<T> {
+        let mut request = Request::new(message);
+        let metadata = request.metadata_mut();
+        metadata.insert(FORWARDED_KEY, MetadataValue::from_static("1"));
+        self.credential.sign(metadata);
+        request::sign(metadata);
+        request
+    }
+
+    /// What each call carries.
+    pub fn credential(&self) -> &Credential {
+        &self.credential
+    }
+}
+
+/// Whether a request was passed on by another node.
+pub fn is_forwarded<T>(request: &Request<T>) -> bool {
+    request.metadata().contains_key(FORWARDED_KEY)
+}
+
+/// What a failed call to a peer says about its request. Its [`kind`](ApiError::kind) tells whether the peer may have done it.
+pub fn judge(status: &Status) -> ApiError {
+    match ErrorCode::of(status) {
+        Some(code) => judge_code(status.code(), code, status.message()),
+        None if never_sent(status) => ApiError::NoQuorum,
+        None if status.code() == Code::Unimplemented => {
+            ApiError::Unavailable("the leader runs another version of jamd".to_owned())
+        }
+        None => ApiError::Unknown,
+    }
+}
+
+/// As [`judge`], for an error that came with a stable code.
+pub fn judge_code(grpc: Code, code: ErrorCode, message: &str) -> ApiError {
+    match code {
+        ErrorCode::NotLeader => ApiError::NotLeader,
+        // A leader that has lost the majority. Another one may have been elected, so this node judges for itself.
+        ErrorCode::NoQuorum => ApiError::NoQuorum,
+        ErrorCode::NoLeader => ApiError::NoLeader,
+        ErrorCode::Unavailable => ApiError::Unavailable(message.to_owned()),
+        // What is wrong is between the nodes, not between them and whoever asked.
+        ErrorCode::PeerToken => ApiError::Unavailable(format!(
+            "the leader refuses this node's calls, so try another node: {message}"
+        )),
+        ErrorCode::Unknown => ApiError::Unknown,
+        code => ApiError::Relayed { grpc, code, message: message.to_owned() },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::error_code::ErrorKind;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_peer_that_is_down_never_got_it() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+        let address = listener.local_addr().expect("its address").to_string();
+        drop(listener);
+        let links = NodeChannels::new(&World::real(), Credential::default());
+        let channel = links.to(&address).expect("a channel");
+        let mut rooms = jam_proto::wire::v1::rooms_client::RoomsClient::new(channel);
+        let request = links.request(jam_proto::wire::v1::ListRoomsRequest {});
+        assert!(is_forwarded(&request));
+        let status = rooms.list_rooms(request).await.expect_err("nobody is there");
+        assert_eq!(judge(&status), ApiError::NoQuorum);
+    }
+
+    #[test]
+    fn what_may_have_been_done_is_not_called_refused() {
+        assert_eq!(judge(&ApiError::Unknown.into()), ApiError::Unknown);
+        assert_eq!(judge(&Status::unavailable("connection reset")), ApiError::Unknown);
+        assert_eq!(judge(&ApiError::NotLeader.into()), ApiError::NotLeader);
+    }
+
+    #[test]
+    fn a_refusal_is_passed_on_as_it_was() {
+        let status = Status::from(ApiError::Limit("too long".to_owned()));
+        let refusal = judge(&status);
+        assert_eq!(refusal.kind(), ErrorKind::Refused);
+        let relayed = Status::from(refusal);
+        assert_eq!(relayed.code(), status.code());
+        assert_eq!(
+            (ErrorCode::of(&relayed), relayed.message()),
+            (Some(ErrorCode::Limit), "too long")
+        );
+    }
+}

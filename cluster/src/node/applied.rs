@@ -1,0 +1,87 @@
+//! Distributes applied log entries to the parts of a node.
+
+use std::sync::{Arc, OnceLock};
+
+use futures_util::future::BoxFuture;
+use jam_proto::shard::Shard;
+
+use crate::group::shard::Group;
+use crate::metrics::Metrics;
+use crate::raft::observer::{AppliedEntry, ApplyObserver, SongChange};
+use crate::rooms::watch::WatchHub;
+use crate::songs::blobs::Blobs;
+use crate::time::clock::NodeClock;
+
+/// Hears what is applied, for those who watch, for the songs and for the clock.
+pub struct Applied {
+    clock: Arc<NodeClock>,
+    hub: Arc<WatchHub>,
+    songs: OnceLock<(Group, Arc<Blobs>)>,
+    /// Of `--record`, or of a simulation.
+    observer: Arc<dyn ApplyObserver>,
+    metrics: Arc<Metrics>,
+}
+
+impl Applied {
+    /// Before there is a group: what it applies while it starts is made good by [`Self::connect`].
+    pub fn new(
+        clock: Arc<NodeClock>,
+        hub: Arc<WatchHub>,
+        observer: Arc<dyn ApplyObserver>,
+        metrics: Arc<Metrics>,
+    ) -> Self {
+        Self { clock, hub, songs: OnceLock::new(), observer, metrics }
+    }
+
+    /// Tells the songs what is committed, from here on and until here.
+    pub fn connect(&self, group: &Group, blobs: &Arc<Blobs>) {
+        self.hub.trace_as(group.status().id);
+        // Called once, by the node. In this order, nothing is missed; what comes twice does no harm.
+        let _ = self.songs.set((group.clone(), blobs.clone()));
+        group.read(|shard| shard.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes)));
+    }
+
+    /// The log index of the state here, if every song that it needs is here: only then may this node vote.
+    pub fn holds_songs(self: &Arc<Self>) -> BoxFuture<'static, Option<u64>> {
+        let applied = Arc::clone(self);
+        Box::pin(async move {
+            let (group, blobs) = applied.songs.get()?;
+            let (index, needed) =
+                group.read_at(|index, shard| (index, shard.needed().collect::<Vec<_>>()));
+            blobs.holds_every(&needed).then_some(index)
+        })
+    }
+}
+
+impl ApplyObserver for Applied {
+    fn joined(&self, node: u64) {
+        self.observer.joined(node);
+    }
+
+    fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard) {
+        self.clock.hear(state.succession());
+        if let Some((_, blobs)) = self.songs.get() {
+            for change in &entry.songs {
+                match change {
+                    SongChange::Needed(track) => blobs.want_all(track),
+                    SongChange::Released(id) => blobs.forget(id),
+                }
+            }
+        }
+        for evicted in &entry.evicted {
+            self.metrics.evictions.note(*evicted);
+        }
+        self.hub.applied(entry.index, &entry.events);
+        self.observer.applied(entry, state);
+    }
+
+    fn snapshot_installed(&self, term: u64, index: u64, state: &Shard) {
+        self.clock.hear(state.succession());
+        self.hub.replaced(index, state);
+        if let Some((_, blobs)) = self.songs.get() {
+            blobs.want_only(|id| state.blob(id).is_some());
+            state.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes));
+        }
+        self.observer.snapshot_installed(term, index, state);
+    }
+}

@@ -1,0 +1,116 @@
+//! The doors of a node: one for everybody, or one for clients, one for nodes and one for operators.
+//!
+//! A door for nodes has a runtime of its own, and Raft runs there as well: whatever clients do, they hold up no vote, no
+//! heartbeat and no log entry.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, anyhow};
+use jam_world::{Apart, Listener, World};
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::api::admission::{Admission, Serves};
+use crate::config::Startup;
+use crate::config::certificates::Certificates;
+use crate::group::formation::Local;
+use crate::net::send_budget::Lines;
+use crate::node::routing::{self, Served};
+use crate::server::{self, Proxies, Rules};
+use crate::task::on_runtime::run;
+
+/// Open doors. They close when this is dropped.
+pub struct Doors {
+    serving: JoinSet<()>,
+    /// Where nodes are served, if they have a door of their own.
+    apart: Option<Apart>,
+}
+
+impl Doors {
+    /// Opens them. `served` is what they serve besides how a cluster forms, once it is there.
+    ///
+    /// # Errors
+    /// An address can't be listened on.
+    pub async fn open(
+        world: &World,
+        Startup { config, exceptions }: &Startup,
+        local: &Local,
+        served: &Served,
+        lines: &Arc<Lines>,
+        tls: &Certificates,
+        stops: &watch::Receiver<bool>,
+    ) -> anyhow::Result<Self> {
+        let access = &config.access;
+        let serve = |listener, serves, rules| {
+            let routes =
+                routing::routes(local, served, Admission::new(access, serves, *exceptions));
+            server::serve(
+                listener,
+                routes,
+                lines.clone(),
+                rules,
+                world.clock.clone(),
+                stops.clone(),
+            )
+        };
+        let rules = |proxies, tls| Rules {
+            strangers_per_address: access.strangers_per_address,
+            proxies,
+            tls,
+        };
+        let mut doors = Self { serving: JoinSet::new(), apart: None };
+        let listener = listen(world.clone(), config.listen).await?;
+        let serves = Serves {
+            clients: true,
+            nodes: config.peer_listen.is_none(),
+            operators: config.admin_listen.is_none(),
+        };
+        let for_clients = rules(access.proxies.clone(), tls.for_clients());
+        doors.serving.spawn(serve(listener, serves, for_clients));
+        if let Some(at) = config.admin_listen {
+            let listener = listen(world.clone(), at).await?;
+            // Whatever scrapes metrics on this machine needs no certificate for that.
+            let tls = tls.for_clients().filter(|_| !at.ip().is_loopback());
+            let for_operators = rules(Proxies::default(), tls);
+            doors.serving.spawn(serve(listener, Serves::OPERATORS, for_operators));
+        }
+        if let Some(at) = config.peer_listen {
+            let apart = world.apart("jam-nodes").context("can't start a thread for nodes")?;
+            let listener = run(apart.handle(), listen(world.clone(), at)).await?;
+            // Nodes reach each other without a proxy.
+            let for_nodes = rules(Proxies::default(), tls.for_nodes());
+            doors.serving.spawn_on(serve(listener, Serves::NODES, for_nodes), apart.handle());
+            doors.apart = Some(apart);
+        }
+        Ok(doors)
+    }
+
+    /// Where Raft is to run.
+    pub fn runtime(&self) -> Handle {
+        self.apart.as_ref().map_or_else(Handle::current, |apart| apart.handle().clone())
+    }
+
+    /// Returns when one of them has closed, with why.
+    pub async fn closed(&mut self) -> anyhow::Error {
+        match self.serving.join_next().await {
+            Some(Err(panic)) => anyhow!("the server failed, which is a bug: {panic}"),
+            Some(Ok(())) | None => anyhow!("the server exited, which is a bug"),
+        }
+    }
+
+    /// Lets what is under way end, but no longer than this. They have been told to close.
+    pub async fn drain(&mut self, patience: Duration) {
+        let ended = async { while self.serving.join_next().await.is_some() {} };
+        if timeout(patience, ended).await.is_err() {
+            self.serving.abort_all();
+        }
+    }
+}
+
+async fn listen(world: World, at: SocketAddr) -> anyhow::Result<Box<dyn Listener>> {
+    world.net.listen(at).await.with_context(|| format!("can't listen on {at}"))
+}

@@ -1,0 +1,101 @@
+//! Which requests a node serves when: those of its peers at once, since that is how a cluster forms, and all others
+//! once it belongs to one.
+
+use std::future::ready;
+use std::sync::{Arc, OnceLock};
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse, Response};
+use futures_util::FutureExt;
+use http::StatusCode;
+use tokio::sync::watch;
+use tonic::Status;
+use tonic::service::Routes;
+use tower::ServiceExt;
+
+use crate::api::access_log::RAFT_PATHS;
+use crate::api::admission::Admission;
+use crate::api::http::{Pages, is_segment_fetch, segment};
+use crate::config::origins::has_grpc_content;
+use crate::error::api_error::ApiError;
+use crate::error::http_error::HttpError;
+use crate::group::drain::Intake;
+use crate::group::formation::Local;
+use crate::people::Directory;
+use crate::server::{Handler, Who};
+
+/// What is there once the node belongs to a cluster.
+#[derive(Default)]
+pub struct Served {
+    /// Is set first, so that no request reaches a service without being judged.
+    pub people: Arc<OnceLock<Arc<Directory>>>,
+    /// What a request then reaches.
+    pub main: Arc<OnceLock<Services>>,
+    /// Whether clients are taken.
+    pub intake: watch::Sender<Intake>,
+}
+
+/// All services but Raft's.
+pub struct Services {
+    /// Answers any request.
+    pub router: Router,
+    /// Segments are fetched from these directly. To route their long paths takes longer than to find them.
+    pub pages: Arc<Pages>,
+}
+
+/// All that a node serves, behind who may come in.
+pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
+    let raft = Routes::new(local.peer_service()).into_axum_router();
+    let disk = local.disk_wait.clone();
+    let waiting =
+        Router::new().fallback(move |request: Request| ready(not_yet(&request, disk.is_waiting())));
+    let drained = Router::new().fallback(async |request: Request| drained(&request));
+    let (main, intake) = (served.main.clone(), served.intake.subscribe());
+    admission.knowing(served.people.clone()).guard(move |request| {
+        let is_client = || request.extensions().get() != Some(&Who::Node);
+        let router = match request.uri().path() {
+            path if path.starts_with(RAFT_PATHS) => &raft,
+            path if intake.borrow().refuses(path) && is_client() => &drained,
+            _ => match main.get() {
+                Some(main) if is_segment_fetch(&request) => {
+                    return segment(State(main.pages.clone()), request)
+                        .map(Ok)
+                        .boxed()
+                        .left_future();
+                }
+                Some(main) => &main.router,
+                None => &waiting,
+            },
+        };
+        router.clone().oneshot(request).right_future()
+    })
+}
+
+fn drained(request: &Request) -> Response {
+    let refusal = Intake::Drained.farewell();
+    match has_grpc_content(request.headers()) {
+        true => Status::from(refusal).into_http(),
+        false => HttpError::from(refusal).into_response(),
+    }
+}
+
+fn not_yet(request: &Request, waits_for_disk: bool) -> Response {
+    let sentence = match waits_for_disk {
+        true => {
+            "this node can't open its log, since its disk is full or failing; it starts once the disk works"
+        }
+        false => "this node waits for its peers to form a cluster; start the other nodes",
+    };
+    if has_grpc_content(request.headers()) {
+        return Status::from(ApiError::Unavailable(sentence.to_owned())).into_http();
+    }
+    let (status, text) = match request.uri().path() {
+        "/livez" => (StatusCode::OK, "ok"),
+        _ => (StatusCode::SERVICE_UNAVAILABLE, sentence),
+    };
+    let mut response = Response::new(Body::from(format!("{text}\n")));
+    *response.status_mut() = status;
+    response
+}

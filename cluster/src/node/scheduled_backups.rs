@@ -1,0 +1,130 @@
+//! `--backup-store`: the leader makes backups, and removes old ones.
+//!
+//! The names in the store say when the last one was made. So the next leader keeps the rhythm, and the log knows nothing of it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{anyhow, ensure};
+use futures_util::StreamExt;
+use jam_backup::{BackupStore, Maker, State, Upload};
+use jam_world::Apart;
+use tokio::runtime::Handle;
+use tokio::time::sleep;
+
+use crate::api::cluster::ClusterService;
+use crate::config::BackupSchedule;
+use crate::task::on_runtime;
+use crate::time::leader_jobs::{Job, Leader, Needs};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The pause after a failure doubles from [`POLL_INTERVAL`] up to this.
+const PAUSE_MAX: Duration = Duration::from_secs(300);
+
+/// The backups of one node.
+pub struct ScheduledBackups {
+    /// What is asked for.
+    pub schedule: BackupSchedule,
+    /// Gives the state and the songs, as it does to an operator.
+    pub source: ClusterService,
+    /// Where that runs.
+    pub main: Handle,
+}
+
+/// Encoding, hashing and signing take place `apart`, where they hold up no request.
+pub(crate) struct MakeBackups {
+    pub backups: Arc<ScheduledBackups>,
+    pub apart: Apart,
+}
+
+impl Job for MakeBackups {
+    const NEEDS: Needs = Needs::Lease;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL
+    }
+
+    /// One round lasts for as long as this node leads.
+    async fn run(&mut self, leader: &Leader) {
+        let (id, mut statuses) = (leader.group.status().id, leader.group.status_changes());
+        tokio::select! {
+            () = on_runtime::run(self.apart.handle(), self.backups.clone().lead()) => {}
+            _ = statuses.wait_for(|now| now.leader != Some(id)) => {}
+        }
+    }
+}
+
+impl ScheduledBackups {
+    async fn lead(self: Arc<Self>) {
+        let mut pause = POLL_INTERVAL;
+        loop {
+            match self.turn().await {
+                Ok(until_next) => {
+                    pause = POLL_INTERVAL;
+                    sleep(until_next).await;
+                }
+                Err(error) => {
+                    self.failed("the scheduled backup failed; it will be retried", &error);
+                    sleep(pause).await;
+                    pause = PAUSE_MAX.min(pause * 2);
+                }
+            }
+        }
+    }
+
+    /// Makes a backup if one is due. Answers how long it is until the next one.
+    async fn turn(&self) -> anyhow::Result<Duration> {
+        let BackupSchedule { store, every, keep } = &self.schedule;
+        let (store, cluster) = (BackupStore::open(store)?, &self.source.cluster_id);
+        let last = store.names().await?.into_iter().rfind(|name| name.is_scheduled_by(cluster));
+        let now_unix = || self.source.reporter.world.clock.unix_secs();
+        // A time in the future is that of a wrong clock, and must not put backups off for ever.
+        let age = last.map(|last| Duration::from_secs(now_unix().abs_diff(last.taken_unix)));
+        if let Some(age) = age.filter(|age| age < every) {
+            return Ok(*every - age);
+        }
+        self.back_up(&store).await?;
+        match store.prune(cluster, *keep, now_unix()).await {
+            Ok(pruned) => tracing::debug!(pruned.backups, pruned.files, "removed old backups"),
+            Err(error) => self.failed("old backups could not be removed", &error.into()),
+        }
+        Ok(*every)
+    }
+
+    async fn back_up(&self, store: &BackupStore) -> anyhow::Result<()> {
+        let source = self.source.clone();
+        let (head, shard) =
+            on_runtime::run(&self.main, async move { source.current().await }).await?;
+        let mut upload = store.begin(State::of(head, shard), true, Maker::Scheduled).await?;
+        let sent = self.send_songs(&mut upload).await;
+        let (name, contents) = upload.finish(sent).await?;
+        let backup = store.url_of(&name);
+        tracing::info!(backup = %backup.display(), files = contents.files, "made a backup");
+        Ok(self.source.note_success().await?)
+    }
+
+    async fn send_songs(&self, upload: &mut Upload) -> anyhow::Result<()> {
+        let mut not_given = 0;
+        for (id, _) in upload.lacking().await? {
+            // A connection to a peer runs where it was opened, and others use it too.
+            let mut pieces = on_runtime::run(&self.main, self.source.song(id)).await;
+            let mut is_given = false;
+            while let Some(piece) = pieces.next().await {
+                let piece = piece.map_err(|status| anyhow!("song {id}: {}", status.message()))?;
+                upload.add(&piece).await?;
+                is_given = true;
+            }
+            not_given += usize::from(!is_given);
+        }
+        ensure!(
+            not_given == 0,
+            "no node provided {not_given} files of songs; see `jam cluster check`"
+        );
+        Ok(())
+    }
+
+    fn failed(&self, what: &str, error: &anyhow::Error) {
+        self.source.reporter.metrics.backup_failed();
+        tracing::error!(%error, "{what}");
+    }
+}

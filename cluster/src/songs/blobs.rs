@@ -1,0 +1,254 @@
+//! The bytes of songs: stored here, copied to the other nodes, and fetched from them.
+//!
+//! A song is acknowledged when a majority of the voters holds it durably *and* the log has committed it;
+//! so any majority that elects a leader has its bytes too. A node outside that majority fetches what it lacks
+//! as soon as it applies the commit. Bytes are named by their hash and checked against it before
+//! they count, so it never matters which node they came from. They are checked again for as long as they are kept, and
+//! repaired from another node.
+
+mod ahead;
+mod arriving;
+mod copy;
+mod derived;
+mod error;
+mod fetch;
+mod gc;
+mod gone;
+mod judge;
+mod lifecycle;
+mod lock;
+mod metrics;
+mod mirror;
+mod peers;
+mod scrub;
+mod serve;
+mod slots;
+mod store;
+mod unfinished;
+mod unnamed;
+mod upload;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use jam_proto::ids::{ContentHash, TrackId};
+use jam_proto::wire::v1::Track;
+use jam_world::{File, World};
+use tokio::sync::{Notify, Semaphore};
+use tonic::Status;
+use tonic::metadata::MetadataMap;
+
+pub use error::SongError;
+pub use mirror::{
+    Data, Listing, Mirror, MirrorError, MirrorStore, MirrorTiming, ObjectMirror, Stored,
+};
+pub use scrub::Pace;
+
+pub use serve::peer_service;
+pub use slots::Origin;
+pub(crate) use store::SONGS;
+pub(crate) use store::has_hash;
+pub use store::{Store, UNFINISHED_KEPT};
+pub use upload::{Added, Received};
+
+use crate::songs::packs::PackStore;
+use crate::songs::packs::Rendition;
+use gone::{Gone, Want};
+use lock::LockKind;
+use metrics::BlobMetrics;
+use peers::Peers;
+use slots::Slots;
+
+/// A node, as far as songs go.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Neighbour {
+    /// Its node id.
+    pub id: u64,
+    /// Where it is reached.
+    pub address: String,
+    /// Whether a copy there counts for the majority.
+    pub voter: bool,
+    /// Its place was given to another node: nobody waits for this one any more.
+    pub is_replaced: bool,
+}
+
+/// What songs need from the rest of the node.
+#[tonic::async_trait]
+pub trait NodeContext: Send + Sync + 'static {
+    /// This node's id.
+    fn own_id(&self) -> u64;
+    /// All members, this node among them.
+    fn members(&self) -> Vec<Neighbour>;
+    /// The committed track, as far as this node has applied the log.
+    fn track(&self, id: &TrackId) -> Option<Track>;
+    /// The committed bytes that hold a track at one of its qualities.
+    fn bytes_of(&self, of: Rendition) -> Option<ContentHash> {
+        Blobs::bytes_in(&self.track(&of.track)?, of)
+    }
+    /// The length of committed bytes: a track's own, or what was made of one.
+    fn blob(&self, hash: &ContentHash) -> Option<u64> {
+        self.track(&hash.track()).map(|track| track.bytes)
+    }
+    /// Whether a committed track is marked as lost: then its bytes are as good as new.
+    fn is_lost(&self, _id: &TrackId) -> bool {
+        false
+    }
+    /// Commits a track whose bytes these nodes hold durably, a majority of the voters; answers with the one that is committed
+    /// (the first one wins). The code `too_few_copies` of an error says that the leader counts fewer voters among them.
+    async fn register(&self, track: Track, holders: Vec<u64>) -> Result<Track, Status>;
+    /// Returns when this node has applied all that was acknowledged anywhere before the call.
+    async fn catch_up(&self) -> Result<(), Status>;
+    /// All committed bytes, as far as this node has applied the log: their hashes and lengths.
+    fn blobs(&self) -> Vec<(ContentHash, u64)>;
+    /// The term in which this node leads and has a live lease, if it does.
+    fn leads_in(&self) -> Option<u64>;
+    /// Puts into a call to `node` what it wants to see: the token, and who calls whom.
+    fn sign(&self, node: u64, metadata: &mut MetadataMap) -> Result<(), Status>;
+    /// Checks the same on a call from another node: a copy must not count that lies in a foreign or a
+    /// wiped folder.
+    fn admit(&self, metadata: &MetadataMap) -> Result<(), Status>;
+}
+
+/// The songs of a node.
+pub struct Blobs {
+    world: World,
+    store: Arc<Store>,
+    /// What the songs are cut into.
+    packs: Arc<PackStore>,
+    cluster: Arc<dyn NodeContext>,
+    peers: Peers,
+    pace: Pace,
+    metrics: BlobMetrics,
+    /// Where songs are kept besides, if anywhere.
+    mirror: Option<Mirror>,
+    /// Committed songs that this node lacks.
+    wanted: Mutex<BTreeMap<ContentHash, Want>>,
+    wake: Notify,
+    /// Songs whose copy here gave wrong bytes, as somebody says.
+    doubted: Mutex<BTreeSet<ContentHash>>,
+    wake_doubt: Notify,
+    /// Songs that the log has forgotten, and whose bytes may be here.
+    forgotten: Mutex<BTreeSet<ContentHash>>,
+    wake_gc: Notify,
+    /// Wakes whoever waits for a track to be applied here.
+    applied: Notify,
+    /// Uploads that are judged here, and that the others copy meanwhile.
+    unjudged: Mutex<BTreeMap<ContentHash, Arc<dyn File>>>,
+    /// Songs that are copied here while another node judges them, and who is to hear that somebody wants them.
+    ahead: Mutex<BTreeMap<ContentHash, Arc<Notify>>>,
+    /// Songs that are decoded at once to be inspected.
+    inspecting: Semaphore,
+    /// Uploads that are judged while they come.
+    early: Arc<Semaphore>,
+    /// Uploads that are received at once.
+    receiving: Slots,
+}
+
+/// Inspecting takes a core, and a node has other things to do.
+const INSPECTED_AT_ONCE: usize = 2;
+/// Uploads that are judged while they come: their threads wait for slow lines.
+const EARLY_AT_ONCE: usize = 2;
+
+impl Blobs {
+    /// Opens the songs in a node's data folder. [`Blobs::run`] then keeps them complete.
+    pub fn open(
+        world: &World,
+        data: &Path,
+        cluster: Arc<dyn NodeContext>,
+        packs: Arc<PackStore>,
+        pace: Pace,
+        mirror: Option<Mirror>,
+    ) -> io::Result<Arc<Self>> {
+        Ok(Arc::new(Self {
+            world: world.clone(),
+            store: Arc::new(Store::open(world, data, packs.room.clone())?),
+            packs,
+            cluster,
+            peers: Peers::new(world),
+            pace,
+            metrics: BlobMetrics::default(),
+            mirror,
+            wanted: Mutex::default(),
+            wake: Notify::new(),
+            doubted: Mutex::default(),
+            wake_doubt: Notify::new(),
+            forgotten: Mutex::default(),
+            wake_gc: Notify::new(),
+            applied: Notify::new(),
+            unjudged: Mutex::default(),
+            ahead: Mutex::default(),
+            inspecting: Semaphore::new(INSPECTED_AT_ONCE),
+            early: Arc::new(Semaphore::new(EARLY_AT_ONCE)),
+            receiving: Slots::default(),
+        }))
+    }
+
+    /// A track is committed, or what was made of it: what of it is not here is fetched.
+    pub fn want_all(&self, track: &Track) {
+        let derived = track.derived.iter().map(|one| (&one.id, one.bytes));
+        for (id, bytes) in std::iter::once((&track.id, track.bytes)).chain(derived) {
+            let Ok(id) = ContentHash::from_wire(id) else { continue };
+            self.want(&id, bytes);
+            if let Some(mirror) = &self.mirror {
+                mirror.owe(id);
+            }
+        }
+        self.applied.notify_waiters();
+    }
+
+    /// Bytes are committed: if they are not here, they are fetched. Quick: may be called for each
+    /// applied entry, and again for all of them at the start and after a snapshot.
+    pub fn want(&self, id: &ContentHash, bytes: u64) {
+        let copy = self.store.copy(id);
+        if copy.is_none_or(|copy| copy.bytes != bytes) {
+            // Cut off, maybe: what is fetched takes its place.
+            let damaged = copy.is_some_and(|copy| self.store.disown(id, copy));
+            if damaged {
+                self.metrics.damaged();
+            }
+            // Somebody may have it from now on, whatever was said before.
+            self.wanted().entry(*id).or_insert(Want::new(bytes, damaged)).gone = Gone::No;
+            self.wake.notify_one();
+        }
+    }
+
+    /// Committed songs that this node lacks.
+    pub fn missing(&self) -> Vec<ContentHash> {
+        self.wanted().keys().copied().collect()
+    }
+
+    /// Whether all these are here, whole and durable: what a node must show before it votes.
+    pub fn holds_every<'a>(&self, tracks: impl IntoIterator<Item = &'a ContentHash>) -> bool {
+        tracks.into_iter().all(|id| self.store.held(id).is_some())
+    }
+
+    /// Runs what blocks where it may.
+    async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, SongError> + Send + 'static,
+    ) -> Result<T, SongError> {
+        self.world.blocking(work).await.map_err(SongError::Disk)?
+    }
+
+    /// As [`Blobs::blocking`], for what takes the processor for long.
+    async fn heavy<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, SongError> + Send + 'static,
+    ) -> Result<T, SongError> {
+        self.world.heavy(work).await.map_err(SongError::Disk)?
+    }
+
+    fn wanted(&self) -> MutexGuard<'_, BTreeMap<ContentHash, Want>> {
+        self.wanted.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn doubted(&self) -> MutexGuard<'_, BTreeSet<ContentHash>> {
+        self.doubted.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn forgotten(&self) -> MutexGuard<'_, BTreeSet<ContentHash>> {
+        self.forgotten.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

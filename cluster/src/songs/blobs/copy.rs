@@ -1,0 +1,83 @@
+//! Copies a song to a majority before it is committed.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_proto::error_code::never_sent;
+use jam_proto::ids::ContentHash;
+use jam_proto::place;
+use jam_proto::wire::peer::v1::HoldRequest;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use tonic::Status;
+
+use super::peers::signed;
+use super::{Blobs, Neighbour, SongError};
+use crate::task::request;
+
+/// A node that copies says so at least once a second; one that says nothing for this long is not waited for.
+const STALL_TIMEOUT: Duration = Duration::from_secs(5);
+
+impl Blobs {
+    /// Returns once a majority of the voters, this node counted if it votes, holds the song durably, with the nodes that do.
+    /// A voter whose place was given away does not count: it will lose its vote. The rest go on copying.
+    pub(super) async fn copy_to_majority(
+        self: &Arc<Self>,
+        id: ContentHash,
+        bytes: u64,
+    ) -> Result<Vec<u64>, SongError> {
+        let members = self.cluster.members();
+        let own = self.cluster.own_id();
+        let voters = members.iter().filter(|node| node.voter).count();
+        let needed = voters / 2 + 1;
+        let mut copies = members.iter().filter(|node| node.voter && node.id == own).count();
+        let mut holders = vec![own];
+        let mut under_way = JoinSet::new();
+        for node in members.into_iter().filter(|node| node.id != own) {
+            let blobs = self.clone();
+            under_way.spawn(request::scope(request::current(), async move {
+                let held = blobs.hold_at(&node, id, bytes).await;
+                (node, held)
+            }));
+        }
+        while copies < needed {
+            match under_way.join_next().await {
+                Some(Ok((node, Ok(())))) => {
+                    copies += usize::from(node.voter && !node.is_replaced);
+                    holders.push(node.id);
+                }
+                Some(Ok((node, Err(status)))) => {
+                    tracing::warn!(node = place::of(node.id), song = %id, %status, "a node did not accept a copy");
+                }
+                Some(Err(error)) => tracing::error!(song = %id, %error, "copying to a node failed"),
+                None => return Err(SongError::NoQuorum { copies, needed }),
+            }
+        }
+        under_way.detach_all();
+        Ok(holders)
+    }
+
+    async fn hold_at(&self, node: &Neighbour, id: ContentHash, bytes: u64) -> Result<(), Status> {
+        let stalled = |_| Status::deadline_exceeded("the node stopped copying");
+        let ask = async || {
+            let from = self.cluster.own_id();
+            let message = HoldRequest { id: id.to_wire().into(), bytes, from };
+            let request = signed(&*self.cluster, node.id, message)?;
+            timeout(STALL_TIMEOUT, self.peers.to(node)?.hold(request)).await.map_err(stalled)?
+        };
+        let mut progress = match ask().await {
+            // A channel gives the error of an attempt to connect to the next call if its own caller has gone.
+            Err(status) if never_sent(&status) => ask().await?,
+            asked => asked?,
+        }
+        .into_inner();
+        while let Some(told) =
+            timeout(STALL_TIMEOUT, progress.message()).await.map_err(stalled)??
+        {
+            if told.durable {
+                return Ok(());
+            }
+        }
+        Err(Status::aborted("the node ended the transfer without storing the song"))
+    }
+}

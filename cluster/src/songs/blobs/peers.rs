@@ -1,0 +1,41 @@
+//! Calls to the other nodes. Song data has connections of its own, so that nothing else waits behind it.
+
+use jam_link::{ChannelPool, KeepAlive};
+use jam_proto::wire::peer::v1::blobs_client::BlobsClient;
+use jam_world::World;
+use tonic::transport::Channel;
+use tonic::{Request, Status};
+
+use super::{Neighbour, NodeContext};
+use crate::net::peers;
+use crate::task::request;
+
+const KEEP_ALIVE: KeepAlive = KeepAlive::millis(1000, 2000);
+
+/// One long-lived channel to each address.
+#[derive(Debug)]
+pub(super) struct Peers(ChannelPool);
+
+impl Peers {
+    /// Nobody yet.
+    pub(super) fn new(world: &World) -> Self {
+        Self(ChannelPool::new(world, peers::options(KEEP_ALIVE)))
+    }
+
+    /// A client for a node's songs.
+    pub(super) fn to(&self, node: &Neighbour) -> Result<BlobsClient<Channel>, Status> {
+        Ok(BlobsClient::new(self.0.to(&peers::parse(&node.address)?, ())))
+    }
+}
+
+/// A request to a node, signed.
+pub(super) fn signed<T>(
+    cluster: &dyn NodeContext,
+    node: u64,
+    message: T,
+) -> Result<Request<T>, Status> {
+    let mut request = Request::new(message);
+    cluster.sign(node, request.metadata_mut())?;
+    request::sign(request.metadata_mut());
+    Ok(request)
+}

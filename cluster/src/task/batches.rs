@@ -1,0 +1,187 @@
+//! Group commit, for calls: what comes while batches are under way goes into the next one.
+//!
+//! With one caller a batch is one item and nothing waits. With many, the items of a batch share its
+//! cost, and the batches grow just as large as the load makes them. Each caller is served in its turn: a batch takes as long as its
+//! items do, so one origin may fill batches only where nobody else has anything to send.
+//!
+//! A batch goes beside one that is under way only if it is as large. Otherwise the first few who have their answers would take
+//! the free place, and all others would wait behind a batch that costs nearly as much as a full one.
+
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
+use futures_util::stream::FuturesUnordered;
+use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::time::{Instant, sleep};
+
+use crate::task::fair::{FairQueue, Sender};
+
+/// How much may be under way.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// Batches at one time.
+    pub in_flight: usize,
+    /// Items in a batch.
+    pub items: usize,
+    /// Items of one origin in 16 ms, while others are there.
+    pub each: usize,
+    /// Bytes in a batch; an item that is larger goes alone.
+    pub bytes: usize,
+}
+
+/// Where batches go.
+pub trait BatchSink: Send {
+    /// What is collected.
+    type Item: Send;
+
+    /// How much may be under way.
+    const LIMITS: Limits;
+
+    /// Bytes that an item takes, roughly.
+    fn size(item: &Self::Item) -> usize;
+
+    /// Hands a batch over, in order; what comes back ends once the batch is done.
+    fn hand_over(
+        &mut self,
+        batch: Vec<Self::Item>,
+    ) -> impl Future<Output = BoxFuture<'static, ()>> + Send;
+}
+
+/// Hands over what comes out of `queue`, until it is closed.
+pub async fn run_batches<C: BatchSink>(
+    mut sink: C,
+    mut queue: UnboundedReceiver<(Sender, C::Item)>,
+) {
+    let limits = C::LIMITS;
+    let mut waiting = FairQueue::new(limits.each);
+    let mut under_way = FuturesUnordered::new();
+    let (mut latest_items, mut is_open) = (0, true);
+    loop {
+        let (now, has_place) = (Instant::now(), under_way.len() < limits.in_flight);
+        // All of it: who came last may have its turn first.
+        while has_place && let Ok((sender, item)) = queue.try_recv() {
+            waiting.push(sender, item, now);
+        }
+        let may_go = under_way.is_empty() || (has_place && waiting.count() >= latest_items);
+        let rest = if may_go { waiting.wait(now) } else { None };
+        if rest == Some(Duration::ZERO) {
+            let (mut items, mut bytes) = (0, 0);
+            let fits = |item: &C::Item| {
+                items += 1;
+                bytes += C::size(item);
+                items <= limits.items && bytes <= limits.bytes
+            };
+            let batch = waiting.take(fits, now);
+            latest_items = batch.len();
+            let handed_over = sink.hand_over(batch).await;
+            under_way.push(handed_over);
+            continue;
+        }
+        tokio::select! {
+            Some(()) = under_way.next() => {}
+            () = sleep(rest.unwrap_or_default()), if rest.is_some() => {}
+            came = queue.recv(), if has_place && is_open => match came {
+                Some((sender, item)) => waiting.push(sender, item, Instant::now()),
+                None => is_open = false,
+            },
+            else => return,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, Mutex, PoisonError};
+
+    use tokio::sync::{mpsc, oneshot};
+
+    use super::*;
+
+    /// The batches that were started, and what ends each.
+    type Started = Arc<Mutex<Vec<(Vec<u32>, Option<oneshot::Sender<()>>)>>>;
+
+    fn sizes(started: &Started) -> Vec<usize> {
+        let started = started.lock().unwrap_or_else(PoisonError::into_inner);
+        started.iter().map(|(batch, _)| batch.len()).collect()
+    }
+
+    fn end_first(started: &Started) {
+        let mut started = started.lock().unwrap_or_else(PoisonError::into_inner);
+        let first = started.iter_mut().find_map(|(_, end)| end.take());
+        drop(first);
+    }
+
+    struct Recorder<const IN_FLIGHT: usize>(Started);
+
+    impl<const IN_FLIGHT: usize> BatchSink for Recorder<IN_FLIGHT> {
+        type Item = u32;
+        const LIMITS: Limits = Limits { in_flight: IN_FLIGHT, items: 100, each: 3, bytes: 50 };
+
+        fn size(_: &u32) -> usize {
+            10
+        }
+
+        async fn hand_over(&mut self, batch: Vec<u32>) -> BoxFuture<'static, ()> {
+            let (end, ended) = oneshot::channel::<()>();
+            self.0.lock().unwrap_or_else(PoisonError::into_inner).push((batch, Some(end)));
+            Box::pin(async move { drop(ended.await) })
+        }
+    }
+
+    async fn settle() {
+        for _ in 0..10 {
+            tokio::task::yield_now().await;
+        }
+    }
+
+    #[tokio::test]
+    async fn a_batch_goes_beside_another_only_if_it_is_as_large() {
+        let (sender, queue) = mpsc::unbounded_channel();
+        let started = Started::default();
+        tokio::spawn(run_batches(Recorder::<2>(started.clone()), queue));
+        let sizes_after = async |sent: u32| {
+            assert!((0..sent).all(|item| sender.send((Sender::Nodes, item)).is_ok()));
+            settle().await;
+            sizes(&started)
+        };
+        assert_eq!(sizes_after(3).await, [3]);
+        assert_eq!(sizes_after(2).await, [3]);
+        assert_eq!(sizes_after(1).await, [3, 3]);
+        end_first(&started);
+        assert_eq!(sizes_after(1).await, [3, 3]);
+        end_first(&started);
+        assert_eq!(sizes_after(0).await, [3, 3, 1], "nothing else is under way");
+        assert_eq!(sizes_after(1).await, [3, 3, 1, 1]);
+    }
+
+    #[tokio::test]
+    async fn what_comes_meanwhile_goes_together() {
+        let (sender, queue) = mpsc::unbounded_channel();
+        let started = Started::default();
+        let task = tokio::spawn(run_batches(Recorder::<1>(started.clone()), queue));
+        let send = |item| assert!(sender.send((Sender::Nodes, item)).is_ok());
+        send(1);
+        settle().await;
+        assert_eq!(sizes(&started), [1]);
+        (2..9).for_each(send);
+        settle().await;
+        assert_eq!(sizes(&started), [1], "one at a time");
+        end_first(&started);
+        settle().await;
+        assert_eq!(sizes(&started), [1, 5], "as much as fits");
+        end_first(&started);
+        settle().await;
+        assert_eq!(sizes(&started), [1, 5, 2]);
+        end_first(&started);
+        drop(sender);
+        assert!(task.await.is_ok());
+        let items: Vec<u32> = started
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .iter()
+            .flat_map(|(batch, _)| batch.clone())
+            .collect();
+        assert_eq!(items, [1, 2, 3, 4, 5, 6, 7, 8]);
+    }
+}

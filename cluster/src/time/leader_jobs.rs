@@ -1,0 +1,64 @@
+//! The runner of the leader's background jobs.
+//!
+//! Every node runs every job's loop, and only the leader does the work. What is due follows from replicated or stored state, so
+//! the next leader continues where this one stopped.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use crate::group::shard::Group;
+use crate::time::clock::NodeClock;
+
+/// What a job needs of this node's leadership.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Needs {
+    /// A majority has confirmed it recently.
+    Lease,
+    /// It has committed its clock epoch, so its time is the shared time and listeners report to it.
+    Clock,
+    LeaseAndClock,
+}
+
+/// Work that the leader repeats.
+pub(crate) trait Job: Send {
+    const NEEDS: Needs;
+
+    /// The pause before each round.
+    fn interval(&self) -> Duration;
+
+    /// Local cleanup before each round, which followers do too.
+    fn clean_up(&mut self) {}
+
+    /// One round. It logs its own failures, and the next round tries again.
+    fn run(&mut self, leader: &Leader) -> impl Future<Output = ()> + Send;
+}
+
+/// This node, as a possible leader.
+#[derive(Clone)]
+pub(crate) struct Leader {
+    pub group: Group,
+    pub clock: Arc<NodeClock>,
+}
+
+impl Leader {
+    /// Runs a job for as long as the node runs.
+    pub async fn repeat<J: Job>(self, mut job: J) {
+        loop {
+            sleep(job.interval()).await;
+            job.clean_up();
+            if self.has(J::NEEDS) {
+                job.run(&self).await;
+            }
+        }
+    }
+
+    pub fn has(&self, needs: Needs) -> bool {
+        match needs {
+            Needs::Lease => self.group.status().leads_with_lease,
+            Needs::Clock => self.clock.leads_in().is_some(),
+            Needs::LeaseAndClock => self.has(Needs::Clock) && self.has(Needs::Lease),
+        }
+    }
+}
