@@ -17,6 +17,7 @@ use crate::disk::identity::Id;
 use crate::error::api_error::ApiError;
 use crate::people::tokens::{Grant, LIFETIME_SECS};
 use crate::people::{Directory, names};
+use crate::task::cpu_share;
 
 /// Bytes of a request: a password, two names and two secrets.
 pub const REQUEST_BYTES_MAX: usize = 4 << 10;
@@ -68,6 +69,7 @@ impl AuthService {
         self.0.limits.take_login(link, from)?;
         let Credentials { name, password, invite, device, refresh_token } = request.into_inner();
         let token = RefreshToken::from_wire(&refresh_token)?;
+        link.into_iter().for_each(|link| cpu_share::admit_guest(token.device(), link));
         let invite = (!invite.is_empty()).then(|| InviteSecret::from_wire(&invite)).transpose()?;
         // A guest who registers keeps their id, and the audit log must name that one.
         let known = self.0.group.read(|shard| Some(shard.people().of_device(token.device())?.id));

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use jam_proto::people::{Actor, Change, People, Purpose};
-use jam_world::{Disk, Open, World};
+use jam_world::{Disk, File, Open, World};
 use serde::Serialize;
 use serde_json::json;
 
@@ -110,10 +110,18 @@ impl Audit {
         let (line, is_operators) = (format!("{line}\n"), record.is_operators);
         let written = self.world.try_blocking(move || {
             let path = path.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut files = Vec::new();
             if is_operators {
-                append(disk.as_ref(), &path.with_file_name(OPERATORS_FILE), line.as_bytes())?;
+                files.push(append(
+                    disk.as_ref(),
+                    &path.with_file_name(OPERATORS_FILE),
+                    line.as_bytes(),
+                )?);
             }
-            append(disk.as_ref(), &path, line.as_bytes())
+            files.push(append(disk.as_ref(), &path, line.as_bytes())?);
+            // Without the lock, guests who arrive together share a sync instead of waiting for one each.
+            drop(path);
+            files.iter().try_for_each(|file| file.sync_data())
         });
         if let Err(error) = written.await {
             tracing::warn!(%error, action = record.action, "could not write a line of the audit log");
@@ -121,7 +129,7 @@ impl Audit {
     }
 }
 
-fn append(disk: &dyn Disk, path: &Path, line: &[u8]) -> io::Result<()> {
+fn append(disk: &dyn Disk, path: &Path, line: &[u8]) -> io::Result<Arc<dyn File>> {
     if disk.look(path).is_ok_and(|file| file.len >= BYTES_MAX) {
         disk.rename(path, &path.with_extension("log.1"))?;
     }
@@ -131,7 +139,7 @@ fn append(disk: &dyn Disk, path: &Path, line: &[u8]) -> io::Result<()> {
     // A full disk may have cut the last line short. That must not spoil this one.
     let start: &[u8] = if last == *b"\n" { b"" } else { b"\n" };
     file.write_at(&[start, line].concat(), end)?;
-    file.sync_data()
+    Ok(file)
 }
 
 #[cfg(test)]

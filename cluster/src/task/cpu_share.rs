@@ -10,6 +10,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use jam_proto::ids::{DeviceId, InviteId};
 use jam_world::Clock;
 use pin_project_lite::pin_project;
 
@@ -23,6 +24,8 @@ pub trait Payer: Send + Sync {
     fn overdraft(&self) -> Duration;
     /// Lets the steps up to the next clock probe run without waiting. Only the first time is free of a wait for the overdraft.
     fn expect_probe(&self, has_waited: bool);
+    /// See [`admit_guest`].
+    fn admit_guest(&self, device: DeviceId, invite: InviteId);
 }
 
 tokio::task_local! {
@@ -76,6 +79,12 @@ pub fn passed_to_thread<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
         Some(payer) => charged(payer.as_ref(), work),
         None => work(),
     }
+}
+
+/// The running task's client has shown a valid invite. Its login is charged to that, and its address gets back what a page load
+/// costs. The caller limits how often this happens.
+pub(crate) fn admit_guest(device: DeviceId, invite: InviteId) {
+    payer().into_iter().for_each(|payer| payer.admit_guest(device, invite));
 }
 
 /// The running task is about to receive its first clock probe.

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use jam_proto::ids::{DeviceId, InviteId};
 use jam_world::Clock;
 use tokio::time::Instant;
 
@@ -15,6 +16,8 @@ use crate::task::cpu_share::Payer;
 /// The steps from one clock probe's reply to the next one's stamp: writes, a report, pings and the read. They are charged but
 /// never wait. A connection that takes more is doing something else.
 const PROBE_STEPS: u32 = 16;
+/// A generous allowance for serving the page's files to one phone, TLS handshakes included.
+const PAGE_LOAD_US: u32 = 25_000;
 
 /// Whom the time of a connection is charged to.
 pub(super) struct Account {
@@ -96,6 +99,13 @@ impl Payer for Account {
             let now = Instant::now();
             take(self.contested(&self.own.load(), now), used_us, now);
         }
+    }
+
+    fn admit_guest(&self, device: DeviceId, invite: InviteId) {
+        if let [address] = &self.own.load()[..] {
+            address.used().bucket.earn(PAGE_LOAD_US, Instant::now());
+        }
+        self.log_in(Holder::Device(device), || Holder::Invite(invite));
     }
 
     fn overdraft(&self) -> Duration {

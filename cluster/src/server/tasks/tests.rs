@@ -231,3 +231,17 @@ async fn a_client_over_its_share_waits_only_between_the_stamps_of_a_probe() {
     }
     assert!(rested(&probes, &party.clock).await > STEP * 400, "other work is still limited");
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_page_loads_of_invited_guests_do_not_use_up_their_address() {
+    let (party, began) = (Party::new().await, Instant::now());
+    for device in 0..100 {
+        let phone = party.stranger.charged_to(Party::ADDRESS.into());
+        party.wait_of(&phone, 5).await;
+        phone
+            .task(async move { cpu_share::admit_guest(DeviceId([device; 16]), InviteId([1; 16])) })
+            .await;
+        party.wait_of(&phone, 0).await;
+    }
+    assert_eq!(began.elapsed(), Duration::ZERO);
+}
