@@ -22,7 +22,7 @@ mod upgraded;
 
 use super::*;
 use crate::api::admission::{Admission, Serves};
-use crate::config::Access;
+use crate::config::{Access, Exceptions};
 
 const TOKEN: &str = "what clients show";
 const AUTHORIZATION: &str = "Bearer what clients show";
@@ -185,7 +185,9 @@ async fn is_served(client: &Channel) -> bool {
 
 /// The pages, behind who may come in.
 fn guarded(pages: Router, access: &Access) -> Handler {
-    Admission::new(access, Serves::ALL, Default::default())
+    // Without a token, a request with `X-Forwarded-For` is served only with `--open-access`.
+    let exceptions = Exceptions { open_access: access.token.is_none(), ..Exceptions::default() };
+    Admission::new(access, Serves::ALL, exceptions)
         .guard(move |request| pages.clone().oneshot(request))
 }
 

@@ -162,7 +162,7 @@ mod tests {
                 "jam move",
                 "--entry <entry> and --before <before> are missing; see `jam move --help`",
             ),
-            ("jam create a b", "'b'; see `jam create --help`"),
+            ("jam create a b", "unexpected argument 'b'; see `jam create --help`"),
             ("jam create a --forse", "there is no flag '--forse'; did you mean '--force'?"),
             (
                 "jam create a --secs x",
