@@ -7,7 +7,7 @@ note() { printf '%s\n' "$*" >&2; }
 die() { note "$(basename "$0"): $*"; exit 1; }
 usage_error() { note "$(basename "$0"): $*; see: $0 --help"; exit 2; }
 # The help of a script is the comment at its top.
-show_help() { awk 'NR > 1 { if (!/^#/) exit; sub(/^# ?/, ""); print }' "$1"; }
+show_help() { awk 'NR > 1 { if (!/^#/ || /^# shellcheck/) exit; sub(/^# ?/, ""); print }' "$1"; }
 
 # seconds TEXT: a time span in whole seconds, written as for the programs: 90, 20s, 5m or 1h.
 seconds() {
