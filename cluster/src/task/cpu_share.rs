@@ -7,9 +7,9 @@
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use std::time::Duration;
 
 use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use jam_proto::ids::{DeviceId, InviteId};
 use jam_world::Clock;
 use pin_project_lite::pin_project;
@@ -20,9 +20,9 @@ pub trait Payer: Send + Sync {
     fn clock(&self) -> &dyn Clock;
     /// So much was used, µs.
     fn charge(&self, used_us: u32);
-    /// How long it would have to wait to be within its share again.
-    fn overdraft(&self) -> Duration;
-    /// Lets the steps up to the next clock probe run without waiting. Only the first time is free of a wait for the overdraft.
+    /// Ends when it is within its share again. `None`: it is now.
+    fn turn(&self) -> Option<BoxFuture<'static, ()>>;
+    /// Lets the steps up to the next clock probe run without waiting. Only the first time is free of a wait for its turn.
     fn expect_probe(&self, has_waited: bool);
     /// See [`admit_guest`].
     fn admit_guest(&self, device: DeviceId, invite: InviteId);
@@ -96,9 +96,8 @@ pub(crate) fn expect_first_probe() {
 /// a wait anywhere else would shift its clock.
 pub(crate) async fn wait_between_stamps() {
     let Some(payer) = payer() else { return };
-    let overdraft = payer.overdraft();
-    if !overdraft.is_zero() {
-        tokio::time::sleep(overdraft).await;
+    if let Some(turn) = payer.turn() {
+        turn.await;
     }
     payer.expect_probe(true);
 }

@@ -34,6 +34,12 @@ impl Versioned {
         Some(Arc::new(Self { version: self.version + 1, value, whole, changes }))
     }
 
+    /// Whether two versions are the same but for these fields.
+    pub fn equals_except(&self, other: &Self, fields: &[&str]) -> bool {
+        let mut own = self.value.as_object().into_iter().flatten();
+        own.all(|(name, value)| fields.contains(&name.as_str()) || other.value[name] == *value)
+    }
+
     /// The messages that bring a page up to date from version `known`.
     pub fn since(&self, known: usize, takes_changes: bool) -> Vec<Bytes> {
         let behind = self.version - known;

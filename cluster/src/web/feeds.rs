@@ -9,7 +9,7 @@ use std::time::Duration;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::peer::v1::RoomListeners;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::changes::Versioned;
 use super::view::{Here, RoomView, Spans};
@@ -20,6 +20,11 @@ use crate::rooms::watch::Subscription;
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Between two states, so that a flood of commands costs a bounded number of them.
 const REST: Duration = Duration::from_millis(20);
+/// A room with so many pages here hears of new members once in [`LOOK_EVERY`]. Each message costs a write per page, which delays
+/// clock probes, and a party brings several guests a second.
+const CROWD_PAGES: usize = 50;
+/// The fields of `room` that an arrival changes.
+const OF_MEMBERS: [&str; 3] = ["members", "revision", "stamp_ns"];
 
 /// The messages that all pages of a room get. Each is empty until it is known.
 #[derive(Clone, Default)]
@@ -77,6 +82,7 @@ impl Feeds {
         feed: watch::Sender<Feed>,
     ) {
         let (mut revision, mut spans) = (0, Spans::default());
+        let (mut sent_at, mut is_deferred) = (Instant::now(), false);
         while self.keeps(&code, &feed) {
             let batches = events.all_after(revision);
             let last = batches.last().map(|batch| (batch.last, batch.stamp));
@@ -85,15 +91,21 @@ impl Feeds {
                 let room = shard.room(&code)?;
                 let fresh = (room.revision().0, Spans::settled(shard, room, now));
                 let stamp = last.filter(|(last, _)| *last == fresh.0).map(|(_, stamp)| stamp);
-                let has_changed = fresh.0 != revision || fresh.1 != spans;
+                let has_changed = is_deferred || fresh.0 != revision || fresh.1 != spans;
                 (revision, spans) = fresh;
                 Some(has_changed.then(|| RoomView::of(shard, room, now, stamp)))
             });
             match view {
                 Some(Some(view)) => {
                     let last = feed.borrow().room.clone();
-                    let room = last.followed_by(&view).unwrap_or(last);
-                    feed.send_modify(|feed| feed.room = room);
+                    let room = last.followed_by(&view).unwrap_or_else(|| last.clone());
+                    is_deferred = feed.receiver_count() >= CROWD_PAGES
+                        && sent_at.elapsed() < LOOK_EVERY
+                        && room.equals_except(&last, &OF_MEMBERS);
+                    if !is_deferred {
+                        sent_at = Instant::now();
+                        feed.send_modify(|feed| feed.room = room);
+                    }
                     batches.iter().for_each(|batch| events.deliver(batch));
                     sleep(REST).await;
                 }

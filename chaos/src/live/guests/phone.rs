@@ -17,10 +17,12 @@ use crate::harness::web_socket::WebSocket;
 
 /// What Chromium opens to one host over plain HTTP.
 const CONNECTIONS: usize = 6;
-// These four are the page's own.
+// These six are the page's own.
 const POST_TRIES: usize = 4;
 const BURST_PROBES: u64 = 8;
 const BURST_EVERY: Duration = Duration::from_secs(1);
+const QUICK_BURSTS: usize = 16;
+const QUICK_BURST_EVERY: Duration = Duration::from_millis(100);
 const SILENCE_TIMEOUT: Duration = Duration::from_millis(3500);
 /// The offset is that of the fastest of so many recent probes, a plain stand-in for the page's filter.
 const PROBES_KEPT: usize = 32;
@@ -198,7 +200,7 @@ impl Phone {
             probes.truncate(PROBES_KEPT);
             offsets.extend(probes.iter().min().map(|(_, offset_ns)| (Instant::now(), *offset_ns)));
             socket.send(&json!({"type": "report", "device": "phone", "state": "playing"})).await?;
-            sleep(BURST_EVERY).await;
+            sleep(if offsets.len() < QUICK_BURSTS { QUICK_BURST_EVERY } else { BURST_EVERY }).await;
         }
     }
 }

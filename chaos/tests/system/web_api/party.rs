@@ -1,6 +1,7 @@
 //! Many guests behind one address.
 
 use anyhow::{Context, Result};
+use jam_chaos::harness::cluster::wait_until;
 use jam_proto::limits::MEMBERS_MAX;
 use serde_json::json;
 
@@ -23,6 +24,19 @@ fn an_arrival_is_a_small_change_for_clients_that_ask_for_changes() -> Result<()>
     assert_eq!(change["lists"]["members"], json!([[0, 2], whole["members"][2]]));
     assert_eq!(change["set"]["revision"], whole["revision"]);
     assert!(change["lists"]["entries"].is_null(), "{change}");
+    Ok(())
+}
+
+#[test]
+fn every_page_of_a_crowd_learns_of_the_last_arrival() -> Result<()> {
+    let site = Site::start(1, &[])?;
+    let token = site.enter("Sam", "guest")?.token;
+    let pages: Result<Vec<_>> = (0..60).map(|_| site.socket(1, "/web/room", &token)).collect();
+    crowd(&site, 10)?;
+    for mut page in pages? {
+        let with_all = || Ok(page.until("room")?["members"].get(11).cloned());
+        assert_eq!(wait_until("all members", with_all)?["role"], "guest");
+    }
     Ok(())
 }
 

@@ -5,9 +5,10 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use futures_util::future::BoxFuture;
 use jam_proto::ids::{DeviceId, InviteId};
 use jam_world::Clock;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::shares::{Holder, Share, Shares};
 use crate::server::visit::Visit;
@@ -52,13 +53,18 @@ impl Account {
 
     /// Sets time aside for the next step. `None`: its time does not count.
     pub fn reserve(&self) -> Option<Reservation> {
+        let mut reserved = self.reserve_in_turn()?;
+        if self.prompt_steps.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
+            reserved.wait = Duration::ZERO;
+        }
+        Some(reserved)
+    }
+
+    fn reserve_in_turn(&self) -> Option<Reservation> {
         let (own, now) = (self.own.load_full(), Instant::now());
         let contested = self.contested(&own, now);
         let step_us = contested.first()?.used().step_us.max(1);
-        let mut wait = take(contested, step_us, now);
-        if self.prompt_steps.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
-            wait = Duration::ZERO;
-        }
+        let wait = take(contested, step_us, now);
         Some(Reservation { contested: contested.len(), own, step_us, wait })
     }
 
@@ -108,9 +114,17 @@ impl Payer for Account {
         self.log_in(Holder::Device(device), || Holder::Invite(invite));
     }
 
-    fn overdraft(&self) -> Duration {
-        let now = Instant::now();
-        take(self.contested(&self.own.load(), now), 0, now)
+    fn turn(&self) -> Option<BoxFuture<'static, ()>> {
+        // Time is set aside during the wait, or all waiting replies would be due at once and delay the probes that follow them.
+        let reserved = self.reserve_in_turn()?;
+        if reserved.wait.is_zero() {
+            reserved.settle(None);
+            return None;
+        }
+        Some(Box::pin(async move {
+            sleep(reserved.wait).await;
+            reserved.settle(None);
+        }))
     }
 
     fn expect_probe(&self, has_waited: bool) {
