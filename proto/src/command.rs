@@ -1,8 +1,5 @@
 //! What people ask of a room, and how a room says no.
 
-mod info;
-
-pub use self::info::{CommandInfo, Cost};
 use crate::author::Author;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;

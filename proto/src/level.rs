@@ -10,7 +10,7 @@
 
 use std::fmt;
 
-use crate::command::CommandInfo;
+use crate::command_info::CommandInfo;
 use crate::wire::log::v1 as log;
 use log::log_entry::Op;
 

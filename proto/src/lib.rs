@@ -71,6 +71,7 @@ pub mod author;
 #[cfg(feature = "rpc")]
 mod codec;
 pub mod command;
+pub mod command_info;
 pub mod convert;
 pub mod denial;
 pub mod error_code;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use jam_proto::command::{CommandInfo, clock_text};
+use jam_proto::command::clock_text;
+use jam_proto::command_info::CommandInfo;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::command::Kind;
 

@@ -22,8 +22,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use done::DoneLog;
-use jam_proto::command::CommandInfo;
 use jam_proto::command::Rejection;
+use jam_proto::command_info::CommandInfo;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, SessionId};
 use jam_proto::wire::v1 as wire;

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use futures_util::stream::{self, Empty, StreamExt};
 use jam_proto::author::Author;
-use jam_proto::command::{Command, CommandInfo, Cost, RoomCommand};
+use jam_proto::command::{Command, RoomCommand};
+use jam_proto::command_info::{CommandInfo, Cost};
 use jam_proto::convert::session_user;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::{self, FeatureLevel};

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use jam_proto::command::CommandInfo;
+use jam_proto::command_info::CommandInfo;
 use jam_proto::wire::log::v1::log_entry::Op;
 
 /// Stands for a session or a room in the log.
