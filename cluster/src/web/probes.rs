@@ -13,6 +13,7 @@ use super::messages::{call, encode, parse};
 use super::socket::{Conversation, End, Socket, Visitor, accept};
 use crate::api::origin;
 use crate::api::time::Exchange;
+use crate::error::api_error::ApiError;
 use crate::task::cpu_share;
 
 #[derive(Deserialize)]
@@ -78,6 +79,11 @@ impl Conversation for Probes {
                 }
                 Sent::Report(report) => {
                     exchange.take(false, received_ns)?;
+                    // A page chooses this name itself, unlike that of a sound card.
+                    if report.device.contains(char::is_control) {
+                        let why = "a device name cannot contain control characters";
+                        return Err(ApiError::Invalid(why.to_owned()).into());
+                    }
                     let mut report = report.of(&visitor);
                     if exchange.check(&mut report)?.is_some() {
                         page.report(report, exchange.measured);
