@@ -1,7 +1,7 @@
 //! One running output stream of cpal, and its callbacks.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use jam_world::Clock;
 
 use super::cpal_device::{I24_MAX, is_server, spread};
 use super::playback_time::{Callback, PlaybackTime};
-use super::pulse::OutlierFilter;
+use super::pulse::{self, OutlierFilter, SlewLimiter};
 use super::ring::{BLOCK_FRAMES, CHANNELS, RingReader, RingWriter, ring};
 use super::{priority, stream_clock};
 
@@ -119,6 +119,9 @@ fn build<T: SizedSample + FromSample<f32>>(
     let mut stereo = [0.0; BLOCK_FRAMES * CHANNELS];
     let mut time = PlaybackTime::new();
     let mut outliers = is_server(device).then(OutlierFilter::default);
+    let mut limiter = pulse::is_plugin(device).then(SlewLimiter::default);
+    let ran_out = Arc::<AtomicBool>::default();
+    let has_run_out = ran_out.clone();
     let mut raised = false;
     // Other hosts take the timeout as their limit for opening the device, which may need seconds.
     let timeout = (!is_server(device)).then_some(POLL_TIMEOUT);
@@ -136,7 +139,13 @@ fn build<T: SizedSample + FromSample<f32>>(
             let delay_ns = info.timestamp().playback.as_nanos() as i64 - timestamp_ns;
             let length_ns = frames as i64 * 1_000_000_000 / i64::from(config.sample_rate);
             let callback = Callback { raw_ns, mono_ns, timestamp_ns, delay_ns, length_ns };
-            let at_ns = time.raw_ns(callback);
+            let mut at_ns = time.raw_ns(callback);
+            if let Some(limiter) = &mut limiter {
+                if has_run_out.swap(false, Ordering::Relaxed) {
+                    *limiter = SlewLimiter::default();
+                }
+                at_ns = limiter.filter(at_ns, length_ns);
+            }
             feed.stamp(frames, outliers.as_mut().map_or(at_ns, |it| it.filter(at_ns, length_ns)));
             for part in out.chunks_mut(BLOCK_FRAMES * channels) {
                 let sound = &mut stereo[..part.len() / channels * CHANNELS];
@@ -146,7 +155,10 @@ fn build<T: SizedSample + FromSample<f32>>(
         },
         // This runs between callbacks: it does not log or lock either.
         move |error| match error.kind() {
-            ErrorKind::Xrun => xruns.ran_out(),
+            ErrorKind::Xrun => {
+                ran_out.store(true, Ordering::Relaxed);
+                xruns.ran_out();
+            }
             ErrorKind::DeviceChanged => xruns.moved(),
             ErrorKind::DeviceNotAvailable => lost.store(UNPLUGGED, Ordering::Relaxed),
             ErrorKind::StreamInvalidated => lost.store(INVALIDATED, Ordering::Relaxed),

@@ -2,7 +2,7 @@
 //!
 //! ALSA's `pulse` plugin reaches the same servers, but on PipeWire the delay that it reports swings by tens of milliseconds.
 //! So there an ALSA output that is only this plugin is played directly, under its ALSA id. PulseAudio itself keeps the plugin,
-//! which is accurate there, while cpal's buffer settings drive its sink down to 0.5 ms of latency.
+//! which is steadier there, while cpal's buffer settings drive its sink down to 0.5 ms of latency.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -104,9 +104,56 @@ impl OutlierFilter {
     }
 }
 
+/// Limits how fast the plugin's playback times may shift. After one slow answer from the server, libpulse moves its estimate by
+/// a few milliseconds within a second or two. Followed at that speed, it would restart the device clock, which is a silence.
+#[derive(Default)]
+pub(super) struct SlewLimiter {
+    /// When the next callback's first frame sounds, if nothing shifts.
+    expected_ns: i64,
+    callbacks: usize,
+}
+
+/// Above a card's drift, and slow enough for the device clock to follow.
+const SLEW_PPM_MAX: i64 = 300;
+/// A larger shift is audible between two listeners, and is followed at once.
+const SLEWED_NS_MAX: i64 = 10_000_000;
+
+impl SlewLimiter {
+    /// The limited time of a callback whose frames last `length_ns`.
+    pub fn filter(&mut self, mut at_ns: i64, length_ns: i64) -> i64 {
+        let (shift_ns, max_ns) = (at_ns - self.expected_ns, length_ns * SLEW_PPM_MAX / 1_000_000);
+        if self.callbacks > 2 * FILLING_CALLBACKS && shift_ns.abs() <= SLEWED_NS_MAX {
+            at_ns = self.expected_ns + shift_ns.clamp(-max_ns, max_ns);
+        }
+        (self.expected_ns, self.callbacks) = (at_ns + length_ns, self.callbacks.saturating_add(1));
+        at_ns
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use jam_proto::sync::DeviceClock;
+
     use super::*;
+
+    #[test]
+    fn a_quick_shift_of_the_plugins_delay_is_followed_without_a_restart() {
+        const PERIOD_NS: i64 = 40_000_000;
+        for shift_ns in [-8_000_000, -3_000_000, 3_000_000, 8_000_000] {
+            let (mut limiter, mut clock) = (SlewLimiter::default(), DeviceClock::new(48_000, 4));
+            let mut error_ns = 0;
+            for period in 0..3000 {
+                let at_ns = period * PERIOD_NS + shift_ns * (period - 50).clamp(0, 25) / 25;
+                let frame = period as u64 * 1920;
+                assert!(
+                    clock.observe(frame, limiter.filter(at_ns, PERIOD_NS)),
+                    "{shift_ns}: {period}"
+                );
+                error_ns = clock.raw_at(frame) - at_ns;
+            }
+            assert!(error_ns.abs() < 1_000_000, "{shift_ns}: {error_ns}");
+        }
+    }
 
     #[test]
     fn outliers_are_removed_and_a_lasting_shift_is_followed() {

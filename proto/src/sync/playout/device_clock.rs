@@ -42,6 +42,8 @@ pub struct DeviceClock {
     coarse: Option<Window>,
     /// The stamps in a row that were clipped as late.
     late: Window,
+    /// The stamps in a row that were clearly off the line, but not strange.
+    shifted: Window,
 }
 
 /// Stamps of which the earliest one counts.
@@ -91,6 +93,9 @@ const MISLED_NS: f64 = 200e3;
 const WINDOW_STAMPS: u32 = 32;
 /// So many late stamps in a row are no late callbacks: the line is early.
 const LATE_STAMPS: u32 = 48;
+/// So many stamps in a row that are this far off, and within half of that of each other, show a shift of the reported delay.
+const SHIFTED_STAMPS: u32 = 16;
+const SHIFTED_NS: f64 = 800e3;
 
 impl DeviceClock {
     /// For a device with `rate` frames a second whose first `settle` stamps after a start or an
@@ -115,6 +120,7 @@ impl DeviceClock {
             jumps: 0,
             coarse: None,
             late: Window::EMPTY,
+            shifted: Window::EMPTY,
         }
     }
 
@@ -125,6 +131,7 @@ impl DeviceClock {
         self.taken = 0;
         self.strange = 0;
         self.late = Window::EMPTY;
+        self.shifted = Window::EMPTY;
         self.last_late_ns = None;
         self.coarse = self.coarse.map(|_| Window::EMPTY);
     }
@@ -205,11 +212,32 @@ impl DeviceClock {
             return true;
         }
         let sigma = self.noise().sqrt();
+        let innovation = innovation - self.follow_shift(innovation);
         let innovation = innovation - self.catch_up(innovation, sigma);
         let clipped = innovation.clamp(-CLIP_EARLY * sigma, CLIP_LATE * sigma);
         self.spread += 0.02 * (clipped * clipped - self.spread);
         self.update(clipped);
         false
+    }
+
+    /// Moves the line to stamps that agree on a shift, and returns by how much. A sound server revises its delay faster than a
+    /// crystal drifts, and the error would grow until it counts as a move.
+    fn follow_shift(&mut self, innovation: f64) -> f64 {
+        let Window { taken, earliest_ns, latest_ns } =
+            std::mem::replace(&mut self.shifted, Window::EMPTY);
+        let (earliest_ns, latest_ns) = (earliest_ns.min(innovation), latest_ns.max(innovation));
+        if !(SHIFTED_NS..STRANGE_NS).contains(&innovation.abs())
+            || latest_ns - earliest_ns > SHIFTED_NS / 2.0
+        {
+            return 0.0;
+        }
+        if taken + 1 < SHIFTED_STAMPS {
+            self.shifted = Window { taken: taken + 1, earliest_ns, latest_ns };
+            return 0.0;
+        }
+        self.offset_ns += earliest_ns;
+        self.late = Window::EMPTY;
+        earliest_ns
     }
 
     /// Moves an early line to the earliest of many late stamps, and returns by how much. Clipped stamps never widen the spread,
