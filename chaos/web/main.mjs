@@ -182,5 +182,5 @@ test('the wall screen shows a link that leads in', async () => {
 
 test('nothing went wrong meanwhile', () => {
   assert.deepEqual([...ann.problems, ...sam.problems], []);
-  assert.equal(ann.seen.size, 13, `of the 13 types of messages, these were checked: ${[...ann.seen]}`);
+  assert.equal(ann.seen.size, 14, `of the 14 types of messages, these were checked: ${[...ann.seen]}`);
 });

@@ -13,7 +13,7 @@ use crate::storage::{TestResult, append, entry, log_id, open};
 /// Two hours of music a day are 263,000 marks of the time. The rest are commands.
 const ENTRIES: u64 = 360_000;
 const ENTRIES_AT_ONCE: u64 = 500;
-/// About that of the busy cluster in `proto/tests/year.rs`.
+/// About that of the busy cluster in `proto/tests/model/year.rs`.
 const SNAPSHOT_BYTES: usize = 400_000;
 
 fn bytes_below(path: &Path) -> io::Result<u64> {
