@@ -229,6 +229,8 @@ async fn a_client_over_its_share_waits_only_between_the_stamps_of_a_probe() {
         let (received, replied) = probes.part(stamps).await;
         assert!(received.is_zero() && replied >= STEP * 320, "{received:?} {replied:?}");
     }
+    // A client is limited only while another one was active within the last second.
+    party.wait_of(&party.stranger, 0).await;
     assert!(rested(&probes, &party.clock).await > STEP * 400, "other work is still limited");
 }
 
