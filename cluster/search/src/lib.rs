@@ -1,0 +1,1 @@
+//! Ranked, typo-tolerant search over short names, in memory.

@@ -1,0 +1,1 @@
+//! Music folders and song lists as people keep them, read the same way by the client and the scanner.
