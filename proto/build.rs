@@ -1,5 +1,9 @@
 //! Compiles the `.proto` files with protox, so that nobody needs protoc.
 
+/// The files whose messages are also those of the web API, in JSON.
+const JSON_FILES: &[&str] = &["catalog.proto", "library.proto", "sources.proto"];
+const JSON: &str = "#[derive(serde::Serialize, serde::Deserialize)] #[serde(default)]";
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=wire");
     let mut files: Vec<_> = std::fs::read_dir("wire")?
@@ -8,7 +12,14 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     files.sort();
     let descriptors = protox::compile(&files, ["wire"])?;
     let rpc = std::env::var_os("CARGO_FEATURE_RPC").is_some();
-    tonic_prost_build::configure()
+    let mut builder = tonic_prost_build::configure();
+    for file in descriptors.file.iter().filter(|file| JSON_FILES.contains(&file.name())) {
+        for message in &file.message_type {
+            builder =
+                builder.message_attribute(format!(".{}.{}", file.package(), message.name()), JSON);
+        }
+    }
+    builder
         .codec_path("crate::codec::Lean")
         .build_client(rpc)
         .build_server(rpc)
@@ -19,6 +30,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .bytes(".jam.v1.Rendition.manifest")
         .bytes(".jam.peer.v1")
         .boxed(".jam.log.v1.LogEntry.op.people")
+        .bytes(".jam.log.v1.StoredItem.details")
+        .boxed(".jam.log.v1.LogEntry.op.library")
         .boxed(".jam.v1.RoomSnapshot.rules")
         .compile_fds(descriptors)?;
     Ok(())

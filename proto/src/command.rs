@@ -245,6 +245,11 @@ pub enum Rejection {
 }
 
 impl Rejection {
+    /// A rejection that has no fields besides its code and its sentence.
+    pub fn other(code: ErrorCode, message: impl Into<String>) -> Self {
+        Self::Other { code, message: message.into() }
+    }
+
     /// The stable code for programs.
     pub fn code(&self) -> ErrorCode {
         match self {

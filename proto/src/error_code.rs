@@ -154,6 +154,11 @@ error_codes! {
     /// The song limit was reached.
     TracksFull = "tracks_full", Refused;
 
+    /// The library has nothing of this id that the caller may see.
+    ItemUnknown = "item_unknown", Refused, NotFound;
+    /// The song has no copy on the nodes, and none could be made: its file is missing, or its source is offline.
+    NotCopied = "not_copied", Refused, FailedPrecondition;
+
     /// There is no such room.
     RoomUnknown = "room_unknown", Refused, NotFound;
     /// The room was closed, or has expired.

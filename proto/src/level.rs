@@ -50,8 +50,10 @@ impl FeatureLevel {
     /// Guests can register and can be evicted when idle. Invites have a wall-clock end, and end with any ban or when an
     /// unverified maker may no longer invite. A room counts as used when somebody joins it or it stops being personal.
     pub const GUESTS: Self = Self(10);
+    /// The library and the cursors of rooms; playlists, likes, plays and the devices that sound.
+    pub const LIBRARY: Self = Self(11);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(10);
+    pub const CURRENT: Self = Self(11);
 }
 
 impl fmt::Display for FeatureLevel {
@@ -78,6 +80,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::People(change) => needed_for_people(change),
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
+        Op::Library(_) => FeatureLevel::LIBRARY,
         Op::HoldLevel(_) => FeatureLevel::HOLD,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
         Op::Command(command) => needed_by(command),

@@ -62,6 +62,7 @@
 //! - [`rules`]: the roles and settings of a room; [`room::may`] judges by them.
 //! - [`shard`]: the rooms, sessions and tracks of one Raft group, as a function of its log.
 //! - [`people`]: accounts, guests, devices and invites, and who may do what.
+//! - [`library`]: the catalog of songs, and who sees which.
 //! - [`error_code`]: why something was not done, as nodes, clients and judges call it.
 //! - [`level`]: feature levels, which keep builds of different age from diverging.
 //! - [`sync`]: shared time.
@@ -78,6 +79,7 @@ pub mod error_code;
 pub mod event;
 pub mod ids;
 pub mod level;
+pub mod library;
 pub mod limits;
 pub mod loudness;
 pub mod people;

@@ -154,6 +154,11 @@ impl People {
         (applying.change(request.change), applying.effects)
     }
 
+    /// Whether somebody with a login has uploaded a track.
+    pub(crate) fn is_uploaded(&self, track: TrackId) -> bool {
+        self.uploads.get_next(&(track, PersonId([0; 16]))).is_some_and(|upload| upload.0 == track)
+    }
+
     /// The cluster does not have a track any more.
     pub(crate) fn forget_track(&mut self, track: TrackId) {
         let all = (track, PersonId([0; 16]))..=(track, PersonId([u8::MAX; 16]));

@@ -4,9 +4,11 @@
 //! decides. Each entry gets a *stamp* above the one before, and a room's entries take effect in
 //! their order: `effective_at` never falls.
 
+mod answers;
 mod commands;
 mod derived;
 mod eviction;
+mod library;
 mod lifetimes;
 mod lost;
 mod nodes;
@@ -33,12 +35,15 @@ use crate::convert::{Malformed, within_range};
 use crate::event::{Event, EventKind, Song};
 use crate::ids::{ContentHash, Origin, RoomCode, SessionId, TrackId};
 use crate::level::{self, FeatureLevel};
+use crate::library::Library;
 use crate::people::{Denial, People};
 use crate::room::{Room, Turnover};
 use crate::sync::Succession;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1 as log;
 use crate::wire::v1::Track;
+pub use answers::Answer;
+use answers::Answers;
 use lifetimes::Lifetimes;
 use log::log_entry::Op;
 pub use nodes::VACANT;
@@ -65,6 +70,8 @@ pub struct Shard {
     holdings: Holdings,
     sessions: Sessions,
     people: People,
+    library: Library,
+    answers: Answers,
     tracks: OrdMap<TrackId, Arc<Track>>,
     /// What entries of each committed track share.
     songs: OrdMap<TrackId, Arc<Song>>,
@@ -104,7 +111,7 @@ pub enum Outcome {
     },
     /// The session was not opened: this many are open, the limit, and none of them may be closed.
     SessionsFull(usize),
-    /// A room command was applied or judged.
+    /// A room command was applied or judged. Changes without a session answer so too: see [`Answer`].
     Command(Reply),
     /// The committed track: the first one registered under its id wins.
     Track(Track),
@@ -157,6 +164,7 @@ impl Shard {
             Some(Op::RemoveNode(remove)) => Ok(Applied::only(self.remove_node(remove))),
             Some(Op::MarkLost(mark)) => self.mark_lost(mark, times),
             Some(Op::People(change)) => self.change_people(change, times),
+            Some(Op::Library(change)) => Ok(self.change_library(change, times)),
             Some(Op::MarkHeard(mark)) => self.mark_heard(mark, times),
             Some(Op::ExpireRoom(expire)) => self.expire(expire, times),
             Some(Op::TimeMark(log::TimeMark {})) => Ok(Applied::only(Outcome::Nothing)),
@@ -264,6 +272,11 @@ impl Shard {
     /// Where the client of an open session came from, if that is known.
     pub fn origin(&self, session: &SessionId) -> Option<Origin> {
         self.sessions.origin(session)
+    }
+
+    /// Whose an open session is. A person with an id has no name here.
+    pub fn session_user(&self, session: &SessionId) -> Option<&Author> {
+        self.sessions.user(session)
     }
 
     /// The feature level in force.

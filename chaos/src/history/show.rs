@@ -267,6 +267,7 @@ fn op_text(op: Option<&Op>) -> String {
         Some(Op::ForgetTrack(_)) => "a song is forgotten".to_owned(),
         Some(Op::RaiseLevel(raise)) => format!("the feature level rises to {}", raise.level),
         Some(Op::TimeMark(_)) => "the time is marked".to_owned(),
+        Some(Op::Library(_)) => "library change".to_owned(),
         Some(Op::People(_)) => "people change".to_owned(),
         Some(Op::MarkLost(_)) => "a song is marked as lost".to_owned(),
         Some(Op::SetDerived(_)) => "a song is rendered".to_owned(),

@@ -82,6 +82,7 @@ impl About {
             Op::RaiseLevel(_) => alone("raise level"),
             Op::HoldLevel(_) => alone("hold level"),
             Op::TimeMark(_) => alone("time mark"),
+            Op::Library(_) => alone("change library"),
             Op::People(_) => alone("change people"),
             Op::MarkLost(_) => alone("mark lost"),
         }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use jam_proto::ids::{Origin, SessionId};
 use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::Caller;
 use jam_proto::wire::log::v1::log_entry::Op;
 use tokio::time::Instant;
 
@@ -35,6 +36,7 @@ impl Sender {
             Op::OpenSession(open) => (&open.session, Origin::from_wire(&open.origin).ok()),
             // All changes of people have one turn together.
             Op::People(_) => return Self::Unknown(SessionId([0; 16])),
+            Op::Library(change) => return Self::of_caller(change.caller.as_ref()),
             _ => return Self::Nodes,
         };
         // What has no session is refused when it is judged.
@@ -43,6 +45,12 @@ impl Sender {
             Some(origin) => Self::Client(origin, session),
             None => Self::Unknown(session),
         }
+    }
+
+    /// Each device has a turn. Scans and people without a login share one.
+    fn of_caller(caller: Option<&Caller>) -> Self {
+        let device = caller.and_then(|caller| SessionId::from_wire(&caller.device).ok());
+        Self::Unknown(device.unwrap_or(SessionId([1; 16])))
     }
 
     /// Whom it takes turns with: one line has one turn.

@@ -169,6 +169,12 @@ impl Reply {
     }
 }
 
+impl From<Malformed> for Rejection {
+    fn from(malformed: Malformed) -> Self {
+        Self::other(ErrorCode::Invalid, malformed.to_string())
+    }
+}
+
 impl Rejection {
     /// From the wire. One that this version does not know, or can't read, keeps its code and its sentence.
     pub fn from_wire(rejection: &wire::Rejection) -> Self {

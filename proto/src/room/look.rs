@@ -88,6 +88,17 @@ impl Room {
         self.view(time).entries()
     }
 
+    /// Where an entry is in the queue at `time`. The current one has 0.
+    pub(crate) fn position_at(&self, id: EntryId, time: SharedTime) -> Option<usize> {
+        let view = self.view(time);
+        if view.current_id() == Some(id) { Some(0) } else { Some(view.index_of(id)? + 1) }
+    }
+
+    /// The entry behind the one at such a position.
+    pub(crate) fn entry_after(&self, position: usize, time: SharedTime) -> Option<EntryId> {
+        self.view(time).upcoming().nth(position).map(|entry| entry.id)
+    }
+
     /// An entry that is queued, played or leaving, or one that comes again by itself.
     pub fn entry(&self, id: EntryId) -> Option<Entry> {
         let pieces = self.timeline.pieces().filter_map(|piece| piece.entry.as_ref());

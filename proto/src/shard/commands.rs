@@ -130,7 +130,7 @@ impl Shard {
         self.rooms.insert(room.code().clone(), Arc::new(room));
     }
 
-    fn edit(
+    pub(super) fn edit(
         &mut self,
         code: &RoomCode,
         command: &Command,
@@ -143,10 +143,14 @@ impl Shard {
             _ => None,
         };
         let command = self.with_name(code, command)?;
-        let Some(kind) = room.judge(self.level, &command, user, song, times.effective_in(room))?
-        else {
-            return Ok(Vec::new());
-        };
+        let mut judged = room.judge(self.level, &command, user, song, times.effective_in(room))?;
+        if let Some(EventKind::Enqueued { before: before @ None, .. }) = &mut judged {
+            *before = self.first_background_entry(room, times.effective_in(room));
+        }
+        if *command == Command::Clear {
+            self.edit_room_library(code, |room| room.cursors.clear());
+        }
+        let Some(kind) = judged else { return Ok(Vec::new()) };
         self.expect_within_limits(code, &kind, user)?;
         if let EventKind::MemberChanged { person, change: MemberChange::Ban } = &kind {
             let invite = self.invite_ended_by_ban(person, code);
@@ -155,7 +159,7 @@ impl Shard {
         Ok(vec![self.append(code, kind, user, times)])
     }
 
-    fn expect_within_limits(
+    pub(super) fn expect_within_limits(
         &self,
         code: &RoomCode,
         kind: &EventKind,

@@ -171,6 +171,7 @@ impl Shard {
             );
             told.push((code, events));
         }
+        self.rename_in_library(&was, &now);
         match was.id() {
             None => self.sessions.close_all_of(&was),
             Some(id) if now.is_forgotten() => self.holdings.forget(id),

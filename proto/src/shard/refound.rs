@@ -25,6 +25,9 @@ impl Shard {
         for rules in wire.rooms.iter_mut().filter_map(|room| room.rules.as_mut()) {
             (rules.voters, rules.votes_needed) = Default::default();
         }
+        for source in wire.library.iter_mut().flat_map(|library| &mut library.sources) {
+            source.online = false;
+        }
         if let Some(people) = &mut wire.people {
             (people.invites, people.keys) = Default::default();
             people.people.iter_mut().for_each(|person| person.devices.clear());

@@ -90,13 +90,18 @@ impl Shard {
     }
 
     /// Whether a person may fetch a track, and queue it by its hash: they uploaded it, or it is in the queue or the history of a
-    /// room that they may enter.
+    /// room that they may enter, or they have an account and may use it in the library.
     pub fn may_hear(&self, person: PersonId, track: &TrackId) -> bool {
         let Some(person) = self.people.get(person) else { return false };
         let may_enter = |code| self.may_enter(Some(person.id), code).is_ok();
+        let is_in_library = || {
+            let viewer = self.viewer(Some(person.id), false, None);
+            self.library.items_of(*track).any(|item| self.may_use(&viewer, item))
+        };
         person.uploads.contains(track)
             || person.rooms.keys().filter(|code| self.uses.is_in(*track, code)).any(may_enter)
-            || person.kind != Kind::Guest && self.uses.rooms_with(*track).any(may_enter)
+            || person.kind != Kind::Guest
+                && (self.uses.rooms_with(*track).any(may_enter) || is_in_library())
     }
 
     /// Whether a person may send the cluster one more song of so many bytes.

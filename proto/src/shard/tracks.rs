@@ -41,16 +41,21 @@ impl Shard {
     /// The log's order decides: a track that was queued before this entry stays, and one that is queued behind it is gone.
     pub(super) fn forget(&mut self, forget: &log::ForgetTrack) -> Result<Applied, Malformed> {
         let id = TrackId::from_wire(&forget.track)?;
-        if !self.uses.end(&id, SharedTime(forget.unused_before)) {
-            return Ok(Applied::only(Outcome::Nothing));
+        Ok(self.forget_unused(id, SharedTime(forget.unused_before)))
+    }
+
+    pub(super) fn forget_unused(&mut self, id: TrackId, before: SharedTime) -> Applied {
+        if !self.uses.end(&id, before) {
+            return Applied::only(Outcome::Nothing);
         }
+        self.forget_copy(id);
         self.lost.remove(&id);
         self.songs.remove(&id);
         self.people.forget_track(id);
         let track = self.tracks.remove(&id);
         let mut gone = track.map_or(Vec::new(), |track| self.derived.end(&id, &track));
         gone.push(id.into());
-        Ok(Applied { gone, ..Applied::only(Outcome::Forgotten) })
+        Applied { gone, ..Applied::only(Outcome::Forgotten) }
     }
 
     pub(super) fn set_derived(&mut self, set: &log::SetDerived) -> Result<Applied, Malformed> {

@@ -14,7 +14,9 @@ use crate::time::SharedTime;
 pub(crate) struct Uses {
     /// How many entries of a room name a track. No key has `None`, which sorts before all rooms.
     entries: OrdMap<(TrackId, Option<RoomCode>), usize>,
-    /// Committed tracks that no entry names, and since when.
+    /// How many items of the library keep a track.
+    pins: OrdMap<TrackId, usize>,
+    /// Committed tracks that no entry names and no item keeps, and since when.
     unused: OrdMap<TrackId, SharedTime>,
     by_age: OrdSet<(SharedTime, TrackId)>,
 }
@@ -22,10 +24,21 @@ pub(crate) struct Uses {
 impl Uses {
     /// A track was committed, and nobody needs it yet.
     pub fn begin(&mut self, id: TrackId, since: SharedTime) {
-        if self.rooms_with(id).next().is_none() {
+        if self.rooms_with(id).next().is_none() && !self.pins.contains_key(&id) {
             self.take_unused(&id);
             self.unused.insert(id, since);
             self.by_age.insert((since, id));
+        }
+    }
+
+    pub fn pin(&mut self, id: TrackId) {
+        *self.pins.entry(id).or_default() += 1;
+        self.take_unused(&id);
+    }
+
+    pub fn unpin(&mut self, id: TrackId, stamp: SharedTime) {
+        if count_down(&mut self.pins, &id) {
+            self.begin(id, stamp);
         }
     }
 

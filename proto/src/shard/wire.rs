@@ -6,6 +6,7 @@ use std::sync::Arc;
 use prost::Message;
 
 use super::Shard;
+use super::answers::Answers;
 use super::lifetimes::Lifetimes;
 use super::sessions::{Session, Sessions, Settled};
 use crate::author::Author;
@@ -51,6 +52,8 @@ impl Shard {
                 .collect(),
             lost: self.lost().map(|id| id.to_wire()).collect(),
             people: (self.level >= FeatureLevel::PEOPLE).then(|| self.people.to_wire()),
+            library: (self.level >= FeatureLevel::LIBRARY).then(|| self.library.to_wire()),
+            answers: self.answers.to_wire(),
             rooms_used: self.lifetimes.used.values().map(|used| used.0).collect(),
             closed: self.lifetimes.closed.iter().map(RoomCode::to_string).collect(),
         }
@@ -99,6 +102,10 @@ impl Shard {
                 Ok::<_, Malformed>(sessions)
             })?;
         shard.read_unused(&snapshot.unused)?;
+        if shard.level >= FeatureLevel::LIBRARY {
+            shard.answers = Answers::from_wire(&snapshot.answers);
+            snapshot.library.iter().try_for_each(|library| shard.read_library(library))?;
+        }
         for lost in &snapshot.lost {
             shard.lost.insert(TrackId::from_wire(lost)?);
         }

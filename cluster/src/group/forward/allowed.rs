@@ -37,6 +37,7 @@ fn leaders_own(op: &Op) -> Option<&'static str> {
         | Op::Command(_)
         | Op::RegisterTrack(_)
         | Op::ReplaceNode(_)
+        | Op::Library(_)
         | Op::People(_) => None,
         Op::ForgetTrack(_) => Some("ForgetTrack"),
         Op::ClockEpoch(_) => Some("ClockEpoch"),

@@ -17,8 +17,8 @@ use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::people;
 use jam_proto::shard::Outcome;
 use jam_proto::time::{Flicks, SharedTime};
-use jam_proto::wire::log::v1::LogEntry;
 use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{LogEntry, library_change};
 use jam_proto::wire::v1::command::Kind;
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver;
@@ -287,7 +287,7 @@ impl Proposer {
         let room = match &op {
             Op::Command(command) => RoomCode::parse(&command.room).ok(),
             Op::PauseUnheard(pause) => RoomCode::parse(&pause.room).ok(),
-            _ => None,
+            op => queued_item(op).and_then(|(room, _)| RoomCode::parse(room).ok()),
         };
         if let Op::Command(command) = &mut op
             && let Some(Kind::Vote(vote)) = command.command.as_mut().and_then(|it| it.kind.as_mut())
@@ -317,17 +317,34 @@ impl Proposer {
     /// Whether listeners can have fetched what `op` has them play. Where nothing else was left to play, a song that was just
     /// queued is still on its way to them.
     fn is_foreseen(&self, op: &Op, room: Option<&RoomCode>, now: SharedTime) -> bool {
-        let Op::Command(command) = op else { return true };
-        let queued_at = match command.command.as_ref().and_then(|command| command.kind.as_ref()) {
+        let kind = match op {
+            Op::Command(command) => command.command.as_ref().and_then(|it| it.kind.as_ref()),
+            _ => None,
+        };
+        let queued_at = match kind {
             Some(Kind::Enqueue(_)) => now + FETCHED_WITHIN,
             Some(Kind::Play(_)) => now - FETCHED_WITHIN,
             // Only the next song and the one before are fetched ahead.
             Some(Kind::Jump(_)) => return false,
-            _ => return true,
+            _ => match queued_item(op) {
+                Some((_, false)) => now + FETCHED_WITHIN,
+                Some((_, true)) => return false,
+                None => return true,
+            },
         };
         let state = self.leading.handle.state.read();
         let room = room.and_then(|room| state.shard.room(room));
         room.is_some_and(|room| room.at(queued_at).entry.is_some())
+    }
+}
+
+/// The room in which an operation queues a song of the library, and whether that plays at once.
+fn queued_item(op: &Op) -> Option<(&str, bool)> {
+    let Op::Library(change) = op else { return None };
+    match change.kind.as_ref()? {
+        library_change::Kind::QueueItem(queue) => Some((&queue.room, queue.now)),
+        library_change::Kind::Refill(refill) => Some((&refill.room, false)),
+        _ => None,
     }
 }
 

@@ -1,0 +1,106 @@
+//! How a room plays more songs than it has queued: an album, an artist, a playlist or the whole library.
+//!
+//! A cursor remembers which members it has taken, not a position. So songs may be added, reordered or offline for a while, and each is
+//! still queued once.
+
+use std::sync::Arc;
+
+use imbl::OrdSet;
+
+use super::Item;
+use crate::author::Author;
+use crate::ids::EntryId;
+use crate::room::Room;
+use crate::time::{Flicks, SharedTime};
+use crate::wire::log::v1::CursorPlan;
+
+/// What a room takes from the library.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct RoomLibrary {
+    /// Whether its guests search what its owner sees.
+    pub guests_search: bool,
+    /// Oldest first. One at most is the background.
+    pub cursors: Vec<Cursor>,
+}
+
+/// The songs that a room still has to queue.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Cursor {
+    /// That of its first entry.
+    pub id: EntryId,
+    /// What it plays, and in which order.
+    pub plan: CursorPlan,
+    /// Its songs are queued in this person's name, and with their rights.
+    pub by: Author,
+    /// The keys of the members that were queued or passed over.
+    pub(crate) taken: OrdSet<u64>,
+    /// Its entries that were in the queue at the last refill, oldest first.
+    pub(crate) entries: Vec<EntryId>,
+    /// Nothing is left to queue. A background stays, since other songs still go ahead of its entries.
+    pub has_ended: bool,
+}
+
+/// A song of a selection.
+#[derive(Clone, Copy, Debug)]
+pub struct Member<'a> {
+    /// Unique and stable within the selection, and never 0. A playlist may have one item twice.
+    pub key: u64,
+    /// The song.
+    pub item: &'a Arc<Item>,
+}
+
+impl Cursor {
+    /// In one room.
+    pub(crate) const COUNT_MAX: usize = 32;
+    /// A cursor ends after so many songs, a month of music.
+    pub(crate) const TAKEN_MAX: usize = 10_000;
+    /// The music that is kept in the queue, so that it does not depend on a source or a leader.
+    const READY: Flicks = Flicks::from_secs(30 * 60);
+    /// Bounds the work for very short songs.
+    const READY_ENTRIES_MAX: usize = 100;
+
+    /// How many members it has taken. A refill names this number.
+    pub fn taken(&self) -> u32 {
+        self.taken.len() as u32
+    }
+
+    /// Whether a member was queued or passed over.
+    pub fn has_taken(&self, member: &Member<'_>) -> bool {
+        self.taken.contains(&member.key)
+    }
+
+    /// Its entries that are current or waiting at `time`, oldest first, with their positions. The current one has 0.
+    pub fn queued(&self, room: &Room, time: SharedTime) -> impl Iterator<Item = (EntryId, usize)> {
+        self.entries.iter().filter_map(move |id| Some((*id, room.position_at(*id, time)?)))
+    }
+
+    /// Whether too little of it is waiting in the queue.
+    pub fn needs_refill(&self, room: &Room, time: SharedTime) -> bool {
+        let waiting = self.queued(room, time).filter(|(_, position)| *position > 0);
+        let lengths: Vec<i64> =
+            waiting.filter_map(|(id, _)| Some(room.entry(id)?.length().0)).collect();
+        !self.has_ended
+            && lengths.len() < Self::READY_ENTRIES_MAX
+            && Flicks(lengths.iter().sum()) < Self::READY
+    }
+}
+
+/// Puts the members of a selection into the order of a plan.
+pub fn in_play_order<'a>(plan: &CursorPlan, mut members: Vec<Member<'a>>) -> Vec<Member<'a>> {
+    if plan.seed == 0 {
+        let first = members.iter().position(|member| member.key == plan.first);
+        return members.split_off(first.unwrap_or(0));
+    }
+    members.sort_by_cached_key(|member| (member.key != plan.first, mix(plan.seed, member.key)));
+    members
+}
+
+/// SplitMix64 (Steele, Lea and Flood, 2014) at a position of its sequence. A member's rank does not depend on the others.
+fn mix(seed: u64, key: u64) -> u64 {
+    let state = seed.wrapping_add(key.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+    let state = (state ^ (state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let state = (state ^ (state >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    state ^ (state >> 31)
+}

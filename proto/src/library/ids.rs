@@ -1,0 +1,121 @@
+//! The ids of the library, and their text forms. To clients the texts are opaque.
+
+use std::fmt;
+
+use crate::ids::TrackId;
+
+/// A song in the catalog. The log counts them up from 1 and never reuses one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ItemId(pub u32);
+
+/// A music folder, counted up from 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct SourceId(pub u32);
+
+/// An album, an artist or a genre.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Group {
+    /// Which of the three.
+    pub kind: GroupKind,
+    /// What the details of its items share.
+    pub key: u64,
+}
+
+/// What items are grouped by.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum GroupKind {
+    /// An item is on one album at most.
+    Album,
+    /// Of the song, or of its album.
+    Artist,
+    /// An item may have several.
+    Genre,
+}
+
+/// What an id names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Selection {
+    /// Every song.
+    Library,
+    /// One song.
+    Song(ItemId),
+    /// The songs of a group.
+    Group(Group),
+    /// A song by its bytes, which need not be in the catalog.
+    Track(TrackId),
+}
+
+impl ItemId {
+    pub(super) const MIN: Self = Self(0);
+    pub(super) const MAX: Self = Self(u32::MAX);
+
+    /// From its text form.
+    pub fn parse(text: &str) -> Option<Self> {
+        text.strip_prefix("song-")?.parse().ok().map(Self)
+    }
+}
+
+impl GroupKind {
+    /// Its stable name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Album => "album",
+            Self::Artist => "artist",
+            Self::Genre => "genre",
+        }
+    }
+
+    /// From that name.
+    pub fn parse(name: &str) -> Option<Self> {
+        [Self::Album, Self::Artist, Self::Genre].into_iter().find(|kind| kind.as_str() == name)
+    }
+}
+
+impl Group {
+    /// From its text form.
+    pub fn parse(text: &str) -> Option<Self> {
+        let (kind, key) = text.split_once('-')?;
+        Some(Self { kind: GroupKind::parse(kind)?, key: u64::from_be_bytes(from_hex(key)?) })
+    }
+}
+
+impl Selection {
+    /// From an id; `None` for any other text.
+    pub fn parse(text: &str) -> Option<Self> {
+        match text.split_once('-') {
+            None => (text == "library").then_some(Self::Library),
+            Some(("song", _)) => ItemId::parse(text).map(Self::Song),
+            Some(("track", hash)) => from_hex(hash).map(TrackId).map(Self::Track),
+            Some(_) => Group::parse(text).map(Self::Group),
+        }
+    }
+}
+
+fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
+    let mut bytes = [0; N];
+    hex::decode_to_slice(text, &mut bytes).ok().map(|()| bytes)
+}
+
+impl fmt::Display for ItemId {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "song-{}", self.0)
+    }
+}
+
+impl fmt::Display for Group {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}-{:016x}", self.kind.as_str(), self.key)
+    }
+}
+
+impl fmt::Display for Selection {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Library => out.write_str("library"),
+            Self::Song(id) => id.fmt(out),
+            Self::Group(group) => group.fmt(out),
+            Self::Track(track) => write!(out, "track-{track}"),
+        }
+    }
+}

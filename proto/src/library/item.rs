@@ -1,0 +1,121 @@
+//! One song of the catalog.
+
+use prost::Message;
+use prost::bytes::Bytes;
+
+use super::{DETAILS_BYTES_MAX, Group, GroupKind, ItemId, SourceId};
+use crate::author::Author;
+use crate::command::Rejection;
+use crate::error_code::ErrorCode;
+use crate::ids::TrackId;
+use crate::time::SharedTime;
+use crate::wire::log::v1::{Credit, ItemDetails};
+
+/// A song in the catalog.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Item {
+    /// Stays through retags and moves.
+    pub id: ItemId,
+    /// `None`: an upload.
+    pub source: Option<SourceId>,
+    /// When it was first seen.
+    pub added_unix: i64,
+    /// The last scan did not find its file.
+    pub is_missing: bool,
+    /// It was removed from the library, or is an upload that was never shared.
+    pub is_hidden: bool,
+    /// Its copy. [`Shard::copy_of`](crate::shard::Shard::copy_of) leaves out one that is lost.
+    pub track: Option<TrackId>,
+    /// When its copy was made or last queued, by [`Shard::aged`](crate::shard::Shard::aged).
+    pub used: SharedTime,
+    /// Who shared an upload: an id without a name, or the name of somebody without a login.
+    pub(crate) uploader: Option<Author>,
+    /// Kept encoded, which takes a quarter of the memory, and snapshots share the bytes.
+    pub(crate) details: Bytes,
+}
+
+/// Whether an item can be played.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ItemState {
+    /// It is on a majority of the nodes.
+    Copied,
+    /// It can be copied from its source.
+    Indexed,
+    /// It has no copy, and its source is offline.
+    Offline,
+    /// It has neither a copy nor a file.
+    Missing,
+}
+
+impl Item {
+    pub(crate) fn new(id: ItemId, details: Bytes, added_unix: i64) -> Self {
+        let (source, is_missing, is_hidden, track, used, uploader) = Default::default();
+        Self { id, source, added_unix, is_missing, is_hidden, track, used, uploader, details }
+    }
+
+    /// Its tags and its file. Each call decodes them.
+    pub fn details(&self) -> ItemDetails {
+        ItemDetails::decode(&self.details[..]).expect("details are validated when they are stored")
+    }
+
+    /// Whether two versions of an item have the same tags and the same file.
+    pub fn has_details_of(&self, other: &Self) -> bool {
+        self.details == other.details
+    }
+
+    /// Its album, artists and genres.
+    pub fn groups(&self) -> Vec<Group> {
+        self.details().groups()
+    }
+}
+
+impl ItemDetails {
+    /// Its album, artists and genres. An artist may come twice.
+    pub fn groups(&self) -> Vec<Group> {
+        let of = |kind| move |credit: &Credit| Group { kind, key: credit.key };
+        let artists = self.artists.iter().chain(&self.album_artists).map(of(GroupKind::Artist));
+        let genres = self.genres.iter().map(of(GroupKind::Genre));
+        self.album_group().into_iter().chain(artists).chain(genres).collect()
+    }
+
+    /// Its album.
+    pub fn album_group(&self) -> Option<Group> {
+        (self.album_key != 0).then_some(Group { kind: GroupKind::Album, key: self.album_key })
+    }
+
+    /// The fingerprint of its file's sound; 0 for an upload.
+    pub fn fingerprint(&self) -> u64 {
+        self.file.as_ref().map_or(0, |file| file.fingerprint)
+    }
+
+    /// What must stay the same for a copy to stay valid.
+    pub(crate) fn sound(&self) -> Option<(u64, u32, u32)> {
+        self.file.as_ref().map(|file| (file.fingerprint, file.cue_start, file.cue_end))
+    }
+
+    pub(crate) fn to_stored(&self) -> Result<Bytes, Rejection> {
+        if self.encoded_len() > DETAILS_BYTES_MAX {
+            let message =
+                format!("the tags of a song may have {DETAILS_BYTES_MAX} bytes; shorten them");
+            return Err(Rejection::other(ErrorCode::Limit, message));
+        }
+        Ok(self.encode_to_vec().into())
+    }
+}
+
+impl ItemState {
+    /// Its stable name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Copied => "copied",
+            Self::Indexed => "indexed",
+            Self::Offline => "offline",
+            Self::Missing => "missing",
+        }
+    }
+
+    /// Whether it can be queued now.
+    pub fn is_playable(self) -> bool {
+        matches!(self, Self::Copied | Self::Indexed)
+    }
+}

@@ -1,0 +1,158 @@
+//! The library in snapshots.
+
+use std::collections::BTreeSet;
+
+use prost::Message;
+
+use super::{Cursor, Item, ItemId, Library, RoomLibrary, Source, SourceId};
+use crate::author::Author;
+use crate::convert::{Malformed, instant};
+use crate::ids::{EntryId, PersonId, RoomCode, TrackId};
+use crate::wire::log::v1 as log;
+
+impl Library {
+    pub(crate) fn to_wire(&self) -> log::LibrarySnapshot {
+        let item_alias =
+            |(from, to): (&ItemId, &ItemId)| log::Alias { from: from.0.into(), to: to.0.into() };
+        let room = |(code, room): (&RoomCode, &RoomLibrary)| log::StoredRoomLibrary {
+            room: code.to_string(),
+            guests_search: room.guests_search,
+            cursors: room.cursors.iter().map(Cursor::to_wire).collect(),
+        };
+        log::LibrarySnapshot {
+            sources: self.sources().map(|(id, source)| source.to_wire(id)).collect(),
+            items: self.items().map(|item| item.to_wire()).collect(),
+            last_item: self.last_item,
+            last_source: self.last_source,
+            item_aliases: self.item_aliases.iter().map(item_alias).collect(),
+            group_aliases: self
+                .group_aliases
+                .iter()
+                .map(|(&from, &to)| log::Alias { from, to })
+                .collect(),
+            copy_budget_bytes: self.copy_budget_bytes,
+            rooms: self.rooms.iter().map(room).collect(),
+            revision: self.revision,
+        }
+    }
+
+    pub(crate) fn from_wire(wire: &log::LibrarySnapshot) -> Result<Self, Malformed> {
+        let mut library = Self {
+            last_item: wire.last_item,
+            last_source: wire.last_source,
+            group_aliases: wire.group_aliases.iter().map(|alias| (alias.from, alias.to)).collect(),
+            copy_budget_bytes: wire.copy_budget_bytes,
+            ..Self::default()
+        };
+        for source in &wire.sources {
+            library.sources.insert(SourceId(source.id), Source::from_wire(source)?);
+        }
+        for item in &wire.items {
+            library.put(ItemId(item.id), Some(Item::from_wire(item)?));
+        }
+        for alias in &wire.item_aliases {
+            let [from, to] = [alias.from, alias.to].map(|id| ItemId(id as u32));
+            let mut chain =
+                std::iter::successors(Some(to), |id| library.item_aliases.get(id).copied());
+            if chain.any(|id| id == from) {
+                return Err(Malformed::Contradiction("the aliases of items form a cycle"));
+            }
+            library.item_aliases.insert(from, to);
+        }
+        for room in &wire.rooms {
+            let cursors = room.cursors.iter().map(Cursor::from_wire).collect::<Result<_, _>>()?;
+            let read = RoomLibrary { guests_search: room.guests_search, cursors };
+            library.rooms.insert(RoomCode::parse(&room.room)?, read);
+        }
+        Ok(Self { revision: wire.revision, ..library })
+    }
+}
+
+impl Source {
+    fn to_wire(&self, id: SourceId) -> log::StoredSource {
+        log::StoredSource {
+            id: id.0,
+            name: self.name.clone(),
+            node: self.node,
+            online: self.is_online,
+            copy_all: self.copies_all,
+            restricted: self.accounts.is_some(),
+            accounts: self.accounts.iter().flatten().map(|id| id.to_wire()).collect(),
+            batches: self.batches,
+        }
+    }
+
+    fn from_wire(wire: &log::StoredSource) -> Result<Self, Malformed> {
+        let accounts: BTreeSet<_> =
+            wire.accounts.iter().map(|id| PersonId::from_wire(id)).collect::<Result<_, _>>()?;
+        Ok(Self {
+            name: wire.name.clone(),
+            node: wire.node,
+            is_online: wire.online,
+            copies_all: wire.copy_all,
+            accounts: wire.restricted.then_some(accounts),
+            batches: wire.batches,
+        })
+    }
+}
+
+impl Item {
+    fn to_wire(&self) -> log::StoredItem {
+        log::StoredItem {
+            id: self.id.0,
+            source: self.source.map_or(0, |source| source.0),
+            details: self.details.clone(),
+            added_unix: self.added_unix,
+            missing: self.is_missing,
+            hidden: self.is_hidden,
+            track: self.track.map(TrackId::to_wire).unwrap_or_default(),
+            used: self.used.0,
+            uploader_id: self.uploader.as_ref().map(Author::id_to_wire).unwrap_or_default(),
+            uploader: self.uploader.as_ref().map(Author::to_string).unwrap_or_default(),
+        }
+    }
+
+    fn from_wire(wire: &log::StoredItem) -> Result<Self, Malformed> {
+        log::ItemDetails::decode(&wire.details[..])
+            .map_err(|source| Malformed::Undecodable { what: "the details of an item", source })?;
+        let has_uploader = !wire.uploader_id.is_empty() || !wire.uploader.is_empty();
+        Ok(Self {
+            id: ItemId(wire.id),
+            source: (wire.source != 0).then_some(SourceId(wire.source)),
+            added_unix: wire.added_unix,
+            is_missing: wire.missing,
+            is_hidden: wire.hidden,
+            track: TrackId::optional(&wire.track)?,
+            used: instant("the last use of a copy", wire.used)?,
+            uploader: has_uploader
+                .then(|| Author::from_wire(&wire.uploader_id, &wire.uploader))
+                .transpose()?,
+            details: wire.details.clone(),
+        })
+    }
+}
+
+impl Cursor {
+    fn to_wire(&self) -> log::StoredCursor {
+        log::StoredCursor {
+            id: self.id.0,
+            plan: Some(self.plan.clone()),
+            by_id: self.by.id_to_wire(),
+            by: self.by.to_string(),
+            taken: self.taken.iter().copied().collect(),
+            entries: self.entries.iter().map(|entry| entry.0).collect(),
+            ended: self.has_ended,
+        }
+    }
+
+    fn from_wire(wire: &log::StoredCursor) -> Result<Self, Malformed> {
+        Ok(Self {
+            id: EntryId(wire.id),
+            plan: wire.plan.clone().ok_or(Malformed::Missing("the plan of a cursor"))?,
+            by: Author::from_wire(&wire.by_id, &wire.by)?,
+            taken: wire.taken.iter().copied().collect(),
+            entries: wire.entries.iter().copied().map(EntryId).collect(),
+            has_ended: wire.ended,
+        })
+    }
+}

@@ -1,0 +1,144 @@
+//! Changes that need no session: who asks for them, and how a retry gets the first answer.
+
+use imbl::{OrdMap, Vector};
+
+use super::{Applied, Outcome, Shard, Times};
+use crate::author::Author;
+use crate::command::{Rejection, Reply};
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::ids::{DeviceId, EntryId, Revision, check_user_name};
+use crate::people::Kind;
+use crate::wire::log::v1 as log;
+
+/// The answers that are kept. A client retries for seconds, and nodes limit how fast changes come.
+const ANSWERS_MAX: usize = 50_000;
+
+/// What a change answers. Each change says what the two numbers mean.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Answer {
+    /// Of what was changed.
+    pub revision: u64,
+    /// A new id, or a count.
+    pub value: u64,
+}
+
+/// Who asks for a change.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Sender {
+    /// The default for a node, and for somebody without a login who gave no name.
+    pub author: Author,
+    /// `None`: without a login.
+    pub kind: Option<Kind>,
+    pub operates: bool,
+}
+
+/// The answers to the last requests that were applied.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Answers {
+    by_request: OrdMap<[u8; 16], Answer>,
+    oldest_first: Vector<[u8; 16]>,
+}
+
+impl Answer {
+    /// An answer without a revision.
+    pub(crate) fn of(value: impl Into<u64>) -> Self {
+        Self { revision: 0, value: value.into() }
+    }
+
+    /// From the outcome of a change; `None` if it is the outcome of something else.
+    pub fn from_outcome(outcome: &Outcome) -> Option<Result<Self, Rejection>> {
+        let Outcome::Command(reply) = outcome else { return None };
+        let answer =
+            Self { revision: reply.revision.0, value: reply.entry.map_or(0, |entry| entry.0) };
+        Some(reply.rejection.clone().map_or(Ok(answer), Err))
+    }
+}
+
+impl Sender {
+    /// What identifies them through renames.
+    pub fn key(&self) -> Author {
+        key_of(&self.author)
+    }
+}
+
+/// The id without the name, or the name of somebody without a login.
+pub(super) fn key_of(author: &Author) -> Author {
+    author.id().map_or_else(|| author.clone(), |id| Author::new(Some(id), ""))
+}
+
+impl Answers {
+    fn insert(&mut self, request: &[u8], answer: Answer) {
+        let Ok(request) = request.try_into() else { return };
+        if self.by_request.insert(request, answer).is_none() {
+            self.oldest_first.push_back(request);
+        }
+        if self.oldest_first.len() > ANSWERS_MAX
+            && let Some(oldest) = self.oldest_first.pop_front()
+        {
+            self.by_request.remove(&oldest);
+        }
+    }
+
+    pub fn to_wire(&self) -> Vec<log::StoredAnswer> {
+        let stored = |request: &[u8; 16]| {
+            let Answer { revision, value } = self.by_request[request];
+            log::StoredAnswer { request: request.to_vec(), revision, value }
+        };
+        self.oldest_first.iter().map(stored).collect()
+    }
+
+    pub fn from_wire(stored: &[log::StoredAnswer]) -> Self {
+        let mut answers = Self::default();
+        for it in stored {
+            answers.insert(&it.request, Answer { revision: it.revision, value: it.value });
+        }
+        answers
+    }
+}
+
+impl Shard {
+    /// The answer to a caller's request, if that was applied already.
+    pub fn answer_to(&self, caller: &log::Caller) -> Option<Answer> {
+        let request: [u8; 16] = caller.request.as_slice().try_into().ok()?;
+        self.answers.by_request.get(&request).copied()
+    }
+
+    /// Makes a change unless its request was applied already. A change that refuses must have changed nothing.
+    pub(super) fn answer_once(
+        &mut self,
+        caller: Option<&log::Caller>,
+        times: Times,
+        change: impl FnOnce(&mut Self, &Sender, &mut Applied) -> Result<Answer, Rejection>,
+    ) -> Applied {
+        let caller = caller.cloned().unwrap_or_default();
+        let mut applied = Applied::only(Outcome::Nothing);
+        let result = match self.answer_to(&caller) {
+            Some(first) => Ok(first),
+            None => self.sender(&caller).and_then(|sender| change(self, &sender, &mut applied)),
+        };
+        if let Ok(answer) = result {
+            self.answers.insert(&caller.request, answer);
+        }
+        let Answer { revision, value } = result.clone().unwrap_or_default();
+        applied.outcome = Outcome::Command(Reply {
+            revision: Revision(revision),
+            effective_at: times.audible,
+            entry: (value != 0).then_some(EntryId(value)),
+            rejection: result.err(),
+        });
+        applied
+    }
+
+    fn sender(&self, caller: &log::Caller) -> Result<Sender, Rejection> {
+        if let Some(device) = DeviceId::optional(&caller.device).map_err(Malformed::from)? {
+            let person = self.people.of_device(device).ok_or(Denial::LoggedOut)?;
+            let operates = person.kind == Kind::Operator;
+            return Ok(Sender { author: person.author.clone(), kind: Some(person.kind), operates });
+        }
+        if !caller.user.is_empty() {
+            check_user_name(&caller.user).map_err(Malformed::from)?;
+        }
+        Ok(Sender { author: caller.user.as_str().into(), kind: None, operates: caller.operates })
+    }
+}

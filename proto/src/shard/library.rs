@@ -1,0 +1,123 @@
+//! Where the library meets tracks, people and rooms.
+
+mod access;
+mod copies;
+mod queueing;
+mod sources;
+mod uploads;
+
+use super::answers::key_of;
+use super::{Applied, Shard, Times};
+use crate::author::Author;
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::error_code::ErrorCode;
+use crate::ids::RoomCode;
+use crate::library::{ITEMS_MAX, Item, ItemId, Library};
+use crate::wire::log::v1 as log;
+use log::library_change::Kind;
+
+impl Shard {
+    /// The catalog.
+    pub fn library(&self) -> &Library {
+        &self.library
+    }
+
+    pub(super) fn change_library(&mut self, change: &log::LibraryChange, times: Times) -> Applied {
+        self.answer_once(change.caller.as_ref(), times, |shard, sender, applied| {
+            match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
+                Kind::SetSource(set) => shard.set_source(set),
+                Kind::IndexFiles(batch) => shard.index_files(batch),
+                Kind::Configure(configure) => shard.configure_library(configure, sender),
+                Kind::SetCopy(copy) => shard.set_copy(copy, times),
+                Kind::EvictCopies(evict) => Ok(shard.evict_copies(evict, times, applied)),
+                Kind::KeepUpload(keep) => shard.keep_upload(keep, sender),
+                Kind::RemoveItems(remove) => shard.remove_items(remove, sender),
+                Kind::QueueItem(queue) => shard.queue_item(queue, sender, times, applied),
+                Kind::Refill(refill) => shard.refill(refill, times, applied),
+                Kind::ChangeRoom(change) => shard.change_room_library(change, sender),
+            }
+        })
+    }
+
+    pub(super) fn read_library(&mut self, wire: &log::LibrarySnapshot) -> Result<(), Malformed> {
+        self.library = Library::from_wire(wire)?;
+        for (track, item) in self.library.copies() {
+            if !self.tracks.contains_key(&track) {
+                return Err(Malformed::Missing("the track of an item"));
+            }
+            if self.library.pinned_by(item.id).is_some() {
+                self.uses.pin(track);
+            }
+        }
+        Ok(())
+    }
+
+    /// A person has another name, or is forgotten. What they shared stays in the library, without their name.
+    pub(super) fn rename_in_library(&mut self, was: &Author, now: &Author) {
+        let own = self.library.cursors().filter(|(_, cursor)| cursor.by == *was);
+        for code in own.map(|(code, _)| code.clone()).collect::<Vec<RoomCode>>() {
+            self.edit_room_library(&code, |room| {
+                room.cursors.retain(|cursor| cursor.by != *was || !now.is_forgotten());
+                room.cursors
+                    .iter_mut()
+                    .filter(|it| it.by == *was)
+                    .for_each(|it| it.by = now.clone());
+            });
+        }
+        if !now.is_forgotten() {
+            return;
+        }
+        for id in self.library.uploads_of(&key_of(was)) {
+            self.edit_item(id, |item| item.uploader = None);
+        }
+        for (id, mut source) in self.library.sources.clone() {
+            if source.accounts.as_mut().zip(was.id()).is_some_and(|(all, id)| all.remove(&id)) {
+                self.library.sources.insert(id, source);
+            }
+        }
+    }
+
+    fn expect_space_for(&self, items: usize) -> Result<(), Rejection> {
+        let has_ids = u32::try_from(self.library.last_item as usize + items).is_ok();
+        if has_ids && self.library.item_count() + items <= ITEMS_MAX {
+            return Ok(());
+        }
+        let message = format!(
+            "the library is at its limit of {ITEMS_MAX} songs; forget a source, or index a smaller folder"
+        );
+        Err(Rejection::other(ErrorCode::Limit, message))
+    }
+
+    fn next_item_id(&mut self) -> ItemId {
+        self.library.last_item += 1;
+        ItemId(self.library.last_item)
+    }
+
+    fn put_item(&mut self, item: Item) {
+        let id = item.id;
+        self.keeping_pins(id, |library| library.put(id, Some(item)));
+    }
+
+    fn edit_item(&mut self, id: ItemId, edit: impl FnOnce(&mut Item)) {
+        let Some(mut item) = self.library.item(id).map(|item| Item::clone(item)) else { return };
+        edit(&mut item);
+        self.put_item(item);
+    }
+
+    fn delete_item(&mut self, id: ItemId) {
+        self.keeping_pins(id, |library| library.put(id, None));
+    }
+
+    /// Every change of an item goes through here, so that a track is pinned exactly while an item needs it.
+    fn keeping_pins(&mut self, id: ItemId, change: impl FnOnce(&mut Library)) {
+        let before = self.library.pinned_by(id);
+        change(&mut self.library);
+        if let Some(track) = self.library.pinned_by(id) {
+            self.uses.pin(track);
+        }
+        if let Some(track) = before {
+            self.uses.unpin(track, self.aged(self.last_stamp));
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! Who sees which items, and which songs an id stands for.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::command::Rejection;
+use crate::error_code::ErrorCode;
+use crate::ids::{PersonId, RoomCode};
+use crate::library::{Item, ItemId, ItemState, Member, Selection, Source, SourceId, Viewer};
+use crate::people::Kind;
+use crate::shard::Shard;
+
+impl Shard {
+    /// What a caller may see. `person` is `None` without a login; then `operates` says whether they may operate the cluster.
+    ///
+    /// A guest sees what the owner of `room` sees, if the owner allows that. Without a room, each of the guest's rooms counts.
+    pub fn viewer(
+        &self,
+        person: Option<PersonId>,
+        operates: bool,
+        room: Option<&RoomCode>,
+    ) -> Viewer {
+        let guest = person.and_then(|id| self.people.get(id)).filter(|it| it.kind == Kind::Guest);
+        let Some(guest) = guest else {
+            return Viewer { person, sources: self.own_sources(person, operates) };
+        };
+        let is_open = |code: &&RoomCode| {
+            room.is_none_or(|room| room == *code)
+                && self.library.room(code).is_some_and(|room| room.guests_search)
+                && self.may_enter(person, code).is_ok()
+        };
+        let owners = guest.rooms.keys().filter(is_open).filter_map(|code| self.room(code)?.owner());
+        Viewer {
+            person,
+            sources: owners.flat_map(|owner| self.own_sources(owner.id(), false)).collect(),
+        }
+    }
+
+    fn own_sources(&self, person: Option<PersonId>, operates: bool) -> BTreeSet<Option<SourceId>> {
+        let operates = match person.map(|id| self.people.get(id).map(|person| person.kind)) {
+            None => operates,
+            Some(None | Some(Kind::Guest)) => return BTreeSet::new(),
+            Some(Some(kind)) => kind == Kind::Operator,
+        };
+        let allows = |source: &Source| {
+            source
+                .accounts
+                .as_ref()
+                .is_none_or(|all| operates || person.is_some_and(|id| all.contains(&id)))
+        };
+        let sources = self.library.sources().filter(|(_, source)| allows(source));
+        sources.map(|(id, _)| Some(id)).chain([None]).collect()
+    }
+
+    /// Whether a viewer may look at an item and queue it: they see it, or it is an unshared upload of theirs or in their lists.
+    pub fn may_use(&self, viewer: &Viewer, item: &Item) -> bool {
+        let uploaded = || {
+            let person = viewer.person.and_then(|id| self.people.get(id));
+            person.zip(item.track).is_some_and(|(person, track)| person.uploads.contains(&track))
+        };
+        let holds = || self.library.holds.contains_key(&(item.id, viewer.person));
+        viewer.sees(item) || item.source.is_none() && (holds() || uploaded())
+    }
+
+    /// An item that a viewer may use. The refusal does not tell whether it exists.
+    pub fn item_for(&self, viewer: &Viewer, id: ItemId) -> Result<&Arc<Item>, Rejection> {
+        let item = self.library.item(id).filter(|item| self.may_use(viewer, item));
+        item.ok_or_else(|| Rejection::item_unknown(&id))
+    }
+
+    /// The songs of a selection that a viewer may use and that are not missing. With `is_ordered` they come in the selection's order,
+    /// which takes longer.
+    pub fn members(
+        &self,
+        viewer: &Viewer,
+        selection: Selection,
+        is_ordered: bool,
+    ) -> Vec<Member<'_>> {
+        let is_seen = |item: &&Arc<Item>| viewer.sees(item);
+        let mut items: Vec<_> = match selection {
+            Selection::Library => self.library.items().filter(is_seen).collect(),
+            Selection::Group(group) => self.library.items_in(group).filter(is_seen).collect(),
+            Selection::Song(id) => self.item_for(viewer, id).into_iter().collect(),
+            Selection::Track(track) => {
+                self.library.items_of(track).filter(is_seen).take(1).collect()
+            }
+        };
+        items.retain(|item| self.state_of(item) != ItemState::Missing);
+        if is_ordered {
+            sort_by_album(&mut items);
+        }
+        items.into_iter().map(|item| Member { key: item.id.0.into(), item }).collect()
+    }
+}
+
+/// Albums by their earliest date, and their songs by disc and number. Ids break ties: a scan assigns them in the order of the files.
+fn sort_by_album(items: &mut [&Arc<Item>]) {
+    let mut albums = BTreeMap::new();
+    for item in items.iter() {
+        let details = item.details();
+        let rank = (details.date.is_empty(), details.date, item.id);
+        let first = albums.entry(details.album_key).or_insert_with(|| rank.clone());
+        *first = rank.min(first.clone());
+    }
+    items.sort_by_cached_key(|item| {
+        let details = item.details();
+        (&albums[&details.album_key], details.disc.max(1), details.number, item.id)
+    });
+}
+
+impl Rejection {
+    /// The library has nothing of this id, or nothing that the caller may see.
+    pub fn item_unknown(id: &dyn std::fmt::Display) -> Self {
+        let message =
+            format!("the library has no {id} that you may see; `jam search WORDS` finds songs");
+        Self::other(ErrorCode::ItemUnknown, message)
+    }
+}

@@ -1,0 +1,279 @@
+//! Items become queue entries: by a person's choice, or from a room's cursor.
+
+use std::sync::Arc;
+
+use imbl::OrdSet;
+
+use crate::author::Author;
+use crate::command::{Command, Rejection};
+use crate::convert::{Malformed, cut_tag};
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::event::{Event, EventKind, Song};
+use crate::ids::{EntryId, RoomCode, TrackId, check_user_name};
+use crate::library::{Cursor, Item, ItemId, RoomLibrary, Viewer};
+use crate::room::Room;
+use crate::rules::{Role, Switch};
+use crate::shard::answers::{Answer, Sender};
+use crate::shard::{Applied, Shard, Times};
+use crate::time::SharedTime;
+use crate::wire::log::v1 as log;
+
+/// Where in the queue a song goes.
+#[derive(Clone, Copy)]
+enum Position {
+    Next,
+    /// `None`: at the end.
+    Before(Option<EntryId>),
+}
+
+impl Shard {
+    /// Answers with the room's revision and the new entry. Rights are checked first: a refusal with [`ErrorCode::NotCopied`] means
+    /// that it is worth making the copy.
+    pub(super) fn queue_item(
+        &mut self,
+        queue: &log::QueueItem,
+        sender: &Sender,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<Answer, Rejection> {
+        let (code, by) = (&RoomCode::parse(&queue.room).map_err(Malformed::from)?, &sender.author);
+        check_user_name(by).map_err(Malformed::from)?;
+        let room = self.expect_enqueue(code, by, queue.next, times)?;
+        let is_background = queue.plan.as_ref().is_some_and(|plan| plan.background);
+        if queue.now || is_background {
+            self.expect_role(code, by, Role::Dj)?;
+        }
+        if queue.plan.is_some()
+            && !is_background
+            && self.cursors_of(code).len() >= Cursor::COUNT_MAX
+        {
+            return Err(
+                Denial::Full("albums and playlists waiting in a room", Cursor::COUNT_MAX).into()
+            );
+        }
+        let position = match (queue.next || queue.now, is_background) {
+            (true, _) => Position::Next,
+            (false, true) => Position::Before(None),
+            (false, false) => {
+                Position::Before(self.first_background_entry(room, times.effective_in(room)))
+            }
+        };
+        let song = match TrackId::optional(&queue.track).map_err(Malformed::from)? {
+            Some(track) => self.heard_song(by, track)?,
+            None => self.item_song(
+                &self.viewer(by.id(), sender.operates, Some(code)),
+                ItemId(queue.item),
+            )?,
+        };
+        let (entry, event) = self.enqueue(code, song, position, by, times)?;
+        let mut events = vec![event];
+        if is_background {
+            events.extend(self.end_background(code, by, times));
+        }
+        if queue.now {
+            events.extend(self.edit(code, &Command::Jump { entry }, by, times).unwrap_or_default());
+        }
+        if let Some(plan) = queue.plan.clone() {
+            let (by, taken) = (by.clone(), OrdSet::unit(queue.member));
+            let cursor =
+                Cursor { id: entry, plan, by, taken, entries: vec![entry], has_ended: false };
+            self.edit_room_library(code, |room| room.cursors.push(cursor));
+        }
+        self.edit_item(ItemId(queue.item), |item| item.used = times.aged);
+        self.mark_used(code, times);
+        let revision = events.last().map_or(0, |event| event.revision.0);
+        applied.events.push((code.clone(), events));
+        Ok(Answer { revision, value: entry.0 })
+    }
+
+    /// Answers with the new entry, if there is one.
+    pub(super) fn refill(
+        &mut self,
+        refill: &log::Refill,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<Answer, Rejection> {
+        let code = &RoomCode::parse(&refill.room).map_err(Malformed::from)?;
+        let cursor =
+            self.cursors_of(code).iter().find(|it| it.id.0 == refill.cursor && !it.has_ended);
+        let mut cursor = cursor.ok_or(Malformed::Missing("the cursor"))?.clone();
+        if cursor.taken() != refill.taken || cursor.taken.insert(refill.member).is_some() {
+            return Err(Rejection::Stale {
+                number: refill.taken.into(),
+                last: cursor.taken().into(),
+            });
+        }
+        let mut answer = Answer::default();
+        if refill.item != 0 && !refill.ends {
+            let room = self.expect_enqueue(code, &cursor.by, false, times)?;
+            let position = self.refill_position(&cursor, room, times.effective_in(room));
+            cursor.entries =
+                cursor.queued(room, times.effective_in(room)).map(|(id, _)| id).collect();
+            let song = self
+                .item_song(&self.viewer(cursor.by.id(), false, Some(code)), ItemId(refill.item))?;
+            let (entry, event) = self.enqueue(code, song, position, &cursor.by, times)?;
+            self.edit_item(ItemId(refill.item), |item| item.used = times.aged);
+            cursor.entries.push(entry);
+            answer = Answer { revision: event.revision.0, value: entry.0 };
+            applied.events.push((code.clone(), vec![event]));
+        }
+        cursor.has_ended = refill.ends || cursor.taken.len() >= Cursor::TAKEN_MAX;
+        self.put_cursor(code, cursor);
+        Ok(answer)
+    }
+
+    pub(super) fn change_room_library(
+        &mut self,
+        change: &log::ChangeRoomLibrary,
+        sender: &Sender,
+    ) -> Result<Answer, Rejection> {
+        let (code, by) = (&RoomCode::parse(&change.room).map_err(Malformed::from)?, &sender.author);
+        let stopped =
+            self.cursors_of(code).iter().find(|it| it.id.0 == change.stop_cursor).cloned();
+        let needed = match &stopped {
+            _ if change.guests_search.is_some() => Role::Owner,
+            Some(cursor) if cursor.by != *by => Role::Dj,
+            _ => Role::Listener,
+        };
+        self.expect_role(code, by, needed)?;
+        if let Some(is_on) = change.guests_search {
+            self.edit_room_library(code, |room| room.guests_search = is_on);
+        }
+        if let Some(cursor) = stopped {
+            self.put_cursor(code, Cursor { has_ended: true, ..cursor });
+        }
+        Ok(Answer::default())
+    }
+
+    /// The entry that a person's song goes ahead of. Fair turns have an order of their own.
+    pub(in crate::shard) fn first_background_entry(
+        &self,
+        room: &Room,
+        at: SharedTime,
+    ) -> Option<EntryId> {
+        let cursor = self.cursors_of(room.code()).iter().find(|cursor| cursor.plan.background)?;
+        let waiting = cursor.queued(room, at).filter(|(_, position)| *position > 0);
+        let (first, _) = waiting.min_by_key(|(_, position)| *position)?;
+        (!room.settings().is_on(Switch::FairTurns)).then_some(first)
+    }
+
+    pub(in crate::shard) fn edit_room_library(
+        &mut self,
+        code: &RoomCode,
+        edit: impl FnOnce(&mut RoomLibrary),
+    ) {
+        let mut room = self.library.rooms.remove(code).unwrap_or_default();
+        edit(&mut room);
+        if room != RoomLibrary::default() {
+            self.library.rooms.insert(code.clone(), room);
+        }
+    }
+
+    /// An album stays together, also when songs were added behind its first one.
+    fn refill_position(&self, cursor: &Cursor, room: &Room, at: SharedTime) -> Position {
+        if cursor.plan.background || room.settings().is_on(Switch::FairTurns) {
+            return Position::Before(None);
+        }
+        Position::Before(match cursor.queued(room, at).map(|(_, position)| position).max() {
+            Some(last) => room.entry_after(last, at),
+            None => self.first_background_entry(room, at),
+        })
+    }
+
+    /// Removes the room's background and its waiting entries.
+    fn end_background(&mut self, code: &RoomCode, by: &Author, times: Times) -> Vec<Event> {
+        let cursor = self.cursors_of(code).iter().find(|cursor| cursor.plan.background);
+        let Some((cursor, room)) = cursor.zip(self.room(code)) else { return Vec::new() };
+        let waiting: Vec<_> = cursor
+            .queued(room, times.effective_in(room))
+            .filter(|(_, position)| *position > 0)
+            .collect();
+        self.edit_room_library(code, |room| room.cursors.retain(|cursor| !cursor.plan.background));
+        waiting
+            .into_iter()
+            .map(|(entry, _)| self.append(code, EventKind::Removed { entry }, by, times))
+            .collect()
+    }
+
+    fn put_cursor(&mut self, code: &RoomCode, cursor: Cursor) {
+        self.edit_room_library(code, |room| {
+            if let Some(old) = room.cursors.iter_mut().find(|old| old.id == cursor.id) {
+                *old = cursor;
+            }
+            room.cursors.retain(|cursor| !cursor.has_ended || cursor.plan.background);
+        });
+    }
+
+    fn cursors_of(&self, code: &RoomCode) -> &[Cursor] {
+        self.library.room(code).map_or(&[], |room| &room.cursors)
+    }
+
+    fn expect_role(&self, code: &RoomCode, by: &Author, needed: Role) -> Result<(), Rejection> {
+        self.may_enter(by.id(), code)?;
+        let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
+        if self.role(by, room)? < needed { Err(Denial::NeedsRole(needed).into()) } else { Ok(()) }
+    }
+
+    /// The room, if its rules let a person add a song.
+    fn expect_enqueue(
+        &self,
+        code: &RoomCode,
+        by: &Author,
+        next: bool,
+        times: Times,
+    ) -> Result<&Room, Rejection> {
+        // No rule looks at the track.
+        let command = Command::Enqueue { track: TrackId([0; 32]), next, title: String::new() };
+        self.may(by.id().and_then(|id| self.people.get(id)), by, code, &command, times.audible)?;
+        self.room(code).map(AsRef::as_ref).ok_or_else(|| Rejection::RoomUnknown(code.clone()))
+    }
+
+    fn heard_song(&self, by: &Author, track: TrackId) -> Result<Arc<Song>, Rejection> {
+        let song =
+            self.song(&track, "").filter(|_| by.id().is_none_or(|id| self.may_hear(id, &track)));
+        song.ok_or(Rejection::TrackGone(track))
+    }
+
+    fn item_song(&self, viewer: &Viewer, id: ItemId) -> Result<Arc<Song>, Rejection> {
+        let item = self.item_for(viewer, id)?;
+        let song = item.track.and_then(|track| self.song(&track, ""));
+        let not_copied = || {
+            Rejection::other(
+                ErrorCode::NotCopied,
+                "the song has no copy on the nodes; add it again",
+            )
+        };
+        Ok(with_tags_of(item, song.ok_or_else(not_copied)?))
+    }
+
+    fn enqueue(
+        &mut self,
+        code: &RoomCode,
+        song: Arc<Song>,
+        position: Position,
+        by: &Author,
+        times: Times,
+    ) -> Result<(EntryId, Event), Rejection> {
+        let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
+        let next = matches!(position, Position::Next);
+        let command = Command::Enqueue { track: song.track, next, title: String::new() };
+        let judged = room.judge(self.level, &command, by, Some(song), times.effective_in(room))?;
+        let Some(EventKind::Enqueued { entry, before }) = judged else {
+            unreachable!("an enqueue that is not refused makes an entry")
+        };
+        let before = if let Position::Before(chosen) = position { chosen } else { before };
+        let (id, kind) = (entry.id, EventKind::Enqueued { entry, before });
+        self.expect_within_limits(code, &kind, by)?;
+        Ok((id, self.append(code, kind, by, times)))
+    }
+}
+
+/// The catalog's tags are newer than those in the copy, which survives a retag.
+fn with_tags_of(item: &Item, song: Arc<Song>) -> Arc<Song> {
+    let details = item.details();
+    let [title, artist, album, album_artist] =
+        [details.title, details.artist, details.album, details.album_artist].map(cut_tag);
+    let tagged = Song { title, artist, album, album_artist, ..Song::clone(&song) };
+    if tagged == *song { song } else { Arc::new(Song { titled: true, ..tagged }) }
+}

@@ -1,0 +1,148 @@
+//! Sources, their settings, and the batches of their scans.
+
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::ids::{PersonId, check_text};
+use crate::library::{Item, ItemId, SOURCE_NAME_BYTES_MAX, SOURCES_MAX, Source, SourceId};
+use crate::shard::Shard;
+use crate::shard::answers::{Answer, Sender};
+use crate::wire::log::v1 as log;
+
+impl Shard {
+    /// Answers with the source's id.
+    pub(super) fn set_source(&mut self, set: &log::SetSource) -> Result<Answer, Rejection> {
+        check_text("the name of a source", SOURCE_NAME_BYTES_MAX, &set.name)
+            .map_err(Malformed::from)?;
+        let reader = self.library.source_named(&set.name).map_or(0, |(_, source)| source.node);
+        if let Some(expected) = set.if_node.filter(|node| *node != reader) {
+            return Err(Rejection::Stale { number: expected, last: reader });
+        }
+        let (id, source) = match self.library.source_named(&set.name) {
+            Some((id, source)) => (id, source.clone()),
+            None if self.library.sources.len() >= SOURCES_MAX => {
+                return Err(Denial::Full("sources", SOURCES_MAX).into());
+            }
+            None => {
+                self.library.last_source += 1;
+                (
+                    SourceId(self.library.last_source),
+                    Source { name: set.name.clone(), ..Source::default() },
+                )
+            }
+        };
+        self.put_source(id, Source { node: set.node, is_online: set.online, ..source });
+        Ok(Answer::of(id.0))
+    }
+
+    /// Answers with the source's new count of batches, and the id of the first new item. The others follow it.
+    pub(super) fn index_files(&mut self, batch: &log::IndexFiles) -> Result<Answer, Rejection> {
+        let (id, source) = self.expect_source(batch.source)?;
+        if source.batches != batch.batches {
+            return Err(Rejection::Stale { number: batch.batches, last: source.batches });
+        }
+        self.expect_space_for(batch.files.iter().filter(|file| file.item == 0).count())?;
+        let mut files = Vec::with_capacity(batch.files.len());
+        for file in &batch.files {
+            let details = file.details.as_ref().ok_or(Malformed::Missing("the details"))?;
+            files.push((ItemId(file.item), details.to_stored()?));
+        }
+        let answer =
+            Answer { revision: source.batches + 1, value: u64::from(self.library.last_item) + 1 };
+        self.put_source(id, Source { batches: answer.revision, ..source });
+        for missing in batch.missing.iter().copied().map(ItemId) {
+            if self.library.item(missing).is_some_and(|item| item.source == Some(id)) {
+                self.edit_item(missing, |item| item.is_missing = true);
+            }
+        }
+        for (item, details) in files {
+            let found = Item { source: Some(id), ..Item::new(item, details, batch.now_unix) };
+            if item.0 == 0 {
+                let id = self.next_item_id();
+                self.put_item(Item { id, ..found });
+            } else {
+                self.take_over_file(item, &found);
+            }
+        }
+        batch.merges.iter().for_each(|merge| self.merge(ItemId(merge.keep), ItemId(merge.drop)));
+        Ok(answer)
+    }
+
+    /// The item keeps its id, its date and, unless the sound is another one, its copy.
+    fn take_over_file(&mut self, id: ItemId, found: &Item) {
+        if self.library.item(id).is_none_or(|item| item.source.is_none()) {
+            return;
+        }
+        self.edit_item(id, |item| {
+            let copy = item.track.filter(|_| item.details().sound() == found.details().sound());
+            item.track = found.track.or(copy);
+            (item.source, item.details, item.is_missing) =
+                (found.source, found.details.clone(), found.is_missing);
+        });
+    }
+
+    fn merge(&mut self, keep: ItemId, drop: ItemId) {
+        let [Some(keep), Some(drop)] = [keep, drop].map(|id| self.library.item(id).cloned()) else {
+            return;
+        };
+        if keep.id != drop.id && keep.is_missing && drop.source.is_some() {
+            self.take_over_file(keep.id, &drop);
+            self.delete_item(drop.id);
+            self.library.item_aliases.insert(drop.id, keep.id);
+        }
+    }
+
+    pub(super) fn configure_library(
+        &mut self,
+        change: &log::ConfigureLibrary,
+        sender: &Sender,
+    ) -> Result<Answer, Rejection> {
+        if !sender.operates {
+            return Err(Denial::NeedsOperator.into());
+        }
+        if change.source != 0 {
+            self.configure_source(change)?;
+        }
+        self.library.copy_budget_bytes =
+            change.copy_budget_bytes.or(self.library.copy_budget_bytes);
+        self.library.revision += 1;
+        Ok(Answer::default())
+    }
+
+    fn configure_source(&mut self, change: &log::ConfigureLibrary) -> Result<(), Rejection> {
+        let (id, mut source) = self.expect_source(change.source)?;
+        if change.forget && source.is_online {
+            let message = "this source is online; restart its node without its --music flag first";
+            return Err(Rejection::other(ErrorCode::Invalid, message));
+        }
+        if let Some(is_restricted) = change.restricted {
+            let accounts = change.accounts.iter().map(|id| PersonId::from_wire(id));
+            let accounts = accounts.collect::<Result<_, _>>().map_err(Malformed::from)?;
+            source.accounts = is_restricted.then_some(accounts);
+        }
+        source.copies_all = change.copy_all.unwrap_or(source.copies_all);
+        self.put_source(id, source);
+        let before = self.library.clone();
+        let items = before.items().filter(|item| item.source == Some(id));
+        if change.forget {
+            items.for_each(|item| self.delete_item(item.id));
+            self.library.sources.remove(&id);
+        } else if change.restore {
+            items
+                .filter(|item| item.is_hidden)
+                .for_each(|item| self.edit_item(item.id, |it| it.is_hidden = false));
+        }
+        Ok(())
+    }
+
+    fn expect_source(&self, id: u32) -> Result<(SourceId, Source), Rejection> {
+        let source = self.library.source(SourceId(id)).ok_or(Malformed::Missing("the source"))?;
+        Ok((SourceId(id), source.clone()))
+    }
+
+    fn put_source(&mut self, id: SourceId, source: Source) {
+        self.library.revision += 1;
+        self.library.sources.insert(id, source);
+    }
+}

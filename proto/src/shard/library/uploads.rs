@@ -1,0 +1,136 @@
+//! Uploads as items: shared in the library, held by playlists and likes, and removed.
+
+use crate::author::Author;
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::ids::{PersonId, TrackId};
+use crate::library::{Item, ItemId};
+use crate::people::Kind;
+use crate::shard::Shard;
+use crate::shard::answers::{Answer, Sender};
+use crate::shard::uses::count_down;
+use crate::time::Flicks;
+use crate::wire::log::v1 as log;
+
+impl Shard {
+    /// Answers with the item's id.
+    pub(super) fn keep_upload(
+        &mut self,
+        keep: &log::KeepUpload,
+        sender: &Sender,
+    ) -> Result<Answer, Rejection> {
+        let track = TrackId::from_wire(&keep.track).map_err(Malformed::from)?;
+        let details =
+            keep.details.as_ref().ok_or(Malformed::Missing("the details"))?.to_stored()?;
+        if sender.kind == Some(Kind::Guest) {
+            return Err(Denial::NeedsAccount.into());
+        }
+        let known = self.library.items_of(track).find(|item| item.source.is_none()).cloned();
+        if let Some(shared) = known.as_ref().filter(|item| !item.is_hidden) {
+            return Ok(Answer::of(shared.id.0));
+        }
+        self.expect_uploader(sender, track)?;
+        let id = match known {
+            Some(item) => item.id,
+            None => self.expect_space_for(1).map(|()| self.next_item_id())?,
+        };
+        let uploader = Some(sender.key()).filter(|key| *key != Author::default());
+        self.put_item(Item {
+            track: Some(track),
+            uploader,
+            ..Item::new(id, details, keep.now_unix)
+        });
+        Ok(Answer::of(id.0))
+    }
+
+    /// Uploads without a login have no recorded uploader, so anybody without a login may share those.
+    fn expect_uploader(&self, sender: &Sender, track: TrackId) -> Result<(), Rejection> {
+        let is_own = match sender.author.id().and_then(|id| self.people.get(id)) {
+            Some(person) => person.uploads.contains(&track),
+            None => {
+                let viewer = self.viewer(None, sender.operates, None);
+                !self.people.is_uploaded(track)
+                    && self.library.items_of(track).all(|item| viewer.sees_source(item.source))
+            }
+        };
+        if !is_own {
+            let message = "only its uploader may share a song; if you have the file, run `jam library add FILE` with a login";
+            return Err(Rejection::other(ErrorCode::Forbidden, message));
+        }
+        self.song(&track, "").map(drop).ok_or(Rejection::TrackGone(track))
+    }
+
+    /// Hides the items, so that scans do not bring them back and playlists keep their titles. Answers with their number.
+    pub(super) fn remove_items(
+        &mut self,
+        remove: &log::RemoveItems,
+        sender: &Sender,
+    ) -> Result<Answer, Rejection> {
+        let viewer = self.viewer(sender.author.id(), sender.operates, None);
+        for id in remove.items.iter().copied().map(ItemId) {
+            let item = self.library.item(id).filter(|item| viewer.sees(item));
+            if item.ok_or_else(|| Rejection::item_unknown(&id))?.uploader != Some(sender.key())
+                && !sender.operates
+            {
+                let message = format!(
+                    "only its uploader or an operator may remove {id}; nothing was removed"
+                );
+                return Err(Rejection::other(ErrorCode::Forbidden, message));
+            }
+        }
+        for id in &remove.items {
+            self.edit_item(ItemId(*id), |item| {
+                (item.is_hidden, item.uploader) = (true, None);
+                item.track = item.track.filter(|_| item.source.is_none());
+            });
+        }
+        Ok(Answer::of(remove.items.len() as u64))
+    }
+
+    /// The item of a queue entry's track. An upload that is not in the catalog gets a hidden item, which keeps its tags for good and its
+    /// bytes only while it is held. The caller checks that the person may hear the track.
+    pub(crate) fn item_for_track(
+        &mut self,
+        id: TrackId,
+        now_unix: i64,
+    ) -> Result<ItemId, Rejection> {
+        if let Some(item) = self.library.items_of(id).min_by_key(|item| item.is_hidden) {
+            return Ok(item.id);
+        }
+        let track = self.track(&id).ok_or(Rejection::TrackGone(id))?;
+        let details = log::ItemDetails {
+            title: track.title.clone(),
+            artist: track.artist.clone(),
+            album: track.album.clone(),
+            album_artist: track.album_artist.clone(),
+            length_ms: (Flicks::from_frames(track.frames, track.sample_rate).as_nanos() / 1_000_000)
+                as u32,
+            has_cover: track.derived.iter().any(|made| made.name == "cover"),
+            codec: track.codec.clone(),
+            ..Default::default()
+        };
+        let details = details.to_stored()?;
+        self.expect_space_for(1)?;
+        let item = self.next_item_id();
+        self.put_item(Item {
+            track: Some(id),
+            is_hidden: true,
+            ..Item::new(item, details, now_unix)
+        });
+        Ok(item)
+    }
+
+    /// A playlist or the likes of `holder` name an item once more. An upload is then kept, and a file is copied while the budget lasts.
+    pub(crate) fn hold_item(&mut self, id: ItemId, holder: Option<PersonId>) {
+        self.keeping_pins(id, |library| *library.holds.entry((id, holder)).or_default() += 1);
+    }
+
+    /// Undoes one [`Self::hold_item`].
+    pub(crate) fn release_item(&mut self, id: ItemId, holder: Option<PersonId>) {
+        self.keeping_pins(id, |library| {
+            count_down(&mut library.holds, &(id, holder));
+        });
+    }
+}
