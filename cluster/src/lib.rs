@@ -45,6 +45,7 @@
 //! | `api` | gRPC services, HTTP routes and admission |
 //! | `config` | Flags, certificates and allowed origins |
 //! | `server` | Accepts connections and limits what each may use |
+//! | `library` | Music folders, search, and queueing from the catalog |
 //! | `songs` | Songs on disk: ingest, replication, segments, transcoding and retention |
 //! | `people` | Logins, tokens, passwords and their rate limits |
 //! | `rooms` | What a node does for rooms: event streams, rate limits, the idle pause and expiry |
@@ -64,6 +65,7 @@ pub mod config;
 pub mod disk;
 pub mod error;
 pub mod group;
+mod library;
 pub mod metrics;
 pub mod net;
 pub mod node;

@@ -5,6 +5,8 @@
 
 mod applied;
 mod folder;
+mod joined;
+mod library;
 pub mod observer;
 mod parts;
 pub(crate) mod ports;

@@ -8,6 +8,7 @@ mod changes;
 mod commands;
 mod feeds;
 mod files;
+pub(crate) mod json;
 mod library;
 mod messages;
 mod probes;

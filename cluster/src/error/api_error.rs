@@ -1,5 +1,6 @@
 //! Why a node did not do what it was asked for, or does not know whether it did: one type, and its one way onto the wire.
 
+use jam_proto::command::Rejection;
 use jam_proto::convert::Malformed;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::{InvalidName, RoomCode};
@@ -202,6 +203,18 @@ impl From<ApiError> for Status {
             status.metadata_mut().insert(WAIT_KEY, wait_ms.into());
         }
         status
+    }
+}
+
+impl From<Rejection> for ApiError {
+    fn from(rejection: Rejection) -> Self {
+        let code = rejection.code();
+        let grpc = Some(code.grpc()).filter(|grpc| *grpc != Code::Unknown);
+        Self::Relayed {
+            grpc: grpc.unwrap_or(Code::FailedPrecondition),
+            code,
+            message: rejection.to_string(),
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::applied::Applied;
-use super::services::Joined;
+use super::joined::Joined;
 use super::stamps::LeaderStamps;
 use crate::config::certificates::Certificates;
 use crate::config::origins::WebOrigins;

@@ -14,11 +14,10 @@ use jam_proto::wire::v1::commands_server::CommandsServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
 use jam_proto::wire::v1::time_server::TimeServer;
 use tokio::runtime::Handle;
-use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tonic::service::Routes;
 
 use super::Parts;
+use super::joined::Joined;
 use crate::api::accounts::AccountsService;
 use crate::api::auth::{self, AuthService};
 use crate::api::clocks::ClocksService;
@@ -31,28 +30,14 @@ use crate::api::report::Reporter;
 use crate::api::rooms::RoomsService;
 use crate::api::songs;
 use crate::api::time::TimeService;
-use crate::group::drain::{self, Intake};
-use crate::group::forward::Forwarder;
-use crate::group::shard::Group;
+use crate::group::drain;
 use crate::net::responses;
 use crate::node::routing::Services;
 use crate::node::scheduled_backups::{MakeBackups, ScheduledBackups};
-use crate::people::Directory;
-use crate::songs::blobs::{self, Blobs};
+use crate::songs::blobs;
 use crate::songs::receipts::Receipts;
-use crate::songs::segments::{self, Receipt, Segments};
+use crate::songs::segments::{self, Receipt};
 use crate::web::{self, Web};
-
-/// The parts that only exist once this node belongs to a cluster.
-pub(super) struct Joined<'a> {
-    pub(super) group: &'a Group,
-    pub(super) forwarder: Forwarder,
-    pub(super) blobs: Arc<Blobs>,
-    pub(super) segments: Arc<Segments>,
-    pub(super) people: Arc<Directory>,
-    pub(super) cluster_id: Vec<u8>,
-    pub(super) intake: watch::Sender<Intake>,
-}
 
 impl Parts {
     /// Everything that is served to clients, and to nodes besides Raft. What runs for it is added to `tasks`.
@@ -91,7 +76,11 @@ impl Parts {
         let time = TimeServer::new(time).max_decoding_message_size(limit);
         let rooms = RoomsServer::new(rooms).max_decoding_message_size(limit);
         let pages = Arc::new(self.pages(joined, reporter, receipt.clone()));
-        let router = Routes::new(rooms.clone())
+        let library = self.open_library(joined, tasks)?;
+        let router = library
+            .grpc
+            .routes()
+            .add_service(rooms.clone())
             .add_service(CommandsServer::new(commands).max_decoding_message_size(limit))
             .add_service(time)
             .add_service(auth.max_decoding_message_size(auth::REQUEST_BYTES_MAX))
@@ -109,7 +98,7 @@ impl Parts {
             // The most frequent call needs neither that layer nor the parameters of a path.
             .route_service("/jam.v1.Rooms/Submit", rooms)
             .merge(router(pages.clone()))
-            .merge(web.router())
+            .merge(library.http.into_iter().fold(web.router(), axum::Router::merge))
             .fallback(unknown_path);
         Ok(Services { router, pages })
     }

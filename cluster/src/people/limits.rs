@@ -42,6 +42,8 @@ pub struct Limits {
     pub account: Limit<Option<PersonId>>,
     /// Commands to rooms, in all sessions of a person.
     pub commands: Limit<PersonId>,
+    /// Changes of the library and of what builds on it. All unverified people count as one.
+    pub(crate) library: Limit<Option<PersonId>>,
     /// What looks through all rooms, whoever asks.
     pub walks: Limit<()>,
     /// The same, by one person.
@@ -70,6 +72,7 @@ impl Default for Limits {
             device: Limit::new("new tokens for this device", count("device"), 20, 1000),
             account: Limit::new("account requests", count("account"), 60, 500),
             commands: Limit::new("commands of one person", count("commands"), 2000, 1),
+            library: Limit::new("changes of the library", count("library"), 2000, 10),
             walks: Limit::new("renames, exports and deletions", count("walks"), 10, 5000),
             own_walks: Limit::new("renames and exports by you", count("walks"), 6, 60_000),
             guesses: Limit::new("logins under this name", count("name"), 30, 2000),

@@ -6,7 +6,7 @@ use http::Extensions;
 use jam_proto::author::Author;
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::ids::{PersonId, RoomCode, TrackId};
-use jam_proto::people::rights::{Claims, Principal};
+use jam_proto::people::rights::{Circumstances, Claims, Need, Principal};
 use jam_proto::people::{Actor, Denial, Kind, Person};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
@@ -49,6 +49,15 @@ impl Requester {
 
     pub fn is_guest(&self) -> Result<bool, ApiError> {
         Ok(self.look(|person| person.kind)? == Some(Kind::Guest))
+    }
+
+    /// Whether they may operate the cluster.
+    pub(crate) fn operates(&self, state: &Shard) -> bool {
+        // The admission has checked the age of the token.
+        let node = Circumstances { now_unix: 0, has_quorum: true };
+        self.0.as_ref().is_none_or(|(_, principal)| {
+            state.people().allows(principal, Need::Operate, node).is_ok()
+        })
     }
 
     /// The id of a guest; `None` for everybody else.

@@ -172,10 +172,12 @@ pub fn price(path: &str) -> u32 {
 
 /// What a client needs for a path. What is not known to only read counts as a change.
 pub fn need(path: &str) -> Need {
-    let Some(call) = path.strip_prefix("/jam.v1.") else {
+    let Some(call) = path.strip_prefix("/jam.v1.").or_else(|| path.strip_prefix("/web/api/"))
+    else {
         return match path.strip_prefix("/web/") {
             _ if path == METRICS_PATH => Need::Monitor,
             None | Some("rooms" | "search" | "qr") => Need::Read,
+            Some(path) if path.starts_with("covers/") => Need::Read,
             Some(_) => Need::Write,
         };
     };
@@ -184,6 +186,9 @@ pub fn need(path: &str) -> Need {
             Need::Read
         }
         Some(("Rooms", "Watch" | "Status" | "StaleStatus" | "ListRooms" | "StaleRooms")) => {
+            Need::Read
+        }
+        Some(("Catalog", _) | ("Library", "ShowRoom") | ("Sources", "Status" | "Cover")) => {
             Need::Read
         }
         Some(("Cluster", "Inspect")) => Need::Monitor,

@@ -1,0 +1,4 @@
+//! The music library of a node. The catalog itself is replicated state: see [`jam_proto::library`].
+
+pub(crate) mod changes;
+pub(crate) mod rows;

@@ -1,0 +1,67 @@
+//! Songs as clients see them. The caller has checked who may see them.
+
+use jam_proto::ids::TrackId;
+use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection};
+use jam_proto::shard::Shard;
+use jam_proto::time::Flicks;
+use jam_proto::wire::log::v1::Credit;
+use jam_proto::wire::v1::{Link, Row, Track};
+
+/// A song of the catalog.
+pub(crate) fn song(state: &Shard, item: &Item) -> Row {
+    let details = item.details();
+    let source = item.source.and_then(|id| state.library().source(id));
+    Row {
+        r#type: "song".to_owned(),
+        id: item.id.to_string(),
+        album_id: details.album_group().map(|album| album.to_string()).unwrap_or_default(),
+        title: details.title,
+        artist: details.artist,
+        artists: links(GroupKind::Artist, details.artists),
+        album: details.album,
+        album_artist: details.album_artist,
+        disc: details.disc,
+        number: details.number,
+        date: details.date,
+        genres: links(GroupKind::Genre, details.genres),
+        compilation: details.compilation,
+        length_ms: details.length_ms.into(),
+        cover: if details.has_cover { item.id.to_string() } else { String::new() },
+        state: state.state_of(item).as_str().to_owned(),
+        track: state.copy_of(item).map(|track| track.to_string()).unwrap_or_default(),
+        source: source.map(|source| source.name.clone()).unwrap_or_default(),
+        added_unix: item.added_unix,
+        sort_name: details.sort_title,
+        isrc: details.isrc,
+        musicbrainz_id: details.recording_mbid,
+        label: details.label,
+        explicit: details.explicit,
+        ..Row::default()
+    }
+}
+
+/// A song by its track alone: an upload that is not in the catalog, or an entry whose item the caller does not see.
+pub(crate) fn track(id: TrackId, track: &Track) -> Row {
+    let name = Selection::Track(id).to_string();
+    let has_cover = track.derived.iter().any(|made| made.name == "cover");
+    Row {
+        r#type: "song".to_owned(),
+        cover: if has_cover { name.clone() } else { String::new() },
+        id: name,
+        title: track.title.clone(),
+        artist: track.artist.clone(),
+        album: track.album.clone(),
+        album_artist: track.album_artist.clone(),
+        length_ms: (Flicks::from_frames(track.frames, track.sample_rate).as_nanos() / 1_000_000)
+            as u64,
+        state: ItemState::Copied.as_str().to_owned(),
+        track: id.to_string(),
+        ..Row::default()
+    }
+}
+
+/// Links to artists or genres.
+pub(crate) fn links(kind: GroupKind, credits: Vec<Credit>) -> Vec<Link> {
+    let link = |Credit { key, name, .. }| Link { id: Group { kind, key }.to_string(), name };
+    credits.into_iter().map(link).collect()
+}
