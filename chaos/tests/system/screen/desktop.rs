@@ -111,8 +111,13 @@ fn the_desktop_sees_the_song_and_has_the_controls_of_the_role() -> Result<()> {
         Some(vt100::Color::Rgb(200, 30, 90))
     );
 
-    bus.call(pid, &[&format!("{PLAYER}.SetPosition"), "objpath:/jam/entry/1", "int64:30000000"])?;
+    // The first position is beyond the end, and must do nothing.
+    for position in ["int64:9000000000", "int64:30000000"] {
+        bus.call(pid, &[&format!("{PLAYER}.SetPosition"), "objpath:/jam/entry/1", position])?;
+    }
     ann.shows("ann moved to 0:30")?;
+    let screen = ann.screen().contents();
+    assert_eq!(screen.matches("moved to").count(), screen.matches("moved to 0:30").count());
     bus.wait_for(pid, "Position", "30000000")?;
     wait_for_line(&log, "member=Seeked")?;
     bus.call(pid, &[&format!("{PLAYER}.Next")])?;
@@ -127,6 +132,7 @@ fn the_desktop_sees_the_song_and_has_the_controls_of_the_role() -> Result<()> {
     for property in ["CanGoNext", "CanGoPrevious", "CanPause", "CanSeek"] {
         bus.wait_for(pid, property, "false")?;
     }
+    bus.wait_for(pid, "CanPlay", "true")?;
     ann.press("q")?;
     ann.shows("ended with 0")?;
     assert!(!Path::new(path).exists(), "the cover is removed");

@@ -99,9 +99,9 @@ pub(super) const GROUPS: [(&str, &[Binding]); 4] = [
 ];
 
 const MUSIC: &[Binding] = &[
-    (Action::Control(Control::Toggle), "toggle", &["space"], "pause or play"),
+    (Action::Control(Control::Toggle), "toggle", &["space", "p"], "pause or play"),
     (Action::Control(Control::Skip), "skip", &["n", ">"], "next song"),
-    (Action::Control(Control::Back), "back", &["p", "b", "<"], "previous song"),
+    (Action::Control(Control::Back), "back", &["b", "<"], "previous song"),
     (Action::Control(Control::Vote), "vote", &["v"], "vote to skip"),
     (Action::Control(Control::Rewind), "rewind", &["left"], "10 s back"),
     (Action::Control(Control::Forward), "forward", &["right"], "10 s ahead"),

@@ -44,6 +44,25 @@ pub(super) fn read(line: &str) -> Result<Asked, String> {
     }
 }
 
+/// Extends the last word as far as all commands and flags that begin with it agree. Returns the line and those candidates.
+pub(super) fn complete(line: &str) -> (String, Vec<String>) {
+    let (before, word) = line.split_at(line.rfind(' ').map_or(0, |space| space + 1));
+    let root = Line::command();
+    let command = before
+        .split_whitespace()
+        .fold(&root, |command, word| command.find_subcommand(word).unwrap_or(command));
+    let names = command.get_subcommands().map(|it| it.get_name().to_owned());
+    let flags = command.get_arguments().filter_map(|it| Some(format!("--{}", it.get_long()?)));
+    let flags = flags.filter(|_| word.starts_with('-'));
+    let candidates: Vec<String> = names.chain(flags).filter(|it| it.starts_with(word)).collect();
+    let mut shared = candidates.first().map_or(word, String::as_str).to_owned();
+    while !candidates.iter().all(|it| it.starts_with(&shared)) {
+        shared.pop();
+    }
+    let space = if candidates.len() == 1 { " " } else { "" };
+    (format!("{before}{shared}{space}"), candidates)
+}
+
 /// The others read the keyboard, never end, change who the user is, or are not about this room.
 fn is_for_screen(verb: &Verb) -> bool {
     match verb {

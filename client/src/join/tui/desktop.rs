@@ -133,7 +133,8 @@ fn connect(player: &Player, asked: &mpsc::Sender<Request>) {
     player.connect_seek(move |_, by| ask(Request::Seek(SeekTo::By(flicks(by)))));
     let ask = asker();
     player.connect_set_position(move |player, track, to| {
-        if player.metadata().trackid().as_ref() == Some(track) && !to.is_negative() {
+        let is_inside = !to.is_negative() && Some(to) <= player.metadata().length();
+        if player.metadata().trackid().as_ref() == Some(track) && is_inside {
             ask(Request::Seek(SeekTo::At(flicks(to))));
         }
     });
@@ -159,7 +160,8 @@ async fn update(player: &Player, now: &Playing, told_at: Instant) -> zbus::Resul
     player.set_volume(f64::from(now.volume_percent) / 100.0).await?;
     player.set_can_go_next(now.may_skip).await?;
     player.set_can_go_previous(now.may_go_back).await?;
-    player.set_can_play(now.may_pause).await?;
+    // GNOME hides a player that can't play, and guests should see the song too.
+    player.set_can_play(now.may_pause || now.entry.is_some()).await?;
     player.set_can_pause(now.may_pause).await?;
     player.set_can_seek(now.may_seek).await?;
     if (position.as_micros() - counted_us).abs() > JUMP_US {

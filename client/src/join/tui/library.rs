@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
@@ -72,13 +73,14 @@ impl Item {
         Self { name, album, size: text::clock(song.length()), content: Content::Song(song) }
     }
 
-    /// What a folder holds that is not hidden, folders first. Only its content says whether a file is a song, so all are listed. Blocks.
+    /// The folders, songs and playlists in a folder that are not hidden, folders first. Blocks.
     pub fn all_in(folder: &Path) -> io::Result<Vec<Self>> {
         let item = |entry: fs::DirEntry| {
             let (path, name) = (entry.path(), text::clean(&entry.file_name().to_string_lossy()));
             let kind = fs::metadata(&path).ok().filter(|_| !name.starts_with('.'))?;
             let (content, name, size) = match kind.is_dir() {
                 true => (Content::Folder(path), name + "/", String::new()),
+                false if !kind.is_file() || !is_music(&path) => return None,
                 false => (Content::File(path), name, text::bytes(kind.len())),
             };
             Some(Self { content, name, album: String::new(), size })
@@ -89,6 +91,16 @@ impl Item {
         });
         Ok(items)
     }
+}
+
+/// By its extension, or else by its first bytes. Blocks.
+fn is_music(file: &Path) -> bool {
+    const EXTENSIONS: &str = "aac aif aifc aiff ape caf cue dsf flac m3u m3u8 m4a m4b mka mp2 mp3 oga ogg opus pls wav webm wma wv xspf";
+    const SIGNATURES: [&[u8]; 3] = [b"ID3", b"OggS", b"fLaC"];
+    let (extension, mut head) = (file.extension().unwrap_or_default(), [0; 4]);
+    EXTENSIONS.split(' ').any(|known| extension.eq_ignore_ascii_case(known))
+        || fs::File::open(file).and_then(|mut file| file.read_exact(&mut head)).is_ok()
+            && SIGNATURES.iter().any(|signature| head.starts_with(signature))
 }
 
 /// A list with a fuzzy search and marks.

@@ -1,6 +1,7 @@
 //! The model and its drawing, without a terminal or a node. A [`Scene`] plays the cluster.
 
 mod edits;
+mod habits;
 mod views;
 
 use std::collections::BTreeMap;
@@ -113,6 +114,7 @@ impl Scene {
             let code = match key {
                 '\r' => KeyCode::Enter,
                 '\x1b' => KeyCode::Esc,
+                '\t' => KeyCode::Tab,
                 '→' => KeyCode::Right,
                 key => KeyCode::Char(key),
             };

@@ -87,10 +87,15 @@ fn status(canvas: &mut Canvas, model: &Model, mut row: Rect) {
     let sync = model.sync().in_words().unwrap_or_else(|| "no clock yet".to_owned());
     canvas.right(&mut row, &format!(" {}", joined([sync, volume])), canvas.theme.muted);
     let undo = model.edits.can_undo().then_some((Action::Undo, "undo"));
-    for (action, what) in [(Action::Help, "keys")].iter().chain(&undo).chain(hints(model)) {
+    let toggle = if model.sounding().playing { "pause" } else { "play" };
+    let mut hints = hints(model).to_vec();
+    // In a list, its own keys matter more.
+    let rank = if matches!(model.view, View::Now | View::Health) { 0 } else { hints.len() };
+    hints.insert(rank, (Action::Control(Control::Toggle), toggle));
+    for (action, what) in [(Action::Help, "keys")].iter().chain(&undo).chain(&hints) {
         let Some(key) = model.keymap.keys(*action).next() else { continue };
         if columns(key) + columns(what) + 2 > row.width {
-            break;
+            continue;
         }
         let key = canvas.left(&mut row, key, canvas.theme.accent);
         let what = canvas.left(&mut row, &format!(" {what}"), canvas.theme.muted);

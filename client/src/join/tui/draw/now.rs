@@ -21,7 +21,8 @@ const SONG_ROWS_MIN: u16 = 3;
 const COVER_ROWS_MAX: u16 = 18;
 /// The least widths for a second list and a third one.
 const WITH_LATELY: u16 = 76;
-const WITH_PEOPLE: u16 = 140;
+const WITH_PEOPLE: u16 = 136;
+const HERE_COLUMNS_MIN: u16 = 32;
 const GAP: u16 = 3;
 
 const NEXT: [Column; 3] =
@@ -38,6 +39,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
         None if is_roomy => SONG_ROWS,
         None => SONG_ROWS_MIN,
     };
+    let names_listeners = is_roomy && area.width < WITH_PEOPLE;
     let waveform_rows = (area.height / 6).clamp(1, 8);
     let mut top = take_top(&mut area, rows);
     let silence = silence(model, room, &sounding);
@@ -53,10 +55,24 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
             let share = sounding.position.as_secs_f64() / entry.length().as_secs_f64();
             let peaks = model.details().map_or(&[][..], |details| &details.waveform);
             waveform(canvas, peaks, share, take_top(&mut area, waveform_rows));
-            take_top(&mut area, u16::from(is_roomy));
+            let below = take_top(&mut area, u16::from(is_roomy));
+            if names_listeners {
+                canvas.text(below, &listeners(model), model.theme.muted);
+            }
         }
     }
     lists(canvas, model, room, area);
+}
+
+/// Who is listening, for a view that is too narrow for their list.
+fn listeners(model: &Model) -> String {
+    let present = model.people().into_iter().filter(|person| person.device.is_some());
+    let mut names: Vec<String> = present.map(|person| text::clean(person.name)).collect();
+    names.dedup();
+    match names.len() {
+        0 => String::new(),
+        count => format!("{count} listening: {}", names.join(", ")),
+    }
 }
 
 /// Why nothing sounds, if so.
@@ -144,10 +160,10 @@ fn waveform(canvas: &mut Canvas, peaks: &[u8], share: f64, area: Rect) {
 fn lists(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Rect) {
     let width = area.width;
     if width >= WITH_PEOPLE {
-        here(canvas, model, take_right(&mut area, width / 5));
+        here(canvas, model, take_right(&mut area, (width / 5).max(HERE_COLUMNS_MIN)));
         take_right(&mut area, GAP);
     }
-    if width >= WITH_LATELY {
+    if width >= WITH_LATELY && !model.room_log.0.is_empty() {
         let half = (area.width - GAP) / 2;
         let mut lately = take_right(&mut area, half);
         take_right(&mut area, GAP);

@@ -18,11 +18,12 @@ const WITH_RIGHTS: u16 = 12;
 /// The least width with a column for notes and turns. A narrower view shows those of the selected song above the list.
 const WITH_REMARKS: u16 = 100;
 
+const REMARKS_COLUMN: usize = 4;
 const COLUMNS: [Column; 8] = [
     Column::fixed("", 2),
     Column::fixed("entry", 5).right().from(60),
     Column::shares("song", 4),
-    Column::shares("album", 2).from(140),
+    Column::shares("album", 2).from(110),
     Column::shares("", 2).from(WITH_REMARKS),
     Column::fixed("added by", 10).from(60),
     Column::fixed("length", 7).right(),
@@ -50,7 +51,11 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
         let second = remarks.unwrap_or_else(|| rights::in_words(&model.user, room, model.at()));
         canvas.line(&mut area, &second, model.theme.muted);
     }
-    let table = Table::new(COLUMNS, area.width);
+    let mut columns = COLUMNS;
+    if queue.turns.is_empty() && queue.entries().iter().all(|it| room.note(it.id).is_none()) {
+        columns[REMARKS_COLUMN] = Column::fixed("", 0);
+    }
+    let table = Table::new(columns, area.width);
     table.list(canvas, area, &queue.cursor, queue.len(), |row| {
         let (place, entry) = queue.row(row)?;
         let is_pending = model.edits.shown().is_some_and(|shown| shown.pending.contains(&entry.id));

@@ -5,7 +5,7 @@ use tui_input::Input;
 use tui_input::backend::crossterm::EventHandler;
 
 use super::{Effect, Model, Page, Prompt};
-use crate::join::tui::action::{Action, Motion, View};
+use crate::join::tui::action::{Action, Control, Motion, View};
 use crate::join::tui::command_line::{self, Asked};
 use crate::join::tui::keymap::{self, INTERRUPT};
 use crate::join::tui::messages::Tone;
@@ -42,8 +42,21 @@ impl Model {
             Some(Action::Go(motion)) if self.overlay.is_some() => self.go(motion),
             _ if self.overlay.is_some() => self.overlay = None,
             _ if self.prompt.is_some() => self.type_key(key),
+            // In other players these keys go through the matches. That habit must not skip a song for everybody.
+            Some(Action::Control(Control::Skip)) if name == "n" && self.shows_matches() => {
+                self.go(Motion::Down);
+            }
+            None if name == "N" && self.shows_matches() => self.go(Motion::Up),
             Some(action) => self.act(action),
             None => {}
+        }
+    }
+
+    fn shows_matches(&self) -> bool {
+        match self.view {
+            View::Queue => !self.queue.query().is_empty(),
+            View::Library => !self.library.picker().query().is_empty(),
+            _ => false,
         }
     }
 
@@ -83,6 +96,13 @@ impl Model {
             KeyCode::Enter => {
                 if let Some(prompt) = self.prompt.take().filter(|prompt| !prompt.is_search) {
                     self.run(prompt.input.value());
+                }
+            }
+            KeyCode::Tab if !prompt.is_search => {
+                let (line, candidates) = command_line::complete(prompt.input.value());
+                prompt.input = Input::new(line);
+                if candidates.len() > 1 {
+                    self.tell(Tone::News, candidates.join("  "));
                 }
             }
             KeyCode::Up => self.go(Motion::Up),
