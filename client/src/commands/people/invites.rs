@@ -16,6 +16,7 @@ use crate::cli::{InviteArgs, Options};
 use crate::error::{Failure, malformed};
 use crate::net::connection::{ClusterConnection, NodeClient};
 use crate::net::invite_link::{self, InviteLink};
+use crate::net::reachable;
 use crate::print::text;
 
 pub(super) async fn to_room(options: &Options, args: &InviteArgs) -> Result<(), Failure> {
@@ -50,14 +51,20 @@ pub(super) async fn make(
     let mut cluster = options.find_for_operator().await?;
     let asked = async |node: NodeClient, _| node.accounts().invite(request.clone()).await;
     let reply = cluster.edit("the invite", &mut false, asked).await?;
-    let base = match reply.public_url {
-        url if url.is_empty() => url_of(options, &cluster)?,
-        url => text::clean(&url),
+    let node = reply.public_url.is_empty().then(|| address_for_guests(&cluster)).transpose()?;
+    let base = match &node {
+        Some(node) if options.reach()?.tls => format!("https://{node}"),
+        Some(node) => format!("http://{node}"),
+        None => text::clean(&reply.public_url),
     };
+    let warning = reachable::warning(&base, node.as_deref(), cluster.dialer()).await;
     let (link, invite) =
         (invite_link::write(&base, purpose, secret), reply.invite.unwrap_or_default());
     let mut object = invite_json(&invite);
     object["link"] = link.clone().into();
+    if let Some(warning) = &warning {
+        object["warning"] = warning.as_str().into();
+    }
     let is_seen = stdout().is_terminal() && !options.quiet;
     let code = qr_code(&link).filter(|_| is_seen).unwrap_or_default();
     options.output().show(|| object, || format!("{code}{link}"));
@@ -70,20 +77,23 @@ pub(super) async fn make(
     };
     let (uses, until) = (text::count(uses as usize, "time"), minute(invite.expires_unix));
     options.output().remark(&format!("`{command}` works {uses}, until {until}"));
+    if let Some(warning) = warning {
+        options.output().quiet(false).remark(&format!("warning: {warning}"));
+    }
     Ok(())
 }
 
-/// Of the node that answers, as it is told to clients: the first of `--servers` may be down, or a port for operators.
-fn url_of(options: &Options, cluster: &ClusterConnection) -> Result<String, Failure> {
+/// What the answering node advertises, or another one if that is drained. The first of `--servers` may be down, or an admin port.
+fn address_for_guests(cluster: &ClusterConnection) -> Result<String, Failure> {
     let status = cluster.status();
-    let node = status.nodes.iter().find(|node| node.id == status.answered_by);
+    let running = status.nodes.iter().filter(|node| node.alive || node.id == status.answered_by);
+    let node = running.min_by_key(|node| (node.is_drained, node.id != status.answered_by));
     let node = node.ok_or_else(|| malformed("a node that is not a member"))?;
-    let scheme = if options.reach()?.tls { "https" } else { "http" };
-    Ok(format!("{scheme}://{}", text::clean(&node.address)))
+    Ok(text::clean(&node.address))
 }
 
 /// Lines of black on white, whatever colours the terminal has.
-fn qr_code(link: &str) -> Option<String> {
+pub(in crate::commands) fn qr_code(link: &str) -> Option<String> {
     let code = QrCode::with_error_correction_level(link, EcLevel::L).ok()?;
     let drawn = code.render::<Dense1x2>().build();
     Some(drawn.lines().map(|line| format!("\x1b[30;107m{line}\x1b[0m\n")).collect())
@@ -113,7 +123,7 @@ pub(super) async fn withdraw(options: &Options, word: &str) -> Result<(), Failur
 }
 
 /// The one that ends first comes first.
-pub(super) async fn open(options: &Options) -> Result<Vec<Invite>, Failure> {
+pub(in crate::commands) async fn open(options: &Options) -> Result<Vec<Invite>, Failure> {
     let asked = ask(options, "the invites", async |mut node| {
         node.list_invites(ListInvitesRequest {}).await
     });

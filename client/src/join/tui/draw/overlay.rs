@@ -30,8 +30,15 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, overlay: &Overlay, area: 
             let lines = lines.iter().flat_map(broken).map(Line::from).collect();
             scrolled(canvas, overlay, vec![lines], area, area.width)
         }
-        Page::Invite(link) => {
-            invite(canvas, link, area);
+        Page::Invite(printed) => {
+            invite(canvas, printed.lines().next().unwrap_or_default(), area);
+            if let Some(warning) = printed.lines().nth(1) {
+                return canvas.text(
+                    last,
+                    &format!("any key closes · {warning}"),
+                    model.theme.warning,
+                );
+            }
             false
         }
     };

@@ -64,7 +64,7 @@ impl Model {
     /// Shows what a command has printed: one line as a toast, more on a page.
     pub fn end_job(&mut self, Ended { purpose, mut lines, result }: Ended) {
         match (result, purpose) {
-            (Ok(()), Purpose::Invite) => self.open(Page::Invite(lines.concat())),
+            (Ok(()), Purpose::Invite) => self.open(Page::Invite(lines.join("\n"))),
             (Ok(()), Purpose::Add) => {}
             (Ok(()), Purpose::Other) if lines.len() > 1 => self.open(Page::Text(lines)),
             (Ok(()), Purpose::Other) => lines.iter().for_each(|line| self.tell(Tone::Done, line)),
