@@ -20,6 +20,8 @@ const NAMED: usize = 5;
 pub struct KnownRooms {
     path: PathBuf,
     rooms: Vec<KnownRoom>,
+    /// The default room. One that was only learned is not.
+    last: Option<RoomCode>,
 }
 
 /// One of them.
@@ -36,7 +38,9 @@ impl KnownRooms {
     pub fn load(state_dir: &Path, cluster: &str) -> Self {
         let path = state_dir.join("rooms").join(format!("{cluster}.json"));
         let rooms = fs::read(&path).ok().and_then(|text| serde_json::from_slice(&text).ok());
-        Self { path, rooms: rooms.unwrap_or_default() }
+        let rooms: Vec<KnownRoom> = rooms.unwrap_or_default();
+        let last = rooms.iter().find_map(|known| RoomCode::parse(&known.room).ok());
+        Self { path, rooms, last }
     }
 
     /// Those of every cluster.
@@ -48,7 +52,13 @@ impl KnownRooms {
 
     /// The room that was used last.
     pub fn last(&self) -> Option<RoomCode> {
-        self.rooms.iter().find_map(|known| RoomCode::parse(&known.room).ok())
+        self.last.clone()
+    }
+
+    /// Takes a room's current name from the cluster. It is saved when a room is used.
+    pub(super) fn learn(&mut self, room: &RoomCode, name: &str) {
+        self.rooms.retain(|known| known.room != room.as_str());
+        self.rooms.push(KnownRoom { room: room.as_str().to_owned(), name: name.to_owned() });
     }
 
     /// Puts a room before the others, and writes that down. Without a name it keeps the one that it had.
@@ -59,7 +69,9 @@ impl KnownRooms {
         let before = self.rooms.iter().find(|known| known.room == room.as_str());
         let name = name.or_else(|| before.map(|known| known.name.as_str())).unwrap_or_default();
         let used = KnownRoom { room: room.as_str().to_owned(), name: name.to_owned() };
-        if self.rooms.first() == Some(&used) {
+        if self.last.replace(room.clone()).as_ref() == Some(room)
+            && self.rooms.first() == Some(&used)
+        {
             return Ok(());
         }
         self.rooms.retain(|known| known.room != used.room);
@@ -94,7 +106,7 @@ impl KnownRooms {
         }
         match meant[..] {
             [] => Err(Failure::Usage(format!(
-                "you have used no room called '{}'; `jam rooms` lists all, and a room's code always works",
+                "you have no room called '{}'; `jam rooms` lists all, and a room's code always works",
                 word.escape_debug()
             ))),
             [only] => Ok(RoomCode::parse(&only.room)?),

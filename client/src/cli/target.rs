@@ -1,5 +1,7 @@
 //! Which room a command is about.
 
+mod own_rooms;
+
 use std::io::{IsTerminal, stdout};
 
 use jam_proto::ids::RoomCode;
@@ -22,7 +24,10 @@ impl Target {
         if word.is_some() && options.is_room_typed {
             return Err(Failure::Usage("the room is named twice; leave out one".to_owned()));
         }
-        let (cluster, known) = connect(options).await?;
+        let (mut cluster, mut known) = connect(options).await?;
+        if let Some(word) = word.or(options.default_room.as_deref()) {
+            own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
+        }
         let room = match word {
             Some(word) => named(options, known.as_ref(), word)?,
             None => default(options, known.as_ref())?,
@@ -55,9 +60,13 @@ impl Target {
         words: &'a [T],
         is_other: impl Fn(&T) -> bool,
     ) -> Result<(Self, &'a [T]), Failure> {
-        let (cluster, known) = connect(options).await?;
+        let (mut cluster, mut known) = connect(options).await?;
         let first = words.first().filter(|_| !options.is_room_typed);
         let word = first.and_then(|word| word.as_ref().to_str());
+        let name = word.filter(|_| !first.is_some_and(&is_other));
+        for word in name.into_iter().chain(options.default_room.as_deref()) {
+            own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
+        }
         let is_room = |word: &str| match &known {
             Some(known) => known.is_room(word),
             None => RoomCode::parse(word).is_ok(),

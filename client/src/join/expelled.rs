@@ -8,7 +8,7 @@ use jam_proto::denial::Denial;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::room::Room;
-use jam_proto::rules::MemberChange;
+use jam_proto::rules::{Access, MemberChange};
 
 use crate::error::Failure;
 use crate::net::news::News;
@@ -28,4 +28,15 @@ pub(super) fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(
         _ => return Ok(()),
     };
     Err(Failure::refused(ErrorCode::NotMember, why))
+}
+
+/// A node ends a kicked member's stream before the event, with the refusal that a stranger gets. `room` is the last known state.
+pub(super) fn explain(failure: Failure, room: Option<&Room>) -> Failure {
+    let is_outside = failure.to_string().contains(&Denial::NotInvited.to_string());
+    let why = match room.filter(|_| is_outside).map(|room| room.settings().access) {
+        None => return failure,
+        Some(Access::Private) => "you were kicked from this room",
+        Some(_) => "you were kicked from this room, or it became private",
+    };
+    Failure::refused(failure.code(), why)
 }

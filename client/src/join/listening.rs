@@ -71,7 +71,7 @@ impl Listening {
             () = end.recv() => Ok(()),
         };
         face.close(self).await;
-        ended
+        ended.map_err(|failure| expelled::explain(failure, self.listener.room().as_deref()))
     }
 
     /// The lines for one piece of news.

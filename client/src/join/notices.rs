@@ -117,7 +117,9 @@ impl Notices {
             News::LeaderLost { node } => {
                 self.lost_leader = Some(*node);
                 self.lost_frames_then = self.lost_frames;
-                let words = format!("lost the leader, node {node}; playing buffered audio");
+                // A listener can't tell a planned handover from a crash.
+                let words =
+                    format!("waiting for a leader after node {node}; playing buffered audio");
                 self.leaderless.begin(&words, self.tells_all);
                 let value = json!({"event": "leader_lost", "node": node});
                 return self.say_if(self.tells_all, value, words);

@@ -225,7 +225,7 @@ async fn a_restored_folder_founds_a_cluster_or_says_why_not() {
     let jam = Jam::at(&cluster, &[1]);
     jam.done(&["cluster", "backup", "monday.jam"]).await;
     for (node, why) in
-        [(2, "only the first node of --peers"), (1, "node 3 still belongs to an old one")]
+        [(2, "only the node with the lowest id"), (1, "node 3 still belongs to an old one")]
     {
         cluster.kill(node);
         fs::remove_dir_all(cluster.data(node)).expect("the disk is lost");

@@ -177,7 +177,7 @@ pub enum MeVerb {
     /// Delete your account, and remove your name from all rooms; your songs stay in their queues
     #[command(after_help = "Example:\n  jam me delete")]
     Delete {
-        /// Don't ask whether you are sure
+        /// Don't ask for confirmation; without a terminal, as in scripts, jam never asks
         #[arg(long)]
         yes: bool,
     },
@@ -219,7 +219,7 @@ pub enum PeopleVerb {
         /// Remove a name that was used without a login
         #[arg(long)]
         unverified: bool,
-        /// Don't ask whether you are sure
+        /// Don't ask for confirmation; without a terminal, as in scripts, jam never asks
         #[arg(long)]
         yes: bool,
     },

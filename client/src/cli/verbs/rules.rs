@@ -63,7 +63,9 @@ pub enum RuleVerb {
     #[command(allow_missing_positional = true, after_help = "Example:\n  jam unban sam")]
     Unban(MemberArgs),
     /// Close a room permanently, with its queue, history and invites
-    #[command(after_help = "Example:\n  jam close \"Friday night\"")]
+    #[command(
+        after_help = "Example:\n  jam close \"Friday night\"\n\nThis can't be undone, and jam does not ask for confirmation."
+    )]
     Close {
         /// The room: its code or its whole name
         #[arg(value_name = "ROOM", add = complete::rooms())]

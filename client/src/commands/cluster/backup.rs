@@ -154,12 +154,18 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
     let mut steps = format!(
         "{0} is ready. To start the new cluster:\n  \
          1. Stop every node of the old cluster, and move its data folder away.\n  \
-         2. Start the first node of --peers with --data {0}, and the others with empty folders.\n  \
+         2. Start the node with the lowest id in --peers with --data {0}, and the others with empty folders.\n  \
          3. Run `jam cluster check` until no node lacks songs. Until then only that folder has them.\n\
          Everybody has to log in again, and guests need new links.\n\
          The new cluster will not overwrite a backup of the old one: rename that file, or `state.jam` in a backup folder.",
         data.display()
     );
+    if rustix::process::geteuid().is_root() {
+        steps += &format!(
+            "\nWarning: these files belong to root. If jamd runs as the user jam, as in the package, run: chown -R jam: {}",
+            data.display()
+        );
+    }
     if contents.lacking > 0 {
         steps += "\nSongs that are neither in this folder nor in --songs-store are removed from their queues after a minute.";
     }

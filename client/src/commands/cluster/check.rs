@@ -44,6 +44,7 @@ enum Kind {
     NodeLearns,
     NodeDrained,
     PlaceWaits,
+    TwoVoters,
     DiskLow,
     CertificateExpires,
     ClockOff,
@@ -146,6 +147,13 @@ fn check_legacy_mode(report: &NodeReport, found: &mut Findings) {
 
 fn judge_quorum(survey: &Survey, found: &mut Findings) {
     let (answering, voters) = survey.voters();
+    if voters == 2 {
+        found.add(
+            Kind::TwoVoters,
+            "The cluster has two voters, so edits stop if either of them fails.",
+            "Add a third node.",
+        );
+    }
     if survey.status.leader != 0 {
         return;
     }

@@ -17,7 +17,7 @@ use crate::print::text;
 const UNIX_MAX: i64 = 253_402_300_799;
 
 /// A question, at any of the servers that were given: an admin token counts at one of them only.
-pub(super) async fn ask<T>(
+pub(in crate::commands) async fn ask<T>(
     options: &Options,
     what: &str,
     call: impl AsyncFn(AccountsClient<Signed>) -> Result<Response<T>, Status>,
@@ -27,7 +27,7 @@ pub(super) async fn ask<T>(
 }
 
 /// A change, in the same way.
-pub(super) async fn change<T>(
+pub(in crate::commands) async fn change<T>(
     options: &Options,
     what: &str,
     call: impl AsyncFn(AccountsClient<Signed>) -> Result<Response<T>, Status>,
@@ -79,7 +79,9 @@ pub(super) fn person_json(person: &Person) -> Value {
 }
 
 pub(super) fn person_text(person: &Person) -> String {
-    text::clean(&format!("{} ({})", person.name, person.kind))
+    // "Guest" is also a role in a room, and this person may have another one.
+    let kind = if person.kind == "guest" { "no account" } else { &person.kind };
+    text::clean(&format!("{} ({kind})", person.name))
 }
 
 /// A line of JSON for each, or one table.

@@ -28,7 +28,7 @@ fn words_for_people() {
     );
     assert_eq!(
         notices.of(&News::LeaderLost { node: 1 }, None),
-        ["lost the leader, node 1; playing buffered audio"]
+        ["waiting for a leader after node 1; playing buffered audio"]
     );
     assert_eq!(
         notices.of(&News::Leader { node: 1, term: 2, epoch: 1 }, None),
@@ -72,7 +72,7 @@ fn people_hear_of_short_outages_only_if_they_ask() {
     assert_eq!((notices.overdue(0), notices.overdue(i64::MAX)), (none.clone(), none.clone()));
     notices.of(&News::LeaderLost { node: 1 }, None);
     notices.overdue(0);
-    let lost = "lost the leader, node 1; playing buffered audio";
+    let lost = "waiting for a leader after node 1; playing buffered audio";
     assert_eq!(notices.overdue(NEWS_AFTER_NS), [lost]);
     assert!(notices.of(&over(19_000_000_000), None)[0].contains("19 s without a leader"));
 }

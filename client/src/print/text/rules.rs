@@ -31,6 +31,10 @@ pub fn whom_to_ask(room: &Room, command: &Command, at: SharedTime) -> String {
     let could = room
         .members()
         .into_iter()
+        // Everybody may leave, but nobody is to be asked to kick themselves.
+        .filter(
+            |(member, _)| !matches!(command, Command::Member { person, .. } if person == *member),
+        )
         .filter(|(person, role)| may(person, *role, room.settings(), command, room, at).is_ok());
     let names: Vec<String> = could.take(NAMED_MAX).map(|(person, _)| clean(person)).collect();
     if names.is_empty() { String::new() } else { format!("; ask {}", names.join(" or ")) }

@@ -34,7 +34,7 @@ pub(super) fn has_seed(world: &World, config: &GroupConfig) -> Result<bool, Star
     match config.peers.keys().next() {
         Some(&founder) if has_seed && founder != config.place => {
             Err(StartError::CantForm(format!(
-                "{} holds a restored backup, and only the first node of --peers bootstraps a cluster; give that folder to node \
+                "{} holds a restored backup, and only the node with the lowest id bootstraps a cluster; give that folder to node \
              {founder}, and an empty one to this node",
                 config.data.display()
             )))

@@ -87,3 +87,12 @@ fn a_replaced_node_keeps_its_name() {
     });
     assert_eq!(found, [(Kind::NodeDown, Some(3))]);
 }
+
+#[test]
+fn two_voters_get_a_warning() {
+    let found = found(|survey| {
+        survey.status.nodes.truncate(2);
+        survey.reports.truncate(2);
+    });
+    assert_eq!(found, [(Kind::TwoVoters, None)]);
+}
