@@ -8,6 +8,7 @@ mod finding;
 mod help;
 pub(crate) mod known_rooms;
 mod logins;
+mod own_rooms;
 mod position;
 pub(crate) mod target;
 mod tls;

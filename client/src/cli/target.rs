@@ -1,13 +1,11 @@
 //! Which room a command is about.
 
-mod own_rooms;
-
 use std::io::{IsTerminal, stdout};
 
 use jam_proto::ids::RoomCode;
 
-use crate::cli::Options;
 use crate::cli::known_rooms::KnownRooms;
+use crate::cli::{Options, own_rooms};
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 

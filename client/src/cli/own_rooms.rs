@@ -1,0 +1,38 @@
+//! Learns the names of the user's rooms from the cluster, on a new device or after a restore.
+
+use jam_proto::room::Room;
+use jam_proto::wire::v1 as wire;
+
+use crate::cli::Options;
+use crate::cli::known_rooms::KnownRooms;
+use crate::net::connection::ClusterConnection;
+
+/// Each costs a request.
+const CANDIDATES_MAX: usize = 20;
+
+/// Unless `word` is a known room exactly, adds the rooms whose names begin with it and that have the user as a member. A stranger's listed
+/// room must not catch an edit. After a failure the name is simply unknown.
+pub(super) async fn learn(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    known: Option<&mut KnownRooms>,
+    word: &str,
+) -> Option<()> {
+    let (known, user) = (known.filter(|known| !known.is_room(word))?, options.author().ok()?);
+    let listed = cluster.ask("the rooms", async |node, _| {
+        node.rooms().stale_rooms(wire::ListRoomsRequest {}).await
+    });
+    let (mut rooms, word) = (listed.await.ok()?.rooms, word.trim().to_lowercase());
+    rooms.retain(|room| room.name.to_lowercase().starts_with(&word));
+    rooms.sort_by_key(|room| room.name.len());
+    for candidate in rooms.iter().take(CANDIDATES_MAX) {
+        let status = cluster.ask("the room's status", async |node, _| {
+            node.rooms().stale_status(wire::StatusRequest { room: candidate.code.clone() }).await
+        });
+        let room = Room::from_wire(&status.await.ok()?.room?).ok()?;
+        if room.members().iter().any(|(member, _)| **member == user) {
+            known.learn(room.code(), room.name());
+        }
+    }
+    Some(())
+}
