@@ -45,6 +45,7 @@
 //! | `api` | gRPC services, HTTP routes and admission |
 //! | `config` | Flags, certificates and allowed origins |
 //! | `server` | Accepts connections and limits what each may use |
+//! | `listening` | The speakers of accounts, plays and reports |
 //! | `library` | Music folders, search, and queueing from the catalog |
 //! | `songs` | Songs on disk: ingest, replication, segments, transcoding and retention |
 //! | `people` | Logins, tokens, passwords and their rate limits |
@@ -66,6 +67,7 @@ pub mod disk;
 pub mod error;
 pub mod group;
 mod library;
+mod listening;
 pub mod metrics;
 pub mod net;
 pub mod node;

@@ -7,6 +7,7 @@ mod applied;
 mod folder;
 mod joined;
 mod library;
+mod listening;
 pub mod observer;
 mod parts;
 pub(crate) mod ports;

@@ -63,6 +63,7 @@
 //! - [`shard`]: the rooms, sessions and tracks of one Raft group, as a function of its log.
 //! - [`people`]: accounts, guests, devices and invites, and who may do what.
 //! - [`library`]: the catalog of songs, and who sees which.
+//! - [`speakers`] and [`plays`]: which devices of an account sound, and what people have heard.
 //! - [`error_code`]: why something was not done, as nodes, clients and judges call it.
 //! - [`level`]: feature levels, which keep builds of different age from diverging.
 //! - [`sync`]: shared time.
@@ -86,11 +87,13 @@ pub mod people;
 pub mod place;
 #[cfg(feature = "planted")]
 pub mod planted;
+pub mod plays;
 pub mod quality;
 pub mod rate;
 pub mod room;
 pub mod rules;
 pub mod shard;
+pub mod speakers;
 pub mod sync;
 pub mod time;
 pub mod wire;

@@ -14,10 +14,12 @@ mod lost;
 mod nodes;
 mod opening;
 mod people;
+mod plays;
 mod quotas;
 mod refound;
 mod rights;
 mod sessions;
+mod speakers;
 mod stamps;
 mod tracks;
 mod uses;
@@ -37,7 +39,9 @@ use crate::ids::{ContentHash, Origin, RoomCode, SessionId, TrackId};
 use crate::level::{self, FeatureLevel};
 use crate::library::Library;
 use crate::people::{Denial, People};
+use crate::plays::Plays;
 use crate::room::{Room, Turnover};
+use crate::speakers::Speakers;
 use crate::sync::Succession;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1 as log;
@@ -72,6 +76,8 @@ pub struct Shard {
     people: People,
     library: Library,
     answers: Answers,
+    speakers: Speakers,
+    plays: Plays,
     tracks: OrdMap<TrackId, Arc<Track>>,
     /// What entries of each committed track share.
     songs: OrdMap<TrackId, Arc<Song>>,
@@ -165,6 +171,8 @@ impl Shard {
             Some(Op::MarkLost(mark)) => self.mark_lost(mark, times),
             Some(Op::People(change)) => self.change_people(change, times),
             Some(Op::Library(change)) => Ok(self.change_library(change, times)),
+            Some(Op::Speakers(change)) => Ok(self.change_speakers(change, times)),
+            Some(Op::Plays(change)) => Ok(self.change_plays(change, times)),
             Some(Op::MarkHeard(mark)) => self.mark_heard(mark, times),
             Some(Op::ExpireRoom(expire)) => self.expire(expire, times),
             Some(Op::TimeMark(log::TimeMark {})) => Ok(Applied::only(Outcome::Nothing)),

@@ -75,6 +75,16 @@ impl SharedTime {
         Flicks(self.0).as_nanos()
     }
 
+    /// From milliseconds. It saturates.
+    pub const fn from_millis(millis: i64) -> Self {
+        Self(millis.saturating_mul(FLICKS_PER_SECOND / 1000))
+    }
+
+    /// In whole milliseconds.
+    pub const fn as_millis(self) -> i64 {
+        self.0 / (FLICKS_PER_SECOND / 1000)
+    }
+
     /// The span from `earlier` to this instant.
     pub const fn since(self, earlier: Self) -> Flicks {
         Flicks(self.0.saturating_sub(earlier.0))

@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
 use jam_proto::shard::Shard;
+use tokio::sync::watch;
 
 use crate::group::shard::Group;
 use crate::metrics::Metrics;
@@ -20,6 +21,7 @@ pub struct Applied {
     /// Of `--record`, or of a simulation.
     observer: Arc<dyn ApplyObserver>,
     metrics: Arc<Metrics>,
+    speakers: watch::Sender<u64>,
 }
 
 impl Applied {
@@ -30,7 +32,14 @@ impl Applied {
         observer: Arc<dyn ApplyObserver>,
         metrics: Arc<Metrics>,
     ) -> Self {
-        Self { clock, hub, songs: OnceLock::new(), observer, metrics }
+        Self {
+            clock,
+            hub,
+            songs: OnceLock::new(),
+            observer,
+            metrics,
+            speakers: watch::Sender::default(),
+        }
     }
 
     /// Tells the songs what is committed, from here on and until here.
@@ -39,6 +48,16 @@ impl Applied {
         // Called once, by the node. In this order, nothing is missed; what comes twice does no harm.
         let _ = self.songs.set((group.clone(), blobs.clone()));
         group.read(|shard| shard.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes)));
+    }
+
+    /// Changes whenever the speakers of any account do.
+    pub fn speakers(&self) -> watch::Receiver<u64> {
+        self.speakers.subscribe()
+    }
+
+    fn announce_speakers(&self, state: &Shard) {
+        let revision = state.speakers().revision();
+        self.speakers.send_if_modified(|known| std::mem::replace(known, revision) != revision);
     }
 
     /// The log index of the state here, if every song that it needs is here: only then may this node vote.
@@ -72,12 +91,14 @@ impl ApplyObserver for Applied {
             self.metrics.evictions.note(*evicted);
         }
         self.hub.applied(entry.index, &entry.events);
+        self.announce_speakers(state);
         self.observer.applied(entry, state);
     }
 
     fn snapshot_installed(&self, term: u64, index: u64, state: &Shard) {
         self.clock.hear(state.succession());
         self.hub.replaced(index, state);
+        self.announce_speakers(state);
         if let Some((_, blobs)) = self.songs.get() {
             blobs.want_only(|id| state.blob(id).is_some());
             state.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes));

@@ -31,6 +31,7 @@ impl Parts {
             people: joined.people.clone(),
         };
         let mut routes = LibraryRoutes::default();
+        routes.http.extend(self.open_listening(&changes, &mut routes.grpc, tasks));
         Ok(routes)
     }
 }

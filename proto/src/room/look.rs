@@ -99,6 +99,11 @@ impl Room {
         self.view(time).upcoming().nth(position).map(|entry| entry.id)
     }
 
+    /// Whether it has ever had an entry of this id, as of the last event.
+    pub(crate) fn has_issued(&self, id: EntryId) -> bool {
+        (1..self.next_entry).contains(&id.0)
+    }
+
     /// An entry that is queued, played or leaving, or one that comes again by itself.
     pub fn entry(&self, id: EntryId) -> Option<Entry> {
         let pieces = self.timeline.pieces().filter_map(|piece| piece.entry.as_ref());

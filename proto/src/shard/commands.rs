@@ -94,7 +94,7 @@ impl Shard {
         }
     }
 
-    fn create(
+    pub(super) fn create(
         &mut self,
         code: &RoomCode,
         name: &str,

@@ -172,6 +172,9 @@ impl Shard {
             told.push((code, events));
         }
         self.rename_in_library(&was, &now);
+        if now.is_forgotten() {
+            self.forget_listening(&was);
+        }
         match was.id() {
             None => self.sessions.close_all_of(&was),
             Some(id) if now.is_forgotten() => self.holdings.forget(id),

@@ -54,7 +54,7 @@ impl Holdings {
         self.entries.remove(&person);
     }
 
-    fn rooms_of(&self, person: &Author) -> impl Iterator<Item = &RoomCode> {
+    pub fn rooms_of(&self, person: &Author) -> impl Iterator<Item = &RoomCode> {
         person.id().and_then(|id| self.rooms.get(&id)).into_iter().flat_map(|rooms| rooms.iter())
     }
 }

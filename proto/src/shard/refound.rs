@@ -28,6 +28,7 @@ impl Shard {
         for source in wire.library.iter_mut().flat_map(|library| &mut library.sources) {
             source.online = false;
         }
+        wire.speakers.iter_mut().for_each(|speakers| speakers.accounts.clear());
         if let Some(people) = &mut wire.people {
             (people.invites, people.keys) = Default::default();
             people.people.iter_mut().for_each(|person| person.devices.clear());

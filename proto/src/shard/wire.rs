@@ -16,7 +16,9 @@ use crate::event::{Entry, Song};
 use crate::ids::{Origin, RoomCode, SessionId, TrackId};
 use crate::level::FeatureLevel;
 use crate::people::People;
+use crate::plays::Plays;
 use crate::room::{Room, Turnover};
+use crate::speakers::Speakers;
 use crate::sync::Succession;
 use crate::time::Flicks;
 use crate::wire::log::v1 as log;
@@ -54,6 +56,8 @@ impl Shard {
             people: (self.level >= FeatureLevel::PEOPLE).then(|| self.people.to_wire()),
             library: (self.level >= FeatureLevel::LIBRARY).then(|| self.library.to_wire()),
             answers: self.answers.to_wire(),
+            speakers: (self.level >= FeatureLevel::LIBRARY).then(|| self.speakers.to_wire()),
+            plays: (self.level >= FeatureLevel::LIBRARY).then(|| self.plays.to_wire()),
             rooms_used: self.lifetimes.used.values().map(|used| used.0).collect(),
             closed: self.lifetimes.closed.iter().map(RoomCode::to_string).collect(),
         }
@@ -104,6 +108,9 @@ impl Shard {
         shard.read_unused(&snapshot.unused)?;
         if shard.level >= FeatureLevel::LIBRARY {
             shard.answers = Answers::from_wire(&snapshot.answers);
+            shard.speakers =
+                Speakers::from_wire(snapshot.speakers.as_ref().unwrap_or(&Default::default()))?;
+            shard.plays = Plays::from_wire(snapshot.plays.as_ref().unwrap_or(&Default::default()))?;
             snapshot.library.iter().try_for_each(|library| shard.read_library(library))?;
         }
         for lost in &snapshot.lost {

@@ -191,6 +191,9 @@ pub fn need(path: &str) -> Need {
         Some(("Catalog", _) | ("Library", "ShowRoom") | ("Sources", "Status" | "Cover")) => {
             Need::Read
         }
+        Some(("Speakers", "List" | "Watch") | ("Plays", "Recent" | "Stats" | "ListeningNow")) => {
+            Need::Read
+        }
         Some(("Cluster", "Inspect")) => Need::Monitor,
         Some(("Cluster", _)) => Need::Operate,
         _ => Need::Write,

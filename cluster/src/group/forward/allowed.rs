@@ -38,6 +38,8 @@ fn leaders_own(op: &Op) -> Option<&'static str> {
         | Op::RegisterTrack(_)
         | Op::ReplaceNode(_)
         | Op::Library(_)
+        | Op::Speakers(_)
+        | Op::Plays(_)
         | Op::People(_) => None,
         Op::ForgetTrack(_) => Some("ForgetTrack"),
         Op::ClockEpoch(_) => Some("ClockEpoch"),

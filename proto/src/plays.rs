@@ -1,0 +1,146 @@
+//! Plays: what each person has heard in each room.
+//!
+//! Devices report stretches of shared time, and each instant counts once for a person and a room. That one rule makes retries
+//! harmless, counts two speakers as one, and adds up a song that moved from one device to another.
+
+mod history;
+mod month;
+mod pool;
+mod retention;
+mod wire;
+
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+
+pub use self::history::{History, Play};
+pub use self::month::Month;
+pub use self::pool::split;
+pub use self::retention::Caps;
+use crate::author::Author;
+use crate::ids::RoomCode;
+use crate::wire::v1::PrivacySettings;
+
+/// How much of an entry a person must hear for a play.
+pub const COUNTS_AFTER_MS: u64 = 30_000;
+/// Spans in one report.
+pub const BATCH_SPANS_MAX: usize = 100;
+
+const DEFAULT_PRIVACY: PrivacySettings = PrivacySettings { history: true, listening_now: false };
+
+/// All plays. A person's key is an id without the name, or the name of somebody without a login. The default key stands for all who
+/// were forgotten.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Plays {
+    rooms: OrdMap<RoomCode, RoomPlays>,
+    /// No key has `None`, which sorts before all rooms.
+    by_person: OrdSet<(Author, Option<RoomCode>)>,
+    /// Only those that differ from the default.
+    privacy: OrdMap<Author, PrivacySettings>,
+}
+
+/// The plays of one room. They outlive it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RoomPlays {
+    /// As of the last play, like the owner.
+    pub name: String,
+    pub(crate) owner: Author,
+    pub(crate) is_personal: bool,
+    histories: OrdMap<Author, Arc<History>>,
+}
+
+impl RoomPlays {
+    /// One for each listener.
+    pub fn histories(&self) -> impl Iterator<Item = &History> {
+        self.histories.values().map(AsRef::as_ref)
+    }
+}
+
+impl Plays {
+    /// All rooms that have plays.
+    pub fn rooms(&self) -> impl Iterator<Item = (&RoomCode, &RoomPlays)> {
+        self.rooms.iter()
+    }
+
+    /// One of them.
+    pub fn room(&self, code: &RoomCode) -> Option<&RoomPlays> {
+        self.rooms.get(code)
+    }
+
+    /// What a person has heard, room by room.
+    pub fn of(&self, person: &Author) -> Vec<(&RoomCode, &History)> {
+        let key = key_of(person);
+        let own = self.by_person.range((key.clone(), None)..).take_while(|it| it.0 == key);
+        let codes = own.filter_map(|(_, code)| code.as_ref());
+        codes.filter_map(|code| Some((code, self.history(code, &key)?))).collect()
+    }
+
+    /// A person's settings.
+    pub fn privacy(&self, person: &Author) -> PrivacySettings {
+        self.privacy.get(&key_of(person)).copied().unwrap_or(DEFAULT_PRIVACY)
+    }
+
+    pub(crate) fn set_privacy(&mut self, key: Author, settings: PrivacySettings) {
+        match settings == DEFAULT_PRIVACY {
+            true => self.privacy.remove(&key),
+            false => self.privacy.insert(key, settings),
+        };
+    }
+
+    pub(crate) fn privacy_count(&self) -> usize {
+        self.privacy.len()
+    }
+
+    pub(crate) fn history(&self, code: &RoomCode, key: &Author) -> Option<&History> {
+        self.rooms.get(code)?.histories.get(key).map(AsRef::as_ref)
+    }
+
+    /// Changes a history, which exists only while it holds a play or a count.
+    pub(crate) fn edit(&mut self, code: &RoomCode, key: &Author, edit: impl FnOnce(&mut History)) {
+        let room = self.rooms.entry(code.clone()).or_default();
+        let history = Arc::make_mut(room.histories.entry(key.clone()).or_default());
+        edit(history);
+        let indexed = (key.clone(), Some(code.clone()));
+        if !history.is_empty() {
+            self.by_person.insert(indexed);
+            return;
+        }
+        self.by_person.remove(&indexed);
+        room.histories.remove(key);
+        if room.histories.is_empty() {
+            self.rooms.remove(code);
+        }
+    }
+
+    /// Notes what a report needs of a room once that is closed.
+    pub(crate) fn describe(&mut self, code: &RoomCode, name: &str, owner: Author, personal: bool) {
+        if let Some(room) = self.rooms.get_mut(code) {
+            (room.name, room.owner, room.is_personal) = (name.to_owned(), owner, personal);
+        }
+    }
+
+    /// Deletes all that names a person. Shared rooms keep their plays as anonymous counts.
+    pub(crate) fn forget(&mut self, person: &Author) {
+        let (key, before) = (key_of(person), self.clone());
+        before.of(&key).into_iter().for_each(|(code, _)| self.anonymize(code, &key));
+        self.privacy.remove(&key);
+        // An id means nothing without its person, but a name does.
+        if key.id().is_none() {
+            for (code, room) in before.rooms().filter(|(_, room)| room.owner == key) {
+                self.describe(code, &room.name, Author::default(), false);
+            }
+        }
+    }
+
+    fn anonymize(&mut self, code: &RoomCode, key: &Author) {
+        let Some(own) = self.history(code, key).cloned() else { return };
+        if self.rooms.get(code).is_some_and(|room| !room.is_personal || room.owner != *key) {
+            self.edit(code, &Author::default(), |all| all.absorb(&own));
+        }
+        self.edit(code, key, |history| *history = History::default());
+    }
+}
+
+pub(crate) fn key_of(person: &Author) -> Author {
+    person.id().map_or_else(|| person.clone(), |id| Author::new(Some(id), ""))
+}

@@ -1,0 +1,89 @@
+//! Plays in snapshots.
+
+use super::{History, Play, Plays};
+use crate::author::Author;
+use crate::convert::Malformed;
+use crate::ids::RoomCode;
+use crate::library::ItemId;
+use crate::wire::log::v1 as log;
+use crate::wire::v1::PrivacySettings;
+
+impl Plays {
+    pub(crate) fn to_wire(&self) -> log::PlaysSnapshot {
+        let rooms = self.rooms.iter().map(|(code, room)| log::StoredRoomPlays {
+            room: code.to_string(),
+            name: room.name.clone(),
+            owner: write_key(&room.owner),
+            personal: room.is_personal,
+            histories: room.histories.iter().map(|(key, it)| write_history(key, it)).collect(),
+        });
+        let privacy = self.privacy.iter().map(|(key, settings)| log::StoredPrivacy {
+            person: write_key(key),
+            history: settings.history,
+            listening_now: settings.listening_now,
+        });
+        log::PlaysSnapshot { rooms: rooms.collect(), privacy: privacy.collect() }
+    }
+
+    pub(crate) fn from_wire(wire: &log::PlaysSnapshot) -> Result<Self, Malformed> {
+        let mut plays = Self::default();
+        for room in &wire.rooms {
+            let code = RoomCode::parse(&room.room)?;
+            for stored in &room.histories {
+                let history = read_history(stored)?;
+                plays.edit(&code, &read_key(stored.listener.as_ref())?, |it| *it = history);
+            }
+            plays.describe(&code, &room.name, read_key(room.owner.as_ref())?, room.personal);
+        }
+        for it in &wire.privacy {
+            let settings = PrivacySettings { history: it.history, listening_now: it.listening_now };
+            plays.set_privacy(read_key(it.person.as_ref())?, settings);
+        }
+        Ok(plays)
+    }
+}
+
+pub(super) fn write_key(key: &Author) -> Option<log::PersonKey> {
+    Some(log::PersonKey { id: key.id_to_wire(), name: key.name().to_owned() })
+}
+
+pub(super) fn read_key(key: Option<&log::PersonKey>) -> Result<Author, Malformed> {
+    let key = key.ok_or(Malformed::Missing("a person"))?;
+    Ok(Author::from_wire(&key.id, &key.name)?)
+}
+
+fn write_history(key: &Author, history: &History) -> log::StoredHistory {
+    let write = |&Play { entry, item, at_unix, listeners, longest_ms, heard_ms }| log::StoredPlay {
+        entry,
+        item: item.0,
+        at_unix,
+        listeners,
+        longest_ms,
+        heard_ms,
+    };
+    log::StoredHistory {
+        listener: write_key(key),
+        covered_ms: history.covered.iter().flat_map(|span| [span.start, span.end]).collect(),
+        plays: history.plays.iter().map(write).collect(),
+        months: history.months.iter().map(write).collect(),
+    }
+}
+
+fn read_history(stored: &log::StoredHistory) -> Result<History, Malformed> {
+    if !stored.covered_ms.is_sorted() || !stored.plays.is_sorted_by(|a, b| a.entry < b.entry) {
+        return Err(Malformed::Contradiction("plays are out of order"));
+    }
+    let read = |&log::StoredPlay { entry, item, at_unix, listeners, longest_ms, heard_ms }| Play {
+        entry,
+        item: ItemId(item),
+        at_unix,
+        listeners,
+        longest_ms,
+        heard_ms,
+    };
+    Ok(History {
+        covered: stored.covered_ms.chunks_exact(2).map(|pair| pair[0]..pair[1]).collect(),
+        plays: stored.plays.iter().map(read).collect(),
+        months: stored.months.iter().map(read).collect(),
+    })
+}

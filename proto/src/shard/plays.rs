@@ -1,0 +1,162 @@
+//! Applies changes of plays, and checks what devices claim against what their room played.
+
+use std::ops::Range;
+
+use super::answers::Sender;
+use super::{Answer, Applied, Shard, Times};
+use crate::author::Author;
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::ids::{EntryId, RoomCode, TrackId};
+use crate::library::ItemId;
+use crate::limits::PIECES_MAX;
+use crate::plays::{BATCH_SPANS_MAX, Play, Plays, key_of};
+use crate::room::Room;
+use crate::rules::Role;
+use crate::time::{Flicks, SharedTime};
+use crate::wire::log::v1 as log;
+use crate::wire::log::v1::plays_change::Kind;
+use crate::wire::v1 as wire;
+
+/// Listening that is reported later than this does not count.
+const LATE_MS_MAX: i64 = 7 * 24 * 3600 * 1000;
+/// People without a login get no settings beyond so many in all.
+const PRIVACY_MAX: usize = 100_000;
+
+impl Shard {
+    /// What people have heard.
+    pub fn plays(&self) -> &Plays {
+        &self.plays
+    }
+
+    /// Whether somebody may have the report of a room, which may be closed.
+    pub fn may_report(&self, user: &Author, operates: bool, code: &RoomCode) -> Result<(), Denial> {
+        let owner = match (self.room(code), self.plays.room(code)) {
+            (Some(room), _) => room.owner().map(key_of),
+            (None, Some(closed)) => Some(closed.owner.clone()),
+            (None, None) => return Err(Denial::RoomUnknown),
+        };
+        let owns = *user != Author::default() && owner == Some(key_of(user));
+        (owns || operates).then_some(()).ok_or(Denial::NeedsRole(Role::Owner))
+    }
+
+    pub(super) fn change_plays(&mut self, change: &log::PlaysChange, times: Times) -> Applied {
+        self.answer_once(change.caller.as_ref(), times, |shard, sender, _| {
+            match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
+                Kind::Fold(fold) => shard.plays.fold(fold)?,
+                _ if sender.author == Author::default() => return Err(Denial::NeedsLogin.into()),
+                Kind::Record(record) => shard.record(record, sender, times.stamp)?,
+                Kind::Privacy(change) => shard.set_privacy(change, sender)?,
+            }
+            Ok(Answer::default())
+        })
+    }
+
+    /// A person is forgotten.
+    pub(super) fn forget_listening(&mut self, person: &Author) {
+        self.plays.forget(person);
+        person.id().into_iter().for_each(|id| self.speakers.put(id, Default::default()));
+    }
+
+    fn set_privacy(
+        &mut self,
+        change: &wire::PrivacyRequest,
+        sender: &Sender,
+    ) -> Result<(), Denial> {
+        if change.listening_now == Some(true) {
+            sender.account()?;
+        }
+        if sender.kind.is_none() && self.plays.privacy_count() >= PRIVACY_MAX {
+            return Err(Denial::NeedsLogin);
+        }
+        let mut settings = self.plays.privacy(&sender.author);
+        settings.history = change.history.unwrap_or(settings.history);
+        settings.listening_now = change.listening_now.unwrap_or(settings.listening_now);
+        self.plays.set_privacy(sender.key(), settings);
+        Ok(())
+    }
+
+    fn record(
+        &mut self,
+        record: &log::RecordPlays,
+        sender: &Sender,
+        now: SharedTime,
+    ) -> Result<(), Rejection> {
+        if record.spans.len() > BATCH_SPANS_MAX {
+            let message = format!("a batch has {BATCH_SPANS_MAX} spans at most; send several");
+            return Err(Rejection::other(ErrorCode::Limit, message));
+        }
+        let (code, key) = (self.entered_room(sender.author.id(), &record.room)?, sender.key());
+        let room = self.rooms[&code].clone();
+        self.role(&sender.author, &room)?;
+        if !self.plays.privacy(&key).history {
+            return Ok(());
+        }
+        for claim in &record.spans {
+            for span in sounded(&room, claim, now) {
+                let Some(item) = self.item_heard(&room, &key, claim, record.now_unix) else {
+                    break;
+                };
+                let at_unix = record.now_unix.saturating_sub((now.as_millis() - span.start) / 1000);
+                let play = Play::new(claim.entry, item, at_unix.clamp(0, u32::MAX.into()) as u32);
+                self.plays.edit(&code, &key, |history| history.hear(play, span));
+            }
+        }
+        let (owner, is_personal) = (room.owner().map(key_of), self.is_personal(&code));
+        self.plays.describe(&code, room.name(), owner.unwrap_or_default(), is_personal);
+        Ok(())
+    }
+
+    /// The device's word on the track counts only for an entry that the room has forgotten.
+    fn item_heard(
+        &mut self,
+        room: &Room,
+        key: &Author,
+        claim: &wire::HeardSpan,
+        now_unix: i64,
+    ) -> Option<ItemId> {
+        let history = self.plays.history(room.code(), key);
+        if let Some(item) = history.and_then(|history| history.item_of(claim.entry)) {
+            return Some(item);
+        }
+        let track = room.entry(EntryId(claim.entry)).map(|entry| entry.track).or_else(|| {
+            let track = TrackId::from_wire(&hex::decode(&claim.track).ok()?).ok()?;
+            key.id().is_none_or(|person| self.may_hear(person, &track)).then_some(track)
+        })?;
+        self.item_for_track(track, now_unix).ok()
+    }
+}
+
+/// The parts of a claim in which its entry may have sounded, in ms.
+///
+/// A room remembers its timeline only from shortly before its last event. An earlier part is believed unless the entry is still
+/// waiting, or is known to have begun later.
+fn sounded(room: &Room, claim: &wire::HeardSpan, now: SharedTime) -> Vec<Range<i64>> {
+    let (id, now_ms) = (EntryId(claim.entry), now.as_millis());
+    let claimed = claim.from_ms.max(now_ms - LATE_MS_MAX).max(0)..claim.until_ms.min(now_ms);
+    if claimed.is_empty() {
+        return Vec::new();
+    }
+    let (mut parts, mut forgotten, mut first_position) = (Vec::new(), None, None);
+    let spans = room.spans(SharedTime::from_millis(claimed.start)).take(2 * PIECES_MAX);
+    for span in spans.take_while(|span| span.from <= now) {
+        let until_ms = span.until.map_or(now_ms, SharedTime::as_millis);
+        let part = claimed.start.max(span.from.as_millis())..claimed.end.min(until_ms);
+        if span.from == SharedTime(i64::MIN) {
+            forgotten = Some(part);
+        } else if span.entry.is_some_and(|entry| entry.id == id) {
+            first_position.get_or_insert(span.position);
+            parts.extend(span.playing.then_some(part));
+        }
+    }
+    parts.extend(forgotten.filter(|_| match first_position {
+        Some(position) => position > Flicks::ZERO,
+        None => {
+            room.has_issued(id) && room.position_at(id, now.max(room.last_effective())).is_none()
+        }
+    }));
+    parts.retain(|part| !part.is_empty());
+    parts
+}

@@ -1,0 +1,259 @@
+//! Applies changes of speakers. Each works on a copy of the account's list, which is stored only if the change succeeds.
+
+mod personal;
+
+use super::answers::Sender;
+use super::{Answer, Applied, Shard, Times};
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::ids::{DeviceId, PersonId, RoomCode, check_text};
+use crate::limits::USER_NAME_BYTES_MAX;
+use crate::people;
+use crate::speakers::{SPEAKERS_MAX, Speakers};
+use crate::wire::log::v1::speakers_change::Kind;
+use crate::wire::log::v1::{self as log, AccountSpeakers};
+use crate::wire::v1 as wire;
+
+/// How far ahead of its stamp a hand-off may be.
+const AHEAD_MS_MAX: i64 = 10_000;
+
+impl Shard {
+    /// The running players of all accounts.
+    pub fn speakers(&self) -> &Speakers {
+        &self.speakers
+    }
+
+    /// An account's speakers, as its clients see them.
+    pub fn speaker_list(&self, person: PersonId) -> wire::SpeakerList {
+        let account = self.speakers.of(person);
+        let plays = |room: &str| {
+            let room = RoomCode::parse(room).ok().and_then(|code| self.room(&code));
+            room.is_some_and(|room| room.is_playing())
+        };
+        let sounding = account.into_iter().flat_map(AccountSpeakers::sounding);
+        let latest = sounding.max_by_key(|speaker| (plays(&speaker.room), speaker.at_ms));
+        wire::SpeakerList {
+            revision: account.map_or(self.speakers.revision, |account| account.revision),
+            speakers: account.map(|account| account.speakers.clone()).unwrap_or_default(),
+            cap: self.speakers.cap,
+            room: latest.map(|speaker| speaker.room.clone()).unwrap_or_default(),
+        }
+    }
+
+    pub(super) fn change_speakers(
+        &mut self,
+        change: &log::SpeakersChange,
+        times: Times,
+    ) -> Applied {
+        let times = times.without_lead();
+        self.answer_once(change.caller.as_ref(), times, |shard, sender, applied| {
+            let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
+            let person = match kind {
+                Kind::SetCap(cap) => return shard.set_cap(*cap, sender, times),
+                Kind::OpenRoom(code) => return shard.open_personal(code, sender, times, applied),
+                Kind::Drop(log::DropSpeaker { person, .. }) | Kind::Rewind(person) => {
+                    PersonId::from_wire(person).map_err(Malformed::from)?
+                }
+                _ => sender.account()?,
+            };
+            let mut account = shard.speakers.of(person).cloned().unwrap_or_default();
+            let now_ms = times.stamp.as_millis();
+            match kind {
+                Kind::Attach(attach) => {
+                    let device = change.caller.as_ref().map_or(&[][..], |caller| &caller.device);
+                    let speaker = shard.new_speaker(person, device, attach, now_ms)?;
+                    shard.attach(&mut account, speaker, attach.revision)?;
+                }
+                Kind::Detach(id) => account.speakers.retain(|speaker| speaker.id != *id),
+                Kind::Send(send) => shard.send(person, &mut account, send)?,
+                Kind::Take(take) => shard.take(&mut account, take, now_ms)?,
+                Kind::Adjust(change) => adjust(&mut account, change, now_ms)?,
+                Kind::Drop(drop) => remove_dead(&mut account, &drop.speaker),
+                Kind::Rewind(_) | Kind::SetCap(_) | Kind::OpenRoom(_) => {}
+            }
+            shard.follow_in_personal_room(person, &mut account, kind, times, applied);
+            shard.speakers.put(person, account);
+            Ok(Answer::default())
+        })
+    }
+
+    fn set_cap(&mut self, cap: u32, sender: &Sender, times: Times) -> Result<Answer, Rejection> {
+        if !sender.operates {
+            return Err(Denial::NeedsOperator.into());
+        }
+        self.speakers.cap = cap;
+        for (person, account) in self.speakers.clone().accounts() {
+            let mut account = account.clone();
+            account.enforce(cap, "", times.stamp.as_millis());
+            self.speakers.put(person, account);
+        }
+        Ok(Answer::default())
+    }
+
+    fn new_speaker(
+        &self,
+        person: PersonId,
+        device: &[u8],
+        attach: &wire::AttachSpeakerRequest,
+        now_ms: i64,
+    ) -> Result<wire::Speaker, Rejection> {
+        if hex::decode_to_slice(&attach.speaker, &mut [0; 8]).is_err() {
+            return Err(Rejection::other(ErrorCode::Invalid, "a speaker's id has 16 hex digits"));
+        }
+        let name = if attach.name.is_empty() {
+            let id = DeviceId::from_wire(device).map_err(Malformed::from)?;
+            let login = self.people.get(person).and_then(|person| person.devices.get(&id));
+            &login.ok_or(Denial::LoggedOut)?.name
+        } else {
+            check_text("a device's name", USER_NAME_BYTES_MAX, &attach.name)
+                .map_err(Malformed::from)?;
+            &attach.name
+        };
+        Ok(wire::Speaker {
+            id: attach.speaker.clone(),
+            name: name.clone(),
+            device: hex::encode(device),
+            room: self.entered_room(Some(person), &attach.room)?.to_string(),
+            sounds: attach.sounds,
+            at_ms: now_ms,
+            volume: checked_volume(attach.volume)?,
+            muted: attach.muted,
+            ..Default::default()
+        })
+    }
+
+    /// The code of a room that exists, and that a person may enter.
+    pub(super) fn entered_room(
+        &self,
+        person: Option<PersonId>,
+        code: &str,
+    ) -> Result<RoomCode, Rejection> {
+        let code = RoomCode::parse(code).map_err(Malformed::from)?;
+        self.may_enter(person, &code)?;
+        self.room(&code).ok_or(Denial::RoomUnknown)?;
+        Ok(code)
+    }
+
+    /// `known`: the revision at which the speaker last saw itself listed.
+    fn attach(
+        &self,
+        account: &mut AccountSpeakers,
+        mut new: wire::Speaker,
+        known: u64,
+    ) -> Result<(), Rejection> {
+        let (id, now_ms) = (new.id.clone(), new.at_ms);
+        // A laptop that wakes up stays silent if the sound has moved on meanwhile.
+        let successors = account.sounding().filter(|speaker| speaker.room == new.room);
+        if let Some(at_ms) = successors.map(|speaker| speaker.at_ms).min()
+            && (1..account.moved).contains(&known)
+        {
+            new.stop(at_ms.max(now_ms));
+        }
+        let is_full = account.speakers.len() >= SPEAKERS_MAX;
+        match account.expect_mut(&id) {
+            Ok(listed) if listed.room == new.room => {}
+            Ok(listed) => {
+                (listed.room, listed.sounds, listed.at_ms) = (new.room, new.sounds, new.at_ms)
+            }
+            Err(_) if is_full => return Err(Denial::Full("running players", SPEAKERS_MAX).into()),
+            Err(_) => account.speakers.push(new),
+        }
+        account.enforce(self.speakers.cap, if known == 0 { &id } else { "" }, now_ms);
+        Ok(())
+    }
+
+    fn send(
+        &self,
+        person: PersonId,
+        account: &mut AccountSpeakers,
+        send: &wire::SendSoundRequest,
+    ) -> Result<(), Rejection> {
+        let room = self.entered_room(Some(person), &send.room)?.to_string();
+        if send.also {
+            account.expect_below(self.speakers.cap, &send.speaker)?;
+        } else {
+            let asked = account.speakers.iter_mut().filter(|speaker| speaker.asked_room == room);
+            asked.for_each(wire::Speaker::clear_request);
+        }
+        let speaker = account.expect_mut(&send.speaker)?;
+        (speaker.asked_room, speaker.asked_also) = (room, send.also);
+        Ok(())
+    }
+
+    fn take(
+        &self,
+        account: &mut AccountSpeakers,
+        take: &wire::TakeSoundRequest,
+        now_ms: i64,
+    ) -> Result<(), Rejection> {
+        // A speaker that was dropped sees that in the answer, attaches, and sends this again.
+        let Some(taker) = account.get(&take.speaker).filter(|it| it.take < take.take).cloned()
+        else {
+            return Ok(());
+        };
+        // One that was asked had its turn at the cap then.
+        if take.also && taker.asked_room != taker.room {
+            account.expect_below(self.speakers.cap, &taker.id)?;
+        }
+        let at_ms = take.at_ms.min(now_ms + AHEAD_MS_MAX).max(0);
+        for speaker in account.speakers.iter_mut().filter(|speaker| speaker.room == taker.room) {
+            if speaker.id == taker.id {
+                (speaker.sounds, speaker.at_ms) = (true, at_ms);
+                (speaker.take, speaker.delay_ms) = (take.take, take.delay_ms);
+                speaker.clear_request();
+            } else if !take.also {
+                speaker.stop(at_ms);
+            }
+        }
+        if !take.also {
+            account.moved = self.speakers.revision.saturating_add(1);
+        }
+        account.enforce(self.speakers.cap, &taker.id, at_ms);
+        Ok(())
+    }
+}
+
+impl Sender {
+    pub(super) fn account(&self) -> Result<PersonId, Denial> {
+        match self.kind {
+            Some(people::Kind::Guest) => Err(Denial::NeedsAccount),
+            _ => self.author.id().ok_or(Denial::NeedsLogin),
+        }
+    }
+}
+
+fn adjust(
+    account: &mut AccountSpeakers,
+    change: &wire::AdjustSpeakerRequest,
+    now_ms: i64,
+) -> Result<(), Rejection> {
+    let speaker = account.expect_mut(&change.speaker)?;
+    speaker.volume = checked_volume(change.volume.unwrap_or(speaker.volume))?;
+    speaker.muted = change.muted.unwrap_or(speaker.muted);
+    if change.stop {
+        speaker.stop(now_ms);
+        speaker.clear_request();
+    }
+    Ok(())
+}
+
+/// A player that was restarted after a crash has waited in silence for its predecessor, and inherits the sound.
+fn remove_dead(account: &mut AccountSpeakers, id: &str) {
+    let Some(index) = account.speakers.iter().position(|speaker| speaker.id == id) else { return };
+    let dead = account.speakers.remove(index);
+    let is_same = |it: &&mut wire::Speaker| {
+        (&it.device, &it.name, &it.room) == (&dead.device, &dead.name, &dead.room)
+    };
+    let heir = account.speakers[index..].iter_mut().rfind(is_same);
+    if let Some(heir) = heir.filter(|heir| dead.sounds && !heir.sounds) {
+        (heir.asked_room, heir.asked_also) = (dead.room, true);
+    }
+}
+
+fn checked_volume(volume: u32) -> Result<u32, Malformed> {
+    let wrong =
+        || Malformed::OutOfRange { what: "a volume", range: "0 to 100".into(), got: volume.into() };
+    Some(volume).filter(|volume| *volume <= 100).ok_or_else(wrong)
+}

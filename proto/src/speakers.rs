@@ -1,0 +1,124 @@
+//! Speakers: the running players of each account, and which of them sound.
+//!
+//! A hand-off concerns one account in one room. Whether a speaker is alive is not in the log: the leader removes the dead ones.
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::error_code::ErrorCode;
+use crate::ids::PersonId;
+use crate::wire::log::v1::{AccountSpeakers, SpeakersSnapshot};
+use crate::wire::v1::Speaker;
+
+/// Speakers of one account.
+pub const SPEAKERS_MAX: usize = 32;
+
+/// The speakers of all accounts.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Speakers {
+    pub(crate) revision: u64,
+    /// How many of an account's speakers may sound at once; 0: all.
+    pub(crate) cap: u32,
+    accounts: OrdMap<PersonId, Arc<AccountSpeakers>>,
+}
+
+impl Speakers {
+    /// Rises with each change of any account.
+    pub fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    /// Those of one account, if it has any.
+    pub fn of(&self, person: PersonId) -> Option<&AccountSpeakers> {
+        self.accounts.get(&person).map(AsRef::as_ref)
+    }
+
+    /// All accounts that have a speaker or a bookmark.
+    pub fn accounts(&self) -> impl Iterator<Item = (PersonId, &AccountSpeakers)> {
+        self.accounts.iter().map(|(person, account)| (*person, account.as_ref()))
+    }
+
+    pub(crate) fn put(&mut self, person: PersonId, mut account: AccountSpeakers) {
+        if *self.of(person).unwrap_or(&AccountSpeakers::default()) == account {
+            return;
+        }
+        self.revision = self.revision.saturating_add(1);
+        (account.person, account.revision) = (person.to_wire(), self.revision);
+        if account.speakers.is_empty() && account.bookmark.is_none() {
+            self.accounts.remove(&person);
+        } else {
+            self.accounts.insert(person, Arc::new(account));
+        }
+    }
+
+    pub(crate) fn to_wire(&self) -> SpeakersSnapshot {
+        let accounts = self.accounts().map(|(_, account)| account.clone()).collect();
+        SpeakersSnapshot { revision: self.revision, cap: self.cap, accounts }
+    }
+
+    pub(crate) fn from_wire(wire: &SpeakersSnapshot) -> Result<Self, Malformed> {
+        let mut accounts = OrdMap::new();
+        for account in &wire.accounts {
+            accounts.insert(PersonId::from_wire(&account.person)?, Arc::new(account.clone()));
+        }
+        Ok(Self { revision: wire.revision, cap: wire.cap, accounts })
+    }
+}
+
+impl AccountSpeakers {
+    /// One speaker.
+    pub fn get(&self, id: &str) -> Option<&Speaker> {
+        self.speakers.iter().find(|speaker| speaker.id == id)
+    }
+
+    /// Those that sound.
+    pub fn sounding(&self) -> impl Iterator<Item = &Speaker> {
+        self.speakers.iter().filter(|speaker| speaker.sounds)
+    }
+
+    pub(crate) fn sounds_in(&self, room: &str) -> bool {
+        self.sounding().any(|speaker| speaker.room == room)
+    }
+
+    pub(crate) fn expect_mut(&mut self, id: &str) -> Result<&mut Speaker, Rejection> {
+        let gone = "that speaker is not running any more; `jam speakers` lists the others";
+        let found = self.speakers.iter_mut().find(|speaker| speaker.id == id);
+        found.ok_or_else(|| Rejection::other(ErrorCode::Invalid, gone))
+    }
+
+    /// Whether a speaker may sound beside all that do.
+    pub(crate) fn expect_below(&self, cap: u32, id: &str) -> Result<(), Rejection> {
+        if cap == 0 || self.sounding().filter(|speaker| speaker.id != id).count() < cap as usize {
+            return Ok(());
+        }
+        let message = format!(
+            "this cluster lets {cap} of your devices sound at once; move the sound instead of adding a speaker"
+        );
+        Err(Rejection::other(ErrorCode::Limit, message))
+    }
+
+    /// Silences the speakers above the cap, those that have sounded longest first, and `spared` never.
+    pub(crate) fn enforce(&mut self, cap: u32, spared: &str, at_ms: i64) {
+        if cap == 0 {
+            return;
+        }
+        let mut sounding: Vec<_> = self.speakers.iter_mut().filter(|it| it.sounds).collect();
+        sounding.sort_by_key(|speaker| (speaker.id == spared, speaker.at_ms));
+        sounding.into_iter().rev().skip(cap as usize).for_each(|speaker| speaker.stop(at_ms));
+    }
+}
+
+impl Speaker {
+    pub(crate) fn stop(&mut self, at_ms: i64) {
+        if self.sounds {
+            (self.sounds, self.at_ms) = (false, at_ms);
+        }
+    }
+
+    pub(crate) fn clear_request(&mut self) {
+        (self.asked_room, self.asked_also) = Default::default();
+    }
+}
