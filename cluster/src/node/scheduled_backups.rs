@@ -99,7 +99,8 @@ impl ScheduledBackups {
         let sent = self.send_songs(&mut upload).await;
         let (name, contents) = upload.finish(sent).await?;
         let backup = store.url_of(&name);
-        tracing::info!(backup = %backup.display(), files = contents.files, "made a backup");
+        let library_not_contained = contents.state.shard.uncopied_count();
+        tracing::info!(backup = %backup.display(), files = contents.files, library_not_contained, "made a backup");
         Ok(self.source.note_success().await?)
     }
 

@@ -187,7 +187,7 @@ fn counts(state: &State) -> [usize; 3] {
 }
 
 fn is_empty(state: &State) -> bool {
-    counts(state) == [0; 3]
+    counts(state) == [0; 3] && state.shard.library().item_count() == 0
 }
 
 fn summary(state: &State) -> String {
@@ -204,8 +204,15 @@ fn describe(contents: &Contents) -> String {
         (_, 0) => format!("with all their files ({})", text::bytes(contents.bytes)),
         (files, lacking) => format!("with {files} of their {} files", files + lacking),
     };
+    let uncopied = match contents.state.shard.uncopied_count() {
+        0 => String::new(),
+        songs => format!(
+            "\nIt does not contain the sound of {} in the library, which only the music folders have. Back those up too.",
+            count(songs, "song")
+        ),
+    };
     format!(
-        "The state of {} at log entry {}, from node {} of cluster {}:\n{}, {files}.",
+        "The state of {} at log entry {}, from node {} of cluster {}:\n{}, {files}.{uncopied}",
         humantime::format_rfc3339_seconds(UNIX_EPOCH + taken),
         head.index,
         head.place,
@@ -229,6 +236,8 @@ fn to_json(contents: &Contents, backup: Option<&Path>) -> Value {
         "rooms": rooms,
         "accounts": accounts,
         "songs": songs,
+        "library_items": contents.state.shard.library().items().filter(|item| !item.is_hidden).count(),
+        "library_not_contained": contents.state.shard.uncopied_count(),
         "empty": is_empty(&contents.state),
         "files": contents.files,
         "files_bytes": contents.bytes,
