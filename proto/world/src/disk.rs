@@ -3,15 +3,18 @@
 mod real;
 #[cfg(feature = "sled")]
 mod sled;
+mod tree;
 
+use std::ffi::OsString;
 use std::fmt::Debug;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::ops::{Range, RangeInclusive};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 pub(crate) use real::FileSystem;
+pub use tree::{FileKind, Stat};
 
 /// How a file is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,6 +77,26 @@ pub trait Disk: Debug + Send + Sync {
     /// What a worker waits before it writes. A real disk takes its time in the call; a simulated one can't.
     fn pace(&self) -> Option<Duration> {
         None
+    }
+    /// As [`Disk::list`], with names in any encoding. Links are not followed, and an entry that can't be read fails alone.
+    fn entries(&self, folder: &Path) -> io::Result<Vec<(OsString, io::Result<Stat>)>> {
+        let stat = |meta: Meta| Ok(Stat::plain(meta.is_folder, meta.len, meta.modified));
+        Ok(self.list(folder)?.into_iter().map(|(name, meta)| (name.into(), stat(meta))).collect())
+    }
+    /// An existing path without its symbolic links.
+    fn resolve(&self, path: &Path) -> io::Result<PathBuf> {
+        self.look(path).map(|_| path.to_owned())
+    }
+    /// Opens a regular file below `root` for reading. `InvalidInput`: it is none, or the relative `path` leads out of `root`.
+    fn open_within(&self, root: &Path, path: &Path) -> io::Result<(Arc<dyn File>, Stat)> {
+        tree::expect_relative(path)?;
+        let path = root.join(path);
+        let meta = self.look(&path)?;
+        Ok((self.open(&path, Open::Read)?, Stat::plain(meta.is_folder, meta.len, meta.modified)))
+    }
+    /// Whether paths are the operating system's, so that change notifications and other programs can use them.
+    fn is_native(&self) -> bool {
+        false
     }
 }
 

@@ -21,8 +21,8 @@ use tokio::sync::oneshot;
 
 pub use clock::Clock;
 pub use disk::{
-    Cursor, Database, Disk, Entries, File, Meta, Open, exists, make_lasting_folder, replace_secret,
-    rewrite_files, write_and_sync,
+    Cursor, Database, Disk, Entries, File, FileKind, Meta, Open, Stat, exists, make_lasting_folder,
+    replace_secret, rewrite_files, write_and_sync,
 };
 pub use log_lines::{LogLines, LostLines};
 pub use net::{Duplex, Listener, Net, Stream};

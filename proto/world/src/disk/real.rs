@@ -1,16 +1,17 @@
 //! The operating system's files, and sled.
 
+use std::ffi::OsString;
 use std::fs::{self, OpenOptions};
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
 use rustix::fs::{FlockOperation, flock, statvfs};
 
-use super::{Database, Disk, File, Meta, Open};
+use super::{Database, Disk, File, Meta, Open, Stat, tree};
 
 /// This machine's file systems.
 #[derive(Debug)]
@@ -52,6 +53,23 @@ impl Disk for FileSystem {
         }
         found.sort_by(|one, other| one.0.cmp(&other.0));
         Ok(found)
+    }
+
+    fn entries(&self, folder: &Path) -> io::Result<Vec<(OsString, io::Result<Stat>)>> {
+        tree::entries(folder)
+    }
+
+    fn resolve(&self, path: &Path) -> io::Result<PathBuf> {
+        path.canonicalize()
+    }
+
+    fn open_within(&self, root: &Path, path: &Path) -> io::Result<(Arc<dyn File>, Stat)> {
+        let (file, stat) = tree::open_within(root, path)?;
+        Ok((Arc::new(file), stat))
+    }
+
+    fn is_native(&self) -> bool {
+        true
     }
 
     fn make_folder(&self, folder: &Path) -> io::Result<()> {
