@@ -1,0 +1,120 @@
+//! How well a document matches: a sum of costs, of which 0 is the exact title.
+
+use std::borrow::Cow;
+
+use crate::posting::{Field, Posting};
+
+/// Spelling counts most, then the field, then how much of the title was typed, then the order of the words.
+pub(crate) mod cost {
+    /// Each typo.
+    pub const EDIT: u16 = 100;
+    /// On top of that: typos are rarer there.
+    pub const FIRST_LETTER: u16 = 10;
+    /// A word that is typed twice and occurs once.
+    pub const REPEATED: u16 = 110;
+    /// An optional word that does not occur.
+    pub const ABSENT: u16 = 90;
+    /// The beginning of a word, before the last one.
+    pub const ABBREVIATION: u16 = 80;
+    /// A space too many or too few.
+    pub const SPACING: u16 = 40;
+    /// The beginning of a word that is still being typed.
+    pub const PREFIX: u16 = 22;
+    /// Each word, by where it occurs.
+    pub const IN_ALBUM: u16 = 40;
+    pub const IN_SUFFIX: u16 = 10;
+    pub const IN_ARTIST: u16 = 2;
+    /// A word that does not follow the one typed before it.
+    pub const OUT_OF_ORDER: u16 = 6;
+    /// The title has words that were not typed: any, the first, and all of them.
+    pub const PARTIAL_TITLE: u16 = 24;
+    pub const LATE_IN_TITLE: u16 = 24;
+    pub const NOT_IN_TITLE: u16 = 10;
+    /// Some words of the artist were typed, but not all.
+    pub const PARTIAL_ARTIST: u16 = 8;
+}
+
+/// One way in which a typed word occurs.
+pub(crate) struct Reading<'a> {
+    pub postings: Cow<'a, [Posting]>,
+    pub cost: u16,
+    /// It is the rest of an indexed word that the word before it began.
+    pub continues: bool,
+}
+
+impl<'a> Reading<'a> {
+    pub fn new(postings: &'a [Posting], cost: u16) -> Self {
+        Self { postings: Cow::Borrowed(postings), cost, continues: false }
+    }
+}
+
+/// The cost of one document, summed word by word. Sets of positions are bit masks.
+pub(crate) struct Score {
+    pub slot: u32,
+    /// The words of the artist, and of the title without its suffix.
+    names: u32,
+    total: u16,
+    /// What the words so far have matched.
+    used: u32,
+    /// All occurrences of the previous word, and of the current one.
+    previous: u32,
+    current: u32,
+    /// The cheapest occurrence of the current word.
+    best: u32,
+    best_cost: u16,
+}
+
+impl Score {
+    #[inline]
+    pub fn new(slot: u32, names: u32, bias: u8) -> Self {
+        let (total, previous) = (bias.into(), u32::MAX);
+        Self { slot, names, total, used: 0, previous, current: 0, best: 0, best_cost: u16::MAX }
+    }
+
+    /// Considers an occurrence of the current word.
+    #[inline]
+    pub fn offer(&mut self, reading: &Reading, at: u32) {
+        let field = match at {
+            _ if at & Field::ALBUM.mask() != 0 => cost::IN_ALBUM,
+            _ if at & Field::ARTIST.mask() != 0 => cost::IN_ARTIST,
+            _ if at & self.names == 0 => cost::IN_SUFFIX,
+            _ => 0,
+        };
+        let is_used = at & !self.used == 0;
+        let order = match reading.continues {
+            true if is_used => 0,
+            true => cost::SPACING,
+            false if is_used && at & Field::SHARED == 0 => cost::REPEATED,
+            false if at & self.previous.rotate_left(1) == 0 => cost::OUT_OF_ORDER,
+            false => 0,
+        };
+        self.current |= at;
+        (self.best_cost, self.best) =
+            (self.best_cost, self.best).min((reading.cost + field + order, at));
+    }
+
+    #[inline]
+    pub fn end_word(&mut self, is_optional: bool) {
+        if is_optional && self.best_cost > cost::ABSENT {
+            self.total += cost::ABSENT;
+        } else {
+            self.total += self.best_cost;
+            self.used |= self.best;
+            self.previous = self.current;
+        }
+        (self.current, self.best_cost) = (0, u16::MAX);
+    }
+
+    /// After the last word.
+    #[inline]
+    pub fn total(&self) -> u16 {
+        let (title, artist) = (self.names & Field::TITLE.mask(), self.names & Field::ARTIST.mask());
+        let untyped = title & !self.used;
+        self.total
+            + untyped.count_ones() as u16
+            + cost::PARTIAL_TITLE * u16::from(untyped != 0)
+            + cost::LATE_IN_TITLE * u16::from(untyped & 1 != 0)
+            + cost::NOT_IN_TITLE * u16::from(title & self.used == 0)
+            + cost::PARTIAL_ARTIST * u16::from(artist & self.used != 0 && artist & !self.used != 0)
+    }
+}

@@ -1,0 +1,52 @@
+//! Sets of documents, as one bit for each slot.
+
+use crate::posting::Posting;
+
+pub(crate) struct Slots(Vec<u64>);
+
+impl Slots {
+    /// An empty set for so many slots.
+    pub fn new(slots: usize) -> Self {
+        Self(vec![0; slots.div_ceil(64)])
+    }
+
+    pub fn add(&mut self, postings: &[Posting]) {
+        for posting in postings {
+            self.0[posting.slot() / 64] |= 1 << (posting.slot() % 64);
+        }
+    }
+
+    pub fn intersect(mut self, other: Self) -> Self {
+        self.0.iter_mut().zip(other.0).for_each(|(own, other)| *own &= other);
+        self
+    }
+
+    /// Visits the slots in order, and numbers those that `keep` accepts from 0 on.
+    pub fn number(self, mut keep: impl FnMut(usize) -> bool) -> Numbered {
+        let mut count = 0;
+        let blocks = self.0.into_iter().enumerate().map(|(block, mut bits)| {
+            let (mut kept, before) = (0, count);
+            while bits != 0 {
+                let bit = bits.trailing_zeros() as usize;
+                if keep(block * 64 + bit) {
+                    kept |= 1 << bit;
+                    count += 1;
+                }
+                bits &= bits - 1;
+            }
+            (kept, before)
+        });
+        Numbered(blocks.collect())
+    }
+}
+
+/// For each 64 slots: which are in the set, and how many come before them.
+pub(crate) struct Numbered(Vec<(u64, usize)>);
+
+impl Numbered {
+    #[inline]
+    pub fn number_of(&self, slot: usize) -> Option<usize> {
+        let ((bits, before), bit) = (self.0[slot / 64], 1 << (slot % 64));
+        (bits & bit != 0).then(|| before + (bits & (bit - 1)).count_ones() as usize)
+    }
+}
