@@ -1,4 +1,5 @@
 //! The music library of a node. The catalog itself is replicated state: see [`jam_proto::library`].
 
+pub(crate) mod catalog;
 pub(crate) mod changes;
 pub(crate) mod rows;

@@ -1,0 +1,153 @@
+//! The `Catalog` service: search and browsing, from this node's own state.
+//!
+//! The search index and the sorted lists are derived from the replicated library. Each request first brings them up to date, so no
+//! answer is older than the state. One search and one listing run at a time, which bounds what they take from the music.
+
+pub(crate) mod extras;
+mod groups;
+mod lists;
+mod search;
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_proto::ids::RoomCode;
+use jam_proto::library::{Selection, Viewer};
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::catalog_server::Catalog;
+use jam_proto::wire::v1::{GetRequest, ListRequest, Listing, Row, SearchRequest};
+use tokio::sync::Mutex;
+use tonic::{Request, Response, Status};
+
+pub(crate) use self::groups::group_row;
+use self::lists::{ListKey, Lists};
+use self::search::Searcher;
+use super::changes::{Changes, viewer};
+use super::rows;
+use crate::error::api_error::ApiError;
+use crate::people::Requester;
+
+const ROWS_DEFAULT: usize = 50;
+const ROWS_MAX: usize = 500;
+const WORDS_BYTES_MAX: usize = 1000;
+const FOLLOW_INTERVAL: Duration = Duration::from_millis(500);
+
+pub(crate) struct CatalogService {
+    changes: Changes,
+    searcher: Arc<Mutex<Searcher>>,
+    lists: Arc<Mutex<Lists>>,
+}
+
+impl CatalogService {
+    pub fn new(changes: Changes) -> Arc<Self> {
+        Arc::new(Self { changes, searcher: Arc::default(), lists: Arc::default() })
+    }
+
+    /// Indexes changes as they come, so that the next search has little left to do.
+    pub async fn follow(self: Arc<Self>) {
+        let mut indexed = 0;
+        loop {
+            let revision = self.changes.group.read(|state| state.library().revision());
+            if revision != indexed {
+                indexed = revision;
+                let searcher =
+                    self.with(&self.searcher, |it, state| it.follow(state.library())).await;
+                let lists = self.with(&self.lists, |it, state| it.follow(state.library())).await;
+                if let Err(error) = searcher.and(lists) {
+                    tracing::warn!(%error, "can't update the search index");
+                }
+            }
+            tokio::time::sleep(FOLLOW_INTERVAL).await;
+        }
+    }
+
+    /// Works on a view, off the threads that serve clients. The state is read under the lock, so a view never moves backwards.
+    async fn with<View: Send + 'static, T: Send + 'static>(
+        &self,
+        view: &Arc<Mutex<View>>,
+        work: impl FnOnce(&mut View, &Shard) -> T + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let mut view = view.clone().lock_owned().await;
+        let state = self.changes.group.read(Shard::clone);
+        self.changes.compute(move || work(&mut view, &state)).await
+    }
+}
+
+#[tonic::async_trait]
+impl Catalog for CatalogService {
+    async fn search(&self, request: Request<SearchRequest>) -> Result<Response<Listing>, Status> {
+        let (who, request) = (Requester::of(request.extensions()), request.into_inner());
+        if request.words.len() > WORDS_BYTES_MAX {
+            return Err(invalid(format!(
+                "a search may have {WORDS_BYTES_MAX} bytes; use fewer words"
+            )));
+        }
+        if !["", "song", "album", "artist", "genre", "playlist"].contains(&request.r#type.as_str())
+        {
+            return Err(invalid(
+                "the type must be song, album, artist, genre or playlist".to_owned(),
+            ));
+        }
+        let viewer = viewer(&self.changes.read().await, &who, &request.room)?;
+        let listing = self.with(&self.searcher, move |searcher, state| {
+            let room = RoomCode::parse(&request.room).ok();
+            let extras = extras::extras(state, &viewer, room.as_ref(), &request);
+            searcher.search(state, &viewer, &request, &extras, page(request.offset, request.limit))
+        });
+        Ok(Response::new(listing.await?))
+    }
+
+    async fn list(&self, request: Request<ListRequest>) -> Result<Response<Listing>, Status> {
+        let (who, request) = (Requester::of(request.extensions()), request.into_inner());
+        let key = ListKey::parse(&request)?;
+        let viewer = viewer(&self.changes.read().await, &who, &request.room)?;
+        let page = page(request.offset, request.limit);
+        let listing =
+            self.with(&self.lists, move |lists, state| lists.list(state, &viewer, key, page));
+        Ok(Response::new(listing.await?))
+    }
+
+    async fn get(&self, request: Request<GetRequest>) -> Result<Response<Listing>, Status> {
+        let (who, request) = (Requester::of(request.extensions()), request.into_inner());
+        if request.ids.len() > ROWS_MAX {
+            return Err(invalid(format!("ask for {ROWS_MAX} ids at most")));
+        }
+        let viewer = viewer(&self.changes.read().await, &who, &request.room)?;
+        let rows = self.with(&self.lists, move |lists, state| {
+            let ids = request.ids.iter().filter_map(|id| Selection::parse(id));
+            ids.filter_map(|id| row(lists, state, &who, &viewer, id)).collect::<Vec<_>>()
+        });
+        let rows = rows.await?;
+        Ok(Response::new(Listing { total: rows.len() as u32, rows }))
+    }
+}
+
+fn row(
+    lists: &mut Lists,
+    state: &Shard,
+    who: &Requester,
+    viewer: &Viewer,
+    id: Selection,
+) -> Option<Row> {
+    match id {
+        Selection::Song(id) => Some(rows::song(state, state.item_for(viewer, id).ok()?)),
+        Selection::Group(group) => lists.group(state, viewer, group),
+        Selection::Track(id) => {
+            match state.library().items_of(id).find(|it| state.may_use(viewer, it)) {
+                Some(item) => Some(rows::song(state, item)),
+                None => Some(rows::track(id, state.track(&id).filter(|_| who.may_hear(id))?)),
+            }
+        }
+        _ => None,
+    }
+}
+
+fn page(offset: u32, limit: u32) -> Range<usize> {
+    let limit = if limit == 0 { ROWS_DEFAULT } else { ROWS_MAX.min(limit as usize) };
+    offset as usize..limit.saturating_add(offset as usize)
+}
+
+fn invalid(message: String) -> Status {
+    ApiError::Invalid(message).into()
+}

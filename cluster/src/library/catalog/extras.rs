@@ -1,0 +1,52 @@
+//! What a search finds besides the catalog. It differs from caller to caller.
+
+use std::collections::BTreeSet;
+
+use jam_proto::ids::{PersonId, RoomCode, TrackId};
+use jam_proto::library::Viewer;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::{Row, SearchRequest};
+
+use crate::library::rows;
+
+/// A search ends after so many entries and uploads, so that it takes a bounded time.
+const SONGS_SEARCHED_MAX: usize = 50_000;
+
+/// The rows of the requested type, matching or not. They are found by title, artist and album.
+pub(super) fn extras(
+    state: &Shard,
+    viewer: &Viewer,
+    room: Option<&RoomCode>,
+    request: &SearchRequest,
+) -> Vec<Row> {
+    let wants = |kind: &str| request.r#type.is_empty() || request.r#type == kind;
+    let mut extras = Vec::new();
+    if wants("song") {
+        let is_extra = |id: &TrackId| !state.library().items_of(*id).any(|item| viewer.sees(item));
+        let tracks: BTreeSet<_> = known_to(state, viewer.person(), room).filter(is_extra).collect();
+        extras.extend(tracks.into_iter().filter_map(|id| Some(rows::track(id, state.track(&id)?))));
+    }
+    extras
+}
+
+/// The tracks of a room, a person's uploads, and the tracks of their other rooms. They may hear those of every open room too, but
+/// only once they know its code.
+pub(crate) fn known_to<'a>(
+    shard: &'a Shard,
+    person: Option<PersonId>,
+    room: Option<&RoomCode>,
+) -> impl Iterator<Item = TrackId> + use<'a> {
+    let here = room
+        .filter(|room| shard.may_enter(person, room).is_ok())
+        .and_then(|room| shard.room(room))
+        .map(AsRef::as_ref);
+    let rooms = here.into_iter().chain(shard.rooms_shown_to(person).map(|(_, room)| room));
+    let queued = rooms.flat_map(|room| {
+        let played = room.history().rev().map(|entry| entry.track);
+        played.chain(room.queue_at(room.last_effective()).into_iter().map(|entry| entry.track))
+    });
+    let uploads =
+        person.and_then(|id| shard.people().get(id)).into_iter().flat_map(|it| it.uploads.iter());
+    let mut seen = BTreeSet::new();
+    uploads.copied().chain(queued).take(SONGS_SEARCHED_MAX).filter(move |track| seen.insert(*track))
+}

@@ -1,0 +1,135 @@
+//! Albums, artists and genres, as sums of the songs that a viewer sees.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use jam_proto::library::{Group, GroupKind, Item, SourceId, Viewer};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::{Credit, ItemDetails};
+use jam_proto::wire::v1::Row;
+
+use crate::library::rows::links;
+
+/// Smaller groups are summed for each request.
+const CACHED_SONGS_MIN: u32 = 50;
+const CACHED_ROWS_MAX: usize = 4096;
+const VARIOUS_ARTISTS: &str = "Various Artists";
+
+/// As [`Viewer::scope`].
+pub(super) type Scope = BTreeSet<Option<SourceId>>;
+
+/// The rows of large groups. Its owner replaces it after a change that [`changes_lists`].
+#[derive(Default)]
+pub(super) struct GroupRows(BTreeMap<(Group, Scope), Row>);
+
+impl GroupRows {
+    pub fn row(&mut self, state: &Shard, viewer: &Viewer, group: Group) -> Option<Row> {
+        let key = (group, viewer.scope().clone());
+        if let Some(row) = self.0.get(&key) {
+            return Some(row.clone());
+        }
+        let row = group_row(state, viewer, group)?;
+        if row.songs >= CACHED_SONGS_MIN {
+            if self.0.len() == CACHED_ROWS_MAX {
+                self.0.clear();
+            }
+            self.0.insert(key, row.clone());
+        }
+        Some(row)
+    }
+}
+
+/// Whether lists and searches have an item, for those who see its source.
+pub(super) fn is_listed(item: &Item) -> bool {
+    !item.is_hidden && (item.track.is_some() || item.source.is_some() && !item.is_missing)
+}
+
+/// Whether the change of an item affects a list or a group. Copying or queueing it does not.
+pub(super) fn changes_lists(old: Option<&Arc<Item>>, new: Option<&Arc<Item>>) -> bool {
+    let facts = |item: &Item| (is_listed(item), item.source, item.added_unix);
+    old.zip(new).is_none_or(|(old, new)| facts(old) != facts(new) || !old.has_details_of(new))
+}
+
+/// How a song names one of its artists or genres.
+pub(super) fn credit(details: &ItemDetails, group: Group) -> Option<&Credit> {
+    let is_it = |credit: &&Credit| credit.key == group.key;
+    match group.kind {
+        GroupKind::Album => None,
+        GroupKind::Artist => details.artists.iter().chain(&details.album_artists).find(is_it),
+        GroupKind::Genre => details.genres.iter().find(is_it),
+    }
+}
+
+/// Whose album a song is on, as far as that song tells.
+pub(super) fn album_artist(details: &ItemDetails) -> &str {
+    match details.album_artist.as_str() {
+        "" if details.compilation => VARIOUS_ARTISTS,
+        "" => &details.artist,
+        name => name,
+    }
+}
+
+/// The row of an album, an artist or a genre. `None` if the viewer sees none of its songs.
+pub(crate) fn group_row(state: &Shard, viewer: &Viewer, group: Group) -> Option<Row> {
+    let group = state.library().resolve(group);
+    let (mut row, mut albums) = (Row { added_unix: i64::MAX, ..Row::default() }, BTreeSet::new());
+    for item in state.library().items_in(group).filter(|item| viewer.sees(item) && is_listed(item))
+    {
+        let details = item.details();
+        row.songs += 1;
+        row.length_ms += u64::from(details.length_ms);
+        row.added_unix = row.added_unix.min(item.added_unix);
+        if details.has_cover && row.cover.is_empty() {
+            row.cover = item.id.to_string();
+        }
+        if let Some(credit) = credit(&details, group) {
+            fill(&mut row.title, &credit.name);
+            fill(&mut row.sort_name, &credit.sort_name);
+            fill(&mut row.musicbrainz_id, &credit.mbid);
+            albums.extend(details.album_group());
+        } else {
+            add_to_album(&mut row, details);
+        }
+    }
+    let (kind, id) = (group.kind.as_str().to_owned(), group.to_string());
+    (row.songs > 0).then_some(Row { r#type: kind, id, albums: albums.len() as u32, ..row })
+}
+
+fn add_to_album(row: &mut Row, details: ItemDetails) {
+    fill(&mut row.title, &details.album);
+    fill(&mut row.sort_name, &details.sort_album);
+    fill(&mut row.musicbrainz_id, &details.release_mbid);
+    fill(&mut row.label, &details.label);
+    row.compilation |= details.compilation;
+    row.explicit |= details.explicit;
+    if row.album_artist.is_empty() {
+        let is_tagged = !details.album_artist.is_empty() || details.compilation;
+        let first =
+            details.artists.first().map(|it| Group { kind: GroupKind::Artist, key: it.key });
+        if is_tagged || row.artists.is_empty() && row.artist.is_empty() {
+            row.artist = album_artist(&details).to_owned();
+            row.album_artist = details.album_artist;
+            let credits = if is_tagged { details.album_artists } else { details.artists };
+            row.artists = links(GroupKind::Artist, credits);
+        } else if first.is_some_and(|first| row.artists.iter().all(|it| it.id != first.to_string()))
+        {
+            (row.artist, row.artists, row.compilation) =
+                (VARIOUS_ARTISTS.to_owned(), Vec::new(), true);
+        }
+    }
+    if row.date.is_empty() || !details.date.is_empty() && details.date < row.date {
+        row.date = details.date;
+    }
+    for genre in links(GroupKind::Genre, details.genres) {
+        if row.genres.iter().all(|known| known.id != genre.id) {
+            row.genres.push(genre);
+        }
+    }
+}
+
+/// The first song that has a tag decides.
+fn fill(field: &mut String, value: &str) {
+    if field.is_empty() {
+        field.push_str(value);
+    }
+}
