@@ -20,7 +20,7 @@ use std::time::Duration;
 
 pub use awaited::Awaited;
 use clap::parser::ValueSource;
-use clap::{Args, CommandFactory, FromArgMatches, Parser};
+use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser};
 pub use complete::complete_entries_by;
 pub use config_file::{Keys, ScreenTables, at_home};
 pub use entries::Entries;
@@ -28,6 +28,9 @@ use jam_cli::{Program, is_json_asked_for, time_span};
 use jam_proto::ids::check_user_name;
 pub use position::SeekTo;
 pub use tls::{Server, Servers, TlsArgs};
+pub(crate) use verbs::add_items::AddItems;
+pub(crate) use verbs::any::AnyVerb;
+pub(crate) use verbs::library::{CatalogVerb, LibraryVerb, ListArgs, SearchArgs, SourceArgs};
 pub use verbs::people::{
     DeviceArgs, DevicesVerb, InviteArgs, InvitesVerb, MeVerb, PeopleVerb, PersonVerb, RegisterArgs,
 };
@@ -142,6 +145,7 @@ const SYNONYMS: jam_cli::Synonyms = &[
     ("current", &["status"]),
     ("delete", &["remove"]),
     ("enqueue", &["add"]),
+    ("find", &["search"]),
     ("idle", &["wait"]),
     ("info", &["status"]),
     ("insert", &["add"]),
@@ -171,24 +175,37 @@ impl Cli {
     /// # Errors
     /// If there is nothing to do.
     pub fn read(program: &Program) -> Result<Self, Unread> {
-        let command = config_file::apply(Self::command()).map_err(Unread::Wrong)?;
-        let mut command = help::with_groups(program.prepare(command));
-        let read = command.try_get_matches_from_mut(std::env::args_os()).and_then(|mut matches| {
-            let is_room_typed =
-                matches.value_source("default_room") == Some(ValueSource::CommandLine);
-            let mut cli = Self::from_arg_matches_mut(&mut matches)
-                .map_err(|error| error.format(&mut command))?;
-            cli.options.is_room_typed = is_room_typed;
-            Ok(cli)
-        });
-        read.map_err(|error| {
-            let is_help = jam_cli::is_help(&error) && !is_json_asked_for();
-            match is_help || !error.use_stderr() {
-                true => Unread::Help(error),
-                false => Unread::Wrong(Failure::Usage(program.complaint(&error, &command))),
-            }
-        })
+        let (options, verb) = read(program, Self::command(), Verb::from_arg_matches)?;
+        Ok(Self { options, verb })
     }
+}
+
+/// The parser of all commands: those of [`Cli`], and those of [`AnyVerb`].
+pub(crate) fn command() -> Command {
+    AnyVerb::extend(Cli::command())
+}
+
+/// As [`Cli::read`], with any parser.
+pub(crate) fn read<V>(
+    program: &Program,
+    command: Command,
+    verb: fn(&ArgMatches) -> Result<V, clap::Error>,
+) -> Result<(Options, V), Unread> {
+    let command = config_file::apply(command).map_err(Unread::Wrong)?;
+    let mut command = help::with_groups(program.prepare(command));
+    let read = command.try_get_matches_from_mut(std::env::args_os()).and_then(|matches| {
+        let is_room_typed = matches.value_source("default_room") == Some(ValueSource::CommandLine);
+        Options::from_arg_matches(&matches)
+            .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))
+            .map_err(|error| error.format(&mut command))
+    });
+    read.map_err(|error| {
+        let is_help = jam_cli::is_help(&error) && !is_json_asked_for();
+        match is_help || !error.use_stderr() {
+            true => Unread::Help(error),
+            false => Unread::Wrong(Failure::Usage(program.complaint(&error, &command))),
+        }
+    })
 }
 
 /// Why there is no command to carry out.
@@ -311,6 +328,7 @@ mod tests {
     #[test]
     fn the_command_line_is_consistent() {
         Cli::command().debug_assert();
+        command().debug_assert();
     }
 
     #[test]
@@ -340,7 +358,7 @@ mod tests {
 
     #[test]
     fn words_that_people_try_stand_for_commands() {
-        let command = Cli::command();
+        let command = command();
         for (word, meant) in SYNONYMS {
             assert!(command.find_subcommand(word).is_none(), "`jam {word}` is a command");
             for name in *meant {

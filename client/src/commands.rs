@@ -2,13 +2,16 @@
 
 pub mod add;
 pub(crate) mod calibrate;
+mod catalog;
 mod certs;
 mod cluster;
 mod dry_run;
 mod edit;
 mod export;
 mod key;
+mod library;
 mod look;
+mod once;
 mod people;
 mod play;
 mod progress;
@@ -33,7 +36,7 @@ use tokio::runtime::Builder;
 use tokio::time::timeout;
 
 use crate::cli::target::Target;
-use crate::cli::{Options, Verb};
+use crate::cli::{AnyVerb, Options, Verb};
 use crate::error::{Failure, malformed};
 use crate::join::Commands;
 use crate::print::output::Output;
@@ -49,6 +52,15 @@ fn for_join() -> Commands {
 }
 
 /// Does what the command line says.
+pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), Failure> {
+    match verb {
+        AnyVerb::Core(verb) => run(typed, verb, output).await,
+        AnyVerb::AddItems(args) => library::room::add(&typed.logged_in(), &args, output).await,
+        AnyVerb::Catalog(verb) => library::run(&typed.logged_in(), verb, output).await,
+    }
+}
+
+/// The same for the commands of [`Verb`].
 pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), Failure> {
     let options = &match &mut verb {
         Verb::Join(args) => people::follow_link(typed, &mut args.room).await?,

@@ -65,9 +65,8 @@ pub use compat::*;
 
 use std::process::ExitCode;
 
-use clap::CommandFactory;
 use clap_complete::CompleteEnv;
-use cli::{Cli, Unread};
+use cli::{AnyVerb, Unread};
 use error::Failure;
 use jam_cli::is_json_asked_for;
 use print::log;
@@ -80,9 +79,9 @@ pub fn run(commit: Option<&'static str>) -> ExitCode {
     let program = cli::program(commit);
     cli::complete_entries_by(commands::queue_within);
     // A shell that completes a word runs `jam` with a variable of its own.
-    CompleteEnv::with_factory(|| program.prepare(Cli::command())).complete();
-    let cli = match Cli::read(&program) {
-        Ok(cli) => cli,
+    CompleteEnv::with_factory(|| program.prepare(cli::command())).complete();
+    let (options, verb) = match cli::read(&program, cli::command(), AnyVerb::read) {
+        Ok(read) => read,
         Err(Unread::Wrong(failure)) => return failed(Output::new(is_json_asked_for()), &failure),
         Err(Unread::Help(help)) => {
             // Nobody is left to tell if it can't be printed.
@@ -90,22 +89,22 @@ pub fn run(commit: Option<&'static str>) -> ExitCode {
             return ExitCode::from(if help.use_stderr() { program.usage_code } else { 0 });
         }
     };
-    let output = cli.options.output();
+    let output = options.output();
     // Writes what waits when it is dropped.
-    let _log = match cli.options.log_file.as_deref().map(log::start).transpose() {
+    let _log = match options.log_file.as_deref().map(log::start).transpose() {
         Ok(log) => log,
         Err(failure) => return failed(output, &failure),
     };
     let traces = |endpoint| jam_trace::start(endpoint, "jam", std::process::id().to_string());
-    let _traces = match cli.options.otlp_endpoint.as_deref().map(traces).transpose() {
+    let _traces = match options.otlp_endpoint.as_deref().map(traces).transpose() {
         Ok(traces) => traces,
         Err(sentence) => return failed(output, &Failure::Usage(sentence)),
     };
-    let is_done = cli.verb.changes_something();
+    let is_done = verb.changes_something();
     let ended =
         match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
             Ok(runtime) => {
-                let ended = runtime.block_on(commands::run(&cli.options, cli.verb, output));
+                let ended = runtime.block_on(commands::run_any(&options, verb, output));
                 // A blocking read that hangs (a file on a dead network disk) must not keep the process.
                 runtime.shutdown_background();
                 ended

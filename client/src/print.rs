@@ -4,5 +4,6 @@ pub(crate) mod colour;
 pub mod fields;
 pub(crate) mod log;
 pub(crate) mod output;
+pub(crate) mod rows;
 pub mod template;
 pub mod text;

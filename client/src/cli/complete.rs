@@ -4,11 +4,11 @@ use std::ffi::OsStr;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use clap::{CommandFactory, FromArgMatches};
+use clap::FromArgMatches;
 use clap_complete::engine::{ArgValueCompleter, CompletionCandidate};
 use jam_proto::ids::EntryId;
 
-use super::{Cli, Options, config_file};
+use super::{Options, config_file};
 use crate::cli::known_rooms::KnownRooms;
 
 /// Who waits for a completion at a prompt waits no longer.
@@ -66,7 +66,7 @@ fn queued(begun: &OsStr) -> Vec<CompletionCandidate> {
 /// behind a `--`.
 fn options() -> Option<Options> {
     let typed = std::env::args_os().skip_while(|word| word != "--").skip(1);
-    let command = jam_cli::with_rules(config_file::apply(Cli::command()).ok()?);
+    let command = jam_cli::with_rules(config_file::apply(super::command()).ok()?);
     // The line is not whole yet.
     let matches = command.ignore_errors(true).try_get_matches_from(typed).ok()?;
     Options::from_arg_matches(&matches).ok()

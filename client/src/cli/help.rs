@@ -12,6 +12,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         "Queue commands",
         &["add", "queue", "remove", "move", "shuffle", "clear", "note", "history", "export"],
     ),
+    ("Library commands", &["search", "songs", "albums", "artists", "genres", "library"]),
     ("Playback commands", &["play", "pause", "toggle", "seek", "skip", "vote", "back", "repeat"]),
     ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),
     ("Account commands", &["register", "login", "logout", "whoami", "passwd", "devices", "me"]),

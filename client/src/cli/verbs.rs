@@ -1,8 +1,11 @@
 //! The commands and their own arguments.
 
+pub(super) mod add_items;
+pub(super) mod any;
 mod backup;
 mod certs;
 mod cluster;
+pub(super) mod library;
 mod listen;
 mod look;
 mod order;

@@ -15,8 +15,12 @@ use crate::print::text;
 impl View {
     /// The room that somebody asks about.
     pub(super) async fn asked_for(options: &Options, args: &LookArgs) -> Result<Self, Failure> {
-        let mut target = Target::find(options, args.room.word()).await?;
-        let looked = Self::read(&mut target, args.stale).await;
+        Self::asked_at(&mut Target::find(options, args.room.word()).await?, args).await
+    }
+
+    /// The same, once the room is found.
+    pub(super) async fn asked_at(target: &mut Target, args: &LookArgs) -> Result<Self, Failure> {
+        let looked = Self::read(target, args.stale).await;
         looked.map_err(|failure| match (args.stale, failure.code()) {
             (true, ErrorCode::RoomUnknown) => Failure::refused(
                 ErrorCode::RoomUnknown,

@@ -4,8 +4,10 @@ use jam_proto::event::Entry;
 use serde_json::Value;
 
 use super::View;
+use super::library::room;
 use super::look::{tell_age, with_age};
 use super::remarks::Remarks;
+use crate::cli::target::Target;
 use crate::cli::{HistoryArgs, LookArgs, Options, QueueArgs};
 use crate::error::Failure;
 use crate::print::colour;
@@ -20,7 +22,7 @@ pub(super) async fn queue(
     args: &QueueArgs,
     output: Output,
 ) -> Result<(), Failure> {
-    let listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
+    let mut listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
     let view = &listing.view;
     let entries = view.room.queue_at(view.settled());
     let sounding = view.room.at(view.settled());
@@ -28,6 +30,10 @@ pub(super) async fn queue(
     let remarks = Remarks::of(view);
     let table = || text::queue(&entries, current, sounding.playing, |entry| remarks.text(entry));
     listing.show(&entries, "the queue is empty; `jam add` puts songs into it", table);
+    if !output.is_json() && args.format.is_none() {
+        let cursors = room::read(&mut listing.target).await.unwrap_or_default().cursors;
+        cursors.iter().for_each(|cursor| output.line(room::cursor_text(cursor)));
+    }
     Ok(())
 }
 
@@ -48,6 +54,7 @@ pub(super) async fn history(
 
 /// Entries of a room that somebody asked for, and how they want them.
 struct Listing<'a> {
+    target: Target,
     view: View,
     is_stale: bool,
     format: Option<&'a Template<EntryField>>,
@@ -61,9 +68,10 @@ impl<'a> Listing<'a> {
         format: Option<&'a Template<EntryField>>,
         output: Output,
     ) -> Result<Self, Failure> {
-        let view = View::asked_for(options, look).await?;
+        let mut target = Target::find(options, look.room.word()).await?;
+        let view = View::asked_at(&mut target, look).await?;
         tell_age(output, look.stale, view.reply.stale_ms);
-        Ok(Self { view, is_stale: look.stale, format, output })
+        Ok(Self { target, view, is_stale: look.stale, format, output })
     }
 
     /// Each entry by itself for programs and by a format, else all in a table, or a remark that there is none.

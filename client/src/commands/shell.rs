@@ -2,11 +2,10 @@
 
 use std::io::{Write, stdout};
 
-use clap::CommandFactory;
 use clap_complete::env::Shells;
 use clap_mangen::Man;
 
-use crate::cli::{Cli, Shell};
+use crate::cli::{self, Shell};
 use crate::error::Failure;
 
 /// The variable by which a shell asks for completions; the library's own.
@@ -26,7 +25,7 @@ pub(super) fn completions(shell: Shell) -> Result<(), Failure> {
 }
 
 pub(super) fn manual(command: Option<&str>) -> Result<(), Failure> {
-    let mut jam = jam_cli::with_rules(Cli::command());
+    let mut jam = jam_cli::with_rules(cli::command());
     // Each subcommand then knows its whole name, and the options that all have.
     jam.build();
     let command = match command {

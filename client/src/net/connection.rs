@@ -43,6 +43,7 @@ pub struct ClusterConnection {
     servers: Vec<Address>,
     settles: Settles,
     deadline: Instant,
+    attempt_timeout: Duration,
     door: NodeClient,
     status: ClusterStatusReply,
     /// Of a running listener, which knows of membership changes since `status`.
@@ -84,6 +85,7 @@ impl ClusterConnection {
                         servers,
                         settles,
                         deadline,
+                        attempt_timeout: ATTEMPT_TIMEOUT,
                         door,
                         status,
                         directory,
@@ -100,6 +102,11 @@ impl ClusterConnection {
     /// Gives the next piece of work the same patience again: a long upload is many calls.
     pub fn extend(&mut self, patience: Duration) {
         self.deadline = Instant::now() + patience;
+    }
+
+    /// Lets one attempt take until the deadline, as copying a song may. Keep-alive pings still detect a node that has stopped.
+    pub(crate) fn allow_slow_answers(&mut self) {
+        self.attempt_timeout = Duration::MAX;
     }
 
     /// The connection in use.
@@ -196,7 +203,7 @@ impl ClusterConnection {
         let mut backoff = Backoff::default();
         loop {
             let left = self.deadline.saturating_duration_since(Instant::now());
-            let wait = ATTEMPT_TIMEOUT.min(left);
+            let wait = self.attempt_timeout.min(left);
             let give = wait.saturating_sub(ANSWER_MARGIN).max(wait / 2);
             let error = match timeout(wait, op(self.door(), give)).await {
                 Ok(Ok(response)) => return Ok(response.into_inner()),

@@ -51,6 +51,10 @@ impl NodeClient {
     pub fn segments(&self) -> SegmentsClient<Signed> {
         SegmentsClient::new(self.0.clone())
     }
+    /// Any other service, by its client's constructor.
+    pub(crate) fn service<Client>(&self, new: impl FnOnce(Signed) -> Client) -> Client {
+        new(self.0.clone())
+    }
     /// Clock probes.
     pub fn time(&self) -> TimeClient<Signed> {
         TimeClient::new(self.0.clone())

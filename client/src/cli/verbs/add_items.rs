@@ -1,0 +1,73 @@
+//! The form of `jam add` that queues from the library.
+
+use clap::error::ErrorKind;
+use clap::{ArgMatches, Args, Command, FromArgMatches};
+
+use super::AddArgs;
+
+const USAGE: &str = "jam add [OPTIONS] [ROOM] <FILE>...\n       jam add [OPTIONS] [ROOM] <--find <WORDS>|--item <ID>|--all>";
+const EXAMPLES: &str =
+    "  jam add --find \"blue monday\"\n  jam add --item song-17 --next\n  jam add --all --shuffle";
+
+#[derive(Debug, Default)]
+pub(crate) struct AddItems {
+    pub room: Option<String>,
+    pub next: bool,
+    pub dry_run: bool,
+    pub flags: ItemFlags,
+}
+
+#[derive(Args, Debug, Default)]
+pub(crate) struct ItemFlags {
+    /// Add the library's best match for these words
+    #[arg(long, value_name = "WORDS", num_args = 1..)]
+    pub find: Vec<String>,
+    /// Add this song, album, artist, genre or playlist of the library; may be repeated
+    #[arg(long, value_name = "ID")]
+    pub item: Vec<String>,
+    /// Play the whole library; songs that people add go ahead of it
+    #[arg(long)]
+    pub all: bool,
+    /// Play what is added from the library at once
+    #[arg(long)]
+    pub now: bool,
+    /// Play what is added from the library in random order
+    #[arg(long)]
+    pub shuffle: bool,
+}
+
+impl AddItems {
+    pub(super) fn extend(add: Command) -> Command {
+        let examples = format!("{}\n{EXAMPLES}", add.get_after_help().cloned().unwrap_or_default());
+        ItemFlags::augment_args(add)
+            .about("Add songs to the queue: files, folders and playlists, or from the library")
+            .override_usage(USAGE)
+            .after_help(examples)
+            .mut_arg("words", |files| {
+                files.required(false).required_unless_present_any(["find", "item", "all"])
+            })
+    }
+
+    pub(super) fn is_meant(add: &ArgMatches) -> bool {
+        !add.contains_id("words")
+            || ["find", "item"].iter().any(|flag| add.contains_id(flag))
+            || ["all", "now", "shuffle"].iter().any(|flag| add.get_flag(flag))
+    }
+
+    pub(super) fn read(add: &ArgMatches) -> Result<Self, clap::Error> {
+        let AddArgs { words, next, dry_run } = AddArgs::from_arg_matches(add)?;
+        let flags = ItemFlags::from_arg_matches(add)?;
+        let given = [!flags.find.is_empty(), !flags.item.is_empty(), flags.all];
+        let problem = match given.into_iter().filter(|is_given| *is_given).count() {
+            0 if !words.is_empty() => "--now and --shuffle need --find, --item or --all",
+            0 | 2.. => "give either files, --find, --item or --all",
+            _ if words.len() > 1 => "add files and songs of the library with separate commands",
+            _ if next && flags.now => "give either --next or --now",
+            _ => {
+                let room = words.first().map(|word| word.to_string_lossy().into_owned());
+                return Ok(Self { room, next, dry_run, flags });
+            }
+        };
+        Err(clap::Error::raw(ErrorKind::ValueValidation, problem))
+    }
+}

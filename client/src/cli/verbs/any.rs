@@ -1,0 +1,53 @@
+//! Every command of `jam`. [`Verb`] and its arguments are public and exhaustive, so further commands and flags are added here.
+
+use clap::{ArgMatches, Command, FromArgMatches, Subcommand};
+
+use super::Verb;
+use super::add_items::AddItems;
+use super::library::CatalogVerb;
+
+#[derive(Subcommand, Debug)]
+#[allow(clippy::large_enum_variant, reason = "a process has one")]
+pub(crate) enum AnyVerb {
+    #[command(skip)]
+    Core(Verb),
+    #[command(skip)]
+    AddItems(AddItems),
+    #[command(flatten)]
+    Catalog(CatalogVerb),
+}
+
+impl AnyVerb {
+    /// Adds the further commands and flags to a parser of [`Verb`].
+    pub fn extend(jam: Command) -> Command {
+        // The doc comment of a flattened enum would replace it.
+        let about = jam.get_about().cloned().unwrap_or_default();
+        let jam = Self::augment_subcommands(jam).about(about).long_about(None);
+        jam.mut_subcommands(|command| match command.get_name() {
+            "add" => AddItems::extend(command),
+            _ => command,
+        })
+    }
+
+    /// Reads the matches of such a parser.
+    pub fn read(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        match matches.subcommand() {
+            Some(("add", add)) if AddItems::is_meant(add) => {
+                AddItems::read(add).map(Self::AddItems)
+            }
+            Some((name, _)) if Verb::has_subcommand(name) => {
+                Verb::from_arg_matches(matches).map(Self::Core)
+            }
+            _ => Self::from_arg_matches(matches),
+        }
+    }
+
+    /// As [`Verb::changes_something`].
+    pub fn changes_something(&self) -> bool {
+        match self {
+            Self::Core(verb) => verb.changes_something(),
+            Self::AddItems(args) => !args.dry_run,
+            Self::Catalog(verb) => verb.changes_something(),
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! How commands read the library, and what "an id or words" stands for.
+
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::library::Selection;
+use jam_proto::wire::v1::catalog_client::CatalogClient;
+use jam_proto::wire::v1::{GetRequest, ListRequest, Listing, Row, SearchRequest};
+
+use crate::cli::Options;
+use crate::cli::target::Target;
+use crate::error::Failure;
+use crate::net::connection::{ClusterConnection, NodeClient, Signed};
+use crate::print::{rows, text};
+
+/// The most that a node returns at once.
+pub(super) const PAGE_ROWS: u32 = 500;
+/// The tags of each row may have 16 KiB.
+const PAGE_BYTES_MAX: usize = 32 << 20;
+/// An error names so many candidates.
+const NAMED_MAX: usize = 5;
+
+/// A connection to the library. Each call has the whole deadline.
+pub(super) struct Catalog {
+    pub cluster: ClusterConnection,
+    /// May be empty.
+    room: String,
+    user: String,
+    deadline: Duration,
+}
+
+impl Catalog {
+    /// Connects. It needs no room.
+    pub async fn open(options: &Options) -> Result<Self, Failure> {
+        match options.default_room {
+            Some(_) => Self::of(options, &Target::find(options, None).await?),
+            None => Self::new(options, options.find().await?, String::new()),
+        }
+    }
+
+    /// The library as it is seen from a room.
+    pub fn of(options: &Options, target: &Target) -> Result<Self, Failure> {
+        Self::new(options, target.cluster.clone(), target.room.to_string())
+    }
+
+    pub fn new(
+        options: &Options,
+        mut cluster: ClusterConnection,
+        room: String,
+    ) -> Result<Self, Failure> {
+        cluster.allow_slow_answers();
+        Ok(Self { cluster, room, user: options.user()?, deadline: options.deadline })
+    }
+
+    /// An empty `kind` stands for all.
+    pub async fn search(
+        &mut self,
+        words: &str,
+        kind: &str,
+        offset: u32,
+        limit: u32,
+    ) -> Result<Listing, Failure> {
+        let (words, room, user) = (words.to_owned(), self.room.clone(), self.user.clone());
+        let request = SearchRequest { words, r#type: kind.to_owned(), room, offset, limit, user };
+        self.cluster.extend(self.deadline);
+        self.cluster
+            .ask("the search", async |node, _| client(&node).search(request.clone()).await)
+            .await
+    }
+
+    pub async fn list(&mut self, request: ListRequest) -> Result<Listing, Failure> {
+        let request = ListRequest { room: self.room.clone(), ..request };
+        self.cluster.extend(self.deadline);
+        self.cluster
+            .ask("the list", async |node, _| client(&node).list(request.clone()).await)
+            .await
+    }
+
+    /// The row of an id, whatever its kind, or the best match of this kind for words.
+    pub async fn resolve(&mut self, text: &str, kind: &str) -> Result<Row, Failure> {
+        if is_id(text) { self.get(text).await } else { self.best_match(text, kind).await }
+    }
+
+    pub async fn best_match(&mut self, words: &str, kind: &str) -> Result<Row, Failure> {
+        let best = self.search(words, kind, 0, 1).await?.rows.pop();
+        best.ok_or_else(|| unknown(kind, "matches", words))
+    }
+
+    /// For what can't be undone: an id, or the whole name of exactly one row.
+    pub async fn resolve_exactly(&mut self, text: &str, kind: &str) -> Result<Row, Failure> {
+        if is_id(text) {
+            return self.get(text).await;
+        }
+        let (mut found, name) =
+            (self.search(text, kind, 0, PAGE_ROWS).await?.rows, text.to_lowercase());
+        found.retain(|row| {
+            row.title.to_lowercase() == name || rows::name(row).to_lowercase() == name
+        });
+        if found.len() > 1 {
+            let named =
+                found.iter().take(NAMED_MAX).map(|row| format!("{} ({})", row.id, rows::name(row)));
+            let named = named.collect::<Vec<_>>().join(", ");
+            return Err(Failure::Usage(format!(
+                "'{}' is ambiguous; give an id: {named}",
+                text::clean(text)
+            )));
+        }
+        found.pop().ok_or_else(|| unknown(kind, "has the exact name", text))
+    }
+
+    async fn get(&mut self, id: &str) -> Result<Row, Failure> {
+        let request = GetRequest { ids: vec![id.to_owned()], room: self.room.clone() };
+        self.cluster.extend(self.deadline);
+        let asking = self
+            .cluster
+            .ask("the lookup", async |node, _| client(&node).get(request.clone()).await);
+        asking.await?.rows.pop().ok_or_else(|| unknown("", "has the id", id))
+    }
+}
+
+/// Whether a text has the form of an id. `library` is a word that people may search for.
+pub(super) fn is_id(text: &str) -> bool {
+    text.contains('-') && Selection::parse(text).is_some()
+}
+
+fn client(node: &NodeClient) -> CatalogClient<Signed> {
+    node.service(CatalogClient::new).max_decoding_message_size(PAGE_BYTES_MAX)
+}
+
+fn unknown(kind: &str, relation: &str, text: &str) -> Failure {
+    let nothing = if kind.is_empty() { "nothing".to_owned() } else { format!("no {kind}") };
+    let text = text::clean(text);
+    let message =
+        format!("{nothing} in the library {relation} '{text}'; look for it with `jam search`");
+    Failure::refused(ErrorCode::ItemUnknown, message)
+}

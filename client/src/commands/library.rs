@@ -1,0 +1,32 @@
+//! The commands of the library.
+
+mod browse;
+mod manage;
+pub(super) mod room;
+mod status;
+
+use crate::cli::{CatalogVerb, LibraryVerb, Options};
+use crate::error::Failure;
+use crate::print::output::Output;
+
+pub(super) async fn run(
+    options: &Options,
+    verb: CatalogVerb,
+    output: Output,
+) -> Result<(), Failure> {
+    match verb {
+        CatalogVerb::Search(args) => browse::search(options, &args, output).await,
+        CatalogVerb::Songs(args) => browse::list(options, "song", args, output).await,
+        CatalogVerb::Albums(args) => browse::list(options, "album", args, output).await,
+        CatalogVerb::Artists(args) => browse::list(options, "artist", args, output).await,
+        CatalogVerb::Genres(args) => browse::list(options, "genre", args, output).await,
+        CatalogVerb::Library(verb) => match verb {
+            LibraryVerb::Status => status::status(options, output).await,
+            LibraryVerb::Scan { source, wait } => status::scan(options, source, wait, output).await,
+            LibraryVerb::Remove { ids } => manage::remove(options, &ids, output).await,
+            LibraryVerb::Source(args) => manage::source(options, args, output).await,
+            LibraryVerb::Budget { size } => manage::budget(options, size, output).await,
+            LibraryVerb::Stop { number } => room::stop(options, number, output).await,
+        },
+    }
+}

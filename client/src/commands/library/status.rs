@@ -1,0 +1,117 @@
+//! `jam library status` and `scan`.
+
+use std::time::Duration;
+
+use indicatif::ProgressBar;
+use jam_proto::wire::v1::sources_client::SourcesClient;
+use jam_proto::wire::v1::{LibraryStatus, LibraryStatusRequest, ScanRequest, SourceStatus};
+use serde_json::json;
+
+use crate::cli::Options;
+use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
+use crate::print::output::{Capture, Output};
+use crate::print::text;
+
+/// A short scan is noticed soon, and a long one is not slowed by counting its songs.
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(25);
+const POLL_INTERVAL_MAX: Duration = Duration::from_millis(400);
+
+pub(super) async fn status(options: &Options, output: Output) -> Result<(), Failure> {
+    let status = read(options, &mut options.find_for_operator().await?).await?;
+    output.show(|| json!(status), || status_text(&status));
+    Ok(())
+}
+
+pub(super) async fn scan(
+    options: &Options,
+    source: Option<String>,
+    wait: bool,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut cluster = options.find_for_operator().await?;
+    cluster.allow_slow_answers();
+    let request = ScanRequest { source: source.clone().unwrap_or_default() };
+    let mut status = cluster
+        .ask("the scan", async |node, _| {
+            node.service(SourcesClient::new).scan(request.clone()).await
+        })
+        .await?;
+    let is_scanning = |status: &LibraryStatus| match &source {
+        Some(name) => status.sources.iter().any(|it| it.name == *name && it.scanning),
+        None => status.scanning,
+    };
+    let is_hidden = options.quiet || output.is_json() || Capture::current().is_some();
+    let bar = if is_hidden { ProgressBar::hidden() } else { ProgressBar::new_spinner() };
+    let mut interval = POLL_INTERVAL_MIN;
+    while wait && is_scanning(&status) {
+        let seen = status.sources.iter().map(|source| source.files_seen as usize).sum();
+        bar.set_message(format!("{} seen, {}", text::count(seen, "file"), totals(&status)));
+        bar.tick();
+        tokio::time::sleep(interval).await;
+        interval = POLL_INTERVAL_MAX.min(interval * 9 / 8);
+        status = read(options, &mut cluster).await?;
+    }
+    bar.finish_and_clear();
+    output.show(|| json!(status), || status_text(&status));
+    Ok(())
+}
+
+pub(super) async fn read(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+) -> Result<LibraryStatus, Failure> {
+    cluster.allow_slow_answers();
+    cluster.extend(options.deadline);
+    let asking = cluster.ask("the library's status", async |node, _| {
+        node.service(SourcesClient::new).status(LibraryStatusRequest {}).await
+    });
+    asking.await
+}
+
+fn status_text(status: &LibraryStatus) -> String {
+    let mut lines = vec![totals(status), budget_text(status)];
+    if status.uploads > 0 {
+        lines.push(format!("{} uploaded", text::count(status.uploads as usize, "song")));
+    }
+    if status.sources.is_empty() && status.items == 0 {
+        lines.push("`jamd --music DIR` and `jam library add` fill the library".to_owned());
+    }
+    lines.extend(status.sources.iter().map(|source| format!("\n{}", source_text(source))));
+    lines.join("\n")
+}
+
+fn totals(status: &LibraryStatus) -> String {
+    counts(status.items, status.copied, status.missing, status.skipped)
+}
+
+fn counts(items: u32, copied: u32, missing: u32, skipped: u32) -> String {
+    let (items, skipped) =
+        (text::count(items as usize, "song"), text::count(skipped as usize, "file"));
+    format!("{items} indexed, {copied} copied, {missing} missing, {skipped} skipped")
+}
+
+pub(super) fn budget_text(status: &LibraryStatus) -> String {
+    let [used, budget] = [status.copied_bytes, status.copy_budget_bytes].map(text::bytes);
+    format!("copies take {used} of {budget} on each node")
+}
+
+pub(super) fn source_text(source: &SourceStatus) -> String {
+    let state = match (source.scanning, source.online) {
+        (true, _) => format!("scanning, {} seen", text::count(source.files_seen as usize, "file")),
+        (false, true) => "online".to_owned(),
+        (false, false) => "offline".to_owned(),
+    };
+    let mut lines = vec![format!("{} on node {}: {state}", text::clean(&source.name), source.node)];
+    lines.extend((!source.problem.is_empty()).then(|| text::clean(&source.problem)));
+    lines.push(counts(source.items, source.copied, source.missing, source.skipped));
+    lines.extend(source.copy_all.then(|| "set to copy all songs".to_owned()));
+    lines.extend(source.restricted.then(|| match source.accounts.join(", ").as_str() {
+        "" => "restricted".to_owned(),
+        names => format!("restricted to operators and {}", text::clean(names)),
+    }));
+    for file in &source.skipped_files {
+        lines.push(format!("skipped {}: {}", text::clean(&file.path), text::clean(&file.reason)));
+    }
+    lines.join("\n  ")
+}

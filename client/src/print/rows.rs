@@ -1,0 +1,68 @@
+//! Songs, albums, artists, genres and playlists, as text and as JSON.
+
+use jam_proto::time::Flicks;
+use jam_proto::wire::v1::Row;
+use serde_json::Value;
+use unicode_width::UnicodeWidthStr;
+
+use super::output::Output;
+use super::text;
+
+const NAME_COLUMNS_MAX: usize = 56;
+const DETAIL_COLUMNS_MAX: usize = 32;
+/// Only the id of an upload is longer. It is never cut.
+const ID_COLUMNS_MAX: usize = 25;
+
+/// One line for each row, or the remark `none`.
+pub(crate) fn show(output: Output, rows: &[Row], none: &str) {
+    if rows.is_empty() {
+        output.remark(none);
+    } else if output.is_json() {
+        rows.iter().for_each(|row| output.show(|| json(row), String::new));
+    } else {
+        output.line(table(rows));
+    }
+}
+
+/// All fields, as the web API has them.
+pub(crate) fn json(row: &Row) -> Value {
+    serde_json::json!(row)
+}
+
+/// `Artist — Title`, or the title alone.
+pub(crate) fn name(row: &Row) -> String {
+    text::song(&row.title, &row.artist)
+}
+
+/// The album of a song, or what a group consists of.
+pub(crate) fn detail(row: &Row) -> String {
+    let songs = text::count(row.songs as usize, "song");
+    text::clean(&match (row.r#type.as_str(), row.date.get(..4)) {
+        ("song", _) => row.album.clone(),
+        (_, Some(year)) => format!("{year}, {songs}"),
+        _ if row.albums > 0 => format!("{}, {songs}", text::count(row.albums as usize, "album")),
+        _ => songs,
+    })
+}
+
+/// Its length, or why it can't be played.
+pub(crate) fn length(row: &Row) -> String {
+    match row.state.as_str() {
+        "offline" | "missing" => row.state.clone(),
+        _ => text::clock(Flicks::from_millis(row.length_ms as i64)),
+    }
+}
+
+fn table(rows: &[Row]) -> String {
+    let cells = |row: &Row| {
+        vec![
+            text::fit(&name(row), NAME_COLUMNS_MAX),
+            text::fit(&detail(row), DETAIL_COLUMNS_MAX),
+            length(row),
+        ]
+    };
+    let rest = text::table(&rows.iter().map(cells).collect::<Vec<_>>());
+    let width = rows.iter().map(|row| row.id.width()).max().unwrap_or(0).min(ID_COLUMNS_MAX);
+    let line = |(row, rest): (&Row, &str)| format!("{:width$}  {rest}", text::clean(&row.id));
+    rows.iter().zip(rest.lines()).map(line).collect::<Vec<_>>().join("\n")
+}
