@@ -13,6 +13,7 @@ mod digest;
 mod heard;
 mod hex;
 mod login;
+mod notes;
 pub mod output;
 mod page_room;
 mod read;

@@ -105,7 +105,7 @@ impl Counters {
         let mut wiped = false;
         for record in &history.records {
             match &record.what {
-                What::Sometimes { name } => self.add(name),
+                What::Sometimes { name } if !record.what.is_note() => self.add(name),
                 What::Leads { node, .. } => {
                     let before = leader.replace(*node);
                     if before.is_some_and(|before| before != *node) {
