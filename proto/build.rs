@@ -1,8 +1,14 @@
 //! Compiles the `.proto` files with protox, so that nobody needs protoc.
 
 /// The files whose messages are also those of the web API, in JSON.
-const JSON_FILES: &[&str] =
-    &["catalog.proto", "library.proto", "plays.proto", "sources.proto", "speakers.proto"];
+const JSON_FILES: &[&str] = &[
+    "catalog.proto",
+    "library.proto",
+    "playlists.proto",
+    "plays.proto",
+    "sources.proto",
+    "speakers.proto",
+];
 const JSON: &str = "#[derive(serde::Serialize, serde::Deserialize)] #[serde(default)]";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -33,6 +39,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".jam.log.v1.LogEntry.op.people")
         .bytes(".jam.log.v1.StoredItem.details")
         .boxed(".jam.log.v1.LogEntry.op.library")
+        .boxed(".jam.log.v1.LogEntry.op.playlists")
         .boxed(".jam.log.v1.LogEntry.op.speakers")
         .boxed(".jam.log.v1.LogEntry.op.plays")
         .boxed(".jam.v1.RoomSnapshot.rules")

@@ -2,4 +2,5 @@
 
 pub(crate) mod catalog;
 pub(crate) mod changes;
+pub(crate) mod playlists;
 pub(crate) mod rows;

@@ -10,6 +10,7 @@ mod library;
 mod listening;
 pub mod observer;
 mod parts;
+mod playlists;
 pub(crate) mod ports;
 pub mod record;
 pub(crate) mod routing;

@@ -80,7 +80,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::People(change) => needed_for_people(change),
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
-        Op::Library(_) | Op::Speakers(_) | Op::Plays(_) => FeatureLevel::LIBRARY,
+        Op::Library(_) | Op::Playlists(_) | Op::Speakers(_) | Op::Plays(_) => FeatureLevel::LIBRARY,
         Op::HoldLevel(_) => FeatureLevel::HOLD,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
         Op::Command(command) => needed_by(command),

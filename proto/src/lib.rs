@@ -63,6 +63,7 @@
 //! - [`shard`]: the rooms, sessions and tracks of one Raft group, as a function of its log.
 //! - [`people`]: accounts, guests, devices and invites, and who may do what.
 //! - [`library`]: the catalog of songs, and who sees which.
+//! - [`playlists`]: playlists, likes and follows.
 //! - [`speakers`] and [`plays`]: which devices of an account sound, and what people have heard.
 //! - [`error_code`]: why something was not done, as nodes, clients and judges call it.
 //! - [`level`]: feature levels, which keep builds of different age from diverging.
@@ -87,6 +88,7 @@ pub mod people;
 pub mod place;
 #[cfg(feature = "planted")]
 pub mod planted;
+pub mod playlists;
 pub mod plays;
 pub mod quality;
 pub mod rate;

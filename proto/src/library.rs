@@ -17,7 +17,7 @@ use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
 pub use self::cursor::{Cursor, Member, RoomLibrary, in_play_order};
-pub use self::ids::{Group, GroupKind, ItemId, Selection, SourceId};
+pub use self::ids::{Group, GroupKind, ItemId, PlaylistId, Selection, SourceId};
 pub use self::item::{Item, ItemState};
 pub use self::viewer::Viewer;
 use crate::author::Author;

@@ -14,6 +14,7 @@ mod lost;
 mod nodes;
 mod opening;
 mod people;
+mod playlists;
 mod plays;
 mod quotas;
 mod refound;
@@ -39,6 +40,7 @@ use crate::ids::{ContentHash, Origin, RoomCode, SessionId, TrackId};
 use crate::level::{self, FeatureLevel};
 use crate::library::Library;
 use crate::people::{Denial, People};
+use crate::playlists::Playlists;
 use crate::plays::Plays;
 use crate::room::{Room, Turnover};
 use crate::speakers::Speakers;
@@ -51,6 +53,7 @@ use answers::Answers;
 use lifetimes::Lifetimes;
 use log::log_entry::Op;
 pub use nodes::VACANT;
+pub use playlists::Edited;
 use quotas::Holdings;
 pub use sessions::Evicted;
 use sessions::Sessions;
@@ -76,6 +79,7 @@ pub struct Shard {
     people: People,
     library: Library,
     answers: Answers,
+    playlists: Playlists,
     speakers: Speakers,
     plays: Plays,
     tracks: OrdMap<TrackId, Arc<Track>>,
@@ -171,6 +175,7 @@ impl Shard {
             Some(Op::MarkLost(mark)) => self.mark_lost(mark, times),
             Some(Op::People(change)) => self.change_people(change, times),
             Some(Op::Library(change)) => Ok(self.change_library(change, times)),
+            Some(Op::Playlists(change)) => Ok(self.change_playlists(change, times)),
             Some(Op::Speakers(change)) => Ok(self.change_speakers(change, times)),
             Some(Op::Plays(change)) => Ok(self.change_plays(change, times)),
             Some(Op::MarkHeard(mark)) => self.mark_heard(mark, times),

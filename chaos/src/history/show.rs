@@ -268,6 +268,7 @@ fn op_text(op: Option<&Op>) -> String {
         Some(Op::RaiseLevel(raise)) => format!("the feature level rises to {}", raise.level),
         Some(Op::TimeMark(_)) => "the time is marked".to_owned(),
         Some(Op::Library(_)) => "library change".to_owned(),
+        Some(Op::Playlists(_)) => "playlist change".to_owned(),
         Some(Op::Speakers(_)) => "speakers change".to_owned(),
         Some(Op::Plays(_)) => "plays change".to_owned(),
         Some(Op::People(_)) => "people change".to_owned(),

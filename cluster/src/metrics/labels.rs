@@ -83,6 +83,7 @@ impl About {
             Op::HoldLevel(_) => alone("hold level"),
             Op::TimeMark(_) => alone("time mark"),
             Op::Library(_) => alone("change library"),
+            Op::Playlists(_) => alone("change playlists"),
             Op::Speakers(_) => alone("change speakers"),
             Op::Plays(_) => alone("change plays"),
             Op::People(_) => alone("change people"),

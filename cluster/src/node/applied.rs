@@ -22,6 +22,7 @@ pub struct Applied {
     observer: Arc<dyn ApplyObserver>,
     metrics: Arc<Metrics>,
     speakers: watch::Sender<u64>,
+    playlists: watch::Sender<u64>,
 }
 
 impl Applied {
@@ -39,6 +40,7 @@ impl Applied {
             observer,
             metrics,
             speakers: watch::Sender::default(),
+            playlists: watch::Sender::default(),
         }
     }
 
@@ -55,7 +57,14 @@ impl Applied {
         self.speakers.subscribe()
     }
 
-    fn announce_speakers(&self, state: &Shard) {
+    /// Changes whenever any playlist, like or follow does.
+    pub(super) fn playlists(&self) -> watch::Receiver<u64> {
+        self.playlists.subscribe()
+    }
+
+    fn announce_revisions(&self, state: &Shard) {
+        let revision = state.playlists().revision();
+        self.playlists.send_if_modified(|known| std::mem::replace(known, revision) != revision);
         let revision = state.speakers().revision();
         self.speakers.send_if_modified(|known| std::mem::replace(known, revision) != revision);
     }
@@ -91,14 +100,14 @@ impl ApplyObserver for Applied {
             self.metrics.evictions.note(*evicted);
         }
         self.hub.applied(entry.index, &entry.events);
-        self.announce_speakers(state);
+        self.announce_revisions(state);
         self.observer.applied(entry, state);
     }
 
     fn snapshot_installed(&self, term: u64, index: u64, state: &Shard) {
         self.clock.hear(state.succession());
         self.hub.replaced(index, state);
-        self.announce_speakers(state);
+        self.announce_revisions(state);
         if let Some((_, blobs)) = self.songs.get() {
             blobs.want_only(|id| state.blob(id).is_some());
             state.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes));

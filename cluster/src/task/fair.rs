@@ -37,6 +37,7 @@ impl Sender {
             // All changes of people have one turn together.
             Op::People(_) => return Self::Unknown(SessionId([0; 16])),
             Op::Library(change) => return Self::of_caller(change.caller.as_ref()),
+            Op::Playlists(change) => return Self::of_caller(change.caller.as_ref()),
             Op::Speakers(change) => return Self::of_caller(change.caller.as_ref()),
             Op::Plays(change) => return Self::of_caller(change.caller.as_ref()),
             _ => return Self::Nodes,

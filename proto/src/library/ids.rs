@@ -12,6 +12,10 @@ pub struct ItemId(pub u32);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SourceId(pub u32);
 
+/// A playlist. It is random, so that it can serve as a link.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct PlaylistId(pub u64);
+
 /// An album, an artist or a genre.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Group {
@@ -44,6 +48,8 @@ pub enum Selection {
     Group(Group),
     /// A song by its bytes, which need not be in the catalog.
     Track(TrackId),
+    /// The entries of a playlist.
+    Playlist(PlaylistId),
 }
 
 impl ItemId {
@@ -87,6 +93,9 @@ impl Selection {
             None => (text == "library").then_some(Self::Library),
             Some(("song", _)) => ItemId::parse(text).map(Self::Song),
             Some(("track", hash)) => from_hex(hash).map(TrackId).map(Self::Track),
+            Some(("playlist", id)) => {
+                from_hex(id).map(u64::from_be_bytes).map(PlaylistId).map(Self::Playlist)
+            }
             Some(_) => Group::parse(text).map(Self::Group),
         }
     }
@@ -103,6 +112,12 @@ impl fmt::Display for ItemId {
     }
 }
 
+impl fmt::Display for PlaylistId {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "playlist-{:016x}", self.0)
+    }
+}
+
 impl fmt::Display for Group {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}-{:016x}", self.kind.as_str(), self.key)
@@ -115,6 +130,7 @@ impl fmt::Display for Selection {
             Self::Library => out.write_str("library"),
             Self::Song(id) => id.fmt(out),
             Self::Group(group) => group.fmt(out),
+            Self::Playlist(id) => id.fmt(out),
             Self::Track(track) => write!(out, "track-{track}"),
         }
     }

@@ -100,6 +100,10 @@ impl Answers {
 impl Shard {
     /// The answer to a caller's request, if that was applied already.
     pub fn answer_to(&self, caller: &log::Caller) -> Option<Answer> {
+        #[cfg(feature = "planted")]
+        if crate::planted::Bug::NoDeduplication.is_planted() {
+            return None;
+        }
         let request: [u8; 16] = caller.request.as_slice().try_into().ok()?;
         self.answers.by_request.get(&request).copied()
     }

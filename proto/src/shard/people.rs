@@ -174,6 +174,7 @@ impl Shard {
         self.rename_in_library(&was, &now);
         if now.is_forgotten() {
             self.forget_listening(&was);
+            self.forget_in_playlists(&was);
         }
         match was.id() {
             None => self.sessions.close_all_of(&was),

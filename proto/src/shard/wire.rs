@@ -56,6 +56,7 @@ impl Shard {
             people: (self.level >= FeatureLevel::PEOPLE).then(|| self.people.to_wire()),
             library: (self.level >= FeatureLevel::LIBRARY).then(|| self.library.to_wire()),
             answers: self.answers.to_wire(),
+            playlists: (self.level >= FeatureLevel::LIBRARY).then(|| self.playlists.to_wire()),
             speakers: (self.level >= FeatureLevel::LIBRARY).then(|| self.speakers.to_wire()),
             plays: (self.level >= FeatureLevel::LIBRARY).then(|| self.plays.to_wire()),
             rooms_used: self.lifetimes.used.values().map(|used| used.0).collect(),
@@ -112,6 +113,7 @@ impl Shard {
                 Speakers::from_wire(snapshot.speakers.as_ref().unwrap_or(&Default::default()))?;
             shard.plays = Plays::from_wire(snapshot.plays.as_ref().unwrap_or(&Default::default()))?;
             snapshot.library.iter().try_for_each(|library| shard.read_library(library))?;
+            snapshot.playlists.iter().try_for_each(|lists| shard.read_playlists(lists))?;
         }
         for lost in &snapshot.lost {
             shard.lost.insert(TrackId::from_wire(lost)?);

@@ -3,6 +3,7 @@
 mod guests;
 mod library;
 mod members;
+mod playlists;
 mod steps;
 
 use jam_proto::command::{Command, Rejection};

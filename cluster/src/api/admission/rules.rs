@@ -194,6 +194,7 @@ pub fn need(path: &str) -> Need {
         Some(("Speakers", "List" | "Watch") | ("Plays", "Recent" | "Stats" | "ListeningNow")) => {
             Need::Read
         }
+        Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
         Some(("Cluster", "Inspect")) => Need::Monitor,
         Some(("Cluster", _)) => Need::Operate,
         _ => Need::Write,

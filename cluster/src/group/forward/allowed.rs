@@ -38,6 +38,7 @@ fn leaders_own(op: &Op) -> Option<&'static str> {
         | Op::RegisterTrack(_)
         | Op::ReplaceNode(_)
         | Op::Library(_)
+        | Op::Playlists(_)
         | Op::Speakers(_)
         | Op::Plays(_)
         | Op::People(_) => None,

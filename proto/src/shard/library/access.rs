@@ -59,7 +59,8 @@ impl Shard {
             person.zip(item.track).is_some_and(|(person, track)| person.uploads.contains(&track))
         };
         let holds = || self.library.holds.contains_key(&(item.id, viewer.person));
-        viewer.sees(item) || item.source.is_none() && (holds() || uploaded())
+        let is_shared = || self.is_shared_by_playlist(viewer, item.id);
+        viewer.sees(item) || item.source.is_none() && (holds() || uploaded() || is_shared())
     }
 
     /// An item that a viewer may use. The refusal does not tell whether it exists.
@@ -78,6 +79,7 @@ impl Shard {
     ) -> Vec<Member<'_>> {
         let is_seen = |item: &&Arc<Item>| viewer.sees(item);
         let mut items: Vec<_> = match selection {
+            Selection::Playlist(id) => return self.playlist_members(viewer, id),
             Selection::Library => self.library.items().filter(is_seen).collect(),
             Selection::Group(group) => self.library.items_in(group).filter(is_seen).collect(),
             Selection::Song(id) => self.item_for(viewer, id).into_iter().collect(),

@@ -90,6 +90,7 @@ impl Shard {
             self.take_over_file(keep.id, &drop);
             self.delete_item(drop.id);
             self.library.item_aliases.insert(drop.id, keep.id);
+            self.merge_likes(keep.id, drop.id);
         }
     }
 

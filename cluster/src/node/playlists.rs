@@ -1,0 +1,44 @@
+//! Wires the service for playlists and likes.
+
+use std::sync::Arc;
+
+use jam_proto::limits::REQUEST_BYTES_MAX;
+use jam_proto::wire::v1::playlists_server::{Playlists, PlaylistsServer};
+use tonic::service::RoutesBuilder;
+
+use super::Parts;
+use super::joined::Joined;
+use crate::library::changes::Changes;
+use crate::library::playlists::PlaylistService;
+use crate::web::json::JsonRoutes;
+
+impl Parts {
+    /// Returns the routes for the page.
+    pub(super) fn open_playlists(
+        &self,
+        joined: &Joined,
+        changes: &Changes,
+        grpc: &mut RoutesBuilder,
+    ) -> axum::Router {
+        let (applied, intake) = (self.applied.playlists(), joined.intake.subscribe());
+        let service = Arc::new(PlaylistService { changes: changes.clone(), applied, intake });
+        grpc.add_service(
+            PlaylistsServer::from_arc(service.clone()).max_decoding_message_size(REQUEST_BYTES_MAX),
+        );
+        JsonRoutes::new("Playlists", &service)
+            .with("Create", |it, asked| it.create(asked))
+            .with("Change", |it, asked| it.change(asked))
+            .with("Delete", |it, asked| it.delete(asked))
+            .with("Add", |it, asked| it.add(asked))
+            .with("Remove", |it, asked| it.remove(asked))
+            .with("Move", |it, asked| it.r#move(asked))
+            .with("Show", |it, asked| it.show(asked))
+            .with("List", |it, asked| it.list(asked))
+            .with("Watch", |it, asked| it.watch(asked))
+            .with("Identify", |it, asked| it.identify(asked))
+            .with("Like", |it, asked| it.like(asked))
+            .with("Likes", |it, asked| it.likes(asked))
+            .with("Liked", |it, asked| it.liked(asked))
+            .router
+    }
+}

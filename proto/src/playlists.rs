@@ -1,0 +1,213 @@
+//! Playlists, likes and follows.
+//!
+//! A person's liked songs are a private playlist, so they are paged, played and kept like any other. Everything else that a person
+//! saves or follows is a [`Mark`]. One counter gives all revisions, so the highest revision of several things tells whether any changed.
+
+mod entries;
+mod ids;
+mod playlist;
+mod wire;
+
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+
+pub use self::entries::{Entries, Entry};
+pub use self::ids::{Mark, User, Visibility};
+pub use self::playlist::Playlist;
+use crate::author::Author;
+use crate::library::{ItemId, PlaylistId};
+
+/// What a caller may say instead of the id of their list of liked songs.
+pub const LIKES: &str = "likes";
+/// Entries of one playlist, and so also a person's liked songs.
+pub const ENTRIES_MAX: usize = 100_000;
+/// Playlists that one person owns.
+pub const OWN_PLAYLISTS_MAX: usize = 10_000;
+/// Entries of all that one person owns.
+pub const OWN_ENTRIES_MAX: usize = 1_000_000;
+/// Albums, artists, playlists and people that one person saves or follows.
+pub const MARKS_MAX: usize = 50_000;
+/// Editors of one playlist.
+pub const EDITORS_MAX: usize = 1_000;
+/// Songs or entries that one change names. A room's whole queue fits.
+pub const BATCH_MAX: usize = 10_000;
+/// The name of a playlist.
+pub const NAME_BYTES_MAX: usize = 400;
+/// The description of a playlist.
+pub const DESCRIPTION_BYTES_MAX: usize = 2_000;
+/// Playlists in the cluster, and also people who have a collection.
+pub const PLAYLISTS_MAX: usize = 100_000;
+/// Entries, marks and editors in the cluster.
+pub const RECORDS_MAX: usize = 5_000_000;
+
+/// Everybody's playlists, likes and follows. A clone shares all of it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Playlists {
+    pub(crate) lists: OrdMap<PlaylistId, Arc<Playlist>>,
+    pub(crate) collections: OrdMap<User, Collection>,
+    pub(crate) revision: u64,
+    /// What counts towards [`RECORDS_MAX`].
+    pub(crate) records: usize,
+    /// How many entries of a playlist name an upload.
+    pub(crate) uploads: OrdMap<(ItemId, PlaylistId), usize>,
+    /// The marks of playlists and people, which must go when those do.
+    followers: OrdSet<(Mark, User)>,
+}
+
+/// What one person owns, edits, likes and follows.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Collection {
+    revision: u64,
+    pub likes: Option<PlaylistId>,
+    /// Without the likes.
+    pub owned: OrdSet<PlaylistId>,
+    pub edited: OrdSet<PlaylistId>,
+    pub marks: OrdMap<Mark, Marked>,
+    /// What counts towards [`OWN_ENTRIES_MAX`].
+    pub entries: usize,
+}
+
+/// When something was saved or followed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Marked {
+    /// Orders marks, also within a second.
+    pub revision: u64,
+    /// By the clock of the node that proposed it.
+    pub added_unix: i64,
+}
+
+impl Playlists {
+    /// Rises with each change.
+    pub fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    /// All playlists and lists of likes, without an access check.
+    pub fn iter(&self) -> impl Iterator<Item = &Arc<Playlist>> {
+        self.lists.values()
+    }
+
+    /// The songs that a person likes, newest first; `None` before their first like.
+    pub fn likes_of(&self, user: &User) -> Option<&Arc<Playlist>> {
+        self.lists.get(&self.collections.get(user)?.likes?)
+    }
+
+    /// Whether a person likes a song.
+    pub fn likes(&self, user: &User, item: ItemId) -> bool {
+        self.likes_of(user).is_some_and(|likes| likes.entries.contains(item.0))
+    }
+
+    /// What a person has saved or follows. An album or an artist may have been renamed since.
+    pub fn marks_of(&self, user: &User) -> impl Iterator<Item = (&Mark, &Marked)> + use<'_> {
+        self.collections.get(user).into_iter().flat_map(|own| own.marks.iter())
+    }
+
+    /// Whether a person has saved or follows something.
+    pub fn has_mark(&self, user: &User, mark: &Mark) -> bool {
+        self.collections.get(user).is_some_and(|own| own.marks.contains_key(mark))
+    }
+
+    /// Whether one person follows another.
+    pub fn follows_person(&self, follower: &Author, other: &Author) -> bool {
+        self.has_mark(&User::of(follower), &Mark::Person(User::of(other)))
+    }
+
+    /// Who follows a playlist or a person. People without a login come first.
+    pub fn followers(&self, mark: Mark) -> impl Iterator<Item = &User> {
+        let from = self.followers.range((mark.clone(), User::Unverified("".into()))..);
+        from.take_while(move |(followed, _)| *followed == mark).map(|(_, user)| user)
+    }
+
+    /// The playlists that a person owns, edits or follows.
+    pub fn of(&self, user: &User) -> Vec<&Arc<Playlist>> {
+        let Some(own) = self.collections.get(user) else { return Vec::new() };
+        let followed = own.marks.keys().map_while(Mark::playlist);
+        let mut ids: Vec<_> =
+            own.owned.iter().chain(&own.edited).copied().chain(followed).collect();
+        ids.sort_unstable();
+        ids.dedup();
+        ids.iter().filter_map(|id| self.lists.get(id)).collect()
+    }
+
+    /// Rises with each change of those playlists, and of the person's likes and follows.
+    pub fn revision_for(&self, user: &User) -> u64 {
+        let lists = self.of(user).into_iter().chain(self.likes_of(user)).map(|list| list.revision);
+        lists.chain(self.collections.get(user).map(|own| own.revision)).max().unwrap_or(0)
+    }
+
+    /// A person's collection, for a change under the current revision.
+    pub(crate) fn collection_mut(&mut self, user: &User) -> &mut Collection {
+        let own = self.collections.entry(user.clone()).or_default();
+        own.revision = self.revision;
+        own
+    }
+
+    /// A playlist that the caller has found, for a change under the current revision.
+    pub(crate) fn list_mut(&mut self, id: PlaylistId) -> &mut Playlist {
+        let list =
+            Arc::make_mut(self.lists.get_mut(&id).expect("the caller has found the playlist"));
+        list.revision = self.revision;
+        list
+    }
+
+    /// Adds a playlist. The caller counts its entries.
+    pub(crate) fn insert(&mut self, list: Playlist) {
+        let own = self.collections.entry(list.owner.clone()).or_default();
+        if list.is_likes {
+            own.likes = Some(list.id);
+        } else {
+            own.owned.insert(list.id);
+        }
+        for editor in list.editors.iter() {
+            self.collections.entry(editor.clone()).or_default().edited.insert(list.id);
+            self.records += 1;
+        }
+        self.lists.insert(list.id, Arc::new(list));
+    }
+
+    pub(crate) fn add_editor(&mut self, id: PlaylistId, editor: &User) {
+        if Arc::make_mut(&mut self.list_mut(id).editors).insert(editor.clone()) {
+            self.collection_mut(editor).edited.insert(id);
+            self.records += 1;
+        }
+    }
+
+    pub(crate) fn remove_editor(&mut self, id: PlaylistId, editor: &User) {
+        if Arc::make_mut(&mut self.list_mut(id).editors).remove(editor) {
+            self.collection_mut(editor).edited.remove(&id);
+            self.records -= 1;
+        }
+    }
+
+    /// Returns whether the mark is new.
+    pub(crate) fn mark(&mut self, user: &User, mark: &Mark, marked: Marked) -> bool {
+        if self.has_mark(user, mark) {
+            return false;
+        }
+        self.collection_mut(user).marks.insert(mark.clone(), marked);
+        self.records += 1;
+        if !matches!(mark, Mark::Group(_)) {
+            self.followers.insert((mark.clone(), user.clone()));
+        }
+        true
+    }
+
+    /// Returns whether the mark was there.
+    pub(crate) fn unmark(&mut self, user: &User, mark: &Mark) -> bool {
+        if !self.has_mark(user, mark) {
+            return false;
+        }
+        self.collection_mut(user).marks.remove(mark);
+        self.records -= 1;
+        self.followers.remove(&(mark.clone(), user.clone()));
+        true
+    }
+
+    pub(crate) fn drop_followers(&mut self, mark: &Mark) {
+        for user in self.followers(mark.clone()).cloned().collect::<Vec<_>>() {
+            self.unmark(&user, mark);
+        }
+    }
+}

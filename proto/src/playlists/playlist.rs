@@ -1,0 +1,122 @@
+//! One playlist, and the edits of its order.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use super::entries::{Entries, Entry};
+use super::ids::{User, Visibility};
+use crate::library::{ItemId, PlaylistId};
+
+/// How many removed entries can still serve as a position.
+const REMOVED_MAX: usize = 128;
+
+/// A playlist, or a person's liked songs.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Playlist {
+    /// Never changes.
+    pub id: PlaylistId,
+    /// Who created it.
+    pub owner: User,
+    /// Need not be unique.
+    pub name: String,
+    /// May be empty, and may have several lines.
+    pub description: String,
+    /// Who else may read it.
+    pub visibility: Visibility,
+    /// Who else may add, remove and move entries.
+    pub editors: Arc<BTreeSet<User>>,
+    /// It holds its owner's liked songs, each once and the newest first.
+    pub is_likes: bool,
+    /// Rises with each change.
+    pub revision: u64,
+    /// When it was created.
+    pub created_unix: i64,
+    /// When it was last edited.
+    pub changed_unix: i64,
+    /// Its songs.
+    pub entries: Entries,
+    pub(crate) last_entry: u32,
+    /// Everybody who has added an entry; `None`: forgotten.
+    pub(crate) contributors: Arc<Vec<Option<User>>>,
+    /// The last removed entries, oldest first, each with the one that followed it then, or 0.
+    pub(crate) removed: VecDeque<(u32, u32)>,
+}
+
+impl Playlist {
+    pub(crate) fn new(id: PlaylistId, owner: User, now_unix: i64) -> Self {
+        Self {
+            id,
+            owner,
+            name: String::new(),
+            description: String::new(),
+            visibility: Visibility::Private,
+            editors: Arc::default(),
+            is_likes: false,
+            revision: 0,
+            created_unix: now_unix,
+            changed_unix: now_unix,
+            entries: Entries::default(),
+            last_entry: 0,
+            contributors: Arc::default(),
+            removed: VecDeque::new(),
+        }
+    }
+
+    /// An empty list of liked songs.
+    pub fn empty_likes(id: PlaylistId, owner: User, now_unix: i64) -> Self {
+        Self { name: "Liked songs".into(), is_likes: true, ..Self::new(id, owner, now_unix) }
+    }
+
+    /// Whether a person owns or edits it.
+    pub fn has_member(&self, user: &User) -> bool {
+        self.owner == *user || self.editors.contains(user)
+    }
+
+    /// Who added an entry; `None`: somebody who was forgotten.
+    pub fn added_by(&self, entry: &Entry) -> Option<&User> {
+        self.contributors.get(entry.contributor as usize)?.as_ref()
+    }
+
+    /// Adds songs, given with their lengths, under the date of the last change.
+    pub(crate) fn add(&mut self, songs: &[(ItemId, u32)], by: &User, before: u32) {
+        let known = self.contributors.iter().position(|user| user.as_ref() == Some(by));
+        let contributor = known.unwrap_or(self.contributors.len()) as u32;
+        if known.is_none() {
+            Arc::make_mut(&mut self.contributors).push(Some(by.clone()));
+        }
+        let (before, added_unix) = (self.position(before), self.changed_unix);
+        for &(item, length_ms) in songs {
+            self.last_entry += u32::from(!self.is_likes);
+            let id = if self.is_likes { item.0 } else { self.last_entry };
+            self.entries.insert(Entry { id, item, added_unix, length_ms, contributor }, before);
+        }
+    }
+
+    pub(crate) fn remove(&mut self, id: u32) -> Option<Entry> {
+        let next = self.entries.starting_with(id).nth(1).map_or(0, |next| next.id);
+        let entry = self.entries.remove(id)?;
+        if !self.is_likes {
+            if self.removed.len() >= REMOVED_MAX {
+                self.removed.pop_front();
+            }
+            self.removed.push_back((id, next));
+        }
+        Some(entry)
+    }
+
+    /// Returns how many of the entries were here.
+    pub(crate) fn reorder(&mut self, ids: &[u32], before: u32) -> usize {
+        let moving: BTreeSet<_> = ids.iter().collect();
+        let staying =
+            self.entries.starting_with(self.position(before)).find(|it| !moving.contains(&it.id));
+        let before = staying.map_or(0, |entry| entry.id);
+        let moved: Vec<_> = ids.iter().filter_map(|id| self.entries.remove(*id)).collect();
+        moved.iter().for_each(|entry| self.entries.insert(*entry, before));
+        moved.len()
+    }
+
+    /// The entry that stands where `id` is or was. An entry's successor can only have been removed after it, so one pass is enough.
+    fn position(&self, id: u32) -> u32 {
+        self.removed.iter().fold(id, |id, &(removed, next)| if removed == id { next } else { id })
+    }
+}

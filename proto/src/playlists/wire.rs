@@ -1,0 +1,118 @@
+//! Playlists in snapshots.
+
+use std::sync::Arc;
+
+use super::{Collection, Entries, Entry, Mark, Marked, Playlist, Playlists, User, Visibility};
+use crate::convert::Malformed;
+use crate::library::{ItemId, PlaylistId};
+use crate::wire::log::v1 as log;
+
+impl Playlists {
+    pub(crate) fn to_wire(&self) -> log::PlaylistsSnapshot {
+        let mark = |(mark, at): (&Mark, &Marked)| log::StoredMark {
+            mark: mark.to_string(),
+            revision: at.revision,
+            added_unix: at.added_unix,
+        };
+        let collection = |(user, own): (&User, &Collection)| log::StoredCollection {
+            person: user.to_string(),
+            revision: own.revision,
+            marks: own.marks.iter().map(mark).collect(),
+        };
+        log::PlaylistsSnapshot {
+            playlists: self.iter().map(|list| list.to_wire()).collect(),
+            collections: self.collections.iter().map(collection).collect(),
+            revision: self.revision,
+        }
+    }
+
+    /// The caller counts the entries.
+    pub(crate) fn from_wire(wire: &log::PlaylistsSnapshot) -> Result<Self, Malformed> {
+        if i64::try_from(wire.revision).is_err() {
+            return Err(Malformed::Contradiction("the revision of the playlists"));
+        }
+        let mut all = Self { revision: wire.revision, ..Self::default() };
+        for stored in &wire.playlists {
+            let list = Playlist::from_wire(stored)?;
+            if all.lists.contains_key(&list.id)
+                || list.is_likes && all.likes_of(&list.owner).is_some()
+            {
+                return Err(Malformed::Contradiction("a duplicate playlist"));
+            }
+            all.insert(list);
+        }
+        for own in &wire.collections {
+            let user = user(&own.person)?;
+            for it in &own.marks {
+                let mark = Mark::parse(&it.mark).ok_or(Malformed::Missing("what is followed"))?;
+                all.mark(&user, &mark, Marked { revision: it.revision, added_unix: it.added_unix });
+            }
+            all.collection_mut(&user).revision = own.revision;
+        }
+        Ok(all)
+    }
+}
+
+impl Playlist {
+    fn to_wire(&self) -> log::StoredPlaylist {
+        let entry = |&Entry { id, item, added_unix, length_ms, contributor }: &Entry| {
+            log::StoredPlaylistEntry { id, item: item.0, length_ms, contributor, added_unix }
+        };
+        let contributor =
+            |user: &Option<User>| user.as_ref().map(User::to_string).unwrap_or_default();
+        log::StoredPlaylist {
+            id: self.id.0,
+            owner: self.owner.to_string(),
+            name: self.name.clone(),
+            description: self.description.clone(),
+            visibility: self.visibility.as_str().into(),
+            editors: self.editors.iter().map(User::to_string).collect(),
+            is_likes: self.is_likes,
+            revision: self.revision,
+            created_unix: self.created_unix,
+            changed_unix: self.changed_unix,
+            last_entry: self.last_entry,
+            contributors: self.contributors.iter().map(contributor).collect(),
+            entries: self.entries.iter().map(entry).collect(),
+            removed: self
+                .removed
+                .iter()
+                .map(|&(id, next)| log::RemovedEntry { id, next })
+                .collect(),
+        }
+    }
+
+    fn from_wire(wire: &log::StoredPlaylist) -> Result<Self, Malformed> {
+        let mut entries = Entries::default();
+        for &log::StoredPlaylistEntry { id, item, length_ms, contributor, added_unix } in
+            &wire.entries
+        {
+            let was_assigned = if wire.is_likes { id == item } else { id <= wire.last_entry };
+            if id == 0 || !was_assigned || entries.contains(id) {
+                return Err(Malformed::Contradiction("the id of a playlist's entry"));
+            }
+            entries.insert(Entry { id, item: ItemId(item), added_unix, length_ms, contributor }, 0);
+        }
+        Ok(Self {
+            id: PlaylistId(wire.id),
+            owner: user(&wire.owner)?,
+            name: wire.name.clone(),
+            description: wire.description.clone(),
+            visibility: Visibility::parse(&wire.visibility)
+                .ok_or(Malformed::Missing("the visibility"))?,
+            editors: Arc::new(wire.editors.iter().map(|it| user(it)).collect::<Result<_, _>>()?),
+            is_likes: wire.is_likes,
+            revision: wire.revision,
+            created_unix: wire.created_unix,
+            changed_unix: wire.changed_unix,
+            entries,
+            last_entry: wire.last_entry,
+            contributors: Arc::new(wire.contributors.iter().map(|it| User::parse(it)).collect()),
+            removed: wire.removed.iter().map(|it| (it.id, it.next)).collect(),
+        })
+    }
+}
+
+fn user(text: &str) -> Result<User, Malformed> {
+    User::parse(text).ok_or(Malformed::Missing("the person"))
+}

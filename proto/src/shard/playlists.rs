@@ -1,0 +1,159 @@
+//! Where playlists and likes meet people and the library.
+//!
+//! Each change answers with its revision. `create` also answers with the playlist's id, and the others with an [`Edited`].
+
+mod access;
+mod entries;
+mod likes;
+mod settings;
+
+use std::sync::Arc;
+
+use super::answers::{Answer, Sender};
+use super::{Applied, Shard, Times};
+use crate::author::Author;
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::library::{PlaylistId, Viewer};
+use crate::people;
+use crate::playlists::{Mark, PLAYLISTS_MAX, Playlists, RECORDS_MAX, User};
+use crate::wire::log::v1 as log;
+use log::playlist_change::Kind;
+
+/// What a change of a playlist or of the likes did.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Edited {
+    /// The entries or marks that it added, removed or moved.
+    pub count: u32,
+    /// The first of the added entries, or 0.
+    pub first_entry: u32,
+}
+
+/// Who changes which playlist, and when.
+struct Edit {
+    id: PlaylistId,
+    user: User,
+    viewer: Viewer,
+    now_unix: i64,
+}
+
+impl Edited {
+    /// From the answer to a change other than `create`.
+    pub fn from_answer(answer: Answer) -> Self {
+        Self { count: answer.value as u32, first_entry: (answer.value >> 32) as u32 }
+    }
+}
+
+impl Shard {
+    /// Everybody's playlists, likes and follows.
+    pub fn playlists(&self) -> &Playlists {
+        &self.playlists
+    }
+
+    pub(super) fn change_playlists(
+        &mut self,
+        change: &log::PlaylistChange,
+        times: Times,
+    ) -> Applied {
+        self.answer_once(change.caller.as_ref(), times, |shard, sender, _| {
+            let edit = Edit {
+                id: PlaylistId(change.playlist),
+                user: expect_named(sender)?,
+                viewer: shard.viewer(sender.author.id(), sender.operates, None),
+                now_unix: change.now_unix,
+            };
+            let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
+            shard.playlists.revision += 1;
+            let value = match kind {
+                Kind::Create(create) => shard.create_playlist(create, &edit).map(|()| edit.id.0),
+                Kind::Configure(settings) => shard.configure_playlist(settings, &edit).map(|()| 0),
+                Kind::Delete(_) => shard.delete_playlist(&edit).map(|()| 0),
+                Kind::Add(add) => shard
+                    .add_entries(add, &edit)
+                    .map(|it| (u64::from(it.first_entry) << 32) | u64::from(it.count)),
+                Kind::Remove(remove) => shard.remove_entries(remove, &edit),
+                Kind::Move(reorder) => shard.move_entries(reorder, &edit),
+                Kind::Like(likes) => shard.set_likes(likes, &edit),
+            };
+            shard.playlists.revision -= u64::from(value.is_err());
+            Ok(Answer { revision: shard.playlists.revision, value: value? })
+        })
+    }
+
+    /// Needs the library.
+    pub(super) fn read_playlists(
+        &mut self,
+        wire: &log::PlaylistsSnapshot,
+    ) -> Result<(), Malformed> {
+        self.playlists = Playlists::from_wire(wire)?;
+        for list in self.playlists.clone().iter() {
+            list.entries
+                .iter()
+                .for_each(|entry| self.count_entry(list.id, &list.owner, entry.item));
+        }
+        Ok(())
+    }
+
+    /// Deletes a person's playlists, likes and follows. What they added to others' playlists stays, without their name.
+    pub(super) fn forget_in_playlists(&mut self, person: &Author) {
+        let user = User::of(person);
+        let (own, followed) =
+            (self.playlists.collections.get(&user).cloned(), Mark::Person(user.clone()));
+        if own.is_none() && self.playlists.followers(followed.clone()).next().is_none() {
+            return;
+        }
+        self.playlists.revision += 1;
+        self.playlists.drop_followers(&followed);
+        let own = own.unwrap_or_default();
+        own.edited.iter().for_each(|id| self.playlists.remove_editor(*id, &user));
+        own.owned.iter().chain(&own.likes).for_each(|id| self.drop_playlist(*id));
+        for mark in own.marks.keys() {
+            self.playlists.unmark(&user, mark);
+        }
+        for list in self.playlists.clone().iter() {
+            if let Some(at) = list.contributors.iter().position(|it| it.as_ref() == Some(&user)) {
+                Arc::make_mut(&mut self.playlists.list_mut(list.id).contributors)[at] = None;
+            }
+        }
+        self.playlists.collections.remove(&user);
+    }
+
+    /// Whether the cluster has space for so many more entries, marks or editors, and for collections of these people.
+    fn expect_records<'a>(
+        &self,
+        more: usize,
+        people: impl IntoIterator<Item = &'a User>,
+    ) -> Result<(), Rejection> {
+        let all = &self.playlists;
+        let new = people.into_iter().filter(|user| !all.collections.contains_key(*user)).count();
+        expect_at_most(
+            all.collections.len() + new,
+            PLAYLISTS_MAX,
+            "people with playlists or likes",
+        )?;
+        expect_at_most(all.records + more, RECORDS_MAX, "playlist entries and likes in the cluster")
+    }
+}
+
+fn expect_named(sender: &Sender) -> Result<User, Rejection> {
+    if sender.kind == Some(people::Kind::Guest) {
+        let message =
+            "playlists and likes need an account; run `jam register`, or ask the host for one";
+        return Err(Rejection::other(ErrorCode::Forbidden, message));
+    }
+    if sender.author.is_empty() {
+        return Err(invalid("playlists and likes belong to a person; log in, or pass --user NAME"));
+    }
+    Ok(User::of(&sender.author))
+}
+
+fn expect_at_most(count: usize, limit: usize, what: &'static str) -> Result<(), Rejection> {
+    if count > limit { Err(Denial::Full(what, limit).into()) } else { Ok(()) }
+}
+
+fn invalid(message: impl Into<String>) -> Rejection {
+    Rejection::other(ErrorCode::Invalid, message)
+}

@@ -1,0 +1,136 @@
+//! Who may read and edit a playlist. Which of its songs they see is the library's decision.
+
+use std::sync::Arc;
+
+use super::{Edit, invalid};
+use crate::author::FORGOTTEN_NAME;
+use crate::command::Rejection;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::library::{ItemId, ItemState, Member, PlaylistId, Viewer};
+use crate::people::Kind;
+use crate::playlists::{Entry, Mark, Playlist, User, Visibility};
+use crate::shard::Shard;
+
+impl Shard {
+    /// A playlist that a person may read. The refusal does not tell whether it exists.
+    pub fn playlist_for(&self, user: &User, id: PlaylistId) -> Result<&Arc<Playlist>, Rejection> {
+        let list = self.playlists.lists.get(&id);
+        list.filter(|list| list.visibility != Visibility::Private || list.has_member(user))
+            .ok_or_else(|| {
+                let message =
+                    format!("there is no {id} that you may see; `jam playlist list` shows yours");
+                Rejection::other(ErrorCode::ItemUnknown, message)
+            })
+    }
+
+    /// The same for a viewer of the library.
+    pub fn playlist_seen_by(&self, viewer: &Viewer, id: PlaylistId) -> Option<&Arc<Playlist>> {
+        self.playlist_for(&self.acting_as(viewer, self.playlists.lists.get(&id)?), id).ok()
+    }
+
+    /// The playlists that a person finds without having their ids: those that they own, edit or follow, and the public ones.
+    pub fn playlists_listed_for(&self, user: &User) -> Vec<&Arc<Playlist>> {
+        self.playlists
+            .iter()
+            .filter(|list| !list.is_likes && self.is_listed_for(user, list))
+            .collect()
+    }
+
+    /// What a person is called now.
+    pub fn name_of<'a>(&'a self, user: &'a User) -> &'a str {
+        match user {
+            User::Unverified(name) => name,
+            User::Person(id) => self.people.get(*id).map_or(FORGOTTEN_NAME, |it| it.author.name()),
+        }
+    }
+
+    /// The entries of a playlist that a viewer can play.
+    pub(in crate::shard) fn playlist_members(
+        &self,
+        viewer: &Viewer,
+        id: PlaylistId,
+    ) -> Vec<Member<'_>> {
+        let member = |entry: &Entry| {
+            let item = self.library.item(entry.item).filter(|item| self.may_use(viewer, item))?;
+            (self.state_of(item) != ItemState::Missing)
+                .then_some(Member { key: entry.id.into(), item })
+        };
+        self.playlist_seen_by(viewer, id)
+            .iter()
+            .flat_map(|list| list.entries.iter())
+            .filter_map(member)
+            .collect()
+    }
+
+    /// Whether an upload is in a playlist that is listed for a viewer. A link alone does not count, since item ids can be guessed.
+    pub(in crate::shard) fn is_shared_by_playlist(&self, viewer: &Viewer, item: ItemId) -> bool {
+        let naming =
+            self.playlists.uploads.range((item, PlaylistId(0))..=(item, PlaylistId(u64::MAX)));
+        let mut lists = naming.filter_map(|((_, id), _)| self.playlists.lists.get(id));
+        lists.any(|list| self.is_listed_for(&self.acting_as(viewer, list), list))
+    }
+
+    /// The playlist, if the sender owns or edits it.
+    pub(super) fn expect_editor(&self, edit: &Edit) -> Result<&Playlist, Rejection> {
+        let list = self.playlist_for(&edit.user, edit.id)?;
+        if list.is_likes {
+            return Err(Rejection::likes_are_fixed());
+        }
+        if !list.has_member(&edit.user) {
+            let message = format!(
+                "you are not an editor of this playlist; ask {} to make you one",
+                self.name_of(&list.owner)
+            );
+            return Err(Rejection::other(ErrorCode::Forbidden, message));
+        }
+        Ok(list)
+    }
+
+    pub(super) fn expect_owner(&self, edit: &Edit) -> Result<&Playlist, Rejection> {
+        let owner = &self.playlist_for(&edit.user, edit.id)?.owner;
+        if *owner != edit.user {
+            let message =
+                format!("only the owner of a playlist may do this; ask {}", self.name_of(owner));
+            return Err(Rejection::other(ErrorCode::Forbidden, message));
+        }
+        self.expect_editor(edit)
+    }
+
+    /// Whether somebody can be followed or be an editor.
+    pub(super) fn expect_person(&self, user: &User) -> Result<(), Rejection> {
+        if self.is_guest_or_gone(user) { Err(Denial::PersonUnknown.into()) } else { Ok(()) }
+    }
+
+    fn is_guest_or_gone(&self, user: &User) -> bool {
+        user.id().is_some_and(|id| self.people.get(id).is_none_or(|it| it.kind == Kind::Guest))
+    }
+
+    fn is_listed_for(&self, user: &User, list: &Playlist) -> bool {
+        list.has_member(user)
+            || list.visibility == Visibility::Public && !self.is_guest_or_gone(user)
+            || self.playlists.has_mark(user, &Mark::Playlist(list.id))
+    }
+
+    /// A viewer without a login has no name and could claim any, so they count as the best-placed person without one.
+    fn acting_as(&self, viewer: &Viewer, list: &Playlist) -> User {
+        viewer.person().map(User::Person).unwrap_or_else(|| {
+            let follower = self.playlists.followers(Mark::Playlist(list.id)).next();
+            let mut people =
+                [Some(&list.owner), list.editors.first(), follower].into_iter().flatten();
+            people
+                .find(|user| user.id().is_none())
+                .cloned()
+                .unwrap_or_else(|| User::Unverified("".into()))
+        })
+    }
+}
+
+impl Rejection {
+    /// The list of liked songs can't be edited like a playlist.
+    pub fn likes_are_fixed() -> Self {
+        invalid(
+            "only `jam like` and `jam unlike` change your liked songs; `jam playlist create NAME likes` makes a copy",
+        )
+    }
+}

@@ -1,0 +1,188 @@
+//! Adding, removing and moving entries. Every check comes before the first change.
+
+use super::{Edit, Edited, expect_at_most};
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::error_code::ErrorCode;
+use crate::ids::{EntryId, RoomCode, TrackId};
+use crate::library::{ITEMS_MAX, ItemId, PlaylistId};
+use crate::playlists::{BATCH_MAX, ENTRIES_MAX, OWN_ENTRIES_MAX, Playlist, User};
+use crate::shard::Shard;
+use crate::shard::uses::count_down;
+use crate::wire::log::v1 as log;
+
+/// A song that the sender may add.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Song {
+    Item(ItemId),
+    /// An upload that has no item yet.
+    Track(TrackId),
+}
+
+impl Shard {
+    pub(super) fn add_entries(
+        &mut self,
+        add: &log::AddEntries,
+        edit: &Edit,
+    ) -> Result<Edited, Rejection> {
+        let list = self.expect_editor(edit)?;
+        expect_assigned(list, &[], add.before)?;
+        let songs = self.expect_songs(add.songs.as_ref(), edit)?;
+        self.expect_space_in(list, songs.len())?;
+        let first_entry = if songs.is_empty() { 0 } else { list.last_entry + 1 };
+        self.insert_songs(edit.id, &songs, add.before, edit)?;
+        Ok(Edited { count: songs.len() as u32, first_entry })
+    }
+
+    pub(super) fn remove_entries(
+        &mut self,
+        remove: &log::RemoveEntries,
+        edit: &Edit,
+    ) -> Result<u64, Rejection> {
+        expect_assigned(self.expect_editor(edit)?, &remove.entries, 0)?;
+        Ok(self.take_entries(edit.id, &remove.entries, edit.now_unix))
+    }
+
+    pub(super) fn move_entries(
+        &mut self,
+        reorder: &log::MoveEntries,
+        edit: &Edit,
+    ) -> Result<u64, Rejection> {
+        expect_assigned(self.expect_editor(edit)?, &reorder.entries, reorder.before)?;
+        let list = self.playlists.list_mut(edit.id);
+        list.changed_unix = edit.now_unix;
+        Ok(list.reorder(&reorder.entries, reorder.before) as u64)
+    }
+
+    pub(super) fn expect_songs(
+        &self,
+        songs: Option<&log::SongList>,
+        edit: &Edit,
+    ) -> Result<Vec<Song>, Rejection> {
+        let Some(songs) = songs else { return Ok(Vec::new()) };
+        expect_batch(songs.items.len() + songs.entries.len())?;
+        let mut tracks = songs.tracks.iter();
+        let song = |item: &u32| -> Result<Song, Rejection> {
+            if *item != 0 {
+                return Ok(Song::Item(self.item_for(&edit.viewer, ItemId(*item))?.id));
+            }
+            let track = tracks.next().ok_or(Malformed::Missing("the track"))?;
+            self.expect_heard(TrackId::from_wire(track).map_err(Malformed::from)?, edit)
+        };
+        let mut all = songs.items.iter().map(song).collect::<Result<Vec<_>, _>>()?;
+        if !songs.room.is_empty() {
+            let code = RoomCode::parse(&songs.room).map_err(Malformed::from)?;
+            self.may_enter(edit.user.id(), &code)?;
+            let room = self.room(&code).ok_or(Rejection::RoomUnknown(code))?;
+            for entry in songs.entries.iter().filter_map(|id| room.entry(EntryId(*id))) {
+                all.push(self.expect_heard(entry.track, edit)?);
+            }
+        }
+        let new = all.iter().filter(|song| matches!(song, Song::Track(_))).count();
+        expect_at_most(self.library.item_count() + new, ITEMS_MAX, "songs in the library")?;
+        Ok(all)
+    }
+
+    /// A song heard in a room may be from a source that the sender does not see. Listing it gives them no access.
+    fn expect_heard(&self, track: TrackId, edit: &Edit) -> Result<Song, Rejection> {
+        if self.track(&track).is_none()
+            || edit.user.id().is_some_and(|id| !self.may_hear(id, &track))
+        {
+            return Err(Rejection::TrackGone(track));
+        }
+        let items = self.library.items_of(track);
+        let best = items.min_by_key(|it| (!edit.viewer.sees(it), it.source.is_some()));
+        Ok(best.map_or(Song::Track(track), |item| Song::Item(item.id)))
+    }
+
+    pub(super) fn expect_space_in(&self, list: &Playlist, more: usize) -> Result<(), Rejection> {
+        let what = if list.is_likes { "liked songs" } else { "songs in a playlist" };
+        expect_at_most(list.entries.len() + more, ENTRIES_MAX, what)?;
+        if list.last_entry.checked_add(more as u32).is_none() {
+            return Err(Rejection::other(
+                ErrorCode::Limit,
+                "this playlist has used all entry numbers; make a copy of it",
+            ));
+        }
+        let own = self.playlists.collections.get(&list.owner).map_or(0, |own| own.entries);
+        expect_at_most(own + more, OWN_ENTRIES_MAX, "songs in all of a person's playlists")?;
+        self.expect_records(more, [&list.owner])
+    }
+
+    /// Does not fail for what [`Self::expect_songs`] returned.
+    pub(super) fn insert_songs(
+        &mut self,
+        id: PlaylistId,
+        songs: &[Song],
+        before: u32,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
+        let mut items = Vec::with_capacity(songs.len());
+        for song in songs {
+            let item = match *song {
+                Song::Item(item) => item,
+                Song::Track(track) => self.item_for_track(track, edit.now_unix)?,
+            };
+            items.push((item, self.library.item(item).map_or(0, |it| it.details().length_ms)));
+        }
+        let list = self.playlists.list_mut(id);
+        list.changed_unix = edit.now_unix;
+        list.add(&items, &edit.user, before);
+        let owner = list.owner.clone();
+        items.iter().for_each(|(item, _)| self.count_entry(id, &owner, *item));
+        Ok(())
+    }
+
+    /// Returns how many of the entries were there.
+    pub(super) fn take_entries(&mut self, id: PlaylistId, entries: &[u32], now_unix: i64) -> u64 {
+        let list = self.playlists.list_mut(id);
+        list.changed_unix = now_unix;
+        let removed: Vec<_> = entries.iter().filter_map(|entry| list.remove(*entry)).collect();
+        let owner = list.owner.clone();
+        removed.iter().for_each(|entry| self.discount_entry(id, &owner, entry.item));
+        removed.len() as u64
+    }
+
+    /// Counts an entry towards the limits, and keeps its song.
+    pub(super) fn count_entry(&mut self, id: PlaylistId, owner: &User, item: ItemId) {
+        self.hold_item(item, owner.id());
+        self.playlists.records += 1;
+        self.playlists.collections.entry(owner.clone()).or_default().entries += 1;
+        if self.library.item(item).is_some_and(|item| item.source.is_none()) {
+            *self.playlists.uploads.entry((item, id)).or_default() += 1;
+        }
+    }
+
+    /// Undoes one [`Self::count_entry`].
+    pub(super) fn discount_entry(&mut self, id: PlaylistId, owner: &User, item: ItemId) {
+        self.release_item(item, owner.id());
+        self.playlists.records -= 1;
+        self.playlists.collections.entry(owner.clone()).or_default().entries -= 1;
+        count_down(&mut self.playlists.uploads, &(item, id));
+    }
+}
+
+/// An entry that is gone lost a race with another editor, which is no error. One that never existed is a mistake.
+fn expect_assigned(list: &Playlist, entries: &[u32], before: u32) -> Result<(), Rejection> {
+    expect_batch(entries.len())?;
+    let mut named = entries.iter().copied().chain((before != 0).then_some(before));
+    named.find(|id| !(1..=list.last_entry).contains(id)).map_or(Ok(()), |id| {
+        let message =
+            format!("this playlist has no entry {id}; `jam playlist show` lists its entries");
+        Err(Rejection::other(ErrorCode::ItemUnknown, message))
+    })
+}
+
+pub(super) fn expect_batch(count: usize) -> Result<(), Rejection> {
+    if count > BATCH_MAX { Err(Rejection::batch_too_large()) } else { Ok(()) }
+}
+
+impl Rejection {
+    /// A change of a playlist or of the likes names more than [`BATCH_MAX`] songs.
+    pub fn batch_too_large() -> Self {
+        Self::other(
+            ErrorCode::Limit,
+            format!("one request may name {BATCH_MAX} songs; split it into several"),
+        )
+    }
+}

@@ -1,0 +1,119 @@
+//! Liking songs, saving albums, and following artists, playlists and people.
+
+use std::collections::BTreeSet;
+
+use super::entries::{Song, expect_batch};
+use super::{Edit, expect_at_most, invalid};
+use crate::command::Rejection;
+use crate::ids::TrackId;
+use crate::library::ItemId;
+use crate::playlists::{Entry, MARKS_MAX, Mark, Marked, Playlist, Visibility};
+use crate::shard::Shard;
+use crate::wire::log::v1 as log;
+
+impl Shard {
+    /// Answers with how many likes and marks came or went.
+    pub(super) fn set_likes(&mut self, set: &log::SetLikes, edit: &Edit) -> Result<u64, Rejection> {
+        let songs = set.songs.clone().unwrap_or_default();
+        expect_batch(songs.items.len().max(songs.tracks.len()) + set.marks.len())?;
+        let marks =
+            set.marks.iter().map(|id| Mark::parse(id).ok_or_else(|| Rejection::item_unknown(id)));
+        let marks = marks.collect::<Result<_, _>>()?;
+        if set.undo {
+            Ok(self.unlike(&songs, &marks, edit))
+        } else {
+            self.like(&songs, marks, edit)
+        }
+    }
+
+    fn like(
+        &mut self,
+        songs: &log::SongList,
+        mut marks: BTreeSet<Mark>,
+        edit: &Edit,
+    ) -> Result<u64, Rejection> {
+        let (user, mut seen) = (&edit.user, BTreeSet::new());
+        let mut songs = self.expect_songs(Some(songs), edit)?;
+        songs.retain(|song| {
+            seen.insert(*song) && !matches!(*song, Song::Item(id) if self.playlists.likes(user, id))
+        });
+        marks.retain(|mark| !self.playlists.has_mark(user, mark));
+        marks.iter().try_for_each(|mark| self.expect_markable(mark, edit))?;
+        let marked = self.playlists.collections.get(user).map_or(0, |own| own.marks.len());
+        expect_at_most(marked + marks.len(), MARKS_MAX, "saved albums and follows")?;
+        self.expect_records(songs.len() + marks.len(), [user])?;
+
+        if !songs.is_empty() {
+            let empty = Playlist::empty_likes(edit.id, user.clone(), edit.now_unix);
+            let likes = self.playlists.likes_of(user).map_or(&empty, |likes| &**likes);
+            self.expect_space_in(likes, songs.len())?;
+            let (id, newest) = (likes.id, likes.entries.iter().next().map_or(0, |entry| entry.id));
+            if self.playlists.likes_of(user).is_none() {
+                self.expect_unused(id)?;
+                self.playlists.insert(empty);
+            }
+            self.insert_songs(id, &songs, newest, edit)?;
+        }
+        let marked = Marked { revision: self.playlists.revision, added_unix: edit.now_unix };
+        for mark in &marks {
+            self.playlists.mark(user, mark, marked);
+        }
+        Ok((songs.len() + marks.len()) as u64)
+    }
+
+    /// Needs no access to the songs: they may have been deleted or restricted since.
+    fn unlike(&mut self, songs: &log::SongList, marks: &BTreeSet<Mark>, edit: &Edit) -> u64 {
+        let items = songs
+            .items
+            .iter()
+            .map(|id| self.library.item(ItemId(*id)).map_or(*id, |item| item.id.0));
+        let tracks = songs.tracks.iter().filter_map(|track| TrackId::from_wire(track).ok());
+        let copied = tracks.flat_map(|track| self.library.items_of(track)).map(|item| item.id.0);
+        let entries: Vec<u32> = items.chain(copied).collect();
+        let likes = self
+            .playlists
+            .likes_of(&edit.user)
+            .filter(|_| !entries.is_empty())
+            .map(|likes| likes.id);
+        let unliked = likes.map_or(0, |id| self.take_entries(id, &entries, edit.now_unix));
+        unliked + marks.iter().filter(|mark| self.playlists.unmark(&edit.user, mark)).count() as u64
+    }
+
+    fn expect_markable(&self, mark: &Mark, edit: &Edit) -> Result<(), Rejection> {
+        match mark {
+            Mark::Group(group)
+                if self.library.items_in(*group).any(|item| edit.viewer.sees(item)) =>
+            {
+                Ok(())
+            }
+            Mark::Group(group) => Err(Rejection::item_unknown(group)),
+            Mark::Person(user) if *user == edit.user => Err(invalid("you can't follow yourself")),
+            Mark::Person(user) => self.expect_person(user),
+            Mark::Playlist(id) => match self.playlist_for(&edit.user, *id)?.visibility {
+                Visibility::Private => Err(invalid(
+                    "a private playlist has no followers, and you have this one already",
+                )),
+                Visibility::Link | Visibility::Public => Ok(()),
+            },
+        }
+    }
+
+    /// Two items turned out to be one song. Likes are found by item, so they move to the one that stays.
+    pub(in crate::shard) fn merge_likes(&mut self, keep: ItemId, drop: ItemId) {
+        if !self.library.is_held(drop) {
+            return;
+        }
+        self.playlists.revision += 1;
+        for list in self.playlists.clone().iter().filter(|list| list.is_likes) {
+            let Some(entry) = list.entries.starting_with(drop.0).next() else { continue };
+            if !list.entries.contains(keep.0) {
+                self.playlists
+                    .list_mut(list.id)
+                    .entries
+                    .insert(Entry { id: keep.0, item: keep, ..*entry }, drop.0);
+                self.count_entry(list.id, &list.owner, keep);
+            }
+            self.take_entries(list.id, &[drop.0], list.changed_unix);
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! Creating, describing, sharing and deleting playlists.
+
+use std::collections::BTreeSet;
+
+use super::{Edit, expect_at_most, invalid};
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::ids::check_text;
+use crate::library::PlaylistId;
+use crate::people::Kind;
+use crate::playlists::{
+    DESCRIPTION_BYTES_MAX, EDITORS_MAX, Mark, NAME_BYTES_MAX, OWN_PLAYLISTS_MAX, PLAYLISTS_MAX,
+    Playlist, User, Visibility,
+};
+use crate::shard::Shard;
+use crate::wire::log::v1 as log;
+
+impl Shard {
+    pub(super) fn create_playlist(
+        &mut self,
+        create: &log::CreatePlaylist,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
+        let settings = create.settings.as_ref().ok_or(Malformed::Missing("the name"))?;
+        let list = described(Playlist::new(edit.id, edit.user.clone(), edit.now_unix), settings)?;
+        let owned = self.playlists.collections.get(&edit.user).map_or(0, |own| own.owned.len());
+        expect_at_most(owned + 1, OWN_PLAYLISTS_MAX, "playlists of one person")?;
+        expect_at_most(self.playlists.lists.len() + 1, PLAYLISTS_MAX, "playlists in the cluster")?;
+        self.expect_unused(edit.id)?;
+        let songs = self.expect_songs(create.songs.as_ref(), edit)?;
+        self.expect_space_in(&list, songs.len())?;
+        self.playlists.insert(list);
+        self.insert_songs(edit.id, &songs, 0, edit)
+    }
+
+    pub(super) fn configure_playlist(
+        &mut self,
+        settings: &log::PlaylistSettings,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
+        let leaving = log::PlaylistSettings {
+            remove_editors: vec![edit.user.to_string()],
+            ..Default::default()
+        };
+        let list =
+            if *settings == leaving { self.expect_editor(edit)? } else { self.expect_owner(edit)? };
+        let (mut added, removed) =
+            (people(&settings.add_editors)?, people(&settings.remove_editors)?);
+        added.retain(|user| !list.has_member(user));
+        added.iter().try_for_each(|user| self.expect_person(user))?;
+        expect_at_most(
+            list.editors.difference(&removed).count() + added.len(),
+            EDITORS_MAX,
+            "editors of a playlist",
+        )?;
+        self.expect_records(added.len(), &added)?;
+        let list = described(list.clone(), settings)?;
+
+        if list.visibility == Visibility::Private {
+            self.playlists.drop_followers(&Mark::Playlist(edit.id));
+        }
+        let (revision, changed_unix) = (self.playlists.revision, edit.now_unix);
+        self.playlists.lists.insert(edit.id, Playlist { revision, changed_unix, ..list }.into());
+        added.iter().for_each(|user| self.playlists.add_editor(edit.id, user));
+        removed.iter().for_each(|user| self.playlists.remove_editor(edit.id, user));
+        Ok(())
+    }
+
+    pub(super) fn delete_playlist(&mut self, edit: &Edit) -> Result<(), Rejection> {
+        let is_shared = self.playlist_for(&edit.user, edit.id)?.visibility != Visibility::Private;
+        let sender = edit.user.id().and_then(|id| self.people.get(id));
+        if !(is_shared && sender.is_some_and(|it| it.kind == Kind::Operator)) {
+            self.expect_owner(edit)?;
+        }
+        self.drop_playlist(edit.id);
+        Ok(())
+    }
+
+    pub(super) fn drop_playlist(&mut self, id: PlaylistId) {
+        let Some(list) = self.playlists.lists.get(&id).cloned() else { return };
+        list.entries.iter().for_each(|entry| self.discount_entry(id, &list.owner, entry.item));
+        list.editors.iter().for_each(|editor| self.playlists.remove_editor(id, editor));
+        self.playlists.drop_followers(&Mark::Playlist(id));
+        self.playlists.collection_mut(&list.owner).owned.remove(&id);
+        self.playlists.lists.remove(&id);
+    }
+
+    /// A retry gets another random id.
+    pub(super) fn expect_unused(&self, id: PlaylistId) -> Result<(), Rejection> {
+        if id.0 == 0 || self.playlists.lists.contains_key(&id) {
+            return Err(Rejection::other(
+                ErrorCode::Unavailable,
+                "the new playlist's id is taken; try again",
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// The playlist with the name, the description and the visibility that the settings give.
+fn described(mut list: Playlist, settings: &log::PlaylistSettings) -> Result<Playlist, Rejection> {
+    if let Some(name) = &settings.name {
+        list.name.clone_from(name);
+    }
+    check_text("a playlist's name", NAME_BYTES_MAX, &list.name)
+        .map_err(|why| invalid(why.to_string()))?;
+    if let Some(text) = &settings.description {
+        if text.len() > DESCRIPTION_BYTES_MAX
+            || text.chars().any(|it| it.is_control() && it != '\n')
+        {
+            return Err(invalid(format!(
+                "a description may have {DESCRIPTION_BYTES_MAX} bytes and no control characters"
+            )));
+        }
+        list.description.clone_from(text);
+    }
+    if let Some(name) = &settings.visibility {
+        list.visibility = Visibility::parse(name)
+            .ok_or_else(|| invalid("the visibility must be private, link or public"))?;
+    }
+    Ok(list)
+}
+
+fn people(ids: &[String]) -> Result<BTreeSet<User>, Denial> {
+    ids.iter().map(|id| User::parse(id).ok_or(Denial::PersonUnknown)).collect()
+}
