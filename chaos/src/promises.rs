@@ -18,6 +18,7 @@
 //! | nodes come back | [`mod@standing`] |
 //! | every place votes again | [`mod@voting`] |
 //! | songs that are kept can be fetched | [`mod@songs`] |
+//! | each edit of a playlist is applied once | `playlists` |
 //! | a restored cluster has what was acknowledged before its backup | [`mod@backups`] |
 //! | who runs as a node without a right to ends by itself | [`mod@impostors`] |
 //! | a batch of runs reached what it is for | [`mod@sometimes`] |
@@ -37,6 +38,7 @@ pub mod logins;
 mod operations;
 pub mod order;
 mod page_rooms;
+pub(crate) mod playlists;
 pub mod progress;
 pub mod replay;
 pub mod rules;

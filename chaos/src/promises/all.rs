@@ -9,7 +9,7 @@ use super::sometimes::Counters;
 use super::verdict::Verdict;
 use super::{
     acknowledged, agreement, backups, freshness, hearing, impostors, linearizable, logins, order,
-    progress, rules, shared_time, songs, standing, streams, voting,
+    playlists, progress, rules, shared_time, songs, standing, streams, voting,
 };
 use crate::history::History;
 
@@ -86,6 +86,9 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     }
     if logins::is_told(history) {
         promises.push(Judgement { promise: "logins", verdict: logins::judge(history) });
+    }
+    if playlists::is_told(history) {
+        promises.push(Judgement { promise: "playlists", verdict: playlists::judge(history) });
     }
     if rules::is_told(history) {
         promises.push(Judgement { promise: "rules", verdict: rules::judge(history, &replay) });

@@ -25,7 +25,8 @@ use crate::history::seed::Stream;
 use crate::history::{History, Phase, What};
 use crate::sound::coded_pcm;
 use crate::workload::{
-    Client, Host, InProcessListener, Member, Orders, Party, Song, Watcher, WorkloadContext, operate,
+    Client, Host, InProcessListener, Member, Orders, Party, Song, Watcher, WorkloadContext,
+    editors, operate,
 };
 
 const HOST: &str = "host";
@@ -149,6 +150,7 @@ fn populate(
         if context.people {
             tokio::spawn(Member::new(&world, context.clone()).run());
             tokio::spawn(Party::new(&world, context.clone()).run());
+            tokio::spawn(editors::run(world.clone(), context.clone()));
         }
         join(Host::new(HOST, &world, context).run(), operate(&world, &addresses, orders)).await;
     })?;

@@ -25,6 +25,13 @@ fn lost_replacement() {
     holds("lost-replacement.json");
 }
 
+/// Three people edit one playlist while each node fails in turn.
+#[test]
+fn playlist_editors() {
+    let said = holds("playlist-editors.json");
+    assert!(said.contains("playlist edited") && said.contains("leader changed"), "{said}");
+}
+
 /// Each disk fills up, each fails, and then all are full at once. No node is killed, and none ends.
 #[test]
 fn disks_come_back() {
