@@ -3,7 +3,7 @@
 mod edits;
 mod identify;
 mod likes;
-pub(crate) mod reader;
+mod reader;
 mod room_songs;
 
 use std::time::Duration;

@@ -1,11 +1,15 @@
 //! Songs as clients see them. The caller has checked who may see them.
 
 use jam_proto::ids::TrackId;
-use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection};
+use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection, Viewer};
+use jam_proto::playlists::{LIKES, Playlist};
 use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::Credit;
 use jam_proto::wire::v1::{Link, Row, Track};
+
+/// A playlist shows the first cover among so many of its songs.
+const COVER_CANDIDATES: usize = 8;
 
 /// A song of the catalog.
 pub(crate) fn song(state: &Shard, item: &Item) -> Row {
@@ -56,6 +60,27 @@ pub(crate) fn track(id: TrackId, track: &Track) -> Row {
             as u64,
         state: ItemState::Copied.as_str().to_owned(),
         track: id.to_string(),
+        ..Row::default()
+    }
+}
+
+/// A playlist that the viewer may read.
+pub(crate) fn playlist(state: &Shard, viewer: &Viewer, list: &Playlist) -> Row {
+    let mut first = list
+        .entries
+        .iter()
+        .take(COVER_CANDIDATES)
+        .filter_map(|entry| state.library().item(entry.item));
+    let covered = first.find(|item| state.may_use(viewer, item) && item.details().has_cover);
+    Row {
+        r#type: "playlist".to_owned(),
+        id: if list.is_likes { LIKES.to_owned() } else { list.id.to_string() },
+        title: list.name.clone(),
+        artist: state.name_of(&list.owner).to_owned(),
+        songs: list.entries.len() as u32,
+        length_ms: list.entries.length_ms(),
+        cover: covered.map(|item| item.id.to_string()).unwrap_or_default(),
+        added_unix: list.created_unix,
         ..Row::default()
     }
 }

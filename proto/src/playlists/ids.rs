@@ -40,9 +40,14 @@ pub enum Visibility {
 }
 
 impl User {
+    /// The name counts only without a login.
+    pub fn new(person: Option<PersonId>, name: &str) -> Self {
+        person.map_or_else(|| Self::Unverified(name.into()), Self::Person)
+    }
+
     /// The person behind a name in a room.
     pub fn of(author: &Author) -> Self {
-        author.id().map_or_else(|| Self::Unverified(author.name().into()), Self::Person)
+        Self::new(author.id(), author.name())
     }
 
     /// `None`: without a login.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use jam_proto::ids::{PersonId, RoomCode, TrackId};
 use jam_proto::library::Viewer;
+use jam_proto::playlists::User;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::{Row, SearchRequest};
 
@@ -25,6 +26,10 @@ pub(super) fn extras(
         let is_extra = |id: &TrackId| !state.library().items_of(*id).any(|item| viewer.sees(item));
         let tracks: BTreeSet<_> = known_to(state, viewer.person(), room).filter(is_extra).collect();
         extras.extend(tracks.into_iter().filter_map(|id| Some(rows::track(id, state.track(&id)?))));
+    }
+    if wants("playlist") {
+        let lists = state.playlists_listed_for(&User::new(viewer.person(), &request.user));
+        extras.extend(lists.iter().map(|list| rows::playlist(state, viewer, list)));
     }
     extras
 }

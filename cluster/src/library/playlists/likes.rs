@@ -3,15 +3,17 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use jam_proto::library::{Group, GroupKind, PlaylistId, Selection};
+use jam_proto::library::{PlaylistId, Selection};
 use jam_proto::playlists::{LIKES, Mark, Marked};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1 as log;
 use jam_proto::wire::v1::{self as wire, Row};
 
 use super::edits::{Change, ForLog, songs};
-use super::reader::{Reader, expect_one_page, not_an_id, page_size, playlist_row};
+use super::reader::{Reader, expect_one_page, not_an_id, page_size};
 use crate::error::api_error::ApiError;
+use crate::library::catalog::group_row;
+use crate::library::rows;
 
 /// A caller's marks by their current ids. Renames can make one album or artist out of several that were saved.
 type Marks<'a> = BTreeMap<Mark, Vec<(&'a Mark, &'a Marked)>>;
@@ -112,20 +114,6 @@ fn parse_mark(reader: &Reader, id: &str) -> Result<Mark, ApiError> {
     }
 }
 
-fn group_name(reader: &Reader, group: Group) -> Option<String> {
-    let details =
-        reader.state.library().items_in(group).find(|item| reader.viewer.sees(item))?.details();
-    if group.kind == GroupKind::Album {
-        return Some(details.album);
-    }
-    details
-        .artists
-        .into_iter()
-        .chain(details.album_artists)
-        .find(|it| it.key == group.key)
-        .map(|it| it.name)
-}
-
 /// What is gone or hidden stays in the list without its name, so that it can be removed.
 fn row(reader: &Reader, mark: &Mark) -> Row {
     let bare = Row { r#type: mark.kind().to_owned(), id: mark.to_string(), ..Row::default() };
@@ -133,11 +121,11 @@ fn row(reader: &Reader, mark: &Mark) -> Row {
         Mark::Person(user) => {
             Some(Row { title: reader.state.name_of(user).to_owned(), ..bare.clone() })
         }
-        Mark::Group(group) => group_name(reader, *group).map(|title| Row { title, ..bare.clone() }),
+        Mark::Group(group) => group_row(&reader.state, &reader.viewer, *group),
         _ => reader
             .playlist(&bare.id)
             .ok()
-            .map(|list| playlist_row(&reader.state, &reader.viewer, &list)),
+            .map(|list| rows::playlist(&reader.state, &reader.viewer, &list)),
     };
     row.unwrap_or_else(|| Row {
         title: format!("Unavailable {}", mark.kind()),

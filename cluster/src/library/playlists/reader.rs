@@ -15,8 +15,6 @@ use crate::people::{Requester, names};
 
 const PAGE_DEFAULT: usize = 50;
 pub(super) const PAGE_MAX: usize = 500;
-/// A playlist shows the first cover among so many of its songs.
-const COVER_CANDIDATES: usize = 8;
 
 /// A state and a caller.
 pub(crate) struct Reader {
@@ -28,7 +26,7 @@ pub(crate) struct Reader {
 impl Reader {
     /// `name` counts only without a login.
     pub fn new(state: Shard, who: &Requester, name: &str) -> Self {
-        let user = who.person().map_or_else(|| User::Unverified(name.into()), User::Person);
+        let user = User::new(who.person(), name);
         Self { viewer: state.viewer(who.person(), who.operates(&state), None), user, state }
     }
 
@@ -101,7 +99,7 @@ impl Reader {
             false => "",
         };
         wire::Playlist {
-            row: Some(playlist_row(&self.state, &self.viewer, list)),
+            row: Some(rows::playlist(&self.state, &self.viewer, list)),
             description: list.description.clone(),
             visibility: list.visibility.as_str().to_owned(),
             owner: Some(link(&list.owner)),
@@ -172,27 +170,6 @@ impl Reader {
                 .map(|file| String::from_utf8_lossy(&file.path).into_owned())
                 .unwrap_or_default(),
         }
-    }
-}
-
-/// The row of a playlist that the viewer may read.
-pub(crate) fn playlist_row(state: &Shard, viewer: &Viewer, list: &Playlist) -> Row {
-    let mut first = list
-        .entries
-        .iter()
-        .take(COVER_CANDIDATES)
-        .filter_map(|entry| state.library().item(entry.item));
-    let covered = first.find(|item| state.may_use(viewer, item) && item.details().has_cover);
-    Row {
-        r#type: "playlist".to_owned(),
-        id: if list.is_likes { LIKES.to_owned() } else { list.id.to_string() },
-        title: list.name.clone(),
-        artist: state.name_of(&list.owner).to_owned(),
-        songs: list.entries.len() as u32,
-        length_ms: list.entries.length_ms(),
-        cover: covered.map(|item| item.id.to_string()).unwrap_or_default(),
-        added_unix: list.created_unix,
-        ..Row::default()
     }
 }
 
