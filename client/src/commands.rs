@@ -47,7 +47,7 @@ fn for_join() -> Commands {
     Commands {
         keys: key::edits,
         submit: key::submit,
-        run: |options, verb| run(options, verb, options.output()).boxed_local(),
+        run: |options, verb| run_any(options, verb, options.output()).boxed_local(),
     }
 }
 

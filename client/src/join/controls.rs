@@ -13,7 +13,7 @@ use jam_proto::wire::v1::SubmitReply;
 
 use super::keys::RoomKey;
 use crate::cli::target::Target;
-use crate::cli::{Options, Verb};
+use crate::cli::{AnyVerb, Options};
 use crate::error::Failure;
 use crate::listener::ListenerSnapshot;
 
@@ -28,7 +28,7 @@ pub type Submit<'a> = Box<dyn Fn(Command, Option<Seen>) -> Submitting<'a> + 'a>;
 pub type Submitting<'a> = LocalBoxFuture<'a, Result<SubmitReply, Failure>>;
 
 /// Does what a command line says.
-pub type Run = fn(&Options, Verb) -> LocalBoxFuture<'_, Result<(), Failure>>;
+pub type Run = fn(&Options, AnyVerb) -> LocalBoxFuture<'_, Result<(), Failure>>;
 
 /// What a listener borrows from the commands of `jam`. They are handed in, since `jam join` is one of them.
 #[derive(Clone, Copy)]

@@ -25,6 +25,7 @@ mod model;
 mod people;
 mod queue;
 mod rights;
+mod shelf;
 #[cfg(test)]
 mod tests;
 mod theme;
@@ -167,7 +168,11 @@ impl<'a> Tui<'a> {
             jobs: Jobs::new(options, &target.room, commands.run),
             submit: (commands.submit)(options, target),
             sending: None,
-            fetches: Fetches::new(listener.nodes().clone(), covers.map(|it| it.join("covers"))),
+            fetches: Fetches::new(
+                listener.nodes().clone(),
+                covers.map(|it| it.join("covers")),
+                user.name().to_owned(),
+            ),
             desktop: Desktop::new(!args.no_media_keys, args.notify),
             volume,
             tick_at: Instant::now(),
@@ -243,6 +248,9 @@ impl<'a> Tui<'a> {
             self.volume.apply_to(listening.listener.player());
         }
         self.send_next(listening);
+        if let Some(room) = self.model.room() {
+            self.fetches.page(room, self.model.library.wanted());
+        }
         for effect in self.model.take_effects() {
             match effect {
                 Effect::Quit => return ControlFlow::Break(()),

@@ -2,9 +2,9 @@
 
 use std::ffi::OsString;
 
-use clap::{CommandFactory, FromArgMatches, Parser};
+use clap::{CommandFactory, Parser};
 
-use crate::cli::{self, ClusterVerb, PersonVerb, Verb};
+use crate::cli::{self, AnyVerb, ClusterVerb, PersonVerb, Verb};
 
 #[derive(Parser)]
 #[command(name = "jam")]
@@ -16,7 +16,7 @@ struct Line {
 /// What a line asks for.
 #[derive(Debug)]
 pub(super) enum Asked {
-    Run(Box<Verb>),
+    Run(Box<AnyVerb>),
     /// To read this help.
     Help(String),
     Quit,
@@ -32,10 +32,10 @@ pub(super) fn read(line: &str) -> Result<Asked, String> {
     }
     let words = shlex::split(line).ok_or("a quote is not closed; add the other one")?;
     let words = ["jam".to_owned()].into_iter().chain(words).map(cli::at_home).map(OsString::from);
-    let mut command = Line::command();
+    let mut command = AnyVerb::extend(Line::command());
     let matches = command.try_get_matches_from_mut(words.clone());
-    match matches.and_then(|matches| Line::from_arg_matches(&matches)) {
-        Ok(Line { verb }) if is_for_screen(&verb) => Ok(Asked::Run(Box::new(verb))),
+    match matches.and_then(|matches| AnyVerb::read(&matches)) {
+        Ok(verb) if is_for_screen(&verb) => Ok(Asked::Run(Box::new(verb))),
         Ok(_) => Err("that command needs a shell; suspend jam, or open another terminal".into()),
         Err(help) if jam_cli::is_help(&help) || !help.use_stderr() => {
             Ok(Asked::Help(help.to_string()))
@@ -47,7 +47,7 @@ pub(super) fn read(line: &str) -> Result<Asked, String> {
 /// Extends the last word as far as all commands and flags that begin with it agree. Returns the line and those candidates.
 pub(super) fn complete(line: &str) -> (String, Vec<String>) {
     let (before, word) = line.split_at(line.rfind(' ').map_or(0, |space| space + 1));
-    let root = Line::command();
+    let root = AnyVerb::extend(Line::command());
     let command = before
         .split_whitespace()
         .fold(&root, |command, word| command.find_subcommand(word).unwrap_or(command));
@@ -64,7 +64,10 @@ pub(super) fn complete(line: &str) -> (String, Vec<String>) {
 }
 
 /// The others read the keyboard, never end, change who the user is, or are not about this room.
-fn is_for_screen(verb: &Verb) -> bool {
+fn is_for_screen(verb: &AnyVerb) -> bool {
+    let AnyVerb::Core(verb) = verb else {
+        return matches!(verb, AnyVerb::AddItems(_) | AnyVerb::Catalog(_));
+    };
     match verb {
         Verb::Person(verb) => {
             matches!(verb, PersonVerb::Invite(_) | PersonVerb::Invites { .. } | PersonVerb::Whoami)
@@ -91,7 +94,7 @@ mod tests {
     #[test]
     fn it_takes_the_words_of_a_shell() {
         let Ok(Asked::Run(verb)) = read("rename 'Late night'") else { panic!("it is a command") };
-        assert!(matches!(*verb, Verb::Rename { name, .. } if name == "Late night"));
+        assert!(matches!(*verb, AnyVerb::Core(Verb::Rename { name, .. }) if name == "Late night"));
         assert!(
             matches!(read("seek --help"), Ok(Asked::Help(help)) if help.contains("jam seek 1:30"))
         );

@@ -17,6 +17,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::details::{self, Details};
 use super::health::Node;
 use super::library::Item;
+use super::shelf::{PageRequest, Shelf, ShelfReader};
 use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
 
@@ -34,6 +35,7 @@ pub(super) enum Fetched {
     Details(Box<Details>),
     Songs(Vec<Item>),
     Folder(PathBuf, std::io::Result<Vec<Item>>),
+    Page(PageRequest, Result<wire::Listing, String>),
     Nodes(Vec<Node>),
 }
 
@@ -49,14 +51,30 @@ pub(super) struct Fetches {
     details: JoinSet<()>,
     songs: JoinSet<()>,
     folder: JoinSet<()>,
+    shelves: Arc<ShelfReader>,
+    /// The page that is being fetched.
+    page: Option<(PageRequest, JoinSet<()>)>,
     watching: JoinSet<()>,
 }
 
 impl Fetches {
-    pub fn new(nodes: Arc<NodeDirectory>, covers: Option<PathBuf>) -> Self {
+    pub fn new(nodes: Arc<NodeDirectory>, covers: Option<PathBuf>, user: String) -> Self {
+        let shelves = Arc::new(ShelfReader::new(nodes.clone(), user));
         let (sender, fetched) = unbounded_channel();
         let (details, songs, folder, watching) = Default::default();
-        Self { nodes, covers, sender, fetched, track: None, details, songs, folder, watching }
+        Self {
+            nodes,
+            covers,
+            sender,
+            fetched,
+            track: None,
+            shelves,
+            page: None,
+            details,
+            songs,
+            folder,
+            watching,
+        }
     }
 
     /// Waits for an answer. May be called off at any time.
@@ -83,6 +101,22 @@ impl Fetches {
             }
             rooms.extend(other_rooms(&nodes, &room).await.unwrap_or_default());
             tell(Fetched::Songs(songs_of(&rooms)));
+        });
+    }
+
+    /// Fetches the page that is wanted, unless that is under way, and cancels any other.
+    pub fn page(&mut self, room: &Room, wanted: Option<PageRequest>) {
+        if self.page.as_ref().map(|(request, _)| request) == wanted.as_ref() {
+            return;
+        }
+        let (shelves, room, tell) = (self.shelves.clone(), room.code().to_string(), self.teller());
+        self.page = wanted.map(|request| {
+            let asked = request.clone();
+            let fetch = async move {
+                let page = shelves.page(&room, &request).await;
+                tell(Fetched::Page(request, page));
+            };
+            (asked, alone(fetch))
         });
     }
 
@@ -135,7 +169,7 @@ async fn other_rooms(nodes: &NodeDirectory, own: &Room) -> Option<Vec<Room>> {
     Some(rooms)
 }
 
-/// What the rooms have queued or played, each song once, by name.
+/// The menu, and then what the rooms have queued or played, each song once, by name.
 fn songs_of(rooms: &[Room]) -> Vec<Item> {
     let entries = rooms.iter().flat_map(|room| {
         room.queue_at(room.last_effective()).into_iter().chain(room.history().cloned())
@@ -144,7 +178,7 @@ fn songs_of(rooms: &[Room]) -> Vec<Item> {
     let songs = entries.filter(|entry| known.insert((entry.track, entry.title.clone())));
     let mut items: Vec<Item> = songs.map(|entry| Item::song(entry.song)).collect();
     items.sort_by_cached_key(|item| item.name.to_lowercase());
-    items
+    Shelf::menu().into_iter().map(Item::shelf).chain(items).collect()
 }
 
 async fn watch_nodes(nodes: Arc<NodeDirectory>, tell: impl Fn(Fetched)) {

@@ -9,7 +9,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::cli::{Options, PersonVerb, Verb};
+use crate::cli::{AnyVerb, Options, PersonVerb, Verb};
 use crate::error::Failure;
 use crate::join::controls::Run;
 use crate::print::output::Capture;
@@ -56,10 +56,11 @@ impl Jobs {
         Self { options, run, running, captures, alive }
     }
 
-    pub fn start(&mut self, verb: Verb) {
+    pub fn start(&mut self, verb: AnyVerb) {
         let purpose = match &verb {
-            Verb::Person(PersonVerb::Invite(_)) => Purpose::Invite,
-            Verb::Add(args) if !args.dry_run => Purpose::Add,
+            AnyVerb::Core(Verb::Person(PersonVerb::Invite(_))) => Purpose::Invite,
+            AnyVerb::AddItems(args) if !args.dry_run => Purpose::Add,
+            AnyVerb::Core(Verb::Add(args)) if !args.dry_run => Purpose::Add,
             _ => Purpose::Other,
         };
         let options = Options { quiet: purpose == Purpose::Invite, ..self.options.clone() };

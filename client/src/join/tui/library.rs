@@ -1,19 +1,23 @@
 //! What can be added: songs that the cluster has, and files of this machine. Each source fills a [`Picker`].
 
+mod browsing;
+
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
 use jam_proto::event::Song;
+use jam_proto::wire::v1::Row;
 use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Matcher, Utf32Str};
 
 use super::action::Motion;
 use super::cursor::Cursor;
-use crate::print::text;
+use super::shelf::Shelf;
+use crate::print::{rows, text};
 
 /// The sources, and which of them is shown.
 pub(super) struct Library {
@@ -22,19 +26,24 @@ pub(super) struct Library {
     pub files: Picker,
     /// Whose files these are.
     pub folder: PathBuf,
+    levels: Vec<browsing::Level>,
+    /// The shelf whose first page is on its way, with its title.
+    opening: Option<(String, Shelf)>,
 }
 
 impl Library {
     pub fn new(folder: PathBuf) -> Self {
-        Self { shows_files: false, songs: Picker::default(), files: Picker::default(), folder }
+        let (songs, files, levels, opening) = Default::default();
+        Self { shows_files: false, songs, files, folder, levels, opening }
     }
 
     pub fn picker(&self) -> &Picker {
-        if self.shows_files { &self.files } else { &self.songs }
+        let cluster = self.levels.last().map_or(&self.songs, |level| &level.picker);
+        if self.shows_files { &self.files } else { cluster }
     }
 
     pub fn picker_mut(&mut self) -> &mut Picker {
-        if self.shows_files { &mut self.files } else { &mut self.songs }
+        if self.shows_files { &mut self.files } else { self.cluster_picker() }
     }
 
     /// Shows the files of a folder. On the way up, the cursor is on the folder that was left.
@@ -52,6 +61,9 @@ impl Library {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Content {
     Song(Arc<Song>),
+    /// A song, or a set of songs, of the library.
+    Row(Arc<Row>),
+    Shelf(Shelf),
     File(PathBuf),
     Folder(PathBuf),
 }
@@ -71,6 +83,17 @@ impl Item {
     pub fn song(song: Arc<Song>) -> Self {
         let (name, album) = (text::song(&song.title, &song.artist), text::clean(&song.album));
         Self { name, album, size: text::clock(song.length()), content: Content::Song(song) }
+    }
+
+    pub fn row(row: Row) -> Self {
+        let name = rows::name(&row) + if row.r#type == "song" { "" } else { "/" };
+        let album = rows::detail(&row);
+        Self { name, album, size: rows::length(&row), content: Content::Row(Arc::new(row)) }
+    }
+
+    pub fn shelf((name, shelf): (&str, Shelf)) -> Self {
+        let (album, size) = Default::default();
+        Self { name: format!("{name}/"), album, size, content: Content::Shelf(shelf) }
     }
 
     /// The folders, songs and playlists in a folder that are not hidden, folders first. Blocks.
@@ -110,6 +133,8 @@ pub(super) struct Picker {
     items: Option<Vec<Item>>,
     /// The items that the search finds, the best first.
     rows: Vec<usize>,
+    /// Instead of those, for a shelf: how many rows it has, and those that have come.
+    paged: Option<(usize, BTreeMap<usize, Item>)>,
     query: String,
     /// In the order in which they were marked.
     marked: Vec<Content>,
@@ -137,16 +162,19 @@ impl Picker {
     }
 
     pub fn is_filled(&self) -> bool {
-        self.items.is_some()
+        self.items.is_some() || self.paged.is_some()
     }
 
     /// How many rows there are.
     pub fn len(&self) -> usize {
-        self.rows.len()
+        self.paged.as_ref().map_or(self.rows.len(), |(len, _)| *len)
     }
 
     pub fn row(&self, row: usize) -> Option<&Item> {
-        self.items.as_ref()?.get(*self.rows.get(row)?)
+        match &self.paged {
+            Some((_, items)) => items.get(&row),
+            None => self.items.as_ref()?.get(*self.rows.get(row)?),
+        }
     }
 
     pub fn selected(&self) -> Option<&Content> {
@@ -164,7 +192,7 @@ impl Picker {
             Some(place) => drop(self.marked.remove(place)),
             None => self.marked.push(selected),
         }
-        self.cursor.go(Motion::Down, self.rows.len());
+        self.cursor.go(Motion::Down, self.len());
     }
 
     /// The marked items, which lose their marks, or else the selected one.
@@ -173,12 +201,6 @@ impl Picker {
             marked if marked.is_empty() => self.selected().cloned().into_iter().collect(),
             marked => marked,
         }
-    }
-
-    /// Drops the marks and the search.
-    pub fn cancel(&mut self) {
-        self.marked.clear();
-        self.search("");
     }
 
     fn select(&mut self, content: &Content) {

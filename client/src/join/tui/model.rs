@@ -32,7 +32,7 @@ use super::messages::{Log, Toasts, Tone};
 use super::people::{self, Person};
 use super::queue::QueueList;
 use super::theme::Theme;
-use crate::cli::Verb;
+use crate::cli::AnyVerb;
 use crate::join::notices::event_text;
 use crate::join::sync::Sync;
 use crate::join::volume::Volume;
@@ -43,7 +43,7 @@ use crate::print::text;
 /// What the model wants done.
 #[derive(Debug)]
 pub(super) enum Effect {
-    Run(Box<Verb>),
+    Run(Box<AnyVerb>),
     ListSongs(Arc<Room>),
     ReadFolder(PathBuf),
     Redraw,
@@ -114,6 +114,8 @@ pub(super) struct Model {
     grabbed: Option<EntryId>,
     /// The last key asked to quit, and was warned of uploads.
     is_quitting: bool,
+    /// What was pressed in the Library view for rows that had not come yet.
+    typed_ahead: Vec<Action>,
     effects: Vec<Effect>,
 }
 
@@ -151,6 +153,7 @@ impl Model {
             details: None,
             grabbed: None,
             is_quitting: false,
+            typed_ahead: Vec::new(),
             effects: Vec::new(),
         }
     }

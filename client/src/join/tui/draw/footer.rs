@@ -134,6 +134,14 @@ fn hints(model: &Model) -> &'static [(Action, &'static str)] {
             (Action::Files, "cluster"),
             (Action::Search, "search"),
         ],
+        View::Library if model.library.path().is_some() => &[
+            (Action::Add, "add"),
+            (Action::Choose, "open"),
+            (Action::Parent, "back"),
+            (Action::Search, "search"),
+            (Action::AddNext, "add next"),
+            (Action::Mark, "mark"),
+        ],
         View::Library => &[
             (Action::Add, "add"),
             (Action::Search, "search"),

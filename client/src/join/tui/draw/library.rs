@@ -30,7 +30,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     canvas.right(&mut first, &place, model.theme.muted);
     let source = match library.shows_files {
         true => text::clean(&library.folder.to_string_lossy()),
-        false => "songs of your rooms".to_owned(),
+        false => text::clean(library.path().as_deref().unwrap_or("songs of your rooms")),
     };
     let parts = [
         (!picker.query().is_empty()).then(|| format!("/{}", picker.query())),
@@ -43,9 +43,14 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     }
     let table = Table::new(if library.shows_files { FILES } else { SONGS }, area.width);
     table.list(canvas, area, &picker.cursor, picker.len(), |row| {
-        let item = picker.row(row)?;
+        let Some(item) = picker.row(row) else {
+            return Some((["", "…", "", ""].map(str::to_owned), model.theme.muted));
+        };
         let is_marked = picker.marked().contains(&item.content);
-        let is_folder = matches!(item.content, Content::Folder(_));
+        let is_folder = match &item.content {
+            Content::Row(row) => row.r#type != "song",
+            content => matches!(content, Content::Folder(_) | Content::Shelf(_)),
+        };
         let style = if is_folder { model.theme.accent } else { Style::new() };
         let cells = [if is_marked { "●" } else { "" }, &item.name, &item.album, &item.size];
         Some((cells.map(str::to_owned), if is_marked { style.bold() } else { style }))
@@ -54,7 +59,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
 
 fn why_empty(model: &Model, picker: &Picker) -> String {
     let (why, hint) = match model.library.shows_files {
-        _ if !picker.is_filled() => ("looking…", None),
+        _ if !picker.is_filled() || model.library.is_opening() => ("looking…", None),
         _ if !picker.query().is_empty() => {
             ("no matches", model.keymap.hint(Action::Cancel, "ends the search"))
         }

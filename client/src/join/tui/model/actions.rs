@@ -6,7 +6,7 @@ use jam_proto::command::Command;
 use jam_proto::ids::TrackId;
 
 use super::{Effect, Model, Page};
-use crate::cli::{AddArgs, Verb};
+use crate::cli::{AddArgs, AddItems, AnyVerb, Verb};
 use crate::join::tui::action::{Action, Motion, Shift, View};
 use crate::join::tui::cursor::moved;
 use crate::join::tui::edits::{Edit, PENDING_MAX};
@@ -19,6 +19,10 @@ const PAGE_LINES: usize = 10;
 impl Model {
     pub(super) fn act(&mut self, action: Action) {
         match (action, self.view) {
+            (
+                Action::Go(_) | Action::Choose | Action::Add | Action::AddNext | Action::Mark,
+                View::Library,
+            ) if self.library.is_opening() => self.typed_ahead.push(action),
             (Action::Control(control), _) => self.control(control),
             (Action::Undo, _) => {
                 let undone = self.edits.undo(self.at());
@@ -119,17 +123,23 @@ impl Model {
     }
 
     fn act_in_library(&mut self, action: Action) {
-        let picker = self.library.picker_mut();
-        match (action, picker.selected().cloned()) {
+        self.typed_ahead.clear();
+        match (action, self.library.picker().selected().cloned()) {
             (Action::Choose, Some(Content::Folder(folder))) => {
                 self.effects.push(Effect::ReadFolder(folder));
             }
-            (Action::Add | Action::Choose, _) => self.add(false),
+            (Action::Choose, _) => {
+                if !self.library.open_selected() {
+                    self.add(false);
+                }
+            }
+            (Action::Add, _) => self.add(false),
             (Action::AddNext, _) => self.add(true),
-            (Action::Mark, _) => picker.mark(),
-            (Action::Cancel, _) => picker.cancel(),
+            (Action::Mark, _) => self.library.picker_mut().mark(),
+            (Action::Cancel, _) => self.library.cancel(),
+            (Action::Parent, _) if !self.library.shows_files => self.library.back(),
             (Action::Parent, _) => {
-                let parent = self.library.folder.parent().filter(|_| self.library.shows_files);
+                let parent = self.library.folder.parent();
                 self.effects.extend(parent.map(Path::to_owned).map(Effect::ReadFolder));
             }
             _ => self.point_to_queue(action),
@@ -143,15 +153,21 @@ impl Model {
             return self.tell(Tone::Refused, why);
         }
         let (mut edits, mut words) = (Vec::new(), Vec::new());
+        let mut items = AddItems { next, ..AddItems::default() };
         for content in self.library.picker_mut().take_chosen() {
             match content {
                 Content::Song(song) => edits.push(Edit::add(&song, next)),
+                Content::Row(row) => items.flags.item.push(row.id.clone()),
+                Content::Shelf(_) => self.tell(Tone::Refused, "open this list, and add from there"),
                 Content::File(path) | Content::Folder(path) => words.push(path),
             }
         }
+        if !items.flags.item.is_empty() {
+            self.effects.push(Effect::Run(Box::new(AnyVerb::AddItems(items))));
+        }
         if !words.is_empty() {
             let add = Verb::Add(AddArgs { words, next, dry_run: false });
-            return self.effects.push(Effect::Run(Box::new(add)));
+            return self.effects.push(Effect::Run(Box::new(AnyVerb::Core(add))));
         }
         if next {
             // Each goes right behind the current song.

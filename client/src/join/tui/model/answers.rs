@@ -6,6 +6,7 @@ use jam_proto::wire::v1::SubmitReply;
 
 use super::{Model, Page};
 use crate::error::Failure;
+use crate::join::tui::action::View;
 use crate::join::tui::fetches::Fetched;
 use crate::join::tui::jobs::{Ended, Purpose};
 use crate::join::tui::messages::Tone;
@@ -85,6 +86,19 @@ impl Model {
             Fetched::Folder(folder, Ok(items)) => self.library.enter(folder, items),
             Fetched::Folder(folder, Err(error)) => {
                 self.tell(Tone::Refused, format!("can't read {}: {error}", folder.display()));
+            }
+            Fetched::Page(request, _) if self.library.wanted().as_ref() != Some(&request) => {}
+            Fetched::Page(request, Ok(listing)) => {
+                self.library.take_page(request.offset, Some(listing));
+                let typed = std::mem::take(&mut self.typed_ahead);
+                if self.view == View::Library && !self.library.shows_files {
+                    typed.into_iter().for_each(|action| self.act(action));
+                }
+            }
+            Fetched::Page(request, Err(why)) => {
+                self.library.take_page(request.offset, None);
+                self.typed_ahead.clear();
+                self.tell(Tone::Refused, format!("can't read the library: {why}"));
             }
             Fetched::Nodes(nodes) => self.health.nodes = nodes,
         }

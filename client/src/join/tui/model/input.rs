@@ -55,7 +55,7 @@ impl Model {
     fn shows_matches(&self) -> bool {
         match self.view {
             View::Queue => !self.queue.query().is_empty(),
-            View::Library => !self.library.picker().query().is_empty(),
+            View::Library => self.library.is_opening() || !self.library.picker().query().is_empty(),
             _ => false,
         }
     }
@@ -129,7 +129,10 @@ impl Model {
         let Some(Prompt { is_search: true, input }) = &self.prompt else { return };
         match self.view {
             View::Queue => self.queue.search(input.value()),
-            _ => self.library.picker_mut().search(input.value()),
+            _ => {
+                self.typed_ahead.clear();
+                self.library.search(input.value());
+            }
         }
     }
 

@@ -1,0 +1,139 @@
+//! The shelves that are open in the Library view: a stack, on top of the menu and the songs of the user's rooms.
+//!
+//! A shelf is shown once its first page has come. Until then, and if no node answers, a search filters the songs that are here.
+
+use jam_proto::library::Selection;
+use jam_proto::wire::v1::{Listing, Row};
+
+use super::{Content, Item, Library, Picker};
+use crate::join::tui::shelf::{PAGE_ROWS, PageRequest, Shelf};
+
+/// An open shelf.
+pub(super) struct Level {
+    shelf: Shelf,
+    title: String,
+    pub picker: Picker,
+    /// The offsets of the pages that have come, or have failed.
+    asked: Vec<usize>,
+}
+
+impl Library {
+    /// The names of the open shelves. `None` at the menu.
+    pub fn path(&self) -> Option<String> {
+        let titles: Vec<_> = self.levels.iter().map(|level| level.title.as_str()).collect();
+        (!titles.is_empty()).then(|| titles.join(" › "))
+    }
+
+    /// Whether other rows are about to replace those on the screen.
+    pub fn is_opening(&self) -> bool {
+        self.opening.is_some() && !self.shows_files
+    }
+
+    /// Opens the selected row. False if it is no shelf.
+    pub fn open_selected(&mut self) -> bool {
+        let Some(item) = self.picker().row(self.picker().cursor.at()) else { return false };
+        self.opening = match &item.content {
+            Content::Shelf(shelf) => {
+                Some((item.name.trim_end_matches('/').to_owned(), shelf.clone()))
+            }
+            Content::Row(row) => Shelf::inside(row).map(|shelf| (row.title.clone(), shelf)),
+            _ => None,
+        };
+        self.opening.is_some()
+    }
+
+    /// Searches the folder, or the whole library. An empty query ends the search.
+    pub fn search(&mut self, query: &str) {
+        if self.shows_files {
+            return self.files.search(query);
+        }
+        let is_empty = query.trim().is_empty();
+        if is_empty && self.shows_search() {
+            self.back();
+        }
+        if self.levels.is_empty() {
+            self.songs.search(query);
+        }
+        self.opening = (!is_empty).then(|| ("search".to_owned(), Shelf::Search(query.to_owned())));
+    }
+
+    /// Drops the marks and the search.
+    pub fn cancel(&mut self) {
+        self.picker_mut().marked.clear();
+        self.search("");
+    }
+
+    /// Closes the top shelf. Marks stay.
+    pub fn back(&mut self) {
+        self.opening = None;
+        if let Some(level) = self.levels.pop() {
+            self.cluster_picker().marked = level.picker.marked;
+        }
+    }
+
+    /// The page that the view needs next.
+    pub fn wanted(&self) -> Option<PageRequest> {
+        if let Some((_, shelf)) = &self.opening {
+            return Some(PageRequest { shelf: shelf.clone(), offset: 0 });
+        }
+        let Level { shelf, picker, asked, .. } = self.levels.last()?;
+        let at = picker.cursor.at();
+        let near = [at, at + PAGE_ROWS - 1, at.saturating_sub(PAGE_ROWS)];
+        let mut offsets = near.into_iter().map(|row| row - row % PAGE_ROWS);
+        let offset = offsets.find(|offset| *offset < picker.len() && !asked.contains(offset))?;
+        Some(PageRequest { shelf: shelf.clone(), offset })
+    }
+
+    /// Takes the page that [`Self::wanted`] names. `None`: it could not be fetched.
+    pub fn take_page(&mut self, offset: usize, listing: Option<Listing>) {
+        if let Some((title, shelf)) = self.opening.take() {
+            if listing.is_none() {
+                return;
+            }
+            self.push(title, shelf);
+        }
+        let Some(level) = self.levels.last_mut() else { return };
+        level.asked.push(offset);
+        let Some(Listing { rows, total }) = listing else { return };
+        let first = level.shelf.first_row().map(Item::shelf);
+        let above = usize::from(first.is_some());
+        let (len, items) = level.picker.paged.get_or_insert_default();
+        *len = above + total as usize;
+        items.extend(first.map(|item| (0, item)));
+        items.extend((above + offset..).zip(rows.into_iter().map(|row| item_of(row, &self.songs))));
+        level.picker.cursor.go_to(level.picker.cursor.at(), *len);
+    }
+
+    pub(super) fn cluster_picker(&mut self) -> &mut Picker {
+        self.levels.last_mut().map_or(&mut self.songs, |level| &mut level.picker)
+    }
+
+    fn shows_search(&self) -> bool {
+        self.levels.last().is_some_and(|level| matches!(level.shelf, Shelf::Search(_)))
+    }
+
+    fn push(&mut self, title: String, shelf: Shelf) {
+        let mut picker = Picker::default();
+        if let Shelf::Search(words) = &shelf {
+            picker.query.clone_from(words);
+            self.songs.search("");
+            if self.shows_search() {
+                self.back();
+            }
+        }
+        picker.marked = std::mem::take(&mut self.cluster_picker().marked);
+        self.levels.push(Level { shelf, title, picker, asked: Vec::new() });
+    }
+}
+
+/// An upload that is in one of the user's rooms is added by an edit, which shows at once and can be undone.
+fn item_of(row: Row, songs: &Picker) -> Item {
+    let known = match Selection::parse(&row.id) {
+        Some(Selection::Track(track)) => {
+            let mut items = songs.items.iter().flatten();
+            items.find(|item| matches!(&item.content, Content::Song(song) if song.track == track && !song.titled))
+        }
+        _ => None,
+    };
+    known.cloned().unwrap_or_else(|| Item::row(row))
+}

@@ -1,0 +1,124 @@
+//! The lists of the Library view that a node serves, and how their pages are fetched.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_proto::wire::v1::catalog_client::CatalogClient;
+use jam_proto::wire::v1::{ListRequest, Listing, Row, SearchRequest};
+use tokio::sync::Mutex;
+use tokio::time::timeout;
+use tonic::Status;
+
+use crate::error::call_error::CallError;
+use crate::net::connection::NodeClient;
+use crate::net::connection::nodes::NodeDirectory;
+
+/// More than a screen shows.
+pub(super) const PAGE_ROWS: usize = 100;
+const PAGE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The open connection, and then other nodes.
+const ATTEMPTS: usize = 3;
+
+/// A list of rows.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Shelf {
+    Search(String),
+    /// As in [`ListRequest`].
+    List {
+        kind: &'static str,
+        within: String,
+        order: &'static str,
+    },
+}
+
+impl Shelf {
+    /// What the view begins with.
+    pub fn menu() -> Vec<(&'static str, Self)> {
+        let all = |kind, order| Self::List { kind, within: String::new(), order };
+        vec![
+            ("Artists", all("artist", "name")),
+            ("Albums", all("album", "name")),
+            ("Songs", all("song", "name")),
+            ("Genres", all("genre", "name")),
+            ("Recently added", all("album", "added")),
+        ]
+    }
+
+    /// What a row opens. `None`: it is a song.
+    pub fn inside(row: &Row) -> Option<Self> {
+        let (kind, order) = match row.r#type.as_str() {
+            "artist" if row.albums > 0 => ("album", "year"),
+            "genre" if row.albums > 0 => ("album", "name"),
+            "artist" | "genre" | "album" => ("song", ""),
+            _ => return None,
+        };
+        Some(Self::List { kind, within: row.id.clone(), order })
+    }
+
+    /// A row above the node's. Some songs of an artist or a genre may be on no album.
+    pub fn first_row(&self) -> Option<(&'static str, Self)> {
+        let Self::List { kind: "album", within, .. } = self else { return None };
+        let songs = Self::List { kind: "song", within: within.clone(), order: "" };
+        (!within.is_empty()).then_some(("All songs", songs))
+    }
+}
+
+/// One page of a shelf.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct PageRequest {
+    pub shelf: Shelf,
+    pub offset: usize,
+}
+
+/// Fetches pages over one connection, so that a key costs one round trip.
+pub(super) struct ShelfReader {
+    nodes: Arc<NodeDirectory>,
+    user: String,
+    open: Mutex<Option<NodeClient>>,
+}
+
+impl ShelfReader {
+    pub fn new(nodes: Arc<NodeDirectory>, user: String) -> Self {
+        Self { nodes, user, open: Mutex::default() }
+    }
+
+    /// The error is a sentence for the user.
+    pub async fn page(&self, room: &str, request: &PageRequest) -> Result<Listing, String> {
+        let (mut open, mut why) = (self.open.lock().await, "no node answers".to_owned());
+        for _ in 0..ATTEMPTS {
+            if open.is_none() {
+                *open = self.nodes.dial_next().await;
+            }
+            let Some(node) = open.clone() else { break };
+            match timeout(PAGE_TIMEOUT, self.ask(node, room.to_owned(), request)).await {
+                Ok(Ok(listing)) => return Ok(listing),
+                Ok(Err(status)) => why = CallError::of(&status).message,
+                Err(_) => {}
+            }
+            *open = None;
+        }
+        Err(why)
+    }
+
+    async fn ask(
+        &self,
+        node: NodeClient,
+        room: String,
+        request: &PageRequest,
+    ) -> Result<Listing, Status> {
+        let (offset, limit, user) = (request.offset as u32, PAGE_ROWS as u32, self.user.clone());
+        let mut catalog = node.service(CatalogClient::new);
+        Ok(match request.shelf.clone() {
+            Shelf::Search(words) => {
+                let request =
+                    SearchRequest { words, room, offset, limit, user, r#type: String::new() };
+                catalog.search(request).await?.into_inner()
+            }
+            Shelf::List { kind, within, order } => {
+                let (r#type, order) = (kind.to_owned(), order.to_owned());
+                let request = ListRequest { r#type, within, order, room, offset, limit, seed: 0 };
+                catalog.list(request).await?.into_inner()
+            }
+        })
+    }
+}
