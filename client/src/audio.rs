@@ -39,6 +39,7 @@ mod device;
 mod due;
 mod fade;
 mod files;
+mod gate;
 mod history;
 mod library;
 mod mixer;
@@ -64,6 +65,7 @@ mod wav;
 
 pub use cpal_device::{OutputInfo, list_outputs};
 pub use files::SongFiles;
+pub(crate) use gate::Window;
 pub use player::Player;
 pub use response::Response;
 pub(crate) use ring::CHANNELS;

@@ -3,6 +3,7 @@
 //! A [`Listener`] does it. It has one of two faces: the full screen ([`tui`]), or lines ([`plain`]).
 
 mod controls;
+mod device;
 mod expelled;
 mod followed;
 pub(crate) mod keys;
@@ -20,6 +21,7 @@ mod tui;
 mod unheard;
 mod volume;
 
+use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
 use serde_json::json;
 use tokio::task::JoinSet;
@@ -29,11 +31,14 @@ use crate::audio::{self, OutputSpec, PlayerConfig, Trims};
 use crate::cli::target::Target;
 use crate::cli::{JoinArgs, Options};
 use crate::error::Failure;
+use crate::listener::speaker::{Speaker, Start};
 use crate::listener::{Listener, ListenerConfig};
 use crate::print::output::Output;
 use crate::print::text;
 use crate::songs::disk::DiskCache;
 pub use controls::{Commands, Edit, Pressed, Seen, Submit};
+use device::Device;
+pub(crate) use device::Identity;
 pub use keys::RoomKey;
 use listening::Listening;
 pub(crate) use notices::{event_json, event_text};
@@ -67,59 +72,114 @@ pub async fn join(
     commands: Commands,
     output: Output,
 ) -> Result<(), Failure> {
+    join_as(options, None, &args, Identity::new(None, Start::Sounding), commands, output).await
+}
+
+/// The same, in the room of `target` if there is one. It goes on in each room whose sound it is sent.
+pub(crate) async fn join_as(
+    options: &Options,
+    target: Option<Target>,
+    args: &JoinArgs,
+    identity: Identity,
+    commands: Commands,
+    output: Output,
+) -> Result<(), Failure> {
     let spec = OutputSpec::parse(args.output.as_deref().unwrap_or("default"));
     let spec = spec.map_err(|error| Failure::Usage(error.to_string()))?;
-    let user = options.author()?;
-    let is_full = !args.headless && !args.plain && screen::can_be_full(output);
-    let settings = is_full.then(|| tui::Settings::read(&args)).transpose()?;
-    let leave_at = args.stay.map(|stay| Instant::now() + stay);
-    let cache_dir = options.cache_dir()?.join("songs");
-    let cannot = |error| {
-        Failure::local(format!("can't use the song cache in {}", cache_dir.display()), error)
-    };
-    let dialer = options.dialer()?;
-    let bytes_max = args.cache_mb.saturating_mul(1 << 20);
-    let cache = DiskCache::open(dialer.world(), cache_dir.clone(), bytes_max).map_err(cannot)?;
-    let mut target = Target::find(options, args.room.word()).await?;
-    target.used(None);
-    let Target { cluster, room, .. } = &target;
-    let listener = Listener::start(ListenerConfig {
-        dialer: cluster.dialer().clone(),
-        cluster: cluster.id().to_vec(),
-        addresses: cluster.addresses(),
-        room: room.clone(),
-        user: user.to_string(),
-        cache,
-        quality: args.quality,
-        player: player_config(spec, &args, options.trims()?),
-    })?;
-
-    let mut tasks = JoinSet::new();
-    let here = presence::watch(listener.nodes().clone(), room.clone(), &mut tasks);
-    let mut listening = Listening::new(listener, user, here, output.is_json());
-    let cluster = cluster.with_directory(listening.listener.nodes().clone());
-    let edited = Target::new(options, cluster, room.clone());
-    let ended = match settings {
-        Some(settings) => {
-            let tui = Tui::open(options, &args, settings, commands, edited, &listening);
-            listening.attend(tui, leave_at).await
-        }
-        None => {
-            let plain = Plain::open(output, &args, (commands.keys)(options, edited));
-            listening.attend(plain, leave_at).await
-        }
-    };
-    let Listening { listener, summary, .. } = listening;
-    if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::RoomClosed) {
-        target.closed();
-    } else if let Some(room) = listener.room() {
-        target.used(Some(room.name()));
+    let (user, leave_at) = (options.author()?, args.stay.map(|stay| Instant::now() + stay));
+    let mut session = Session { options, args, commands, output, spec, user, identity, leave_at };
+    let mut next = session.listen(target).await?;
+    while next.is_some() {
+        session.identity.start = Start::Silent;
+        next = session.listen(next).await?;
     }
-    let status = listener.stop().await;
-    tasks.shutdown().await;
-    ended?;
-    output.show_last(|| summary.to_json(&status), || summary.to_text(&status));
     Ok(())
+}
+
+/// What stays the same from room to room.
+struct Session<'a> {
+    options: &'a Options,
+    args: &'a JoinArgs,
+    commands: Commands,
+    output: Output,
+    spec: OutputSpec,
+    user: Author,
+    identity: Identity,
+    leave_at: Option<Instant>,
+}
+
+impl Session<'_> {
+    /// Listens to one room. Returns the next one, if it was sent there.
+    async fn listen(&self, target: Option<Target>) -> Result<Option<Target>, Failure> {
+        let &Self { options, args, commands, output, leave_at, .. } = self;
+        let is_full = !args.headless && !args.plain && screen::can_be_full(output);
+        let settings = is_full.then(|| tui::Settings::read(args)).transpose()?;
+        let cache = self.open_cache()?;
+        let mut target = match target {
+            Some(target) => target,
+            None => Target::find(options, args.room.word()).await?,
+        };
+        target.used(None);
+        let mut tasks = JoinSet::new();
+        let mut listening = self.start(&target, cache, &mut tasks)?;
+        let cluster = target.cluster.with_directory(listening.listener.nodes().clone());
+        let edited = Target::new(options, cluster.clone(), target.room.clone());
+        let ended = match settings {
+            Some(settings) => {
+                let tui = Tui::open(options, args, settings, commands, edited, &listening);
+                listening.attend(tui, leave_at).await
+            }
+            None => {
+                let plain = Plain::open(output, args, (commands.keys)(options, edited));
+                listening.attend(plain, leave_at).await
+            }
+        };
+        let Listening { listener, summary, device, .. } = listening;
+        if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::RoomClosed) {
+            target.closed();
+        } else if let Some(room) = listener.room() {
+            target.used(Some(room.name()));
+        }
+        let next = device.moves_to.borrow().clone();
+        let status = device.stop(listener).await;
+        tasks.shutdown().await;
+        ended?;
+        output.show_last(|| summary.to_json(&status), || summary.to_text(&status));
+        Ok(next.map(|room| Target::new(options, cluster, room)))
+    }
+
+    fn open_cache(&self) -> Result<DiskCache, Failure> {
+        let dir = self.options.cache_dir()?.join("songs");
+        let cannot =
+            |error| Failure::local(format!("can't use the song cache in {}", dir.display()), error);
+        let bytes_max = self.args.cache_mb.saturating_mul(1 << 20);
+        DiskCache::open(self.options.dialer()?.world(), dir.clone(), bytes_max).map_err(cannot)
+    }
+
+    fn start(
+        &self,
+        target: &Target,
+        cache: DiskCache,
+        tasks: &mut JoinSet<()>,
+    ) -> Result<Listening, Failure> {
+        let (Target { cluster, room, .. }, Self { options, args, spec, user, .. }) = (target, self);
+        let listener = Listener::start(ListenerConfig {
+            dialer: cluster.dialer().clone(),
+            cluster: cluster.id().to_vec(),
+            addresses: cluster.addresses(),
+            room: room.clone(),
+            user: user.to_string(),
+            cache,
+            quality: args.quality,
+            player: player_config(spec.clone(), args, options.trims()?),
+        })?;
+        let (Identity { id, name, start }, is_json) = (&self.identity, self.output.is_json());
+        let account = options.login.as_ref().filter(|login| !login.saved().reach.as_guest);
+        let speaker = account.map(|_| Speaker::new(&listener, *id, name, args.volume, *start));
+        let device = Device::new(speaker, *spec != OutputSpec::None, args.volume, is_json);
+        let here = presence::watch(listener.nodes().clone(), room.clone(), tasks);
+        Ok(Listening::new(listener, device, user.clone(), here, is_json))
+    }
 }
 
 fn player_config(output: OutputSpec, args: &JoinArgs, trims: Trims) -> PlayerConfig {

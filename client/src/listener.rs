@@ -17,7 +17,10 @@
 
 pub mod clock;
 pub mod follow;
+pub mod plays;
 pub(crate) mod reaction;
+mod retry;
+pub mod speaker;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -296,12 +299,13 @@ impl Listener {
     }
 
     fn own_report(&self, status: &PlayerStatus, clock: Option<&ClockView>) -> wire::ListenerReport {
+        let state = if self.player.window().is_open() { status.state.as_str() } else { "remote" };
         wire::ListenerReport {
             room: self.room_code.as_str().to_owned(),
             user: self.user.clone(),
             // Older nodes refuse any other name.
             device: device_label(&status.device),
-            state: status.state.as_str().to_owned(),
+            state: state.to_owned(),
             offset_error_ns: clock.map(|view| view.bound_ns),
             buffer_ms: status.buffer_ms,
             underruns: status.underruns,

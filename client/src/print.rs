@@ -5,5 +5,6 @@ pub mod fields;
 pub(crate) mod log;
 pub(crate) mod output;
 pub(crate) mod rows;
+pub(crate) mod speakers;
 pub mod template;
 pub mod text;

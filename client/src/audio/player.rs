@@ -10,6 +10,7 @@ use jam_world::{Pacer, World};
 
 use super::clocks::ClockPair;
 use super::device::Device;
+use super::gate::Window;
 use super::library::Library;
 use super::render::Renderer;
 use super::report::Report;
@@ -29,6 +30,7 @@ struct Shared {
     /// f32 bits.
     volume: AtomicU32,
     muted: AtomicBool,
+    window: Mutex<Window>,
     /// For all devices, if it was set.
     trim_ns: Mutex<Option<i64>>,
     /// Stamps of the changes of the room that the player was told of since its last turn.
@@ -64,6 +66,7 @@ impl Player {
         let shared = Arc::new(Shared {
             volume: AtomicU32::new(config.volume.to_bits()),
             muted: AtomicBool::new(false),
+            window: Mutex::new(Window::ALWAYS),
             trim_ns: Mutex::new(config.trim_ns),
             changes: Mutex::default(),
             status: Mutex::default(),
@@ -94,6 +97,23 @@ impl Player {
     pub fn set_muted(&self, muted: bool) {
         self.shared.muted.store(muted, Ordering::Relaxed);
         self.wake();
+    }
+
+    /// When it is audible.
+    pub(crate) fn window(&self) -> Window {
+        *self.shared.window()
+    }
+
+    pub(crate) fn set_window(&self, window: Window) {
+        let before = std::mem::replace(&mut *self.shared.window(), window);
+        if before != window {
+            self.wake();
+        }
+    }
+
+    /// Whether it is muted, or its volume is 0.
+    pub(crate) fn is_muted(&self) -> bool {
+        self.shared.gain() == 0.0
     }
 
     /// By how much the device sounds later than it says from now on, ns, whatever was known of it.
@@ -132,6 +152,10 @@ impl Shared {
 
     fn changes(&self) -> std::sync::MutexGuard<'_, Vec<SharedTime>> {
         self.changes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn window(&self) -> std::sync::MutexGuard<'_, Window> {
+        self.window.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn trim_ns(&self, known: &Trims, device: &str) -> i64 {
@@ -224,6 +248,8 @@ impl Playing {
         // Taken first: the room has them already.
         let changes = std::mem::take(&mut *self.shared.changes());
         let (room, view) = (self.inputs.room.load_full(), self.inputs.clock.load_full());
+        // Read after the room, so a player that starts silent renders nothing audible.
+        self.renderer.window = *self.shared.window();
         // After a sleep, silence until the time is known again is better than the wrong place.
         let view = view.filter(|view| view.holds(self.world.clock.as_ref()));
         let has_more = self.renderer.advance(room, view, now, self.clocks.other(now));

@@ -21,6 +21,7 @@ use jam_proto::sync::{Controller, DeviceClock, SharedMap};
 use jam_proto::time::{FLICKS_PER_SECOND, SharedTime};
 
 use super::due::{Due, Playhead};
+use super::gate::Window;
 use super::history::History;
 use super::library::Library;
 use super::mixer::Mixer;
@@ -51,6 +52,7 @@ pub struct Renderer {
     pub(super) history: History,
     pub(super) mixer: Mixer,
     pub(super) trim_ns: i64,
+    pub(super) window: Window,
     pub(super) underruns: u64,
     pub(super) jumps: u64,
     line: RingWriter,
@@ -99,6 +101,7 @@ impl Renderer {
             history: History::default(),
             mixer: Mixer::new(library, rate),
             trim_ns,
+            window: Window::ALWAYS,
             underruns: 0,
             jumps: 0,
             line,
@@ -208,6 +211,8 @@ impl Renderer {
             return false;
         }
         self.sounding = u64::try_from(self.clock.frame_at(raw_ns)).unwrap_or(0);
+        let Window { from, until } = self.window;
+        self.line.set_open(self.frame_at(&view, from)..self.frame_at(&view, until));
         self.start_or_catch_up();
         let has_more = self.revise(&room, &view, now_ns);
         let goal = self.taken() + self.frames_in(LEAD_MS);
@@ -233,6 +238,15 @@ impl Renderer {
     /// When a device frame sounds: shared time.
     pub(super) fn shared_at(&self, view: &ClockView, frame: u64) -> SharedTime {
         view.map.at(self.clock.raw_at(frame) + self.trim_ns)
+    }
+
+    /// The device frame that sounds at an instant. Drift is ignored, so only near instants are exact.
+    fn frame_at(&self, view: &ClockView, time: SharedTime) -> u64 {
+        if time == Window::ALWAYS.until {
+            return u64::MAX;
+        }
+        let ahead = time.0.saturating_sub(self.shared_at(view, self.sounding).0);
+        self.sounding.saturating_add_signed((ahead as f64 / self.nominal_step()) as i64)
     }
 
     /// Flicks that a frame of the device nominally lasts.

@@ -10,10 +10,13 @@
 //!
 //! [`RingReader`] is what runs in the callback: no lock, no allocation, no logging, and bounded work.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 
 use rtrb::{Consumer, Producer, RingBuffer};
+
+use super::gate::{Gate, OpenFrames};
 
 /// Frames in a block at most: 2.7 ms at 48 kHz.
 pub const BLOCK_FRAMES: usize = 128;
@@ -82,6 +85,7 @@ struct Shared {
     moves: AtomicU64,
     /// f32 bits.
     gain: AtomicU32,
+    open: OpenFrames,
 }
 
 /// A place for each frame of the device, for a while.
@@ -113,6 +117,7 @@ pub struct RingReader {
     empty: u64,
     gain: f32,
     gain_step: f32,
+    gate: Gate,
 }
 
 /// Lets a device's error callback say what happened to its sound.
@@ -134,10 +139,12 @@ pub fn ring(rate: u32, gain: f32) -> (RingWriter, RingReader) {
         xruns: AtomicU64::default(),
         moves: AtomicU64::default(),
         gain: AtomicU32::new(gain.to_bits()),
+        open: OpenFrames::all(),
     });
     let line = RingWriter { stamps, shared: Arc::clone(&shared), bank: 0 };
     let gain_step = 1.0 / (GAIN_RAMP_S * rate as f32);
-    (line, RingReader { stamps: to_line, shared, next: 0, empty: 0, gain, gain_step })
+    let gate = Gate::new(rate);
+    (line, RingReader { stamps: to_line, shared, next: 0, empty: 0, gain, gain_step, gate })
 }
 
 impl Bank {
@@ -240,6 +247,11 @@ impl RingWriter {
         self.shared.missing.load(Ordering::Relaxed)
     }
 
+    /// The frames that are audible.
+    pub fn set_open(&self, frames: Range<u64>) {
+        self.shared.open.store(frames);
+    }
+
     /// The volume to move to.
     pub fn set_gain(&self, gain: f32) {
         self.shared.gain.store(gain.to_bits(), Ordering::Relaxed);
@@ -280,7 +292,7 @@ impl RingReader {
         let bank = self.claim((out.len() / CHANNELS) as u64);
         let bank = &self.shared.banks[bank];
         let until = bank.until.load(Ordering::Acquire);
-        let mut missing = 0;
+        let (first, mut missing) = (self.next, 0);
         for sound in out.chunks_exact_mut(CHANNELS) {
             let bits = bank.read(self.next, until);
             if bits == NOTHING {
@@ -293,6 +305,9 @@ impl RingReader {
             self.next += 1;
         }
         self.miss(missing);
+        if missing < self.next - first {
+            self.gate.apply(&self.shared.open.load(), first, out);
+        }
         self.apply_gain(out);
     }
 

@@ -20,6 +20,8 @@ pub(crate) enum Key {
     Louder,
     Softer,
     Mute,
+    /// Moves the account's sound to this device.
+    Here,
     /// How well it is in time, in full, or no more.
     Detail,
     /// Which keys there are, or no more.
@@ -52,7 +54,7 @@ pub enum RoomKey {
 /// What `?` shows.
 pub(super) const HELP: [&str; 2] = [
     "  for everybody: Space pause or play · n next · v vote · b back · ← → 10 s",
-    "  for you: + - volume · m mute · i details · ? keys · Ctrl-Z suspend · q quit",
+    "  for you: + - volume · m mute · i details · o here · Ctrl-Z suspend · q quit",
 ];
 
 /// Reads keys on a thread of its own if `live`; otherwise there are none, ever. `quit` is what a terminal that goes away means.
@@ -118,6 +120,7 @@ pub(crate) fn meaning(event: &Event) -> Option<Key> {
         KeyCode::Char('+' | '=') | KeyCode::Up => Key::Louder,
         KeyCode::Char('-' | '_') | KeyCode::Down => Key::Softer,
         KeyCode::Char('m' | 'M') => Key::Mute,
+        KeyCode::Char('o' | 'O') => Key::Here,
         KeyCode::Char('i' | 'I') => Key::Detail,
         KeyCode::Char('?' | 'h' | 'H') => Key::Help,
         KeyCode::Char('q' | 'Q') | KeyCode::Esc => Key::Quit,

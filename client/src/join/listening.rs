@@ -8,6 +8,7 @@ use jam_proto::wire::v1 as wire;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
+use super::device::Device;
 use super::expelled;
 use super::notices::Notices;
 use super::summary::Summary;
@@ -31,6 +32,7 @@ pub(super) trait Face {
 /// Somebody who listens.
 pub(super) struct Listening {
     pub listener: Listener,
+    pub device: Device,
     /// Who presses the keys.
     pub user: Author,
     pub here: watch::Receiver<Vec<wire::Listener>>,
@@ -43,12 +45,13 @@ pub(super) struct Listening {
 impl Listening {
     pub fn new(
         listener: Listener,
+        device: Device,
         user: Author,
         here: watch::Receiver<Vec<wire::Listener>>,
         is_json: bool,
     ) -> Self {
         let (summary, notices) = (Summary::default(), Notices::new(is_json));
-        Self { listener, user, here, summary, unheard: None, notices }
+        Self { listener, device, user, here, summary, unheard: None, notices }
     }
 
     /// Runs a face until it ends, the time is over or a signal comes.
@@ -59,6 +62,7 @@ impl Listening {
     ) -> Result<(), Failure> {
         let no_signals = |error| Failure::local("can't listen for signals", error);
         let mut end = EndSignals::listen().map_err(no_signals)?;
+        let mut moves_to = self.device.moves_to.subscribe();
         let over = async {
             match leave_at {
                 Some(at) => sleep_until(at).await,
@@ -68,10 +72,21 @@ impl Listening {
         let ended = tokio::select! {
             ended = face.run(self) => ended,
             () = over => Ok(()),
+            Ok(()) = moves_to.changed() => Ok(()),
             () = end.recv() => Ok(()),
         };
         face.close(self).await;
         ended.map_err(|failure| expelled::explain(failure, self.listener.room().as_deref()))
+    }
+
+    /// As [`Listener::next`]. It also returns when the device has something new.
+    pub async fn next(&mut self, within: Duration) -> Result<Option<News>, Failure> {
+        let news = tokio::select! {
+            news = self.listener.next(within) => news?,
+            () = self.device.changed() => None,
+        };
+        self.device.step(&self.listener);
+        Ok(news)
     }
 
     /// The lines for one piece of news.

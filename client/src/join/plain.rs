@@ -11,7 +11,6 @@ use super::line::LineView;
 use super::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
 use super::screen::{self, Screen};
 use super::sync::Sync;
-use super::volume::Volume;
 use crate::cli::JoinArgs;
 use crate::error::Failure;
 use crate::listener::reaction::meant_by_skip;
@@ -26,7 +25,6 @@ const SYNC_EVERY: Duration = Duration::from_secs(1);
 pub(super) struct Plain<'a> {
     controls: Controls<'a>,
     screen: Screen,
-    volume: Volume,
     in_detail: bool,
     with_keys: bool,
     is_json: bool,
@@ -41,7 +39,7 @@ impl Face for Plain<'_> {
             let within =
                 if self.screen.is_live() { DRAW_EVERY } else { listening.listener.look_every() };
             tokio::select! {
-                happened = listening.listener.next(within) => {
+                happened = listening.next(within) => {
                     if let Some(news) = happened? {
                         self.tell(listening.hear(&news));
                         listening.expect_welcome(&news)?;
@@ -79,7 +77,6 @@ impl<'a> Plain<'a> {
         Self {
             controls: Controls::new(edit),
             screen: Screen::open(output, args.headless),
-            volume: Volume::new(args.volume),
             in_detail: false,
             with_keys: false,
             is_json: output.is_json(),
@@ -97,6 +94,7 @@ impl<'a> Plain<'a> {
         let is_live = self.screen.come_alive();
         let (look, lines) = listening.look(!is_live || self.in_detail);
         self.tell(lines);
+        self.tell(listening.device.take_lines());
         let sync = Sync { clock: look.clock.as_deref(), raw_ns: look.raw_ns, status: &look.status };
         if self.is_json && self.synced_at.is_none_or(|at| at.elapsed() >= SYNC_EVERY) {
             self.synced_at = Some(Instant::now());
@@ -116,8 +114,8 @@ impl<'a> Plain<'a> {
                 status: &look.status,
                 song_here: look.song_here,
                 here: &listening.here.borrow(),
-                volume: self.volume.percent,
-                muted: self.volume.is_muted,
+                volume: listening.device.volume().percent,
+                muted: listening.device.volume().is_muted,
             };
             self.screen.draw(line.lines(screen::width()));
         }
@@ -125,7 +123,7 @@ impl<'a> Plain<'a> {
 
     /// Does what a key says, save for those that end or suspend it.
     fn press(&mut self, key: Key, listening: &mut Listening) {
-        let before = self.volume;
+        let mut volume = listening.device.volume();
         match key {
             Key::Room(key) => {
                 let look = listening.listener.look();
@@ -136,15 +134,16 @@ impl<'a> Plain<'a> {
                 let skips = meant.map(|entry| entry.id);
                 self.controls.press(Pressed { key, skips, seen });
             }
-            Key::Louder => self.volume.raise(),
-            Key::Softer => self.volume.lower(),
-            Key::Mute => self.volume.toggle_mute(),
+            Key::Louder => volume.raise(),
+            Key::Softer => volume.lower(),
+            Key::Mute => volume.toggle_mute(),
+            Key::Here => listening.device.take_sound(),
             Key::Detail => self.in_detail = !self.in_detail,
             Key::Help => self.with_keys = !self.with_keys,
             Key::Redraw | Key::Suspend | Key::Quit => {}
         }
-        if self.volume != before {
-            self.volume.apply_to(listening.listener.player());
+        if volume != listening.device.volume() {
+            listening.device.set_volume(volume, &listening.listener);
         }
         self.look(listening);
     }

@@ -26,6 +26,7 @@ mod people;
 mod queue;
 mod rights;
 mod shelf;
+mod speakers;
 #[cfg(test)]
 mod tests;
 mod theme;
@@ -107,7 +108,7 @@ impl Face for Tui<'_> {
             let wake_at = self.show(listening)?;
             let within = wake_at.saturating_duration_since(Instant::now());
             tokio::select! {
-                happened = listening.listener.next(within) => {
+                happened = listening.next(within) => {
                     if let Some(news) = happened? {
                         self.hear(&news, listening)?;
                     }
@@ -194,6 +195,10 @@ impl<'a> Tui<'a> {
             self.hear(&news, listening)?;
         }
         self.model.see(listening.listener.look());
+        self.model.speakers.exchange(&mut listening.device);
+        self.model.hear_device(listening.device.take_lines());
+        self.volume = listening.device.volume();
+        self.model.volume = self.volume;
         Ok(())
     }
 
@@ -242,10 +247,10 @@ impl<'a> Tui<'a> {
     }
 
     /// Does what the model asks for.
-    async fn carry_out(&mut self, listening: &Listening) -> ControlFlow<()> {
+    async fn carry_out(&mut self, listening: &mut Listening) -> ControlFlow<()> {
         if self.volume != self.model.volume {
             self.volume = self.model.volume;
-            self.volume.apply_to(listening.listener.player());
+            listening.device.set_volume(self.volume, &listening.listener);
         }
         self.send_next(listening);
         if let Some(room) = self.model.room() {

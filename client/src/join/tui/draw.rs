@@ -9,6 +9,7 @@ mod now;
 mod overlay;
 mod people;
 mod queue;
+mod speakers;
 mod table;
 
 use ratatui::buffer::Buffer;

@@ -31,6 +31,7 @@ use super::library::Library;
 use super::messages::{Log, Toasts, Tone};
 use super::people::{self, Person};
 use super::queue::QueueList;
+use super::speakers::Speakers;
 use super::theme::Theme;
 use crate::cli::AnyVerb;
 use crate::join::notices::event_text;
@@ -67,6 +68,7 @@ pub(super) struct Overlay {
 
 pub(super) enum Page {
     Help,
+    Speakers,
     /// What a command has printed.
     Text(Vec<String>),
     /// The link of an invite.
@@ -93,6 +95,7 @@ pub(super) struct Model {
     pub here: Vec<wire::Listener>,
     pub unheard: Option<Unheard>,
     pub volume: Volume,
+    pub speakers: Speakers,
     pub edits: Edits,
     pub uploads: Vec<Upload>,
     pub view: View,
@@ -138,6 +141,7 @@ impl Model {
             here: Vec::new(),
             unheard: None,
             volume,
+            speakers: Speakers::default(),
             uploads: Vec::new(),
             view: View::Now,
             prompt: None,
@@ -183,6 +187,18 @@ impl Model {
             if matches!(news, News::Failover { .. } | News::Trouble(_)) {
                 self.tell(Tone::News, line.clone());
             }
+        }
+    }
+
+    /// Takes the lines about the user's speakers. One that begins with `!` is a refusal.
+    pub fn hear_device(&mut self, lines: Vec<String>) {
+        for line in lines {
+            let Some(refusal) = line.strip_prefix("! ") else {
+                self.tell(Tone::News, line);
+                continue;
+            };
+            self.overlay = None;
+            self.tell(Tone::Refused, refusal);
         }
     }
 

@@ -11,9 +11,11 @@ use jam_link::{Address, KeepAlive, NoAnswer, Options, connect};
 use jam_proto::wire::v1::accounts_client::AccountsClient;
 use jam_proto::wire::v1::auth_client::AuthClient;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
+use jam_proto::wire::v1::plays_client::PlaysClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::segments_client::SegmentsClient;
 use jam_proto::wire::v1::songs_client::SongsClient;
+use jam_proto::wire::v1::speakers_client::SpeakersClient;
 use jam_proto::wire::v1::time_client::TimeClient;
 use jam_world::World;
 use tonic::body::Body;
@@ -54,6 +56,14 @@ impl NodeClient {
     /// Any other service, by its client's constructor.
     pub(crate) fn service<Client>(&self, new: impl FnOnce(Signed) -> Client) -> Client {
         new(self.0.clone())
+    }
+    /// An account's running players.
+    pub fn speakers(&self) -> SpeakersClient<Signed> {
+        SpeakersClient::new(self.0.clone())
+    }
+    /// History, statistics and reports.
+    pub fn plays(&self) -> PlaysClient<Signed> {
+        PlaysClient::new(self.0.clone()).max_decoding_message_size(256 << 20)
     }
     /// Clock probes.
     pub fn time(&self) -> TimeClient<Signed> {

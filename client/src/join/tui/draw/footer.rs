@@ -60,7 +60,11 @@ fn message(model: &Model, width: usize) -> Option<(Vec<String>, Style)> {
         (None, None) => {
             let unheard = model.unheard.as_ref().map(ToString::to_string);
             let trouble = model.look.status.trouble.clone().or(unheard);
-            let trouble = trouble.or_else(|| followed::in_words(model.look.followed))?;
+            let Some(trouble) = trouble.or_else(|| followed::in_words(model.look.followed)) else {
+                let hint = model.keymap.hint(Action::Speakers, "chooses the speaker");
+                let words = [model.speakers.elsewhere.clone()?].into_iter().chain(hint);
+                return whole("♪", &joined(words), theme.accent);
+            };
             whole("!", &text::clean(&trouble), theme.bad)
         }
     }

@@ -21,6 +21,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, overlay: &Overlay, area: 
     let mut area = area.inner(Margin::new(u16::from(area.width > 2 * HELP_WIDTH), 0));
     let last = take_bottom(&mut area, 1);
     let is_cut = match &overlay.page {
+        Page::Speakers => return super::speakers::draw(canvas, model, area, last),
         Page::Help => scrolled(canvas, overlay, help(model, area.width), area, HELP_WIDTH),
         Page::Text(lines) => {
             let broken = |line: &String| match columns(line) > area.width {

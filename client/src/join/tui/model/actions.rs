@@ -36,6 +36,7 @@ impl Model {
             (Action::Louder, _) => self.volume.raise(),
             (Action::Softer, _) => self.volume.lower(),
             (Action::Mute, _) => self.volume.toggle_mute(),
+            (Action::Speakers, _) => self.pick_speaker(),
             (Action::Command, _) => self.ask(false, ""),
             (Action::Help, _) => self.open(Page::Help),
             (Action::Redraw, _) => self.effects.push(Effect::Redraw),
@@ -81,6 +82,15 @@ impl Model {
         if view == View::Library {
             self.refresh_library();
         }
+    }
+
+    fn pick_speaker(&mut self) {
+        if self.speakers.own.is_empty() {
+            return self
+                .tell(Tone::Refused, "speakers belong to an account; run `jam login` first");
+        }
+        self.speakers.select_own();
+        self.open(Page::Speakers);
     }
 
     fn quit(&mut self) {

@@ -4,7 +4,7 @@ use crossterm::event::{Event, KeyCode, KeyEvent, KeyEventKind};
 use tui_input::Input;
 use tui_input::backend::crossterm::EventHandler;
 
-use super::{Effect, Model, Page, Prompt};
+use super::{Effect, Model, Overlay, Page, Prompt};
 use crate::join::tui::action::{Action, Control, Motion, View};
 use crate::join::tui::command_line::{self, Asked};
 use crate::join::tui::keymap::{self, INTERRUPT};
@@ -39,6 +39,9 @@ impl Model {
         match action {
             _ if name == INTERRUPT => self.effects.push(Effect::Quit),
             Some(action @ (Action::Suspend | Action::Redraw)) if !is_text => self.act(action),
+            Some(action) if matches!(self.overlay, Some(Overlay { page: Page::Speakers, .. })) => {
+                self.overlay.take_if(|_| !self.speakers.press(action));
+            }
             Some(Action::Go(motion)) if self.overlay.is_some() => self.go(motion),
             _ if self.overlay.is_some() => self.overlay = None,
             _ if self.prompt.is_some() => self.type_key(key),

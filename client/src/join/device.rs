@@ -1,0 +1,154 @@
+//! This process as one of a person's devices: its place among their speakers, its volume keys, and its plays.
+
+use std::future::pending;
+use std::time::Duration;
+
+use futures_util::future::{OptionFuture, join};
+use jam_proto::ids::RoomCode;
+use serde_json::json;
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+use super::volume::Volume;
+use crate::audio::PlayerStatus;
+use crate::listener::Listener;
+use crate::listener::plays::PlayReporter;
+use crate::listener::speaker::{Speaker, Start};
+use crate::print::output::error_json;
+use crate::print::text;
+
+/// How long the end waits for the last plays, and for leaving the list of speakers.
+const FAREWELL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Who a player is among an account's speakers. It stays the same from room to room.
+pub(crate) struct Identity {
+    pub id: u64,
+    /// Empty: the name of the login.
+    pub name: String,
+    pub start: Start,
+}
+
+pub(super) struct Device {
+    /// `None` without an account.
+    pub speaker: Option<Speaker>,
+    /// Set when it was sent the sound of another room.
+    pub moves_to: watch::Sender<Option<RoomCode>>,
+    /// `None` without an output.
+    plays: Option<PlayReporter>,
+    /// Counts only without a speaker.
+    volume: Volume,
+    /// What was last said: whether it sounds, and which others do.
+    told: (bool, Vec<String>),
+    lines: Vec<String>,
+    is_json: bool,
+}
+
+impl Identity {
+    pub fn new(name: Option<String>, start: Start) -> Self {
+        Self { id: rand::random(), name: name.unwrap_or_default(), start }
+    }
+}
+
+impl Device {
+    pub fn new(speaker: Option<Speaker>, has_output: bool, volume: u8, is_json: bool) -> Self {
+        Self {
+            told: (speaker.as_ref().is_none_or(Speaker::sounds), Vec::new()),
+            speaker,
+            moves_to: watch::Sender::default(),
+            plays: has_output.then(PlayReporter::default),
+            volume: Volume::new(volume),
+            lines: Vec::new(),
+            is_json,
+        }
+    }
+
+    /// Returns when [`Self::step`] is due. Cancel safe.
+    pub async fn changed(&mut self) {
+        match &mut self.speaker {
+            Some(speaker) => speaker.changed().await,
+            None => pending().await,
+        }
+    }
+
+    pub fn step(&mut self, listener: &Listener) {
+        let look = listener.look();
+        self.plays.iter_mut().for_each(|plays| plays.step(listener, &look));
+        let Some(speaker) = &mut self.speaker else { return };
+        if let Err(failure) = speaker.step(listener, &look) {
+            let line = if self.is_json {
+                error_json(&failure).to_string()
+            } else {
+                format!("! {failure}")
+            };
+            self.lines.push(line);
+        }
+        if let Some((asked, room)) = speaker.asked_room().zip(look.room)
+            && asked != *room.code()
+        {
+            self.moves_to.send_replace(Some(asked));
+        }
+        let now = (speaker.sounds(), speaker.others().map(|it| it.name.clone()).collect());
+        if now != self.told && !speaker.is_taking() {
+            self.told = now;
+            let event = json!({"event": "speakers", "sounds": self.told.0, "others": self.told.1});
+            self.lines.push(if self.is_json { event.to_string() } else { self.whereabouts() });
+        }
+    }
+
+    /// What there is to tell since the last call.
+    pub fn take_lines(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.lines)
+    }
+
+    /// Where the sound is, in words.
+    pub fn whereabouts(&self) -> String {
+        match (self.told.0, text::clean(&self.told.1.join(", "))) {
+            (true, others) if others.is_empty() => "the sound is on this device".to_owned(),
+            (true, others) => format!("the sound is on this device and on {others}"),
+            (false, others) if others.is_empty() => "none of your devices has the sound".to_owned(),
+            (false, others) => format!("the sound is on {others}"),
+        }
+    }
+
+    /// What the volume keys change.
+    pub fn volume(&self) -> Volume {
+        let Some(speaker) = &self.speaker else { return self.volume };
+        let (percent, is_muted) = speaker.level(controlled(speaker));
+        Volume { percent, is_muted }
+    }
+
+    pub fn set_volume(&mut self, volume: Volume, listener: &Listener) {
+        self.volume = volume;
+        match &mut self.speaker {
+            Some(speaker) => {
+                speaker.set_level(controlled(speaker).into(), (volume.percent, volume.is_muted))
+            }
+            None => volume.apply_to(listener.player()),
+        }
+    }
+
+    /// Moves the sound to this device.
+    pub fn take_sound(&mut self) {
+        if let Some(speaker) = &mut self.speaker {
+            let own = speaker.id().to_owned();
+            speaker.send(&own, false);
+        }
+    }
+
+    /// Stops the listener, and tells the cluster.
+    pub async fn stop(self, listener: Listener) -> PlayerStatus {
+        let plays = OptionFuture::from(self.plays.map(|plays| plays.finish(&listener)));
+        let leaving = self.speaker.filter(|_| self.moves_to.borrow().is_none());
+        let farewell = join(plays, OptionFuture::from(leaving.map(Speaker::detach)));
+        let (told, status) = join(timeout(FAREWELL_TIMEOUT, farewell), listener.stop()).await;
+        if told.is_err() {
+            tracing::warn!("no node has confirmed the end of this listening");
+        }
+        status
+    }
+}
+
+/// A silent device is a remote control for the one that sounds.
+fn controlled(speaker: &Speaker) -> &str {
+    speaker.others().next().filter(|_| !speaker.sounds()).map_or(speaker.id(), |other| &other.id)
+}

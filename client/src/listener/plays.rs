@@ -1,0 +1,134 @@
+//! Tells the cluster what a listener has really heard, about once a song, and keeps it until that is acknowledged.
+
+use std::time::Duration;
+
+use jam_proto::plays::{BATCH_SPANS_MAX, COUNTS_AFTER_MS};
+use jam_proto::room::Room;
+use jam_proto::time::{Flicks, SharedTime};
+use jam_proto::wire::v1 as wire;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+use super::retry::Retrying;
+use super::{Listener, ListenerSnapshot};
+use crate::audio::PlayerState;
+
+/// Looks that are further apart say nothing of the time between them: the process was stopped.
+const LOOK_GAP_MAX: Flicks = Flicks::from_secs(3);
+/// The most listening time that a crash can lose.
+const HOLD_MAX: Duration = Duration::from_secs(300);
+/// While another device may have heard the rest of the 30 s.
+const HOLD_SHARED: Duration = Duration::from_secs(3);
+/// A room's listeners all reach 30 s at once, so they spread their calls.
+const SPREAD_MS: u64 = 1_000;
+/// Spans that are kept while no node answers.
+const UNSENT_MAX: usize = 10_000;
+
+/// Call [`PlayReporter::step`] at least once a second.
+#[derive(Default)]
+pub struct PlayReporter {
+    unsent: Vec<wire::HeardSpan>,
+    due: Option<Instant>,
+    sending: JoinSet<()>,
+    /// The last look, if the player was audible then, and its total of silence in ns.
+    audible: Option<(SharedTime, i64)>,
+    /// The last entry, and how many ms of it were heard here.
+    current: (u64, i64),
+    /// The entry that was current when another speaker last had the sound.
+    shared: Option<u64>,
+}
+
+impl PlayReporter {
+    /// Notes what was audible since the last look, and sends a batch if one is due.
+    pub fn step(&mut self, listener: &Listener, look: &ListenerSnapshot) {
+        let (status, window) = (&look.status, listener.player.window());
+        let is_fed = !matches!(status.state, PlayerState::Joining | PlayerState::Starved);
+        let now = look.now.filter(|_| is_fed && status.trouble.is_none());
+        if let (Some((then, silent_ns)), Some(now), Some(room)) = (self.audible, now, &look.room)
+            && now.since(then) <= LOOK_GAP_MAX
+        {
+            let from = then + Flicks::from_nanos(status.silence.total_ns - silent_ns);
+            self.hear(room, from.max(window.from), now.min(window.until));
+        }
+        let now = now.filter(|_| !listener.player.is_muted());
+        self.audible = now.map(|now| (now, status.silence.total_ns));
+        let has_sound = now.is_some_and(|now| window.contains(now));
+        if now.is_some() && !has_sound {
+            self.shared = status.entry.map(|entry| entry.0);
+        }
+        if !self.unsent.is_empty() && (!has_sound || status.state != PlayerState::Playing) {
+            self.send_within(Duration::ZERO);
+        }
+        self.sending.try_join_next();
+        if self.sending.is_empty() && self.due.is_some_and(|due| due <= Instant::now()) {
+            self.send(listener);
+        }
+    }
+
+    /// Sends the rest. The future ends when all is acknowledged or refused, and outlives the listener.
+    pub fn finish(mut self, listener: &Listener) -> impl Future<Output = ()> + use<> {
+        self.step(listener, &listener.look());
+        self.send(listener);
+        async move { while self.sending.join_next().await.is_some() {} }
+    }
+
+    fn hear(&mut self, room: &Room, from: SharedTime, until: SharedTime) {
+        if from >= until {
+            return;
+        }
+        for span in room.spans(from).take_while(|span| span.from < until) {
+            let Some(entry) = span.entry.filter(|_| span.playing) else { continue };
+            self.add(wire::HeardSpan {
+                entry: entry.id.0,
+                track: entry.track.to_string(),
+                from_ms: span.from.max(from).as_millis(),
+                until_ms: span.until.map_or(until, |end| end.min(until)).as_millis(),
+            });
+        }
+    }
+
+    fn add(&mut self, span: wire::HeardSpan) {
+        let before_ms = if self.current.0 == span.entry { self.current.1 } else { 0 };
+        self.current = (span.entry, before_ms + span.until_ms - span.from_ms);
+        // A little more, since a node counts nothing that is ahead of its own clock.
+        let enough_ms = COUNTS_AFTER_MS as i64 + 100;
+        self.send_within(match before_ms < enough_ms {
+            true if self.current.1 >= enough_ms => Duration::ZERO,
+            true if self.shared == Some(span.entry) => HOLD_SHARED,
+            _ => HOLD_MAX,
+        });
+        let is_full = self.unsent.len() >= UNSENT_MAX;
+        match self.unsent.last_mut() {
+            Some(last) if (last.entry, last.until_ms) == (span.entry, span.from_ms) => {
+                last.until_ms = span.until_ms;
+            }
+            _ if is_full => {}
+            _ => self.unsent.push(span),
+        }
+    }
+
+    fn send_within(&mut self, hold: Duration) {
+        let due = Instant::now() + hold + Duration::from_millis(rand::random_range(0..SPREAD_MS));
+        self.due = Some(self.due.map_or(due, |earlier| earlier.min(due)));
+    }
+
+    fn send(&mut self, listener: &Listener) {
+        let (spans, nodes) =
+            (std::mem::take(&mut self.unsent), Retrying::new(listener.nodes.clone()));
+        let (room, user) = (listener.room_code.to_string(), listener.user.clone());
+        self.due = None;
+        self.sending.spawn(async move {
+            for batch in spans.chunks(BATCH_SPANS_MAX) {
+                let (room, user) = (room.clone(), user.clone());
+                let request = wire::RecordPlaysRequest { room, spans: batch.to_vec(), user };
+                let sent = nodes.clone().call(move |node| {
+                    let request = request.clone();
+                    async move { node.plays().record(request).await }
+                });
+                if let Err(refusal) = sent.await {
+                    tracing::debug!(why = refusal.message, "plays were not recorded");
+                }
+            }
+        });
+    }
+}

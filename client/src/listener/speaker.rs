@@ -1,0 +1,289 @@
+//! A listener as one of an account's speakers: it stays listed, takes part in hand-offs, and obeys the remote volume.
+
+mod handoff;
+
+use std::collections::VecDeque;
+use std::future::pending;
+use std::time::Duration;
+
+use jam_proto::ids::RoomCode;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::v1 as wire;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use super::retry::Retrying;
+use super::{Listener, ListenerSnapshot};
+use crate::audio::PlayerState;
+use crate::error::Failure;
+use crate::error::call_error::CallError;
+use crate::net::connection::NodeClient;
+pub(crate) use handoff::Level;
+use handoff::{Handoff, Ready, Request};
+
+/// How often a speaker that wants the sound checks whether its player is ready.
+const READY_POLL: Duration = Duration::from_millis(10);
+/// After the list was refused, as it is until a cluster's upgrade is complete.
+const REFUSED_PAUSE: Duration = Duration::from_secs(60);
+
+/// How a speaker begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Start {
+    /// At once, whatever the others do.
+    Sounding,
+    /// Silent until it is asked.
+    Silent,
+    /// It sounds if no other speaker does.
+    IfAlone,
+    /// It takes the sound when it is ready.
+    Taking {
+        /// The others go on.
+        also: bool,
+    },
+}
+
+/// What was asked, or `None` for a watch, and the answer.
+type Answer = (Option<Request>, Result<wire::SpeakerList, CallError>);
+
+/// Call [`Speaker::step`] after each [`Speaker::changed`], and whenever the listener has news.
+pub struct Speaker {
+    handoff: Handoff,
+    nodes: Retrying,
+    watch: JoinSet<Answer>,
+    call: JoinSet<Answer>,
+    answers: Vec<Answer>,
+    waiting: VecDeque<Request>,
+    /// As the player has it.
+    level: Level,
+    start: Start,
+    was_listed: bool,
+    /// Something was asked of it since the last step.
+    has_input: bool,
+    was_playing: bool,
+    rests_until: Instant,
+}
+
+impl Speaker {
+    /// For a listener that was just started, with that volume. `id` is random. An empty `name` stands for that of the login.
+    pub fn new(listener: &Listener, id: u64, name: &str, volume: u8, start: Start) -> Self {
+        let mut handoff = Handoff::new(wire::AttachSpeakerRequest {
+            speaker: format!("{id:016x}"),
+            name: name.to_owned(),
+            room: listener.room_code.to_string(),
+            sounds: start == Start::Sounding,
+            volume: volume.into(),
+            ..Default::default()
+        });
+        if let Start::Taking { also } = start {
+            handoff.wish = Some(also);
+        }
+        listener.player.set_window(handoff.window);
+        Self {
+            handoff,
+            nodes: Retrying::new(listener.nodes.clone()),
+            watch: JoinSet::new(),
+            call: JoinSet::new(),
+            answers: Vec::new(),
+            waiting: VecDeque::new(),
+            level: (volume, false),
+            start,
+            was_listed: false,
+            has_input: true,
+            was_playing: true,
+            rests_until: Instant::now(),
+        }
+    }
+
+    /// Returns when there is something to do. Cancel safe.
+    pub async fn changed(&mut self) {
+        if self.has_input {
+            return;
+        }
+        let is_eager = self.call.is_empty() && self.is_taking();
+        tokio::select! {
+            biased;
+            Some(Ok(answer)) = self.call.join_next() => self.answers.push(answer),
+            Some(Ok(answer)) = self.watch.join_next() => self.answers.push(answer),
+            () = sleep(READY_POLL), if is_eager => {}
+            () = pending() => {}
+        }
+    }
+
+    /// Applies what has come to the player, and starts the next calls.
+    ///
+    /// # Errors
+    /// A request was refused. The speaker goes on.
+    pub fn step(&mut self, listener: &Listener, look: &ListenerSnapshot) -> Result<(), Failure> {
+        let mut outcome = Ok(());
+        self.has_input = false;
+        for (request, answer) in std::mem::take(&mut self.answers) {
+            request.iter().for_each(|request| self.handoff.settle(request, answer.is_err()));
+            let is_upkeep = matches!(request, None | Some(Request::Attach(_)));
+            match answer {
+                Ok(list) => self.handoff.hear(list, look.now),
+                Err(error) => {
+                    if is_upkeep {
+                        self.rests_until = Instant::now() + REFUSED_PAUSE;
+                    }
+                    if !is_upkeep || !self.sounds() {
+                        outcome = Err(Failure::refused(error.code, error.message));
+                    }
+                }
+            }
+        }
+        self.volunteer(look);
+        if Instant::now() >= self.rests_until {
+            self.start_calls(look);
+        }
+        listener.player.set_window(self.handoff.window);
+        let level = self.level(self.id());
+        if std::mem::replace(&mut self.level, level) != level {
+            listener.player.set_volume(f32::from(level.0) / 100.0);
+            listener.player.set_muted(level.1);
+        }
+        outcome
+    }
+
+    /// Its id in the list.
+    pub fn id(&self) -> &str {
+        &self.handoff.own.speaker
+    }
+
+    /// The account's speakers, as last heard.
+    pub fn list(&self) -> &wire::SpeakerList {
+        &self.handoff.list
+    }
+
+    /// Whether it sounds, or is about to.
+    pub fn sounds(&self) -> bool {
+        self.handoff.window.is_open()
+    }
+
+    /// Whether it has the sound at an instant near now.
+    pub fn sounds_at(&self, time: SharedTime) -> bool {
+        self.handoff.window.contains(time)
+    }
+
+    /// Whether it is getting ready to take the sound, or waits for the confirmation.
+    pub fn is_taking(&self) -> bool {
+        self.handoff.is_taking() || self.asked_room().is_some()
+    }
+
+    /// Gives the sound of this room to a speaker, which may be this one. With `also`, the others go on.
+    pub fn send(&mut self, id: &str, also: bool) {
+        self.has_input = true;
+        if id == self.id() {
+            self.handoff.wish = Some(also);
+        } else {
+            let (speaker, room) = (id.to_owned(), self.handoff.own.room.clone());
+            let send = wire::SendSoundRequest { speaker, room, also, request: request_id() };
+            self.waiting.push_back(Request::Send(send));
+        }
+    }
+
+    /// Silences a speaker.
+    pub(crate) fn stop(&mut self, id: &str) {
+        self.has_input = true;
+        let stop =
+            wire::AdjustSpeakerRequest { speaker: id.into(), stop: true, ..Default::default() };
+        self.waiting.push_back(Request::Adjust(stop));
+    }
+
+    /// The other speakers that sound in this room.
+    pub(crate) fn others(&self) -> impl Iterator<Item = &wire::Speaker> {
+        self.handoff.others()
+    }
+
+    /// The room whose sound it was asked to take.
+    pub(crate) fn asked_room(&self) -> Option<RoomCode> {
+        RoomCode::parse(&self.handoff.listed()?.asked_room).ok()
+    }
+
+    pub(crate) fn level(&self, id: &str) -> Level {
+        self.handoff.level(id)
+    }
+
+    pub(crate) fn set_level(&mut self, id: String, level: Level) {
+        self.has_input = true;
+        self.handoff.levels.insert(id, level);
+    }
+
+    /// Leaves the list. It tries for as long as it is awaited.
+    pub async fn detach(self) {
+        let Self { handoff, nodes, watch, call, .. } = self;
+        drop((watch, call));
+        let request = &wire::DetachSpeakerRequest { speaker: handoff.own.speaker };
+        // If this is refused, the leader removes the speaker within seconds.
+        let _ =
+            nodes.call(|node| async move { node.speakers().detach(request.clone()).await }).await;
+    }
+
+    /// Takes the sound if the music begins and no speaker has it.
+    fn volunteer(&mut self, look: &ListenerSnapshot) {
+        let is_playing = look.room.as_ref().is_none_or(|room| room.is_playing());
+        let began = !std::mem::replace(&mut self.was_playing, is_playing) && is_playing;
+        if self.handoff.listed().is_none() {
+            return;
+        }
+        let is_first = !std::mem::replace(&mut self.was_listed, true);
+        let is_wanted = match self.start {
+            Start::IfAlone if is_first => self.others().next().is_none(),
+            Start::Silent => false,
+            _ => began && self.list().speakers.iter().all(|speaker| !speaker.sounds),
+        };
+        if is_wanted && !self.sounds() && !self.is_taking() {
+            self.handoff.wish = Some(false);
+        }
+    }
+
+    fn start_calls(&mut self, look: &ListenerSnapshot) {
+        if self.watch.is_empty() && self.handoff.listed().is_some() {
+            let (speaker, revision) = (self.id().to_owned(), self.list().revision);
+            let watch = self.nodes.clone().call(move |node| {
+                let request = wire::WatchSpeakersRequest { speaker: speaker.clone(), revision };
+                async move { node.speakers().watch(request).await }
+            });
+            self.watch.spawn(async move { (None, watch.await) });
+        }
+        if self.call.is_empty()
+            && let Some(mut request) =
+                self.handoff.next(ready(look)).or_else(|| self.waiting.pop_front())
+        {
+            if let Request::Adjust(adjust) = &mut request {
+                adjust.request = request_id();
+            }
+            let sent = request.clone();
+            let call = self.nodes.clone().call(move |node| send(node, sent.clone()));
+            self.call.spawn(async move { (Some(request), call.await) });
+        }
+    }
+}
+
+fn ready(look: &ListenerSnapshot) -> Option<Ready> {
+    let status = &look.status;
+    let has_song = match status.state {
+        PlayerState::Joining | PlayerState::Starved => false,
+        _ => status.entry.is_none() || look.song_here,
+    };
+    let delay_ns = look.clock.as_ref()?.standing.rtt_ns + status.response.reach_ns?;
+    let delay_ms = u32::try_from(delay_ns / 1_000_000).unwrap_or(0);
+    (has_song && status.trouble.is_none()).then_some(Ready { now: look.now?, delay_ms })
+}
+
+async fn send(
+    node: NodeClient,
+    request: Request,
+) -> Result<tonic::Response<wire::SpeakerList>, tonic::Status> {
+    let mut speakers = node.speakers();
+    match request {
+        Request::Attach(request) => speakers.attach(request).await,
+        Request::Take(request) => speakers.take(request).await,
+        Request::Adjust(request) => speakers.adjust(request).await,
+        Request::Send(request) => speakers.send(request).await,
+    }
+}
+
+pub(crate) fn request_id() -> String {
+    format!("{:032x}", rand::random::<u128>())
+}

@@ -1,0 +1,189 @@
+//! What a speaker makes of the replicated list, and what it asks for next. No I/O and no clock.
+//!
+//! The new speaker chooses the instant of a hand-off and opens its own gate before it tells the cluster. The old one closes only
+//! on what was committed. So a late or lost message makes both sound, never neither.
+
+use std::collections::BTreeMap;
+
+use jam_proto::time::{Flicks, SharedTime};
+use jam_proto::wire::v1 as wire;
+
+use crate::audio::Window;
+
+/// For the commit, and for busy machines.
+const MARGIN_MS: u32 = 100;
+const LEAD_MS_MAX: u32 = 3_000;
+
+/// A volume from 0 to 100, and whether it is muted.
+pub(crate) type Level = (u8, bool);
+
+/// A call that changes the list.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Request {
+    Attach(wire::AttachSpeakerRequest),
+    Take(wire::TakeSoundRequest),
+    Adjust(wire::AdjustSpeakerRequest),
+    Send(wire::SendSoundRequest),
+}
+
+/// Of a player whose clock, output and song are ready.
+#[derive(Clone, Copy)]
+pub(super) struct Ready {
+    pub now: SharedTime,
+    /// A round trip to the leader, and the way to the output.
+    pub delay_ms: u32,
+}
+
+pub(super) struct Handoff {
+    /// Who it is, and what it was when it was last listed.
+    pub own: wire::AttachSpeakerRequest,
+    pub list: wire::SpeakerList,
+    pub window: Window,
+    /// It takes the sound once it is ready; true: beside the others.
+    pub wish: Option<bool>,
+    /// Volumes that were set here and are not confirmed, by speaker.
+    pub levels: BTreeMap<String, Level>,
+    taking: Option<wire::TakeSoundRequest>,
+    takes: u32,
+}
+
+impl Handoff {
+    pub fn new(own: wire::AttachSpeakerRequest) -> Self {
+        let window = if own.sounds { Window::ALWAYS } else { Window::NEVER };
+        let (list, levels) = Default::default();
+        Self { own, list, window, wish: None, levels, taking: None, takes: 0 }
+    }
+
+    /// This speaker's row.
+    pub fn listed(&self) -> Option<&wire::Speaker> {
+        self.in_room().find(|speaker| speaker.id == self.own.speaker)
+    }
+
+    /// The other speakers that sound in this room.
+    pub fn others(&self) -> impl Iterator<Item = &wire::Speaker> {
+        self.in_room().filter(|speaker| speaker.sounds && speaker.id != self.own.speaker)
+    }
+
+    pub fn is_taking(&self) -> bool {
+        self.wish.is_some() || self.taking.is_some()
+    }
+
+    pub fn level(&self, id: &str) -> Level {
+        let listed = self.list.speakers.iter().find(|speaker| speaker.id == id);
+        let (volume, muted) =
+            listed.map_or((self.own.volume, self.own.muted), |it| (it.volume, it.muted));
+        self.levels.get(id).copied().unwrap_or((volume.min(100) as u8, muted))
+    }
+
+    /// Takes a list. `now` is `None` while the time is unknown, when nothing sounds anyway.
+    pub fn hear(&mut self, list: wire::SpeakerList, now: Option<SharedTime>) {
+        if list.revision < self.list.revision {
+            return;
+        }
+        self.list = list;
+        let Some(listed) = self.listed().cloned() else { return };
+        (self.own.revision, self.own.volume, self.own.muted) =
+            (self.list.revision, listed.volume, listed.muted);
+        self.takes = self.takes.max(listed.take);
+        self.taking.take_if(|taking| taking.take <= listed.take);
+        let at = SharedTime::from_millis(listed.at_ms);
+        match listed.sounds {
+            true => self.window.open(at, now.unwrap_or(at)),
+            false if self.taking.as_ref().is_some_and(|taking| !taking.also) => {}
+            #[cfg(feature = "planted")]
+            false if jam_proto::planted::Bug::DroppedEvent.is_planted() => {}
+            false => self.window.close(at),
+        }
+    }
+
+    /// The call to make now. The one before it must be [settled](Self::settle).
+    pub fn next(&mut self, ready: Option<Ready>) -> Option<Request> {
+        let Some(listed) = self.listed() else {
+            self.own.sounds = self.window.is_open();
+            return Some(Request::Attach(self.own.clone()));
+        };
+        let asked = (listed.asked_room == self.own.room).then_some(listed.asked_also);
+        if let (None, Some(also), Some(ready)) = (&self.taking, self.wish.or(asked), ready) {
+            self.take(also, ready);
+        }
+        self.taking.clone().map(Request::Take).or_else(|| {
+            let (speaker, &(volume, muted)) = self.levels.first_key_value()?;
+            Some(Request::Adjust(wire::AdjustSpeakerRequest {
+                speaker: speaker.clone(),
+                volume: Some(volume.into()),
+                muted: Some(muted),
+                ..Default::default()
+            }))
+        })
+    }
+
+    /// A call was answered or refused.
+    pub fn settle(&mut self, request: &Request, is_refused: bool) {
+        match request {
+            Request::Take(_) if is_refused => self.taking = None,
+            Request::Adjust(sent) => self.levels.retain(|speaker, (volume, muted)| {
+                (speaker, Some(u32::from(*volume)), Some(*muted))
+                    != (&sent.speaker, sent.volume, sent.muted)
+            }),
+            _ => {}
+        }
+    }
+
+    fn take(&mut self, also: bool, Ready { now, delay_ms }: Ready) {
+        let slowest_ms = self.others().map(|other| other.delay_ms).fold(delay_ms, u32::max);
+        let lead_ms = slowest_ms.saturating_add(MARGIN_MS).min(LEAD_MS_MAX);
+        let at_ms = (now + Flicks::from_millis(lead_ms.into())).as_millis();
+        let opens_first = !also;
+        #[cfg(feature = "planted")]
+        let opens_first = opens_first && !jam_proto::planted::Bug::WrongPhase.is_planted();
+        if opens_first {
+            self.window.open(SharedTime::from_millis(at_ms), now);
+        }
+        (self.wish, self.takes) = (None, self.takes + 1);
+        let (speaker, take) = (self.own.speaker.clone(), self.takes);
+        self.taking = Some(wire::TakeSoundRequest { speaker, take, at_ms, also, delay_ms });
+    }
+
+    fn in_room(&self) -> impl Iterator<Item = &wire::Speaker> {
+        self.list.speakers.iter().filter(|speaker| speaker.room == self.own.room)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn list(revision: u64, take: u32, sounds: bool, at_ms: i64) -> wire::SpeakerList {
+        let own = wire::Speaker { take, sounds, at_ms, ..Default::default() };
+        wire::SpeakerList { revision, speakers: vec![own], ..Default::default() }
+    }
+
+    fn taking(also: bool) -> Handoff {
+        let mut handoff = Handoff::new(wire::AttachSpeakerRequest::default());
+        handoff.hear(list(1, 0, false, 0), None);
+        handoff.wish = Some(also);
+        assert_eq!((handoff.next(None), handoff.window.is_open()), (None, false));
+        let sent = handoff.next(Some(Ready { now: SharedTime::from_millis(1_000), delay_ms: 20 }));
+        assert!(matches!(sent, Some(Request::Take(take)) if take.at_ms == 1_120));
+        handoff
+    }
+
+    #[test]
+    fn it_sounds_without_an_answer_until_another_speaker_takes_over() {
+        let mut handoff = taking(false);
+        handoff.hear(list(2, 0, false, 0), None);
+        assert!(handoff.window.is_open());
+        handoff.hear(list(4, 1, false, 2_000), None);
+        handoff.hear(list(3, 1, true, 1_120), None);
+        let Window { from, until } = handoff.window;
+        assert_eq!((from.as_millis(), until.as_millis()), (1_120, 2_000));
+    }
+
+    #[test]
+    fn an_added_speaker_waits_for_the_answer() {
+        let mut handoff = taking(true);
+        assert!(!handoff.window.is_open());
+        handoff.hear(list(2, 1, true, 1_120), None);
+        assert!(handoff.window.is_open() && !handoff.is_taking());
+    }
+}
