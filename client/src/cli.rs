@@ -31,6 +31,9 @@ pub use tls::{Server, Servers, TlsArgs};
 pub(crate) use verbs::add_items::AddItems;
 pub(crate) use verbs::any::AnyVerb;
 pub(crate) use verbs::library::{CatalogVerb, LibraryVerb, ListArgs, SearchArgs, SourceArgs};
+pub(crate) use verbs::listening::{
+    HereArgs, ListeningVerb, PlayerArgs, ReportArgs, ReportVerb, SpeakersVerb, VolumeChange,
+};
 pub use verbs::people::{
     DeviceArgs, DevicesVerb, InviteArgs, InvitesVerb, MeVerb, PeopleVerb, PersonVerb, RegisterArgs,
 };
@@ -150,7 +153,6 @@ const SYNONYMS: jam_cli::Synonyms = &[
     ("info", &["status"]),
     ("insert", &["add"]),
     ("list", &["queue", "rooms"]),
-    ("listen", &["join"]),
     ("loop", &["repeat"]),
     ("new", &["create"]),
     ("now", &["status"]),

@@ -10,6 +10,7 @@ mod edit;
 mod export;
 mod key;
 mod library;
+mod listening;
 mod look;
 mod once;
 mod people;

@@ -7,6 +7,7 @@ mod certs;
 mod cluster;
 pub(super) mod library;
 mod listen;
+pub(super) mod listening;
 mod look;
 mod order;
 pub(super) mod people;

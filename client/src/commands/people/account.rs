@@ -29,6 +29,7 @@ pub(super) async fn export(options: &Options) -> Result<(), Failure> {
     all["guest_of"] = roles.iter().map(|has| json!({"room": has.room, "role": has.role})).collect();
     all["invites"] = invites::open(options).await?.iter().map(invites::invite_json).collect();
     all["uploads"] = uploads.iter().map(hex::encode).collect();
+    crate::commands::listening::export(options, &mut all).await?;
     let rooms = rooms.iter().map(|room| {
         json!({"room": room.room, "name": room.name, "created": room.created, "added": room.added, "last_action": room.last_action})
     });

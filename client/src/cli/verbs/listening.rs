@@ -1,0 +1,188 @@
+//! The commands of personal listening: speakers, history and reports.
+
+mod values;
+
+use std::ops::Range;
+
+use clap::{Args, Subcommand};
+
+pub(crate) use self::values::VolumeChange;
+use super::JoinArgs;
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum ListeningVerb {
+    /// Listen to your personal room, or control the device that plays it
+    #[command(
+        after_help = "Examples:\n  jam listen\n  jam listen --headless --silent --device kitchen     wait to be sent the sound\n\nIt goes on where you stopped. If another device of yours has the sound, this one is a remote control.\nThe key o chooses the speaker."
+    )]
+    Listen {
+        #[command(flatten)]
+        player: PlayerArgs,
+        /// Stay silent until this device is sent the sound
+        #[arg(long)]
+        silent: bool,
+    },
+    /// Move your music to this device, or to another one
+    #[command(
+        after_help = "Examples:\n  jam here\n  jam here --also\n  jam here --on kitchen\n\nWithout a room, it takes the one that you are listening to, or else your personal room."
+    )]
+    Here(HereArgs),
+    /// List your running players, and which of them sound
+    #[command(
+        after_help = "Examples:\n  jam speakers\n  jam speakers stop kitchen\n  jam speakers cap 2"
+    )]
+    Speakers {
+        #[command(subcommand)]
+        verb: Option<SpeakersVerb>,
+    },
+    /// Show or set the volume of your devices that sound
+    #[command(
+        after_help = "Examples:\n  jam volume 40\n  jam volume +10 --on kitchen\n  jam volume mute"
+    )]
+    Volume {
+        /// From 0 to 100, a step such as +5 or -5, mute or unmute
+        #[arg(allow_negative_numbers = true, value_name = "VOLUME", value_parser = values::volume)]
+        change: Option<VolumeChange>,
+        /// Only this speaker, by its name or id from `jam speakers`
+        #[arg(long, value_name = "NAME")]
+        on: Option<String>,
+    },
+    /// List the songs that you or a room heard last
+    #[command(after_help = "Examples:\n  jam recent\n  jam recent \"Friday night\" --limit 100")]
+    Recent {
+        /// A room [default: your own plays, in all rooms]
+        #[arg(value_name = "ROOM")]
+        room: Option<String>,
+        /// List at most this number of songs
+        #[arg(long, default_value_t = 20, value_name = "N")]
+        limit: usize,
+    },
+    /// Show your top songs, artists and genres
+    #[command(
+        after_help = "Examples:\n  jam stats\n  jam stats --from 4weeks\n  jam stats --from 2026 --to 2026"
+    )]
+    Stats {
+        #[command(flatten)]
+        period: PeriodArgs,
+        /// List at most this number of each, up to 500
+        #[arg(long, default_value_t = 10, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=500))]
+        limit: u32,
+    },
+    /// Show what people are listening to, if they share it
+    #[command(after_help = "Example:\n  jam friends")]
+    Friends,
+    /// Turn your history off, or share what you are listening to
+    #[command(
+        after_help = "Examples:\n  jam privacy\n  jam privacy history off\n  jam privacy listening-now on"
+    )]
+    Privacy {
+        /// What to change
+        #[arg(value_parser = ["history", "listening-now"], requires = "value")]
+        setting: Option<String>,
+        /// Its new value
+        #[arg(value_parser = ["on", "off"])]
+        value: Option<String>,
+    },
+    /// Report what was played, for a room's owner or an operator
+    #[command(
+        subcommand,
+        after_help = "Example:\n  jam report plays --from 2026-12-01 --to 2026-12-31 --csv"
+    )]
+    Report(ReportVerb),
+}
+
+#[derive(Args, Debug)]
+#[command(mut_arg("room", |room| room.help("Another room: its code or its name")))]
+pub(crate) struct PlayerArgs {
+    #[command(flatten)]
+    pub join: JoinArgs,
+    /// What your other devices call this one [default: its name in `jam devices`]
+    #[arg(long, value_name = "NAME", value_parser = values::device_name)]
+    pub device: Option<String>,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct HereArgs {
+    #[command(flatten)]
+    pub player: PlayerArgs,
+    /// Add a speaker, and let the others play on
+    #[arg(long)]
+    pub also: bool,
+    /// Send the sound to this running player from `jam speakers`, and exit
+    #[arg(long, value_name = "NAME")]
+    pub on: Option<String>,
+}
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum SpeakersVerb {
+    /// Silence one of your speakers; it keeps running
+    #[command(after_help = "Example:\n  jam speakers stop kitchen")]
+    Stop {
+        /// Its name or id
+        name: String,
+    },
+    /// Limit how many devices of each account sound at once (for operators)
+    #[command(after_help = "Examples:\n  jam speakers cap 2\n  jam speakers cap 0      no limit")]
+    Cap {
+        /// The limit, or 0 for none
+        number: u32,
+    },
+}
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum ReportVerb {
+    /// Print the set list with ISRC, seconds and listeners, or split a sum among rights holders
+    #[command(
+        after_help = "Examples:\n  jam report plays \"Friday night\" --from 12h\n  jam report plays --from 2026-12-01 --to 2026-12-31 --csv > plays.csv\n  jam report plays --from 2026 --to 2026 --pool 250.00"
+    )]
+    Plays(ReportArgs),
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct ReportArgs {
+    /// A room [default: all that you own, or every room for an operator]
+    #[arg(value_name = "ROOM")]
+    pub room: Option<String>,
+    #[command(flatten)]
+    pub period: PeriodArgs,
+    /// Print CSV for a spreadsheet
+    #[arg(long)]
+    pub csv: bool,
+    /// Split this sum by share of plays among labels, or artists where a song has no label
+    #[arg(long, value_name = "AMOUNT", value_parser = values::cents, allow_negative_numbers = true)]
+    pub pool: Option<u64>,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct PeriodArgs {
+    /// The start, in UTC: 2026, 2026-12, 2026-12-24, 2026-12-24T20:00, today, or a time ago such as 7d
+    #[arg(long, value_name = "WHEN", value_parser = values::when)]
+    from: Option<Range<i64>>,
+    /// The end, in the same forms; that day, month or year is included
+    #[arg(long, value_name = "WHEN", value_parser = values::when)]
+    to: Option<Range<i64>>,
+}
+
+impl PeriodArgs {
+    /// In Unix time; 0 leaves an end open.
+    pub fn unix(&self) -> (i64, i64) {
+        (self.from.as_ref().map_or(0, |from| from.start), self.to.as_ref().map_or(0, |to| to.end))
+    }
+}
+
+impl ListeningVerb {
+    pub fn changes_something(&self) -> bool {
+        match self {
+            Self::Here(args) => args.on.is_some(),
+            Self::Speakers { verb } => verb.is_some(),
+            Self::Volume { change, .. } => change.is_some(),
+            Self::Privacy { value, .. } => value.is_some(),
+            _ => false,
+        }
+    }
+
+    /// Whether it starts a player, and so needs the terminal.
+    pub fn plays(&self) -> bool {
+        matches!(self, Self::Listen { .. } | Self::Here(HereArgs { on: None, .. }))
+    }
+}

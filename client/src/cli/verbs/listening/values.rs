@@ -1,0 +1,115 @@
+//! Values of flags: volumes, sums of money and dates.
+
+use std::ops::Range;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use jam_proto::ids::check_text;
+use jam_proto::limits::USER_NAME_BYTES_MAX;
+use jam_proto::plays::Month;
+
+const DAY_SECS: i64 = 24 * 3600;
+/// What a date leaves out is taken from this.
+const FIRST_SECOND: &str = "0000-01-01T00:00:00";
+/// Every sum of so many digits is exact in JSON.
+const AMOUNT_DIGITS_MAX: usize = 13;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum VolumeChange {
+    To(u32),
+    By(i32),
+    Muted(bool),
+}
+
+pub(super) fn volume(text: &str) -> Result<VolumeChange, String> {
+    match (text, text.trim_end_matches('%').parse()) {
+        ("mute" | "unmute", _) => Ok(VolumeChange::Muted(text == "mute")),
+        (_, Ok(step @ -100..=100)) if text.starts_with(['+', '-']) => Ok(VolumeChange::By(step)),
+        (_, Ok(percent @ 0..=100)) => Ok(VolumeChange::To(i32::unsigned_abs(percent))),
+        _ => Err("must be from 0 to 100, a step such as +5 or -5, mute or unmute".into()),
+    }
+}
+
+pub(super) fn device_name(text: &str) -> Result<String, String> {
+    check_text("a device's name", USER_NAME_BYTES_MAX, text).map_err(|why| why.to_string())?;
+    Ok(text.to_owned())
+}
+
+pub(super) fn cents(text: &str) -> Result<u64, String> {
+    let (whole, decimals) = text.split_once(['.', ',']).unwrap_or((text, ""));
+    let fits =
+        (1..=AMOUNT_DIGITS_MAX).contains(&whole.len()) && whole != "+" && decimals.len() <= 2;
+    format!("{whole}{decimals:0<2}").parse().ok().filter(|_| fits).ok_or_else(|| {
+        format!("must be a sum such as 250 or 99.95, with at most {AMOUNT_DIGITS_MAX} digits and 2 decimals")
+    })
+}
+
+/// The seconds of Unix time that a date stands for.
+pub(super) fn when(text: &str) -> Result<Range<i64>, String> {
+    when_at(text, unix(SystemTime::now())).ok_or_else(|| {
+        "must be a date from 1970 on, such as 2026-12-24, 2026-12 or 2026-12-24T20:00 (UTC), or a time ago, such as 7d".into()
+    })
+}
+
+fn when_at(text: &str, now: i64) -> Option<Range<i64>> {
+    let midnight = now / DAY_SECS * DAY_SECS;
+    match (text, humantime::parse_duration(text)) {
+        ("now", _) => Some(now..now + 1),
+        ("today", _) => Some(midnight..midnight + DAY_SECS),
+        ("yesterday", _) => Some(midnight - DAY_SECS..midnight),
+        (_, Ok(ago)) => {
+            let then = now.saturating_sub_unsigned(ago.as_secs()).max(0);
+            Some(then..then + 1)
+        }
+        _ => date(text.trim_end_matches("+00:00").trim_end_matches('Z')),
+    }
+}
+
+fn date(text: &str) -> Option<Range<i64>> {
+    let whole = format!("{text}{}", FIRST_SECOND.get(text.len()..).unwrap_or_default());
+    let start = unix(humantime::parse_rfc3339_weak(&whole).ok()?);
+    let after = |months| Month(Month::of(start).0 + months).start_unix().max(start + 1);
+    match text.len() {
+        4 => Some(start..after(12)),
+        7 => Some(start..after(1)),
+        10 => Some(start..start + DAY_SECS),
+        16 | 19.. => Some(start..start + 1),
+        _ => None,
+    }
+}
+
+fn unix(time: SystemTime) -> i64 {
+    time.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs() as i64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_date_stands_for_all_of_its_time() {
+        let new_year = 1_798_761_600;
+        for (text, days) in [("2026", 365), ("2026-12", 31), ("2026-12-31", 1), ("yesterday", 1)] {
+            assert_eq!(when_at(text, new_year + 5), Some(new_year - days * DAY_SECS..new_year));
+        }
+        for text in ["2026-12-31 23:00", "2026-12-31T23:00:00Z", "1h"] {
+            assert_eq!(when_at(text, new_year).map(|it| it.start), Some(new_year - 3600));
+        }
+        for text in
+            ["", "2026-02-30", "2026-1", "24.12.2026", "2026-12-31T23:00:00+02:00", "２０２６"]
+        {
+            assert_eq!(when_at(text, new_year), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn sums_are_exact_or_refused() {
+        for sum in (0..10_000).chain([999_999_999_999_999]) {
+            assert_eq!(cents(&format!("{}.{:02}", sum / 100, sum % 100)), Ok(sum));
+        }
+        assert_eq!(["7", "7.5", "7,50"].map(cents), [Ok(700), Ok(750), Ok(750)]);
+        for text in ["", "+", "-1", "1.005", "1,000", "1e3", "NaN", "1.2.", "€5", "10000000000000"]
+        {
+            assert!(cents(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! Personal listening: speakers, history and reports.
+
+mod history;
+mod report;
+mod speakers;
+
+use crate::cli::{ListeningVerb, Options, ReportVerb, SpeakersVerb};
+use crate::error::Failure;
+use crate::join::Commands;
+pub(super) use history::export;
+
+pub(super) async fn run(
+    options: &Options,
+    verb: ListeningVerb,
+    commands: Commands,
+) -> Result<(), Failure> {
+    match verb {
+        ListeningVerb::Listen { player, silent } => {
+            speakers::listen(options, player, silent, commands).await
+        }
+        ListeningVerb::Here(args) => speakers::here(options, args, commands).await,
+        ListeningVerb::Speakers { verb: None } => speakers::show(options).await,
+        ListeningVerb::Speakers { verb: Some(SpeakersVerb::Stop { name }) } => {
+            speakers::stop(options, &name).await
+        }
+        ListeningVerb::Speakers { verb: Some(SpeakersVerb::Cap { number }) } => {
+            speakers::set_cap(options, number).await
+        }
+        ListeningVerb::Volume { change, on } => speakers::volume(options, change, on).await,
+        ListeningVerb::Recent { room, limit } => history::recent(options, room, limit).await,
+        ListeningVerb::Stats { period, limit } => {
+            history::stats(options, period.unix(), limit).await
+        }
+        ListeningVerb::Friends => history::friends(options).await,
+        ListeningVerb::Privacy { setting, value } => {
+            history::privacy(options, setting.zip(value)).await
+        }
+        ListeningVerb::Report(ReportVerb::Plays(args)) => report::plays(options, args).await,
+    }
+}

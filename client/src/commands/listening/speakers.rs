@@ -1,0 +1,254 @@
+//! `jam listen`, `jam here`, `jam speakers` and `jam volume`.
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::RoomCode;
+use jam_proto::wire::v1::{self as wire, Speaker, SpeakerList};
+use serde_json::json;
+use tokio::time::timeout;
+
+use crate::cli::target::Target;
+use crate::cli::{HereArgs, Options, PlayerArgs, VolumeChange};
+use crate::error::Failure;
+use crate::join::{Commands, Identity, join_as};
+use crate::listener::speaker::{Start, request_id};
+use crate::net::connection::ClusterConnection;
+use crate::print::{speakers, text};
+
+pub(super) async fn listen(
+    options: &Options,
+    player: PlayerArgs,
+    is_silent: bool,
+    commands: Commands,
+) -> Result<(), Failure> {
+    let target = target(options, connect(options).await?, &player, "").await?;
+    let start = if is_silent { Start::Silent } else { Start::IfAlone };
+    play(options, target, player, start, commands).await
+}
+
+pub(super) async fn here(
+    options: &Options,
+    args: HereArgs,
+    commands: Commands,
+) -> Result<(), Failure> {
+    let (HereArgs { player, also, on }, mut cluster) = (args, connect(options).await?);
+    let list = list(&mut cluster).await?;
+    let speaker = on.map(|name| named(&list, &name)).transpose()?;
+    let target = target(options, cluster, &player, &list.room).await?;
+    if let Some(speaker) = speaker {
+        return send(options, target, speaker, also).await;
+    }
+    // The cluster decides when the player is ready. This tells the usual refusal before a player starts.
+    let sounding = list.speakers.iter().filter(|speaker| speaker.sounds).count();
+    if also && (1..=sounding).contains(&(list.cap as usize)) {
+        let why = format!(
+            "this cluster lets {} of your devices sound at once; leave out --also",
+            list.cap
+        );
+        return Err(Failure::refused(ErrorCode::Limit, why));
+    }
+    play(options, target, player, Start::Taking { also }, commands).await
+}
+
+pub(super) async fn show(options: &Options) -> Result<(), Failure> {
+    let list = list(&mut connect(options).await?).await?;
+    print(options, &list, |_| true);
+    if list.speakers.is_empty() {
+        options.output().remark("none of your devices runs a player; `jam listen` starts one");
+    }
+    if list.cap > 0 {
+        options.output().remark(&format!("this cluster lets {} sound at once", list.cap));
+    }
+    Ok(())
+}
+
+pub(super) async fn stop(options: &Options, name: &str) -> Result<(), Failure> {
+    let mut cluster = connect(options).await?;
+    let id = named(&list(&mut cluster).await?, name)?.id;
+    let stop = wire::AdjustSpeakerRequest { speaker: id.clone(), stop: true, ..Default::default() };
+    print(options, &adjust(&mut cluster, stop).await?, |speaker| speaker.id == id);
+    Ok(())
+}
+
+pub(super) async fn volume(
+    options: &Options,
+    change: Option<VolumeChange>,
+    on: Option<String>,
+) -> Result<(), Failure> {
+    let mut cluster = connect(options).await?;
+    let mut list = list(&mut cluster).await?;
+    let chosen = match on {
+        Some(name) => vec![named(&list, &name)?],
+        None => {
+            list.speakers.iter().filter(|it| it.sounds && it.room == list.room).cloned().collect()
+        }
+    };
+    if chosen.is_empty() {
+        let why = "none of your devices has the sound; start `jam listen`, or name one with --on";
+        return Err(Failure::refused(ErrorCode::Invalid, why));
+    }
+    for speaker in &chosen {
+        let (volume, muted) = match change {
+            Some(VolumeChange::To(volume)) => (Some(volume), None),
+            Some(VolumeChange::By(step)) => {
+                (Some(speaker.volume.saturating_add_signed(step).min(100)), None)
+            }
+            Some(VolumeChange::Muted(muted)) => (None, Some(muted)),
+            None => break,
+        };
+        let set = wire::AdjustSpeakerRequest {
+            speaker: speaker.id.clone(),
+            volume,
+            muted,
+            ..Default::default()
+        };
+        list = adjust(&mut cluster, set).await?;
+    }
+    print(options, &list, |speaker| chosen.iter().any(|it| it.id == speaker.id));
+    Ok(())
+}
+
+pub(super) async fn set_cap(options: &Options, cap: u32) -> Result<(), Failure> {
+    let mut cluster = options.find_for_operator().await?;
+    cluster
+        .edit("the cap", &mut false, async |node, _| {
+            node.speakers().set_cap(wire::SpeakerCap { cap }).await
+        })
+        .await?;
+    let limit =
+        if cap == 0 { "Any number of devices".into() } else { text::count(cap as usize, "device") };
+    options
+        .output()
+        .show(|| json!({"cap": cap}), || format!("{limit} of an account may sound at once."));
+    Ok(())
+}
+
+async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
+    if options.login.is_none() {
+        let why = "your devices find each other through an account; run `jam login` or `jam register`, or listen with `jam join`";
+        return Err(Failure::refused(ErrorCode::Unauthenticated, why));
+    }
+    options.find().await
+}
+
+/// The room that was named, or else `current` unless that is empty, or else the personal room.
+async fn target(
+    options: &Options,
+    mut cluster: ClusterConnection,
+    player: &PlayerArgs,
+    current: &str,
+) -> Result<Target, Failure> {
+    let word = player.join.room.word();
+    if word.is_some() || options.is_room_typed {
+        return Target::find(options, word).await;
+    }
+    if !current.is_empty() {
+        return Ok(Target::new(options, cluster, RoomCode::parse(current)?));
+    }
+    let asked = wire::PersonalRoomRequest {};
+    let own = cluster
+        .ask("your personal room", async |node, _| node.speakers().personal_room(asked).await)
+        .await?;
+    let mut target = Target::new(options, cluster, RoomCode::parse(&own.room)?);
+    target.used(Some(&own.name));
+    Ok(target)
+}
+
+async fn play(
+    options: &Options,
+    target: Target,
+    player: PlayerArgs,
+    start: Start,
+    commands: Commands,
+) -> Result<(), Failure> {
+    let identity = Identity::new(player.device, start);
+    join_as(options, Some(target), &player.join, identity, commands, options.output()).await
+}
+
+/// Returns when the speaker has taken the sound.
+async fn send(
+    options: &Options,
+    mut target: Target,
+    to: Speaker,
+    also: bool,
+) -> Result<(), Failure> {
+    target.used(None);
+    let (cluster, room, name) =
+        (&mut target.cluster, target.room.to_string(), text::clean(&to.name));
+    let asked =
+        wire::SendSoundRequest { speaker: to.id.clone(), room, also, request: request_id() };
+    let mut list = cluster
+        .edit("the hand-off", &mut false, async |node, _| node.speakers().send(asked.clone()).await)
+        .await?;
+    cluster.extend(options.deadline);
+    let settled = async {
+        while list.speakers.iter().any(|it| it.id == to.id && !it.asked_room.is_empty()) {
+            let after =
+                wire::WatchSpeakersRequest { speaker: String::new(), revision: list.revision };
+            let next = cluster
+                .ask("the hand-off", async |node, _| node.speakers().watch(after.clone()).await)
+                .await
+                .ok()?;
+            list = std::cmp::max_by_key(list, next, |list| list.revision);
+        }
+        Some(list)
+    };
+    let Ok(Some(list)) = timeout(options.deadline, settled).await else {
+        let last = format!("{name} is not ready yet, and a browser may need a tap first");
+        return Err(Failure::Unknown { what: "the hand-off".into(), last });
+    };
+    let lost = || {
+        Failure::refused(
+            ErrorCode::Invalid,
+            format!("{name} did not take the sound; see `jam speakers`"),
+        )
+    };
+    let taker =
+        list.speakers.iter().find(|it| it.id == to.id && it.take > to.take).ok_or_else(lost)?;
+    let too = if also { " too" } else { "" };
+    options.output().show(|| speakers::json(taker), || format!("The sound is on {name}{too}."));
+    Ok(())
+}
+
+async fn list(cluster: &mut ClusterConnection) -> Result<SpeakerList, Failure> {
+    cluster
+        .ask("your speakers", async |node, _| {
+            node.speakers().list(wire::ListSpeakersRequest {}).await
+        })
+        .await
+}
+
+async fn adjust(
+    cluster: &mut ClusterConnection,
+    change: wire::AdjustSpeakerRequest,
+) -> Result<SpeakerList, Failure> {
+    let change = wire::AdjustSpeakerRequest { request: request_id(), ..change };
+    cluster
+        .edit("the change", &mut false, async |node, _| {
+            node.speakers().adjust(change.clone()).await
+        })
+        .await
+}
+
+/// By its id or its name, the newest of several, or by the beginning of only one name.
+fn named(list: &SpeakerList, word: &str) -> Result<Speaker, Failure> {
+    let (all, folded) = (&list.speakers, word.to_lowercase());
+    let exact = all.iter().rfind(|it| it.id == folded || it.name.to_lowercase() == folded);
+    let begun: Vec<_> =
+        all.iter().filter(|it| it.name.to_lowercase().starts_with(&folded)).collect();
+    let why = match (exact, &begun[..]) {
+        (Some(one), _) | (None, &[one]) => return Ok(one.clone()),
+        (None, []) => {
+            "is none of your running players; start `jam listen` there, or see `jam speakers`"
+        }
+        _ => "fits several players; give a whole name from `jam speakers`",
+    };
+    Err(Failure::refused(ErrorCode::Invalid, format!("'{}' {why}", text::clean(word))))
+}
+
+fn print(options: &Options, list: &SpeakerList, is_shown: impl Fn(&Speaker) -> bool) {
+    let shown: Vec<_> = list.speakers.iter().filter(|speaker| is_shown(speaker)).collect();
+    let row = |it: &&Speaker| {
+        speakers::cells(it, &list.room).into_iter().chain([it.id.clone()]).collect()
+    };
+    super::history::show_rows(options.output(), &[], &shown, |it| speakers::json(it), row);
+}
