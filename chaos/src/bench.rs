@@ -5,6 +5,7 @@
 //! systems beside it, come from a harness of their own, which `scripts/bench` calls; what it needs from Jam is here.
 
 pub mod curves;
+pub mod handoff;
 pub mod keys;
 mod leader;
 mod listeners;

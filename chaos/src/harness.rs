@@ -4,6 +4,7 @@ pub mod attack;
 pub mod certificates;
 pub mod clock_file;
 pub mod cluster;
+pub mod household;
 pub(crate) mod reach;
 pub mod stall_detector;
 pub mod tls;

@@ -12,6 +12,7 @@ mod attempt;
 mod digest;
 mod heard;
 mod hex;
+pub(crate) mod listening;
 mod login;
 mod notes;
 pub mod output;

@@ -34,6 +34,7 @@ pub mod freshness;
 pub mod hearing;
 pub mod impostors;
 pub mod linearizable;
+mod listening;
 pub mod logins;
 mod operations;
 pub mod order;

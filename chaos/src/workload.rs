@@ -8,6 +8,7 @@ pub mod fetch;
 pub mod guest;
 mod host;
 mod in_process_listener;
+pub(crate) mod listening;
 mod member;
 mod operator;
 mod party;

@@ -5,7 +5,7 @@ target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 bin=$target/debug
 
 # Filters for cargo-nextest. `unit` is whatever the other two leave, so every test has exactly one stage.
-realtime='binary(/^(browser|failover|sound)$/) | test(/^cluster_script::the_(walk|demo)_/)'
+realtime='binary(/^(browser|failover|sound)$/) | test(/^cluster_script::the_(walk|demo)_/) | test(/^listening::a_hand_off_/)'
 waiting='binary(/^(commands|nodes|system)$/)'
 
 # Runs the executables that the stage `build` has listed, without taking cargo's lock.

@@ -74,6 +74,11 @@ impl Recording {
         Ok(Self { sample_rate, samples, index })
     }
 
+    /// The frame that began to sound at a CLOCK_MONOTONIC nanosecond.
+    pub fn frame_at(&self, instant_ns: f64) -> f64 {
+        self.index.frame_at(instant_ns)
+    }
+
     /// The CLOCK_MONOTONIC nanosecond at which the first frame that is not silent sounded, if any is.
     pub fn first_sound_ns(&self) -> Option<i64> {
         let first = self.samples.iter().position(|sample| *sample != 0.0)?;

@@ -90,6 +90,13 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     if playlists::is_told(history) {
         promises.push(Judgement { promise: "playlists", verdict: playlists::judge(history) });
     }
+    let listening = [
+        ("speakers", super::listening::speakers(history)),
+        ("plays", super::listening::plays(history)),
+    ];
+    for (promise, verdict) in listening {
+        promises.extend(verdict.map(|verdict| Judgement { promise, verdict }));
+    }
     if rules::is_told(history) {
         promises.push(Judgement { promise: "rules", verdict: rules::judge(history, &replay) });
     }

@@ -26,7 +26,7 @@ use crate::history::{History, Phase, What};
 use crate::sound::coded_pcm;
 use crate::workload::{
     Client, Host, InProcessListener, Member, Orders, Party, Song, Watcher, WorkloadContext,
-    editors, operate,
+    editors, listening, operate,
 };
 
 const HOST: &str = "host";
@@ -152,7 +152,10 @@ fn populate(
             tokio::spawn(Party::new(&world, context.clone()).run());
             tokio::spawn(editors::run(world.clone(), context.clone()));
         }
-        join(Host::new(HOST, &world, context).run(), operate(&world, &addresses, orders)).await;
+        let account = context.people.then(|| listening::run(world.clone(), context.clone()));
+        let others =
+            join(Host::new(HOST, &world, context).run(), operate(&world, &addresses, orders));
+        join(others, join_all(account)).await;
     })?;
     Ok(director)
 }

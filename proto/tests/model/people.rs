@@ -4,6 +4,8 @@ mod guests;
 mod library;
 mod members;
 mod playlists;
+mod plays;
+mod speakers;
 mod steps;
 
 use jam_proto::command::{Command, Rejection};

@@ -66,7 +66,7 @@ pub(super) async fn stats(
     let stats = cluster
         .ask("the statistics", async |node, _| node.plays().stats(asked.clone()).await)
         .await?;
-    let count = |plays| text::count(plays as usize, "play");
+    let count = |plays: u64| text::count(plays as usize, "play");
     if stats.plays == 0 {
         output.remark(NO_PLAYS);
     } else if !output.is_json() {
@@ -105,7 +105,7 @@ pub(super) async fn privacy(
     options: &Options,
     change: Option<(String, String)>,
 ) -> Result<(), Failure> {
-    let new = |name| change.as_ref().filter(|it| it.0 == name).map(|it| it.1 == "on");
+    let new = |name: &str| change.as_ref().filter(|it| it.0 == name).map(|it| it.1 == "on");
     let asked = wire::PrivacyRequest {
         history: new("history"),
         listening_now: new("listening-now"),

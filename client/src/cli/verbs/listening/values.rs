@@ -21,10 +21,10 @@ pub(crate) enum VolumeChange {
 }
 
 pub(super) fn volume(text: &str) -> Result<VolumeChange, String> {
-    match (text, text.trim_end_matches('%').parse()) {
+    match (text, text.trim_end_matches('%').parse::<i32>()) {
         ("mute" | "unmute", _) => Ok(VolumeChange::Muted(text == "mute")),
         (_, Ok(step @ -100..=100)) if text.starts_with(['+', '-']) => Ok(VolumeChange::By(step)),
-        (_, Ok(percent @ 0..=100)) => Ok(VolumeChange::To(i32::unsigned_abs(percent))),
+        (_, Ok(percent @ 0..=100)) => Ok(VolumeChange::To(percent.unsigned_abs())),
         _ => Err("must be from 0 to 100, a step such as +5 or -5, mute or unmute".into()),
     }
 }
@@ -67,7 +67,7 @@ fn when_at(text: &str, now: i64) -> Option<Range<i64>> {
 fn date(text: &str) -> Option<Range<i64>> {
     let whole = format!("{text}{}", FIRST_SECOND.get(text.len()..).unwrap_or_default());
     let start = unix(humantime::parse_rfc3339_weak(&whole).ok()?);
-    let after = |months| Month(Month::of(start).0 + months).start_unix().max(start + 1);
+    let after = |months: u32| Month(Month::of(start).0 + months).start_unix().max(start + 1);
     match text.len() {
         4 => Some(start..after(12)),
         7 => Some(start..after(1)),

@@ -1,0 +1,161 @@
+//! One account on several machines: hand-offs, the personal room, plays and reports, with real players.
+
+use std::fs;
+
+use anyhow::{Context, Result};
+use jam_chaos::bench::handoff;
+use jam_chaos::coded_noise::{position_coded, wav};
+use jam_chaos::harness::cluster::{JoinProcess, Terminal, wait_until};
+use jam_chaos::harness::household::{DESK, Household};
+use jam_ear::Recording;
+use serde_json::{Value, json};
+
+/// Queues two minutes of noise in the room that a machine used last, and plays them.
+fn play(home: &Household, machine: &str) -> Result<()> {
+    let path = home.path("=1+1.wav");
+    fs::write(&path, wav(&position_coded(1, 8_000, 120.0), 1, 8_000))?;
+    home.jam(machine, &["add", &path.to_string_lossy()])?;
+    home.jam(machine, &["play"]).map(drop)
+}
+
+fn party(home: &Household) -> Result<String> {
+    let room = home.jam(DESK, &["create", "Party"])?;
+    home.jam(DESK, &["room", "access", "open"])?;
+    play(home, DESK)?;
+    Ok(room[0]["room"].as_str().context("a code")?.to_owned())
+}
+
+fn refusal(result: Result<Value>) -> String {
+    result.expect_err("it is refused").to_string()
+}
+
+/// Whether a player ever sounded, and whether it did at its end.
+fn sounded(mut player: JoinProcess) -> Result<(bool, bool)> {
+    player.play_on(1.5)?;
+    let wav = player.wav.clone();
+    player.leave()?;
+    let samples = Recording::open(&wav)?.samples;
+    let is_loud = |sample: &f32| sample.abs() > 2.0;
+    Ok((samples.iter().any(is_loud), samples.iter().rev().take(24_000).any(is_loud)))
+}
+
+#[test]
+fn a_hand_off_has_no_gap_also_when_the_leader_dies() -> Result<()> {
+    for heard in handoff::record(&["--election-ms=400..700"], &[None, Some(20)])? {
+        println!("{heard:?}");
+        assert!(heard.lowest_level > 0.8 && heard.skew_ms < 1.0, "{heard:?}");
+        assert!((30.0..50.0).contains(&heard.rise_ms), "{heard:?}");
+    }
+    Ok(())
+}
+
+#[test]
+fn the_personal_room_goes_on_where_it_stopped() -> Result<()> {
+    let home = Household::start(1, &[], &["laptop", "phone"])?;
+    assert!(refusal(home.jam("stranger", &["listen"])).contains("jam login"));
+    let mut laptop = home.player("laptop", &["listen"], 0)?;
+    home.expect_speakers(&["laptop*"])?;
+    play(&home, "laptop")?;
+    laptop.wait_for("playing", |line| line["frame"].as_u64() > Some(8_000))?;
+    let remote = home.player("phone", &["listen"], 0)?;
+    home.expect_speakers(&["laptop*", "phone"])?;
+    assert_eq!(sounded(remote)?, (false, false));
+    assert_eq!(home.jam("phone", &["volume", "-100"])?[0]["name"], "laptop");
+    assert_eq!(sounded(laptop)?, (true, false));
+
+    let stopped = home.jam("phone", &["status"])?[0].clone();
+    assert_eq!(stopped["playing"], false);
+    let phone = home.player("phone", &["listen"], 0)?;
+    let trace = phone.trace.clone();
+    assert_eq!(sounded(phone)?, (true, true));
+    let trace = fs::read_to_string(trace)?;
+    let first: Value = serde_json::from_str(
+        trace.lines().find(|it| it.contains("\"paused\"")).context("a start")?,
+    )?;
+    let frames = first["frame"].as_u64().zip(stopped["frame"].as_u64());
+    assert!(frames.is_some_and(|(first, last)| first.abs_diff(last) <= 1), "{first} {stopped}");
+    Ok(())
+}
+
+#[test]
+fn the_sound_of_a_shared_room_moves_within_the_cap() -> Result<()> {
+    let home = Household::start(1, &[], &["laptop", "phone", "pi"])?;
+    let room = party(&home)?;
+    let laptop = home.player("laptop", &["join", &room], 0)?;
+    home.expect_speakers(&["laptop*"])?;
+    let phone = home.player("phone", &["here", "--also"], 0)?;
+    home.expect_speakers(&["laptop*", "phone*"])?;
+    let pi = home.player("pi", &["listen", "--silent"], 0)?;
+    home.expect_speakers(&["laptop*", "phone*", "pi"])?;
+
+    assert!(refusal(home.jam("stranger", &["speakers", "cap", "2"])).contains("operator"));
+    home.jam(DESK, &["speakers", "cap", "2"])?;
+    assert!(refusal(home.jam(DESK, &["here", "--also", "--on", "pi"])).contains("lets 2"));
+    assert!(refusal(home.jam(DESK, &["here", "--on", "p"])).contains("several"));
+    assert_eq!(home.jam(DESK, &["here", "--on", "Pi"])?[0]["room"], room);
+    home.expect_speakers(&["laptop", "phone", "pi*"])?;
+    drop(phone);
+    assert_eq!(sounded(laptop)?, (true, false));
+    home.expect_speakers(&["pi*"])?;
+    assert_eq!(sounded(pi)?, (true, true));
+    assert_eq!(home.jam(DESK, &["status"])?[0]["playing"], true);
+    Ok(())
+}
+
+#[test]
+fn the_screen_is_a_remote_and_picks_the_speaker() -> Result<()> {
+    let home = Household::start(1, &[], &["laptop", "pi"])?;
+    let _pi = home.player("pi", &["listen"], 0)?;
+    home.expect_speakers(&["pi*"])?;
+    let mut screen = Terminal::open(
+        home.cluster.command("laptop").args(["listen", "--output", "virtual"]),
+        80,
+        24,
+    )?;
+    screen.shows("the sound is on pi")?;
+    screen.press("--")?;
+    wait_until("the volume", || {
+        Ok((home.jam(DESK, &["volume"])?[0]["volume"] == 90).then_some(()))
+    })?;
+    screen.press("o")?;
+    println!("{}", screen.shows("laptop (this one)")?);
+    screen.press("\r")?;
+    home.expect_speakers(&["pi", "laptop*"])?;
+    home.jam(DESK, &["volume", "35"])?;
+    screen.shows("vol 35%").map(drop)
+}
+
+/// It mostly waits, since a play takes 30 s.
+#[test]
+fn plays_count_once_for_each_person_who_heard_them() -> Result<()> {
+    let home = Household::start(1, &[], &["laptop", "phone"])?;
+    let room = party(&home)?;
+    home.jam("shy", &["privacy", "history", "off"])?;
+    let join = |machine, volume| home.player(machine, &["join", &room, "--volume", volume], 0);
+    let mut laptop = join("laptop", "100")?;
+    let others = [join("shy", "100")?, join("muted", "0")?, join("bob", "100")?];
+    laptop.play_on(10.0)?;
+    assert_eq!(home.jam(DESK, &["friends"])?, json!([]));
+    home.jam(DESK, &["privacy", "listening-now", "on"])?;
+    assert_eq!(home.jam(DESK, &["friends"])?[0]["title"], "=1+1");
+    let mut phone = home.player("phone", &["here"], 0)?;
+    phone.play_on(20.0)?;
+    let has_both = |plays: &Value| plays[0]["listeners"] == 2;
+    wait_until("two plays", || Ok(Some(home.jam("bob", &["recent", &room])?).filter(has_both)))?;
+    others.into_iter().chain([laptop, phone]).try_for_each(|player| player.leave().map(drop))?;
+
+    for (machine, plays) in [(DESK, 1), ("bob", 1), ("shy", 0), ("muted", 0)] {
+        assert_eq!(home.jam(machine, &["recent"])?.as_array().map(Vec::len), Some(plays));
+    }
+    assert_eq!(home.jam(DESK, &["stats", "--from", "1h"])?[0]["plays"], 1);
+    assert_eq!(home.jam(DESK, &["stats", "--to", "2020"])?, json!([]));
+    assert!(home.text(DESK, &["report", "plays", "--csv"])?.contains(",Party,'=1+1,"));
+    assert_eq!(home.jam(DESK, &["report", "plays", "--pool", "10.01"])?[0]["cents"], 1001);
+    assert!(refusal(home.jam("bob", &["report", "plays", &room])).contains("owner"));
+
+    assert_eq!(home.jam("bob", &["me", "export"])?[0]["plays"][0]["title"], "=1+1");
+    home.jam("bob", &["me", "delete", "--yes"])?;
+    assert_eq!(home.jam("bob", &["me", "export"])?[0]["plays"], json!([]));
+    assert!(has_both(&home.jam(DESK, &["report", "plays", "Party"])?));
+    Ok(())
+}
