@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 pub use holders::TooFewCopies;
+use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::place;
@@ -57,6 +58,10 @@ pub trait Stamper: Send + Sync {
     fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks;
     /// How many people listen to `room`; `None`: that is not known yet.
     fn people(&self, room: &RoomCode) -> Option<usize>;
+    /// How many of `people` do not listen to `room`.
+    fn absent(&self, _room: &RoomCode, _people: &[Author]) -> usize {
+        0
+    }
     /// Whether a guest is known to be connected to no node, and so may be evicted.
     fn is_idle(&self, _guest: PersonId) -> bool {
         false

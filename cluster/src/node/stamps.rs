@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::time::{Flicks, SharedTime};
 use tokio::time::Instant;
@@ -29,6 +30,10 @@ impl Stamper for LeaderStamps {
 
     fn is_idle(&self, guest: PersonId) -> bool {
         self.presence.is_idle(guest, Instant::now())
+    }
+
+    fn absent(&self, room: &RoomCode, people: &[Author]) -> usize {
+        self.presence.absent(room, people)
     }
 
     fn people(&self, room: &RoomCode) -> Option<usize> {

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use jam_proto::author::Author;
 use jam_proto::ids::{Origin, PersonId, RoomCode};
 use jam_proto::sync::lead::{Audience, Reported, Stream};
 use jam_proto::time::Flicks;
@@ -196,6 +197,18 @@ impl Presence {
         let is_known = inner.known_from.is_none_or(|known_from| known_from <= now);
         let people = inner.rooms.get_mut(room).map_or(0, |heard| heard.people(now));
         is_known.then_some(people)
+    }
+
+    /// How many of `people` do not listen to `room`.
+    pub(crate) fn absent(&self, room: &RoomCode, people: &[Author]) -> usize {
+        let inner = self.lock();
+        let listens = |person: &Author| {
+            inner.rooms.get(room).into_iter().flat_map(Heard::present).any(|it| {
+                it.measured.person == person.id()
+                    && (person.id().is_some() || it.listener.user == person.name())
+            })
+        };
+        people.iter().filter(|person| !listens(person)).count()
     }
 
     /// How many listen to any room.

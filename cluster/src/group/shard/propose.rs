@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use jam_proto::ids::RoomCode;
+use jam_proto::ids::{EntryId, RoomCode, SessionId};
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::people;
@@ -292,7 +292,9 @@ impl Proposer {
         if let Op::Command(command) = &mut op
             && let Some(Kind::Vote(vote)) = command.command.as_mut().and_then(|it| it.kind.as_mut())
         {
-            let people = room.as_ref().and_then(|room| self.stamper.people(room));
+            let people = room
+                .as_ref()
+                .and_then(|room| self.electorate(room, &command.session, EntryId(vote.entry)));
             // The voter is there, if nobody else is.
             vote.present = people.map_or(0, |people| people.max(1) as u32);
         }
@@ -312,6 +314,19 @@ impl Proposer {
             level: level::needed(&op).0,
             op: Some(op),
         }
+    }
+
+    /// How many people a vote is measured against: the listeners, and the voters who do not listen.
+    fn electorate(&self, room: &RoomCode, session: &[u8], entry: EntryId) -> Option<usize> {
+        let state = self.leading.handle.state.read().shard.clone();
+        let mut voters = state.room(room).map(|it| it.votes(entry).voters).unwrap_or_default();
+        // A session has only the id of somebody with a login, so that is what finds a repeated vote.
+        if let Some(new) = SessionId::from_wire(session).ok().and_then(|id| state.session_user(&id))
+            && (new.id().is_none() || voters.iter().all(|voter| voter.id() != new.id()))
+        {
+            voters.insert(new.clone());
+        }
+        Some(self.stamper.people(room)? + self.stamper.absent(room, &Vec::from_iter(voters)))
     }
 
     /// Whether listeners can have fetched what `op` has them play. Where nothing else was left to play, a song that was just
