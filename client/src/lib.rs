@@ -95,8 +95,9 @@ pub fn run(commit: Option<&'static str>) -> ExitCode {
         Ok(log) => log,
         Err(failure) => return failed(output, &failure),
     };
+    let endpoint = jam_trace::endpoint(options.otlp_endpoint.as_deref());
     let traces = |endpoint| jam_trace::start(endpoint, "jam", std::process::id().to_string());
-    let _traces = match options.otlp_endpoint.as_deref().map(traces).transpose() {
+    let _traces = match endpoint.as_deref().map(traces).transpose() {
         Ok(traces) => traces,
         Err(sentence) => return failed(output, &Failure::Usage(sentence)),
     };

@@ -95,3 +95,17 @@ async fn a_collector_that_is_down_changes_nothing() {
     assert_eq!(jam.refusal(&["rooms", "--otlp-endpoint=collector:4318"]).0, "usage");
     assert!(cluster.stop(1));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn the_standard_variables_name_the_collector_and_the_service() {
+    let bodies = Bodies::default();
+    let url = collect(bodies.clone()).await.replace("--otlp-endpoint=", "");
+    let cluster = Cluster::start(1, &[]).await;
+    let jam = Jam::at(&cluster, &[1]);
+    let variables = [("OTEL_EXPORTER_OTLP_ENDPOINT", &*url), ("OTEL_SERVICE_NAME", "jukebox")];
+    let body = wait("a span", async || {
+        jam.command(&["create", "Friday"]).envs(variables).output().expect("it runs");
+        bodies.lock().expect("no panic").pop()
+    });
+    assert!(String::from_utf8_lossy(&body.await).contains("jukebox"));
+}

@@ -31,6 +31,8 @@ pub(crate) fn exporter(
         .with_endpoint(format!("{}/v1/traces", endpoint.trim_end_matches('/')))
         .build();
     let mut batches = BatchSpanProcessor::builder(exporter.map_err(|it| it.to_string())?).build();
+    let named = std::env::var("OTEL_SERVICE_NAME").ok().filter(|name| !name.is_empty());
+    let service = named.unwrap_or_else(|| service.to_owned());
     let resource = Resource::builder().with_service_name(service).with_attributes([
         KeyValue::new("service.instance.id", instance),
         KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),

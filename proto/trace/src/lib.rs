@@ -47,6 +47,14 @@ impl Drop for Tracing {
     }
 }
 
+/// The collector of `--otlp-endpoint`, or else that of `OTEL_EXPORTER_OTLP_ENDPOINT`. The variable may be meant for other programs,
+/// so a value that this build can't use is ignored.
+pub fn endpoint(flag: Option<&str>) -> Option<String> {
+    let is_http = |url: &String| url.starts_with("http://") || url.starts_with("https://");
+    let shared = std::env::var("OTEL_EXPORTER_OTLP_ENDPOINT").ok().filter(is_http);
+    flag.map(str::to_owned).or(shared.filter(|_| cfg!(feature = "otlp")))
+}
+
 /// Has this process send its spans to a collector, by OTLP over HTTP.
 ///
 /// # Errors
