@@ -6,6 +6,7 @@ mod config_file;
 mod entries;
 mod finding;
 mod help;
+pub(crate) mod hosts;
 pub(crate) mod known_rooms;
 mod logins;
 mod own_rooms;
@@ -30,6 +31,7 @@ pub use position::SeekTo;
 pub use tls::{Server, Servers, TlsArgs};
 pub(crate) use verbs::add_items::AddItems;
 pub(crate) use verbs::any::AnyVerb;
+pub(crate) use verbs::host::HostArgs;
 pub(crate) use verbs::library::{CatalogVerb, LibraryVerb, ListArgs, SearchArgs, SourceArgs};
 pub(crate) use verbs::listening::{
     HereArgs, ListeningVerb, PlayerArgs, ReportArgs, ReportVerb, SpeakersVerb, VolumeChange,
@@ -59,7 +61,7 @@ use crate::print::output::Output;
     max_term_width = 100,
     propagate_version = true,
     mut_args = help::with_heading,
-    after_help = "Examples:\n  export JAM_SERVERS=127.0.0.1:7701,127.0.0.1:7702,127.0.0.1:7703\n  jam create \"Friday night\"\n  jam add song.flac album/\n  jam play\n  jam join\n\njam is the client. To run a server, see `jamd --help`.\nWithout a room, a command applies to the room that was used last; `jam use` shows it.\nEvery flag has an environment variable, such as JAM_USER for --user. Set your own defaults in\n~/.config/jam/config.toml, as in: servers = \"127.0.0.1:7701\"\n\nExit codes:\n  0  done\n  1  refused or failed; the command will never be applied\n  2  wrong usage\n  3  the outcome is unknown; run the same command again, and it is applied at most once\n     (if jam says that the session was closed, look at `jam queue` first)\n  4  done, but the result could not be written to standard output"
+    after_help = "Examples:\n  jam host ~/Music\n\n  export JAM_SERVERS=127.0.0.1:7701,127.0.0.1:7702,127.0.0.1:7703\n  jam create \"Friday night\"\n  jam add song.flac album/\n  jam play\n  jam join\n\njam is the client. To run a server, see `jamd --help`.\nWithout a room, a command applies to the room that was used last; `jam use` shows it.\nEvery flag has an environment variable, such as JAM_USER for --user. Set your own defaults in\n~/.config/jam/config.toml, as in: servers = \"127.0.0.1:7701\"\n\nExit codes:\n  0  done\n  1  refused or failed; the command will never be applied\n  2  wrong usage\n  3  the outcome is unknown; run the same command again, and it is applied at most once\n     (if jam says that the session was closed, look at `jam queue` first)\n  4  done, but the result could not be written to standard output"
 )]
 pub struct Cli {
     /// What every command takes.
@@ -248,7 +250,8 @@ impl Options {
             self.given_servers().into_iter().map(|server| server.address).collect();
         if servers.is_empty() {
             return Err(Failure::Usage(
-                "no servers are set; use --servers HOST:PORT,… or JAM_SERVERS".into(),
+                "no servers are set; use --servers HOST:PORT,… or JAM_SERVERS, or start `jam host`"
+                    .into(),
             ));
         }
         Ok(servers)
@@ -310,7 +313,11 @@ impl Options {
 }
 
 /// The XDG base directory specification: an absolute variable, or a place below the home folder.
-fn home_folder(variable: &str, below_home: &str, flag: &str) -> Result<PathBuf, Failure> {
+pub(crate) fn home_folder(
+    variable: &str,
+    below_home: &str,
+    flag: &str,
+) -> Result<PathBuf, Failure> {
     let absolute =
         |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     absolute(variable)

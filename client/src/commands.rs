@@ -8,6 +8,7 @@ mod cluster;
 mod dry_run;
 mod edit;
 mod export;
+mod host;
 mod key;
 mod library;
 mod listening;
@@ -55,6 +56,7 @@ fn for_join() -> Commands {
 /// Does what the command line says.
 pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), Failure> {
     match verb {
+        AnyVerb::Host(args) => Box::pin(host::run(typed, args)).await,
         AnyVerb::Core(verb) => run(typed, verb, output).await,
         AnyVerb::AddItems(args) => library::room::add(&typed.logged_in(), &args, output).await,
         AnyVerb::Catalog(verb) => library::run(&typed.logged_in(), verb, output).await,

@@ -6,7 +6,7 @@ const GLOBAL_OPTIONS: &str = "Global options";
 
 /// The commands by task, in the order that the help lists them.
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Room commands", &["create", "rooms", "use", "status", "room", "rename", "close"]),
+    ("Room commands", &["host", "create", "rooms", "use", "status", "room", "rename", "close"]),
     ("Listening commands", &["join", "outputs", "calibrate"]),
     (
         "Queue commands",

@@ -10,7 +10,7 @@ use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 use jam_proto::wire::v1::ClusterStatusReply;
 use jam_world::World;
 
-use super::{Options, Servers};
+use super::{Options, Servers, hosts};
 use crate::error::Failure;
 use crate::net::connection::nodes::{add_missing, parse_all};
 use crate::net::invite_link::InviteLink;
@@ -120,7 +120,7 @@ impl Options {
         }
     }
 
-    /// The one that began last comes first. A file that can't be read is no login.
+    /// The one that began last comes first, and those of `jam host` come last. A file that can't be read is no login.
     fn logins(&self) -> Vec<(PathBuf, Saved)> {
         let (Ok(folder), disk) = (self.logins_dir(), World::real().disk) else { return Vec::new() };
         let names = disk.list(&folder).unwrap_or_default().into_iter().map(|(name, _)| name);
@@ -129,6 +129,7 @@ impl Options {
             |path: PathBuf| Saved::read(disk.as_ref(), &path).ok().map(|saved| (path, saved));
         let mut logins: Vec<_> = paths.filter_map(read).collect();
         logins.sort_by_key(|(_, saved)| Reverse(saved.reach.since_unix));
+        logins.extend(self.state_dir().iter().flat_map(|dir| hosts::logins(dir)).filter_map(read));
         logins
     }
 }

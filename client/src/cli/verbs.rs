@@ -5,6 +5,7 @@ pub(super) mod any;
 mod backup;
 mod certs;
 mod cluster;
+pub(super) mod host;
 pub(super) mod library;
 mod listen;
 pub(super) mod listening;

@@ -2,8 +2,8 @@
 
 mod account;
 mod admit;
-mod calls;
-mod invites;
+pub(super) mod calls;
+pub(super) mod invites;
 mod others;
 mod prompt;
 

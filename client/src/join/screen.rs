@@ -236,11 +236,26 @@ pub(crate) fn width() -> usize {
     terminal::size().map_or(80, |(columns, _)| usize::from(columns))
 }
 
+/// Prints lines from outside the listener. A live block is erased, and drawn again below them. Blocks.
+pub(crate) fn print_above(text: &str) -> io::Result<()> {
+    let mut out = io::stdout().lock();
+    let lines = match terminal::is_raw_mode_enabled()? {
+        true => {
+            let erase = terminal::Clear(terminal::ClearType::FromCursorDown);
+            format!("{erase}{}\r\n", text.replace('\n', "\r\n"))
+        }
+        false => format!("{text}\n"),
+    };
+    out.write_all(lines.as_bytes()).and_then(|()| out.flush())
+}
+
 fn paint_all(queued: &Receiver<Paint>, lost: &AtomicUsize) -> io::Result<()> {
     let mut out = io::stdout();
     let mut painter = Painter::default();
     while let Ok(paint) = queued.recv() {
         let rows = terminal::size().map_or(usize::MAX, |(_, rows)| usize::from(rows));
+        // So that `print_above` never writes into the middle of a drawing.
+        let mut out = out.lock();
         painter.paint(&mut out, paint, rows)?;
         let count = lost.swap(0, Ordering::Relaxed);
         if count > 0 {

@@ -4,6 +4,7 @@ use clap::{ArgMatches, Command, FromArgMatches, Subcommand};
 
 use super::Verb;
 use super::add_items::AddItems;
+use super::host::HostArgs;
 use super::library::CatalogVerb;
 
 #[derive(Subcommand, Debug)]
@@ -11,6 +12,11 @@ use super::library::CatalogVerb;
 pub(crate) enum AnyVerb {
     #[command(skip)]
     Core(Verb),
+    /// Host a party: play a music folder, and show a QR code for guests
+    #[command(
+        after_help = "Examples:\n  jam host ~/Music\n  jam host --join TOKEN     on a second or third machine\n\nCtrl-C stops the party, and the same command resumes it."
+    )]
+    Host(HostArgs),
     #[command(skip)]
     AddItems(AddItems),
     #[command(flatten)]
@@ -45,6 +51,7 @@ impl AnyVerb {
     /// As [`Verb::changes_something`].
     pub fn changes_something(&self) -> bool {
         match self {
+            Self::Host(_) => false,
             Self::Core(verb) => verb.changes_something(),
             Self::AddItems(args) => !args.dry_run,
             Self::Catalog(verb) => verb.changes_something(),

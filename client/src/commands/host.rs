@@ -1,0 +1,119 @@
+//! `jam host`: from a music folder to a party.
+//!
+//! It runs `jamd` as a child process and sets it up through the public API. Every step first checks whether it is done already, so
+//! the same command resumes after a crash at any point.
+
+mod account;
+mod awake;
+mod banner;
+mod folder;
+mod music;
+mod node;
+mod party;
+mod watch;
+
+use std::pin::pin;
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use tokio::time::timeout;
+
+use self::folder::Folder;
+use self::node::Node;
+use self::party::Party;
+use crate::audio::OutputSpec;
+use crate::cli::{HostArgs, JoinArgs, Options, RoomArg, hosts};
+use crate::error::Failure;
+use crate::join::signals::EndSignals;
+
+/// How long the player gets to close its device and restore the terminal.
+const PLAYER_STOP_TIMEOUT: Duration = Duration::from_secs(3);
+/// The default of `jam join`.
+const CACHE_MB: u64 = 1024;
+
+pub(super) async fn run(typed: &Options, args: HostArgs) -> Result<(), Failure> {
+    let output = args.output.as_deref().map(OutputSpec::parse).transpose();
+    output.map_err(|error| Failure::Usage(error.to_string()))?;
+    let music = args.folders.iter().map(|it| music::validate(it)).collect::<Result<Vec<_>, _>>()?;
+    let mut end =
+        EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
+    let folder = Folder::open(&folder::path(typed, &args)?)?;
+    if !music.is_empty() {
+        folder.update(|state| state.music = music.into_iter().map(Into::into).collect())?;
+    }
+    let mut node = Node::start(&folder, &args).await?;
+    let local = node.options(typed)?;
+    let ended = tokio::select! {
+        ended = host(&local, &args, &folder, &mut end) => ended,
+        failure = node.exited() => Err(failure),
+    };
+    node.stop().await;
+    ended
+}
+
+/// Opens the party and plays it until a key or a signal ends it. `local` leads to the node, without credentials.
+async fn host(
+    local: &Options,
+    args: &HostArgs,
+    folder: &Folder,
+    end: &mut EndSignals,
+) -> Result<(), Failure> {
+    loop {
+        let party = tokio::select! {
+            party = Party::open(local, args, folder) => party?,
+            () = end.recv() => return Ok(()),
+        };
+        let _registered = hosts::register(&local.state_dir()?, &folder.login())
+            .map_err(|error| Failure::local("can't write to the state folder", error))?;
+        let link = party.link().await?;
+        banner::welcome(&party, &link).await?;
+        let mut playing = pin!(play(&party));
+        let background = async { tokio::join!(watch::run(&party, link), music::start(&party)).0 };
+        let ended = tokio::select! {
+            ended = &mut playing => ended,
+            never = background => match never {},
+            // The player has received the same signal.
+            () = end.recv() => return timeout(PLAYER_STOP_TIMEOUT, playing).await.unwrap_or(Ok(())),
+        };
+        // `jam logout` or `jam close` in another terminal is no reason to take the node away from everybody.
+        match ended.as_ref().map_err(Failure::code) {
+            Err(ErrorCode::LoggedOut | ErrorCode::RoomClosed) => {}
+            _ => return ended,
+        }
+    }
+}
+
+/// Listens to the room on this machine. The plain display leaves the QR code on the screen.
+async fn play(party: &Party<'_>) -> Result<(), Failure> {
+    let Party { args, user, room, .. } = party;
+    let listen = async |output| {
+        let args = JoinArgs {
+            room: RoomArg::named(room.to_string()),
+            headless: args.headless,
+            plain: true,
+            theme: String::new(),
+            notify: false,
+            no_media_keys: true,
+            stay: args.stay,
+            volume: args.volume,
+            quality: Default::default(),
+            no_normalize: false,
+            output,
+            host: args.host.clone(),
+            trim_ms: None,
+            trace: None,
+            cache_mb: CACHE_MB,
+        };
+        crate::join::join(user, args, super::for_join(), user.output()).await
+    };
+    match listen(args.output.clone()).await {
+        Err(failure) if failure.code() == ErrorCode::Audio => {
+            let text = format!(
+                "No sound card can be used, so this machine stays silent. Guests still hear the music.\n({failure})"
+            );
+            banner::notice(user, "no_sound", &text).await;
+            listen(Some("none".to_owned())).await
+        }
+        ended => ended,
+    }
+}

@@ -1,0 +1,141 @@
+//! The host's operator account, and its logins for this machine and for a browser.
+
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::people::Purpose;
+use jam_proto::people::secrets::{InviteSecret, RefreshToken};
+use jam_proto::wire::v1::{self as wire, Credentials};
+use jam_world::World;
+use serde_json::json;
+
+use super::folder::{Folder, unusable};
+use crate::cli::Options;
+use crate::commands::people::calls::{ask, change};
+use crate::error::Failure;
+use crate::net::connection::ask_as_stranger;
+use crate::net::login::{Login, Saved};
+
+/// The generated password, which `jam passwd` and other devices ask for.
+const PASSWORD: &str = "password";
+/// Of the invites that `jam host` makes for itself.
+pub(super) const OWN_INVITE_LIFETIME: Duration = Duration::from_secs(300);
+const TICKET_LIFETIME_SECS: i64 = 3600;
+/// More than a cluster has machines.
+const NAMES_TRIED: usize = 20;
+
+/// Returns `local` with the host's login. Creates the account, or logs in again, if that is needed.
+pub(super) async fn log_in(
+    local: &Options,
+    admin: &Options,
+    folder: &Folder,
+) -> Result<Options, Failure> {
+    let (world, path, reach) = (World::real(), folder.login(), local.reach()?);
+    let keep = |saved: Saved| -> Result<Options, Failure> {
+        saved.write(world.disk.as_ref(), &path).map_err(|error| unusable(&folder.path, error))?;
+        Ok(Options { login: Some(Login::new(&world, path.clone(), saved)), ..local.clone() })
+    };
+    if let Ok(saved) = Saved::read(world.disk.as_ref(), &path) {
+        // The port may have changed, and other machines may have the old addresses.
+        let user = keep(Saved { reach: reach.clone(), nodes: Vec::new(), ..saved })?;
+        let me = ask(&user, "your account", async |mut it| it.me(wire::MeRequest::default()).await);
+        match me.await {
+            Err(failure) if failure.code() == ErrorCode::LoggedOut => {}
+            checked => return checked.map(|_| user),
+        }
+    }
+    let token = RefreshToken(rand::random());
+    let device = Credentials {
+        device: "jam host".to_owned(),
+        refresh_token: token.0.to_vec(),
+        ..Credentials::default()
+    };
+    let people = ask(admin, "the accounts", async |mut node| {
+        node.list_people(wire::ListPeopleRequest::default()).await
+    });
+    let (people, own) = (people.await?.people, folder.state().person);
+    let reply = match people.iter().any(|person| person.id == own) {
+        true => {
+            send_login(local, Credentials { invite: ticket(folder)?.0.to_vec(), ..device }).await?
+        }
+        false => register(local, admin, folder, device).await?,
+    };
+    let saved = Saved::new(reach, token, reply, world.clock.unix_secs());
+    folder.update(|state| state.person.clone_from(&saved.person))?;
+    keep(saved)
+}
+
+/// Leaves a ticket in the node's folder that logs one device in as the host. It replaces the previous ticket.
+pub(super) fn ticket(folder: &Folder) -> Result<InviteSecret, Failure> {
+    let secret = InviteSecret(rand::random());
+    let ticket = json!({
+        "id": hex::encode(secret.id().0),
+        "person": hex::encode(folder.state().person),
+        "expires_unix": World::real().clock.unix_secs() + TICKET_LIFETIME_SECS,
+    });
+    folder.write("node/login-ticket", &ticket.to_string())?;
+    Ok(secret)
+}
+
+pub(super) async fn invite(
+    admin: &Options,
+    secret: InviteSecret,
+    purpose: &Purpose,
+    lifetime: Duration,
+    uses: u32,
+) -> Result<(), Failure> {
+    let request = wire::InviteRequest {
+        secret: secret.0.to_vec(),
+        purpose: Some(purpose.to_wire()),
+        lifetime_secs: lifetime.as_secs() as u32,
+        uses,
+    };
+    change(admin, "the invite", async |mut node| node.invite(request.clone()).await).await.map(drop)
+}
+
+/// Under the user's name. If that is taken, as on a second machine, a number is added.
+async fn register(
+    local: &Options,
+    admin: &Options,
+    folder: &Folder,
+    device: Credentials,
+) -> Result<wire::Login, Failure> {
+    let earlier = std::fs::read_to_string(folder.path.join(PASSWORD)).ok();
+    let password = match &earlier {
+        Some(password) => password.trim().to_owned(),
+        None => hex::encode(rand::random::<[u8; 12]>()),
+    };
+    folder.write(PASSWORD, &password)?;
+    let secret = InviteSecret(rand::random());
+    invite(admin, secret, &Purpose::Operator, OWN_INVITE_LIFETIME, 1).await?;
+    let (user, dialer) = (local.user()?, local.dialer()?);
+    for number in 1..=NAMES_TRIED {
+        let name = if number == 1 { user.clone() } else { format!("{user} {number}") };
+        let login = Credentials { name, password: password.clone(), ..device.clone() };
+        let request = Credentials { invite: secret.0.to_vec(), ..login.clone() };
+        let registered = ask_as_stranger(&dialer, local.servers()?, local.deadline, async |node| {
+            node.auth().register(request.clone()).await
+        });
+        match registered.await {
+            Err(failure) if failure.code() == ErrorCode::NameTaken => {}
+            Err(failure) if failure.code() == ErrorCode::Invalid => {
+                return Err(Failure::Usage(format!("{failure} (--user NAME)")));
+            }
+            registered => return registered,
+        }
+        // An earlier run may have registered, and ended before it could save that.
+        if earlier.is_some()
+            && let Ok(login) = send_login(local, login).await
+        {
+            return Ok(login);
+        }
+    }
+    Err(Failure::refused(ErrorCode::NameTaken, "your name is taken; choose one with --user NAME"))
+}
+
+async fn send_login(local: &Options, request: Credentials) -> Result<wire::Login, Failure> {
+    ask_as_stranger(&local.dialer()?, local.servers()?, local.deadline, async |node| {
+        node.auth().log_in(request.clone()).await
+    })
+    .await
+}

@@ -1,0 +1,73 @@
+//! What `jam host` prints besides the player's events.
+
+use std::io::{IsTerminal, stdout};
+
+use serde_json::{Value, json};
+
+use super::account;
+use super::party::{Link, Party};
+use crate::cli::Options;
+use crate::commands::people::invites::qr_code;
+use crate::error::Failure;
+use crate::join::screen;
+use crate::net::reachable;
+
+const LOGIN_LINK: &str = "login-link";
+
+/// The guests' link, and the host's own.
+pub(super) async fn welcome(party: &Party<'_>, link: &Link) -> Result<(), Failure> {
+    let secret = account::ticket(party.folder)?.reveal();
+    let login = format!("http://{}/j/{}#login={secret}", server(party), party.room);
+    party.folder.write(LOGIN_LINK, &login)?;
+    let file = party.folder.path.join(LOGIN_LINK).display().to_string();
+    // Anything but a terminal may be a log.
+    let own = match stdout().is_terminal() {
+        true => format!("Only for you, to log your browser in once:\n  {login}"),
+        false => format!("A link that logs your browser in once is in {file}"),
+    };
+    let (mut object, text) = describe(party, link);
+    object["login_link_file"] = file.into();
+    print(&party.user, object, format!("{own}\n\n{text}")).await;
+    Ok(())
+}
+
+pub(super) async fn link_changed(party: &Party<'_>, link: &Link, why: &str) {
+    let (object, text) = describe(party, link);
+    print(&party.user, object, format!("\n{why}\n{text}")).await;
+}
+
+/// `kind` is for programs.
+pub(super) async fn notice(options: &Options, kind: &str, text: &str) {
+    let object = json!({"event": "notice", "kind": kind, "message": text});
+    print(options, object, text.to_owned()).await;
+}
+
+fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
+    let url = link.url();
+    let mut object = json!({"link": url, "room": party.room.as_str(), "servers": server(party)});
+    let code = qr_code(&url).filter(|_| stdout().is_terminal()).unwrap_or_default();
+    let mut text = format!("{code}Guests: {url}\n");
+    let warning = if party.args.listen.ip().is_loopback() {
+        "This link works only on this machine, because --listen is a loopback address."
+    } else if reachable::is_local_only(&url) {
+        "This machine has no network, so the link works only here. A new one follows once it has."
+    } else {
+        let port = link.address.rsplit(':').next().unwrap_or_default();
+        let by_name = format!("http://{}.local:{port}{}", party.folder.state().name, link.path);
+        text += &format!("    or: {by_name}\n");
+        object["mdns_link"] = by_name.into();
+        "The link is not encrypted: use it only on a network that you trust."
+    };
+    object["warning"] = warning.into();
+    (object, text + warning)
+}
+
+fn server(party: &Party<'_>) -> String {
+    party.user.reach().map(|reach| reach.servers.join(",")).unwrap_or_default()
+}
+
+async fn print(options: &Options, object: Value, text: String) {
+    let text = if options.json { object.to_string() } else { text };
+    // Output that is blocked or closed must not hold up the music.
+    let _ = tokio::task::spawn_blocking(move || screen::print_above(&text)).await;
+}
