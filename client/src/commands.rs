@@ -60,6 +60,7 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::Core(verb) => run(typed, verb, output).await,
         AnyVerb::AddItems(args) => library::room::add(&typed.logged_in(), &args, output).await,
         AnyVerb::Catalog(verb) => library::run(&typed.logged_in(), verb, output).await,
+        AnyVerb::Listening(verb) => listening::run(&typed.logged_in(), verb, for_join()).await,
     }
 }
 

@@ -7,7 +7,11 @@ const GLOBAL_OPTIONS: &str = "Global options";
 /// The commands by task, in the order that the help lists them.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Room commands", &["host", "create", "rooms", "use", "status", "room", "rename", "close"]),
-    ("Listening commands", &["join", "outputs", "calibrate"]),
+    (
+        "Listening commands",
+        &["join", "listen", "here", "speakers", "volume", "outputs", "calibrate"],
+    ),
+    ("History commands", &["recent", "stats", "friends", "privacy", "report"]),
     (
         "Queue commands",
         &["add", "queue", "remove", "move", "shuffle", "clear", "note", "history", "export"],

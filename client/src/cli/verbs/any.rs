@@ -6,6 +6,7 @@ use super::Verb;
 use super::add_items::AddItems;
 use super::host::HostArgs;
 use super::library::CatalogVerb;
+use super::listening::ListeningVerb;
 
 #[derive(Subcommand, Debug)]
 #[allow(clippy::large_enum_variant, reason = "a process has one")]
@@ -21,6 +22,8 @@ pub(crate) enum AnyVerb {
     AddItems(AddItems),
     #[command(flatten)]
     Catalog(CatalogVerb),
+    #[command(flatten)]
+    Listening(ListeningVerb),
 }
 
 impl AnyVerb {
@@ -55,6 +58,7 @@ impl AnyVerb {
             Self::Core(verb) => verb.changes_something(),
             Self::AddItems(args) => !args.dry_run,
             Self::Catalog(verb) => verb.changes_something(),
+            Self::Listening(verb) => verb.changes_something(),
         }
     }
 }
