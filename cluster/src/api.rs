@@ -3,6 +3,7 @@
 pub(crate) mod access_log;
 pub(crate) mod accounts;
 pub(crate) mod admission;
+pub(crate) mod app_paths;
 mod at_leader;
 pub(crate) mod auth;
 mod backup;

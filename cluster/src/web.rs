@@ -3,6 +3,7 @@
 //! This is a thin shell around the gRPC services: a command, a login or an invite of a page goes the same way as one of `jam`. What
 //! differs is that a page folds nothing. The node sends it the room as it is.
 
+mod account;
 mod calls;
 mod changes;
 mod commands;
@@ -10,13 +11,18 @@ mod feeds;
 mod files;
 pub(crate) mod json;
 mod library;
+mod links;
 mod messages;
+pub(crate) mod nodes;
 mod probes;
 mod relay;
 mod room;
+mod rooms;
 mod session;
 mod socket;
+mod uploads;
 mod view;
+mod wall;
 
 use std::sync::Arc;
 
@@ -28,6 +34,7 @@ use self::feeds::Feeds;
 use self::relay::Relay;
 pub use self::view::Spans;
 use crate::api::accounts::AccountsService;
+use crate::api::app_paths::APP_SECTIONS;
 use crate::api::rooms::RoomsService;
 use crate::api::time::TimeService;
 use crate::config::origins::WebOrigins;
@@ -68,14 +75,22 @@ impl Web {
         Arc::new(Self { settings, rooms, time, accounts, blobs, feeds, relay: Relay::default() })
     }
 
-    /// The admission lets strangers ask for the first seven paths only.
+    /// The admission lets strangers ask for the paths up to `/web/time` only.
     pub fn router(self: Arc<Self>) -> Router {
-        Router::new()
+        let views = APP_SECTIONS.iter().flat_map(|section| {
+            ["", "/", "/{code}/", "/{code}/{*rest}"].map(|rest| format!("/{section}{rest}"))
+        });
+        let items =
+            APP_SECTIONS.iter().filter(|it| **it != "j").map(|it| format!("/{it}/{{code}}"));
+        views
+            .chain(items)
+            .fold(Router::new(), |router, path| router.route(&path, get(files::page)))
             .route("/", get(files::page))
             .route("/j/{code}", get(files::page))
             .route("/j/{code}/screen", get(files::page))
             .route("/web/app/{*name}", get(files::file))
             .route("/web/session", post(session::session))
+            .route("/web/preview", post(links::preview))
             .route("/web/room", get(room::connect))
             .route("/web/time", get(probes::connect))
             .route("/web/logout", post(session::log_out))
@@ -85,6 +100,13 @@ impl Web {
             .route("/web/rooms", post(library::rooms))
             .route("/web/search", post(library::search))
             .route("/web/songs", post(library::upload))
+            .route("/web/uploads/{key}/{bytes}/{offset}", post(uploads::piece))
+            .route("/web/account", post(account::account))
+            .route("/web/address", post(links::address))
+            .route("/web/wall", post(wall::link))
+            .route("/web/create", post(rooms::create))
+            .route("/web/queue", post(rooms::queue))
+            .route("/web/members", post(rooms::members))
             .layer(DefaultBodyLimit::max(MESSAGE_BYTES_MAX))
             .with_state(self)
     }

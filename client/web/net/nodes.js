@@ -62,6 +62,11 @@ export class Nodes {
     return this.#session({ action: 'log_in', name, password, attempt: randomHex(32) });
   }
 
+  /** Logs in by another action of `/web/session`. @param {{action: string, attempt: string} & Record<string, string>} request */
+  admit(request) {
+    return this.#session(request);
+  }
+
   /** A guest is forgotten then. */
   async logOut() {
     await this.post('/web/logout', {}, location.origin);

@@ -87,7 +87,7 @@ impl Parts {
             .add_service(
                 AccountsServer::new(accounts).max_decoding_message_size(auth::REQUEST_BYTES_MAX),
             )
-            .add_service(ClusterServer::new(cluster).max_decoding_message_size(limit))
+            .add_service(ClusterServer::new(cluster.clone()).max_decoding_message_size(limit))
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))
             .add_service(ForwardServer::new(forward))
             .add_service(blobs::peer_service(blobs.clone()))
@@ -99,6 +99,7 @@ impl Parts {
             .route_service("/jam.v1.Rooms/Submit", rooms)
             .merge(router(pages.clone()))
             .merge(library.http.into_iter().fold(web.router(), axum::Router::merge))
+            .merge(web::nodes::router(cluster))
             .fallback(unknown_path);
         Ok(Services { router, pages })
     }

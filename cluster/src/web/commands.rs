@@ -78,6 +78,32 @@ pub enum Command {
         name: String,
         change: String,
     },
+    Jump {
+        entry: u64,
+    },
+    Shuffle {
+        seed: u64,
+    },
+    Repeat {
+        repeat: Repeat,
+    },
+    Note {
+        entry: u64,
+        text: String,
+    },
+    Rename {
+        name: String,
+    },
+    Clear,
+    Close,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Repeat {
+    Off,
+    All,
+    One,
 }
 
 /// The message `answer`.
@@ -151,6 +177,20 @@ impl From<Command> for Kind {
                 person: Some(wire::PersonRef { id, name }),
                 change,
             }),
+            Command::Jump { entry } => Self::Jump(wire::JumpTo { entry }),
+            Command::Shuffle { seed } => Self::Shuffle(wire::ShuffleQueue { seed }),
+            Command::Repeat { repeat } => {
+                let repeat = match repeat {
+                    Repeat::Off => wire::Repeat::Off,
+                    Repeat::All => wire::Repeat::All,
+                    Repeat::One => wire::Repeat::One,
+                };
+                Self::Repeat(wire::SetRepeat { repeat: repeat.into() })
+            }
+            Command::Note { entry, text } => Self::Note(wire::Note { entry, text }),
+            Command::Rename { name } => Self::Rename(wire::RenameRoom { name }),
+            Command::Clear => Self::Clear(wire::ClearQueue {}),
+            Command::Close => Self::Close(wire::CloseRoom {}),
         }
     }
 }

@@ -7,14 +7,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use jam_proto::ids::RoomCode;
+use jam_proto::time::SharedTime;
 use jam_proto::wire::peer::v1::RoomListeners;
+use jam_proto::wire::v1::{WatchMessage, event, watch_message};
+use prost::Message;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::changes::Versioned;
 use super::view::{Here, RoomView, Spans};
 use crate::api::rooms::RoomsService;
-use crate::rooms::watch::Subscription;
+use crate::rooms::watch::{Batch, Subscription};
 
 /// Songs end, and renditions are made, without an event. A feed looks so often for that.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -25,6 +28,9 @@ const REST: Duration = Duration::from_millis(20);
 const CROWD_PAGES: usize = 50;
 /// The fields of `room` that an arrival changes.
 const OF_MEMBERS: [&str; 3] = ["members", "revision", "stamp_ns"];
+/// The newest batches that are searched for a deciding vote, which bounds the cost of a flood.
+const VOTE_BATCHES: usize = 8;
+const GRPC_PREFIX_BYTES: usize = 5;
 
 /// The messages that all pages of a room get. Each is empty until it is known.
 #[derive(Clone, Default)]
@@ -83,9 +89,16 @@ impl Feeds {
     ) {
         let (mut revision, mut spans) = (0, Spans::default());
         let (mut sent_at, mut is_deferred) = (Instant::now(), false);
+        let mut vote_skip = None;
         while self.keeps(&code, &feed) {
             let batches = events.all_after(revision);
             let last = batches.last().map(|batch| (batch.last, batch.stamp));
+            vote_skip = batches
+                .iter()
+                .rev()
+                .take(VOTE_BATCHES)
+                .find_map(|it| vote_skip_in(it))
+                .or(vote_skip);
             let now = self.rooms.clock.now();
             let view = self.rooms.group.read(|shard| {
                 let room = shard.room(&code)?;
@@ -93,7 +106,10 @@ impl Feeds {
                 let stamp = last.filter(|(last, _)| *last == fresh.0).map(|(_, stamp)| stamp);
                 let has_changed = is_deferred || fresh.0 != revision || fresh.1 != spans;
                 (revision, spans) = fresh;
-                Some(has_changed.then(|| RoomView::of(shard, room, now, stamp)))
+                Some(
+                    has_changed
+                        .then(|| RoomView::of(shard, room, now, stamp).with_vote_skip(vote_skip)),
+                )
             });
             match view {
                 Some(Some(view)) => {
@@ -132,4 +148,16 @@ impl Feeds {
         // Nothing that holds it can panic half-way through a change.
         self.feeds.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// When the deciding vote in a batch takes effect.
+fn vote_skip_in(batch: &Batch) -> Option<SharedTime> {
+    let message = WatchMessage::decode(batch.message.get(GRPC_PREFIX_BYTES..)?).ok()?;
+    let watch_message::Kind::Events(batch) = message.kind? else { return None };
+    batch.events.iter().find_map(|it| match &it.kind {
+        Some(event::Kind::Voted(vote)) if vote.votes >= vote.needed => {
+            Some(SharedTime(it.effective_at))
+        }
+        _ => None,
+    })
 }

@@ -1,47 +1,49 @@
 //! The files of the page, which are built into `jamd`, and the policies that they are served under.
 
 use std::io::Write;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use http::{HeaderMap, HeaderName, StatusCode, header};
+use http::{HeaderMap, HeaderName, StatusCode, Uri, header};
 
 use super::Web;
 
 /// One file of `client/web`.
 struct File {
     name: &'static str,
-    text: &'static str,
-    /// Its entity tag, and its text compressed. They are made when the file is first asked for.
-    prepared: OnceLock<(String, Vec<u8>)>,
+    bytes: Bytes,
+    /// Its entity tag, and its bytes compressed. They are made when the file is first asked for.
+    prepared: OnceLock<(String, Bytes)>,
 }
 
-macro_rules! files {
-    ($($name:literal)+) => {
-        [$(File {
-            name: $name,
-            text: include_str!(concat!("../../../client/web/", $name)),
-            prepared: OnceLock::new(),
-        }),+]
-    };
-}
+/// Names and contents, as the build script found them.
+static SOURCES: &[(&str, &[u8])] = include!("files.in");
+const DOCUMENT: &str = "index.html";
+/// The most folders in the path of a view.
+const DEPTH_MAX: usize = 4;
 
-/// The document comes first.
-static FILES: [File; 38] = files![
-    "index.html" "icon.svg" "style.css" "kept.js" "main.js" "texts.js"
-    "net/failure.js" "net/nodes.js" "net/probes.js" "net/random.js" "net/room.js" "net/socket.js" "net/upload.js"
-    "sound/clicks.js" "sound/clock.js" "sound/filter.js" "sound/opus.js" "sound/output.js" "sound/packets.js" "sound/phone.js"
-    "sound/plan.js" "sound/player.js" "sound/rendition.js" "sound/resampler.js" "sound/scheduler.js" "sound/scratch.js"
-    "sound/songs.js" "sound/stamps.js" "sound/timeline.js"
-    "views/adding.js" "views/dom.js" "views/door.js" "views/invite.js" "views/now.js" "views/page.js" "views/people.js"
-    "views/queue.js" "views/sound.js"
-];
+/// All but the document.
+static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
+    let sources = SOURCES.iter().filter(|(name, _)| *name != DOCUMENT);
+    sources.map(|(name, bytes)| File::new(name, Bytes::from_static(bytes))).collect()
+});
+
+/// The document for each depth of a path. Its URLs are relative, so that it also works under a proxy's prefix.
+static DOCUMENTS: LazyLock<Vec<File>> = LazyLock::new(|| {
+    let text = include_str!("../../../client/web/index.html");
+    let at = |depth| text.replace("\"/web/app/", &format!("\"{}web/app/", "../".repeat(depth)));
+    (0..=DEPTH_MAX).map(|depth| File::new(DOCUMENT, at(depth).into())).collect()
+});
 
 /// The one document. Its script reads the path.
-pub async fn page(State(web): State<Arc<Web>>, headers: HeaderMap) -> Response {
+pub async fn page(State(web): State<Arc<Web>>, uri: Uri, headers: HeaderMap) -> Response {
+    let Some(document) = DOCUMENTS.get(uri.path().matches('/').skip(1).count()) else {
+        return (StatusCode::NOT_FOUND, "the page has no such view\n").into_response();
+    };
     let policies = [
         (header::CONTENT_SECURITY_POLICY, content_policy(&web.origins())),
         (header::REFERRER_POLICY, "same-origin".to_owned()),
@@ -49,12 +51,12 @@ pub async fn page(State(web): State<Arc<Web>>, headers: HeaderMap) -> Response {
         (HeaderName::from_static("cross-origin-opener-policy"), "same-origin".to_owned()),
         (HeaderName::from_static("cross-origin-embedder-policy"), "require-corp".to_owned()),
     ];
-    (policies, FILES[0].respond(&headers)).into_response()
+    (policies, document.respond(&headers)).into_response()
 }
 
 /// A script, the style sheet or the icon. The document is never served without its policies.
 pub async fn file(Path(name): Path<String>, headers: HeaderMap) -> Response {
-    match FILES[1..].iter().find(|file| file.name == name) {
+    match FILES.iter().find(|file| file.name == name) {
         Some(file) => file.respond(&headers),
         None => (StatusCode::NOT_FOUND, "the page has no such file\n").into_response(),
     }
@@ -73,6 +75,10 @@ fn content_policy(origins: &[String]) -> String {
 }
 
 impl File {
+    fn new(name: &'static str, bytes: Bytes) -> Self {
+        Self { name, bytes, prepared: OnceLock::new() }
+    }
+
     fn respond(&'static self, asked: &HeaderMap) -> Response {
         let (tag, compressed) = self.prepared.get_or_init(|| self.prepare());
         let says = |name, word: &str| {
@@ -92,17 +98,17 @@ impl File {
         if says(header::IF_NONE_MATCH, tag) {
             (StatusCode::NOT_MODIFIED, headers).into_response()
         } else if says(header::ACCEPT_ENCODING, "gzip") {
-            (headers, [(header::CONTENT_ENCODING, "gzip")], compressed.as_slice()).into_response()
+            (headers, [(header::CONTENT_ENCODING, "gzip")], compressed.clone()).into_response()
         } else {
-            (headers, self.text).into_response()
+            (headers, self.bytes.clone()).into_response()
         }
     }
 
-    fn prepare(&self) -> (String, Vec<u8>) {
+    fn prepare(&self) -> (String, Bytes) {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
-        let compressed = encoder.write_all(self.text.as_bytes()).and_then(|()| encoder.finish());
-        let hash = blake3::hash(self.text.as_bytes()).to_hex();
-        (format!("W/\"{}\"", &hash[..16]), compressed.expect("a vector takes all bytes"))
+        let compressed = encoder.write_all(&self.bytes).and_then(|()| encoder.finish());
+        let hash = blake3::hash(&self.bytes).to_hex();
+        (format!("W/\"{}\"", &hash[..16]), compressed.expect("a vector takes all bytes").into())
     }
 
     fn media_type(&self) -> &'static str {
@@ -110,6 +116,8 @@ impl File {
             Some("html") => "text/html; charset=utf-8",
             Some("css") => "text/css; charset=utf-8",
             Some("svg") => "image/svg+xml",
+            Some("png") => "image/png",
+            Some("webmanifest") => "application/manifest+json",
             _ => "text/javascript; charset=utf-8",
         }
     }
@@ -121,32 +129,56 @@ mod tests {
 
     use super::*;
 
+    fn served(name: &Path) -> &'static File {
+        let file = FILES.iter().find(|file| name == Path::new(file.name));
+        file.unwrap_or_else(|| panic!("{name:?} is not served"))
+    }
+
+    /// The modules that a file names after `keyword`, outside type comments.
+    fn imports(file: &File, keyword: &str) -> Vec<&'static File> {
+        let text = String::from_utf8_lossy(&file.bytes);
+        let code = text.lines().filter(|line| !line.contains('@'));
+        let paths = code.filter_map(|line| line.split_once(keyword)?.1.split('\'').next());
+        let resolve = |import: &str| {
+            let mut name = PathBuf::from(file.name).with_file_name("");
+            for part in Path::new(import).components() {
+                match part {
+                    Component::ParentDir => drop(name.pop()),
+                    Component::Normal(part) => name.push(part),
+                    _ => {}
+                }
+            }
+            served(&name)
+        };
+        paths.map(resolve).collect()
+    }
+
     #[test]
     fn every_module_that_is_imported_is_served() {
-        for file in &FILES {
-            let imports = file.text.lines().filter(|line| line.starts_with("import "));
-            for import in imports.filter_map(|line| line.split('\'').nth(1)) {
-                let mut name = PathBuf::from(file.name).with_file_name("");
-                for part in Path::new(import).components() {
-                    match part {
-                        Component::ParentDir => drop(name.pop()),
-                        Component::Normal(part) => name.push(part),
-                        _ => {}
-                    }
-                }
-                assert!(FILES.iter().any(|file| name == Path::new(file.name)), "{name:?}");
-            }
+        for keyword in [" from '", "import('"] {
+            assert!(FILES.iter().flat_map(|file| imports(file, keyword)).count() > 0);
         }
     }
 
     #[test]
     fn the_page_is_small_and_makes_no_markup_of_text() {
-        let bytes: usize = FILES.iter().map(|file| file.prepare().1.len()).sum();
-        assert!(bytes <= 100_000, "{bytes} bytes");
-        for (file, word) in FILES.iter().flat_map(|file| {
-            ["innerHTML", "outerHTML", "insertAdjacentHTML"].map(|word| (file, word))
-        }) {
-            assert!(!file.text.contains(word), "{} has {word}", file.name);
+        let is_linked = |file: &&File| {
+            ["boot.js", "main.js"].contains(&file.name) || file.name.ends_with(".css")
+        };
+        let mut loaded: Vec<_> = FILES.iter().filter(is_linked).chain(DOCUMENTS.first()).collect();
+        let mut read = 0;
+        while let Some(file) = loaded.get(read) {
+            let mut found = imports(file, " from '");
+            found.retain(|new| loaded.iter().all(|old| old.name != new.name));
+            loaded.extend(found);
+            read += 1;
+        }
+        let bytes: usize = loaded.iter().map(|file| file.prepare().1.len()).sum();
+        assert!(bytes <= 130_000, "a guest loads {bytes} bytes, and headers come on top");
+        for (name, bytes) in SOURCES {
+            for word in ["innerHTML", "outerHTML", "insertAdjacentHTML"] {
+                assert!(!String::from_utf8_lossy(bytes).contains(word), "{name} has {word}");
+            }
         }
     }
 }

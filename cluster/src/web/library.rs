@@ -9,6 +9,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap, header};
 use jam_proto::ids::{PersonId, RoomCode, TrackId};
+use jam_proto::rules::Switch;
 use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
 use percent_encoding::percent_decode;
@@ -17,7 +18,8 @@ use serde_json::{Value, json};
 use tonic::Status;
 
 use super::Web;
-use super::messages::{call, parse, respond};
+use super::messages::{Person, call, parse, respond};
+use super::view::EntryView;
 use crate::api::origin;
 use crate::error::api_error::ApiError;
 use crate::error::http_error::HttpError;
@@ -33,6 +35,8 @@ const WORDS_MAX: usize = 8;
 struct Search {
     room: String,
     words: String,
+    #[serde(default)]
+    offset: usize,
 }
 
 /// The caller's own rooms, and the listed ones.
@@ -40,10 +44,20 @@ pub async fn rooms(
     State(web): State<Arc<Web>>,
     extensions: Extensions,
 ) -> Result<Response, HttpError> {
-    look(&web, &Requester::of(&extensions), |shard, person| {
+    let now = web.rooms.clock.now();
+    look(&web, &Requester::of(&extensions), move |shard, person| {
         let rooms = shard.rooms_shown_to(person).take(ROOMS_LISTED_MAX);
-        let rooms =
-            rooms.map(|(code, room)| json!({"room": code.to_string(), "name": room.name()}));
+        let rooms = rooms.map(|(code, room)| {
+            let current = room.queue_head_at(now.max(room.last_effective()), 1).pop();
+            json!({
+                "room": code.to_string(),
+                "name": room.name(),
+                "owner": room.owner().map(Person::from),
+                "personal": room.settings().is_on(Switch::Personal),
+                "playing": room.is_playing() && current.is_some(),
+                "current": current.map(|entry| EntryView::of(shard, room, &entry)),
+            })
+        });
         json!({"rooms": Value::from_iter(rooms)})
     })
     .await
@@ -55,7 +69,7 @@ pub async fn search(
     extensions: Extensions,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let (Search { room, words }, who) = (parse(&body)?, Requester::of(&extensions));
+    let (Search { room, words, offset }, who) = (parse(&body)?, Requester::of(&extensions));
     let room = RoomCode::parse(&room).map_err(ApiError::from)?;
     who.expect_enter(&room).await?;
     look(&web, &who, move |shard, person| {
@@ -68,7 +82,9 @@ pub async fn search(
                 json!({"track": id.to_string(), "title": track.title, "artist": track.artist, "length_ms": length_ms})
             })
         });
-        json!({"songs": Value::from_iter(found.take(SONGS_FOUND_MAX))})
+        let mut found = found.skip(offset);
+        let songs = Value::from_iter(found.by_ref().take(SONGS_FOUND_MAX));
+        json!({"songs": songs, "more": found.next().is_some()})
     })
     .await
 }
@@ -94,7 +110,7 @@ fn known_to<'a>(
 }
 
 /// Looks through all rooms, where that holds up nothing else.
-async fn look(
+pub(super) async fn look(
     web: &Web,
     who: &Requester,
     look: impl FnOnce(&Shard, Option<PersonId>) -> Value + Send + 'static,

@@ -20,7 +20,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::Web;
-use super::messages::{Person, call, parse, respond};
+use super::messages::{call, parse, respond};
 use crate::api::admission::Proxied;
 use crate::api::auth::AuthService;
 use crate::error::http_error::HttpError;
@@ -42,12 +42,25 @@ enum Action {
         #[serde(with = "hex")]
         attempt: [u8; 32],
     },
+    Register(NewPassword),
+    Recover(NewPassword),
     LogIn {
         name: String,
         password: String,
         #[serde(with = "hex")]
         attempt: [u8; 32],
     },
+}
+
+#[derive(Deserialize)]
+struct NewPassword {
+    #[serde(default)]
+    name: String,
+    password: String,
+    #[serde(default, with = "hex")]
+    invite: Vec<u8>,
+    #[serde(with = "hex")]
+    attempt: [u8; 32],
 }
 
 pub async fn session(
@@ -68,6 +81,16 @@ pub async fn session(
             let token = first_token(attempt);
             let credentials = Credentials { invite, ..credentials(name, token) };
             (auth.enter(call(&extensions, credentials)).await?, token)
+        }
+        Action::Register(NewPassword { name, password, invite, attempt }) => {
+            let token = first_token(attempt);
+            let credentials = Credentials { password, invite, ..credentials(name, token) };
+            (auth.register(call(&extensions, credentials)).await?, token)
+        }
+        Action::Recover(NewPassword { name, password, invite, attempt }) => {
+            let token = first_token(attempt);
+            let credentials = Credentials { password, invite, ..credentials(name, token) };
+            (auth.recover(call(&extensions, credentials)).await?, token)
         }
         Action::LogIn { name, password, attempt } => {
             let token = first_token(attempt);
@@ -140,7 +163,8 @@ fn answer(
         "{name}={value}; Max-Age={secs}; Path=/web/session; HttpOnly; SameSite=Strict{secure}"
     );
     let login = login.map(|(Login { access_token, lifetime_secs, person, .. }, _)| {
-        let person = person.map(|it| Person { id: Some(hex::encode(it.id)), name: it.name });
+        let person =
+            person.map(|it| json!({"id": hex::encode(it.id), "name": it.name, "kind": it.kind}));
         json!({"access_token": access_token, "lifetime_secs": lifetime_secs, "person": person})
     });
     let needs_login = web.settings.needs_login || extensions.get::<Proxied>().is_some();

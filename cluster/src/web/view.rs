@@ -6,7 +6,7 @@ use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::{EntryId, TrackId};
-use jam_proto::room::{self, Room};
+use jam_proto::room::{self, LastAction, Room};
 use jam_proto::rules::{MemberChange, Role, Settings};
 use jam_proto::shard::Shard;
 use jam_proto::time::{Flicks, SharedTime};
@@ -38,6 +38,21 @@ pub struct RoomView {
     repeat: &'static str,
     settings: BTreeMap<&'static str, String>,
     members: Vec<Member>,
+    last_action: Option<ActionView>,
+    stopped: Option<ActionView>,
+}
+
+#[derive(Serialize)]
+struct ActionView {
+    by: Person,
+    what: &'static str,
+    at_ns: i64,
+}
+
+impl From<&LastAction> for ActionView {
+    fn from(action: &LastAction) -> Self {
+        Self { by: (&action.by).into(), what: action.what.as_str(), at_ns: action.at.as_nanos() }
+    }
 }
 
 /// What sounds from a moment ago on.
@@ -65,12 +80,13 @@ struct Song {
 }
 
 #[derive(Serialize)]
-struct EntryView {
+pub(super) struct EntryView {
     entry: u64,
     #[serde(with = "hex")]
     track: [u8; 32],
     title: String,
     artist: String,
+    album: String,
     length_ms: i64,
     has_cover: bool,
     added_by: Person,
@@ -156,18 +172,32 @@ impl RoomView {
             members: members
                 .map(|(person, role)| Member { person: person.into(), role: role.as_str() })
                 .collect(),
+            last_action: room.last_action().map(ActionView::from),
+            stopped: room.stopped().map(ActionView::from),
         }
+    }
+
+    /// A room credits a skip by vote to the last voter. This corrects that for the skip that took effect `at`.
+    pub(super) fn with_vote_skip(mut self, at: Option<SharedTime>) -> Self {
+        if let Some(action) = &mut self.last_action
+            && action.what == room::Action::Skipped.as_str()
+            && Some(action.at_ns) == at.map(SharedTime::as_nanos)
+        {
+            action.what = "voted";
+        }
+        self
     }
 }
 
 impl EntryView {
-    fn of(shard: &Shard, room: &Room, entry: &Entry) -> Self {
+    pub(super) fn of(shard: &Shard, room: &Room, entry: &Entry) -> Self {
         let cover = shard.track(&entry.track).and_then(|track| Blobs::derived(track, "cover"));
         Self {
             entry: entry.id.0,
             track: entry.track.0,
             title: entry.title.clone(),
             artist: entry.artist.clone(),
+            album: entry.album.clone(),
             length_ms: entry.length().as_nanos() / 1_000_000,
             has_cover: cover.is_some(),
             added_by: (&entry.added_by).into(),

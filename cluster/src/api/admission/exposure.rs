@@ -24,6 +24,6 @@ pub(super) fn legacy_mode_allows(path: &str, pass: Pass) -> bool {
         Some(("Auth" | "Accounts", _)) => false,
         Some(("Cluster", "Status" | "Inspect" | "Transfer" | "Replace" | "Snapshot")) => true,
         Some(("Cluster", _)) => pass == Pass::Own(Principal::Admin),
-        _ => !matches!(path, "/web/accept" | "/web/invites"),
+        _ => !matches!(path, "/web/accept" | "/web/invites" | "/web/account" | "/web/wall"),
     }
 }

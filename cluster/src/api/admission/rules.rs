@@ -2,6 +2,7 @@
 
 use jam_proto::people::rights::Need;
 
+use crate::api::app_paths::is_app_path;
 use crate::error::api_error::ApiError;
 use crate::server::Who;
 
@@ -176,7 +177,7 @@ pub fn need(path: &str) -> Need {
     else {
         return match path.strip_prefix("/web/") {
             _ if path == METRICS_PATH => Need::Monitor,
-            None | Some("rooms" | "search" | "qr") => Need::Read,
+            None | Some("rooms" | "search" | "qr" | "queue" | "members" | "address") => Need::Read,
             Some(path) if path.starts_with("covers/") => Need::Read,
             Some(_) => Need::Write,
         };
@@ -208,7 +209,7 @@ pub fn is_public(path: &str) -> bool {
 
 /// The web page, what gives it a token, and its sockets, which ask for the token themselves.
 fn is_page(path: &str) -> bool {
-    matches!(path, "/" | "/web/session" | "/web/room" | "/web/time")
-        || path.starts_with("/j/")
+    matches!(path, "/" | "/web/session" | "/web/preview" | "/web/room" | "/web/time")
+        || is_app_path(path)
         || path.starts_with("/web/app/")
 }

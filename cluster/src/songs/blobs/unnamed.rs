@@ -5,7 +5,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{Stream, stream};
+use jam_media::Tags;
 use jam_proto::ids::TrackId;
+use jam_proto::wire::v1::Track;
+use jam_world::{Cursor, Open};
 use tokio::time::timeout;
 
 use super::lock::BlobLock;
@@ -24,6 +27,73 @@ impl Blobs {
             Received { id: TrackId(rand::random()), bytes, offset: bytes, file_name, origin };
         start.check()?;
         let (unnamed, id) = self.receive_unnamed(&start, data).await?;
+        self.adopt(unnamed, id, start).await
+    }
+
+    /// Appends a piece to the unfinished file `start.id`, unless it begins elsewhere than at the file's end. Returns the file's
+    /// length, and its committed track once it is complete.
+    pub(crate) async fn upload_piece<E>(
+        self: &Arc<Self>,
+        start: Received,
+        data: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<(u64, Option<(Track, Tags)>), SongError> {
+        start.check()?;
+        let lock = self.receive_piece(&start, data).await?;
+        let held = lock.length();
+        if held < start.bytes {
+            return Ok((held, None));
+        }
+        let disk = self.world.disk.clone();
+        let identify = move || {
+            let (file, mut hasher) = (disk.open(&lock.path(), Open::Read)?, blake3::Hasher::new());
+            hasher.update_reader(Cursor::new(file))?;
+            // The inspection that follows explains an unreadable file.
+            let tags = jam_media::tags(&lock.path()).unwrap_or_default();
+            Ok((lock, TrackId(hasher.finalize().into()), tags))
+        };
+        let (lock, id, tags) = self.heavy(identify).await?;
+        let added = self.adopt(lock, id, Received { offset: held, ..start }).await?;
+        Ok((held, Some((added.track, tags))))
+    }
+
+    async fn receive_piece<E>(
+        &self,
+        start: &Received,
+        mut data: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<BlobLock, SongError> {
+        let (store, id, origin, bytes) =
+            (self.store.clone(), start.id.into(), start.origin, start.bytes);
+        let turn = async {
+            (self.receiving.take(origin).await, self.store.lock_blob(id, LockKind::Upload).await)
+        };
+        let (_permit, lock) = timeout(TURN_TIMEOUT, turn).await.map_err(|_| SongError::Busy)?;
+        let held = lock.length();
+        let promise =
+            self.blocking(move || store.make_way(id, origin, bytes.saturating_sub(held))).await?;
+        let (writer, mut pace, mut end) =
+            (lock.write_on(bytes, promise), Pace::default(), start.offset);
+        // A misplaced piece is read too: a browser takes an early answer for a network error.
+        while let Some(Ok(chunk)) = pace.next(&mut data).await {
+            end += chunk.len() as u64;
+            if end > bytes {
+                return Err(SongError::Invalid(format!(
+                    "received more than the declared {bytes} bytes"
+                )));
+            }
+            if start.offset == held && !writer.write(chunk).await {
+                break;
+            }
+        }
+        writer.close().await
+    }
+
+    /// Renames a complete file to its hash, and commits it.
+    async fn adopt(
+        self: &Arc<Self>,
+        unnamed: BlobLock,
+        id: TrackId,
+        start: Received,
+    ) -> Result<Added, SongError> {
         if let Some(track) = self.kept(&id) {
             unnamed.discard()?;
             return Ok(Added { track, missing_frames: 0 });

@@ -1,0 +1,29 @@
+//! `Cluster.Status` in JSON, for the operator's view.
+
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::post;
+use http::Extensions;
+use jam_proto::wire::v1::ClusterStatusRequest;
+use jam_proto::wire::v1::cluster_server::Cluster;
+use serde_json::{Value, json};
+
+use super::messages::{call, respond};
+use crate::api::cluster::ClusterService;
+use crate::error::http_error::HttpError;
+
+pub(crate) fn router(cluster: ClusterService) -> Router {
+    Router::new().route("/web/api/Cluster/Status", post(status)).with_state(cluster)
+}
+
+async fn status(
+    State(cluster): State<ClusterService>,
+    extensions: Extensions,
+) -> Result<Response, HttpError> {
+    let status = cluster.status(call(&extensions, ClusterStatusRequest {})).await?.into_inner();
+    let nodes = status.nodes.iter().map(|it| {
+        json!({"id": it.place, "address": it.address, "role": it.role, "alive": it.alive, "is_drained": it.is_drained})
+    });
+    Ok(respond(&json!({"nodes": Value::from_iter(nodes)})))
+}
