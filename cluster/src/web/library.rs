@@ -73,10 +73,10 @@ pub async fn search(
     let room = RoomCode::parse(&room).map_err(ApiError::from)?;
     who.expect_enter(&room).await?;
     look(&web, &who, move |shard, person| {
-        let words = words.to_lowercase();
+        let words = jam_search::fold(&words);
         let found = known_to(shard, person, &room).filter_map(|id| {
             let track = shard.track(&id)?;
-            let text = format!("{} {} {}", track.title, track.artist, track.album).to_lowercase();
+            let text = jam_search::fold(&format!("{} {} {}", track.title, track.artist, track.album));
             let length_ms = Flicks::from_frames(track.frames, track.sample_rate).as_nanos() / 1_000_000;
             words.split_whitespace().take(WORDS_MAX).all(|word| text.contains(word)).then(|| {
                 json!({"track": id.to_string(), "title": track.title, "artist": track.artist, "length_ms": length_ms})
