@@ -11,6 +11,7 @@ mod limits;
 pub mod names;
 mod passwords;
 mod requester;
+pub(crate) mod ticket;
 pub mod tokens;
 
 pub(crate) use directory::Directory;

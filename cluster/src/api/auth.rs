@@ -16,7 +16,7 @@ use super::origin;
 use crate::disk::identity::Id;
 use crate::error::api_error::ApiError;
 use crate::people::tokens::{Grant, LIFETIME_SECS};
-use crate::people::{Directory, names};
+use crate::people::{Directory, names, ticket};
 use crate::task::cpu_share;
 
 /// Bytes of a request: a password, two names and two secrets.
@@ -93,7 +93,10 @@ impl AuthService {
             Way::Recover => self.with_password(Kind::Recover, admit, &password).await?,
             Way::Enter => Kind::Enter(Admit { name: Some(names::parse(&name)?), ..admit }),
             Way::LogIn => {
-                let person = self.0.check_password(&names::fold(&name), &password, from).await?;
+                let person = match invite.filter(|_| name.is_empty()) {
+                    Some(secret) => ticket::redeem(&self.0, secret, token.device()).await?,
+                    None => self.0.check_password(&names::fold(&name), &password, from).await?,
+                };
                 Kind::LogIn(Admit {
                     person: person.id.to_wire(),
                     password: person.password,

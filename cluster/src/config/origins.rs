@@ -28,6 +28,10 @@ impl HostNames {
         Self(parsed.map(|authority| authority.host().to_ascii_lowercase()).collect())
     }
 
+    pub(super) fn add(&mut self, host: &str) {
+        self.0.insert(host.to_ascii_lowercase());
+    }
+
     fn allow(&self, authority: &Authority) -> bool {
         let host = authority.host();
         let literal = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));

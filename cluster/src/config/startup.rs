@@ -20,6 +20,12 @@ pub struct CommandLine {
     /// Serve a loopback node without credentials even with a public --public-url or through a proxy; the proxy must then control access
     #[arg(long, help_heading = "Access options")]
     pub open_access: bool,
+    /// Announce NAME.local by mDNS, and answer under that name; a node on loopback sends nothing
+    #[arg(long, value_name = "NAME", value_parser = dns_label, help_heading = "Network options")]
+    pub mdns: Option<String>,
+    /// Stop when standard input closes, so that the node ends with the program that started it
+    #[arg(long, help_heading = "Resource options")]
+    pub exit_with_stdin: bool,
 }
 
 /// A validated [`CommandLine`].
@@ -53,7 +59,7 @@ impl From<Config> for Startup {
 impl CommandLine {
     /// Validates the flags against each other and against the data folder. Changes nothing.
     pub fn check(self, disk: &dyn Disk) -> Result<Startup, ConfigError> {
-        let Self { mut args, open_access } = self;
+        let Self { mut args, mdns, exit_with_stdin: _, open_access } = self;
         let has_peer_credentials =
             args.access.peer_token_file.is_some() || args.tls.peer_cert.is_some();
         let is_old = is_old_command_line(&args)?;
@@ -65,6 +71,9 @@ impl CommandLine {
         let is_exempt = is_old && exceptions.is_legacy();
         args.tls.insecure_listen |= is_exempt;
         let mut config = args.check_with(Waivers { open_access, peer_token: is_exempt })?;
+        if let Some(name) = mdns {
+            config.access.host_names.add(&format!("{name}.local"));
+        }
         if exceptions.is_legacy() {
             config.level_max = config.level_max.min(legacy::LEVEL_MAX);
         }
@@ -86,6 +95,14 @@ pub(super) struct Waivers {
     pub open_access: bool,
     /// A network address needs no peer token.
     pub peer_token: bool,
+}
+
+fn dns_label(name: &str) -> Result<String, &'static str> {
+    let is_valid = (1..=63).contains(&name.len())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+    is_valid
+        .then(|| name.to_owned())
+        .ok_or("must be 1 to 63 letters, digits or hyphens, without .local")
 }
 
 /// One port off loopback and the client token, without the access flags of later releases.

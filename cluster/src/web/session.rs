@@ -44,6 +44,13 @@ enum Action {
     },
     Register(NewPassword),
     Recover(NewPassword),
+    /// The one-time link of `jam host`.
+    Redeem {
+        #[serde(with = "hex")]
+        secret: [u8; 16],
+        #[serde(with = "hex")]
+        attempt: [u8; 32],
+    },
     LogIn {
         name: String,
         password: String,
@@ -91,6 +98,11 @@ pub async fn session(
             let token = first_token(attempt);
             let credentials = Credentials { password, invite, ..credentials(name, token) };
             (auth.recover(call(&extensions, credentials)).await?, token)
+        }
+        Action::Redeem { secret, attempt } => {
+            let (token, invite) = (first_token(attempt), secret.to_vec());
+            let credentials = Credentials { invite, ..credentials(String::new(), token) };
+            (auth.log_in(call(&extensions, credentials)).await?, token)
         }
         Action::LogIn { name, password, attempt } => {
             let token = first_token(attempt);

@@ -1,6 +1,7 @@
 //! `jamd`: reads its settings, runs one node, and says in one sentence why it could not.
 
 mod allocator;
+mod hosted;
 mod network_folder;
 mod settings;
 mod systemd;
@@ -65,11 +66,13 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
     let args = &line.args;
     let failed = |error: anyhow::Error| (FAILURE, format!("{error:#}"));
     start_logging(log, args.log_format, &args.log).map_err(|error| (WRONG_USAGE, error))?;
+    let endpoint = jam_trace::endpoint(args.otlp_endpoint.as_deref());
     let traces = |endpoint| jam_trace::start(endpoint, "jamd", args.id.to_string());
-    let traces = args.otlp_endpoint.as_deref().map(traces).transpose();
+    let traces = endpoint.as_deref().map(traces).transpose();
     let _traces = traces.map_err(|error| (WRONG_USAGE, error))?;
     let world = args.connect_to.clone().apply_to(World::real());
     let (record, only_checks) = (args.record.clone(), args.file.check_config);
+    let (mdns, exits_with_stdin) = (line.mdns.clone(), line.exit_with_stdin);
     let startup = line.check(world.disk.as_ref()).map_err(|error| match error {
         ConfigError::Usage(sentence) => (WRONG_USAGE, sentence),
         ConfigError::File(sentence) => (FAILURE, sentence),
@@ -83,6 +86,10 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
     }
     let observer = observer(&world, record.as_deref()).map_err(failed)?;
     make_store_private(&config.data);
+    mdns.inspect(|name| hosted::announce(name, config.listen));
+    if exits_with_stdin {
+        hosted::exit_with_stdin().context("can't watch standard input").map_err(failed)?;
+    }
     let runtime = runtime(config.workers).context("can't start").map_err(failed)?;
     let hangups = runtime.block_on(async { signal(SignalKind::hangup()) });
     let hangups = hangups.context("can't handle SIGHUP").map_err(failed)?;
