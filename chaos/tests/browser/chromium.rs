@@ -31,7 +31,7 @@ const FLAGS: [&str; 12] = [
     "--disable-features=AudioServiceSandbox,AudioServiceOutOfProcess",
     "--alsa-output-device=default",
     // No other name is looked up.
-    "--host-resolver-rules=MAP jam.example 127.0.0.1,MAP * ~NOTFOUND,EXCLUDE 127.0.0.1",
+    "--host-resolver-rules=MAP jam.example 127.0.0.1,MAP * ~NOTFOUND,EXCLUDE 127.0.0.1,EXCLUDE 192.0.2.*",
 ];
 
 /// A browser. It is killed when this is dropped.

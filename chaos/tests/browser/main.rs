@@ -2,6 +2,7 @@
 
 mod chromium;
 mod driver;
+mod hosting;
 mod party;
 mod views;
 

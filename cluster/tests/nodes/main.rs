@@ -17,6 +17,7 @@ mod folders;
 mod following;
 mod forgetting;
 mod full_leader;
+mod hosting;
 mod jam;
 mod legacy_mode;
 mod limits;
@@ -27,6 +28,7 @@ mod media_types;
 mod members;
 mod moving;
 mod operators;
+mod parties;
 mod people;
 #[path = "../common/ports.rs"]
 mod ports;

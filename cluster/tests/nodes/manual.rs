@@ -1,6 +1,6 @@
 //! Runs the commands of the manual and of `--help` as printed, on the TLS cluster that the manual sets up.
 
-mod lan;
+pub mod lan;
 
 use std::fs;
 

@@ -1,0 +1,146 @@
+//! `jam host` on loopback, as its user sees it.
+
+mod host;
+mod lan;
+
+use std::fs;
+use std::net::{TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt;
+
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use self::host::{Home, text};
+use crate::cluster::{Cluster, wait};
+use crate::jam::Ran;
+
+async fn playing(home: &Home) -> Value {
+    wait("music on this machine", async || {
+        let status = home.jam(&["status"]);
+        let is_filled = status["queue"].as_array()?.len() >= 2;
+        (is_filled && status["listeners"][0]["state"] == "playing").then_some(status)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn one_command_starts_a_party_that_comes_back_after_a_kill() {
+    let (ann, sam) = (Home::new("ann"), Home::new("sam"));
+    let mut command = ann.host(&["Music", "--output=virtual"]);
+    let conflicting = [("JAM_ID", "9"), ("JAM_OPEN_REGISTRATION", "1"), ("JAM_ROOM", "Attic")];
+    let (mut host, first) = ann.start(command.envs(conflicting)).await;
+    playing(&ann).await;
+    assert_eq!(ann.jam(&["whoami"])["kind"], "operator");
+    assert!(ann.refusal(&["Music"]).contains("already running"));
+
+    let servers = format!("--servers={}", text(&first["servers"]));
+    assert_eq!(sam.jam(&["rooms", &servers])["error"]["code"], "unauthenticated");
+    fs::write(sam.path("password"), "correct horse").expect("a file");
+    let register = sam.jam(&["register", "--password-file=password", &servers]);
+    assert_eq!(register["error"]["code"], "forbidden");
+    sam.jam(&["join", text(&first["link"]), "--output=none", "--for=0.1"]);
+    assert_eq!(sam.jam(&["search", "lantern", "--type=song"])["title"], "Lantern Street");
+
+    ann.jam(&["pause"]);
+    ann.jam(&["seek", "7"]);
+    let position = |status: Value| ["entry", "frame", "playing"].map(|name| status[name].clone());
+    let before = wait("the seek", async || {
+        let status = ann.jam(&["status"]);
+        (status["frame"] == 7 * status["sample_rate"].as_u64()?).then_some(status)
+    });
+    let (before, members) = (before.await, ann.jam(&["room"])["members"].clone());
+    host.end(Signal::KILL);
+    let (mut host, second) = ann.start(&mut ann.host(&["Music", "--output=virtual"])).await;
+    assert_eq!(second, first);
+    ann.notice("library").await;
+    let after = sam.jam(&["status"]);
+    assert_eq!(after["queue"][1], before["queue"][1]);
+    assert_eq!(position(after), position(before));
+    assert_eq!(ann.jam(&["room"])["members"], members);
+
+    assert!(host.end(Signal::TERM).success());
+    assert!(TcpStream::connect(text(&first["servers"])).is_err(), "the node has stopped");
+    assert_eq!(ann.jam(&["status"])["error"]["code"], "usage");
+}
+
+#[tokio::test]
+async fn the_login_link_works_once_and_is_in_no_log() {
+    let ann = Home::new("ann");
+    let (_host, line) = ann.start(&mut ann.host(&["--output=none"])).await;
+    let file = text(&line["login_link_file"]);
+    assert_eq!(fs::metadata(file).expect("a file").permissions().mode() & 0o777, 0o600);
+    let link = fs::read_to_string(file).expect("a link");
+    let (_, secret) = link.trim().split_once("#login=").expect("a secret");
+    let (_, guests) = text(&line["link"]).split_once('#').expect("a secret");
+    let redeem = |secret: &str, attempt: &str| {
+        ann.session(&json!({"action": "redeem", "secret": secret, "attempt": attempt.repeat(64)}))
+    };
+    assert!(redeem(guests, "0").contains("invite_void"));
+    for repeat in 0..2 {
+        assert!(redeem(secret, "1").contains(r#""name":"ann""#), "{repeat}");
+    }
+    assert!(redeem(secret, "2").contains("invite_void"));
+    assert!(!(ann.read("out") + &ann.read("data/jamd.log")).contains(secret));
+
+    let mut ticket: Value =
+        serde_json::from_str(&ann.read("data/node/login-ticket.used")).expect("JSON");
+    ticket["expires_unix"] = 1.into();
+    fs::write(ann.path("data/node/login-ticket"), ticket.to_string()).expect("a file");
+    assert!(redeem(secret, "3").contains("invite_void"), "it has expired");
+}
+
+#[tokio::test]
+async fn it_goes_on_without_a_sound_card_and_keeps_the_machine_awake_while_it_plays() {
+    let ann = Home::new("ann");
+    let inhibit = ann.path("bin/systemd-inhibit");
+    fs::write(&inhibit, "#!/bin/sh\nexec /usr/bin/flock awake /bin/cat\n").expect("a script");
+    fs::set_permissions(inhibit, fs::Permissions::from_mode(0o755)).expect("executable");
+    let _host = ann.start(ann.host(&["Music"]).env("ALSA_CONFIG_PATH", "/dev/null")).await;
+    assert!(ann.notice("no_sound").await.contains("Guests still hear"));
+    let is_awake = || fs::File::open(ann.path("awake")).is_ok_and(|file| file.try_lock().is_err());
+    wait("the inhibitor", async || is_awake().then_some(())).await;
+    ann.jam(&["pause"]);
+    wait("its end", async || (!is_awake()).then_some(())).await;
+}
+
+#[tokio::test]
+async fn the_host_stays_logged_in_and_other_logins_come_first() {
+    let (ann, other) = (Home::new("ann"), Cluster::start(1, &["--open-registration"]).await);
+    let (_host, line) = ann.start(&mut ann.host(&["--output=none"])).await;
+    let me = ann.jam(&["whoami"])["person"].clone();
+    ann.jam(&["logout"]);
+    wait("a new login", async || (ann.jam(&["whoami"])["person"] == me).then_some(())).await;
+
+    let servers = format!("--servers={}", other.address(1));
+    ann.jam(&["register", "elsewhere", "--password-file=data/password", &servers]);
+    assert_eq!(ann.jam(&["whoami"])["name"], "elsewhere");
+    assert_eq!(ann.jam(&["whoami", "--servers", text(&line["servers"])])["name"], "ann");
+}
+
+#[tokio::test]
+async fn a_folder_without_songs_is_reported_and_plays_once_it_has_one() {
+    let ann = Home::new("ann");
+    fs::write(ann.path("bin/notes.txt"), "no music").expect("a file");
+    let _host = ann.start(&mut ann.host(&["bin", "--output=none"])).await;
+    assert!(ann.notice("library").await.starts_with("No songs were found"));
+    fs::copy(ann.path("Music/slow-tide.opus"), ann.path("bin/new.opus")).expect("a song");
+    wait("music", async || (ann.jam(&["status"])["playing"] == true).then_some(())).await;
+}
+
+#[test]
+fn mistakes_get_a_sentence() {
+    let ann = Home::new("ann");
+    for (folder, said) in
+        [("Musik", "does not exist"), ("bin", "is empty"), ("Music/slow-tide.opus", "is a file")]
+    {
+        assert!(ann.refusal(&[folder]).contains(said), "{folder}");
+    }
+    assert!(!ann.path("data").exists());
+    assert!(ann.refusal(&["Music", "--data=Music"]).contains("did not create"));
+    assert_eq!(fs::read_dir(ann.path("Music")).expect("a folder").count(), 2);
+    let busy = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let listen = format!("--listen={}", busy.local_addr().expect("an address"));
+    assert!(ann.refusal(&["Music", &listen]).contains("already in use"));
+    let ran = Ran::of(&mut ann.host(&["--join=nonsense"]));
+    assert!(ran.code == 2 && ran.stderr.contains("token"), "{ran:?}");
+}

@@ -1,0 +1,137 @@
+//! A user with a music folder, and their `jam host`.
+
+use std::fs::{self, File};
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus, Stdio};
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::cluster::wait;
+use crate::jam::{Ran, Running};
+use crate::ports::free_ports;
+
+pub const TUNES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/tunes");
+
+/// Commands run here, and find only the programs in its `bin`.
+pub struct Home {
+    folder: TempDir,
+    user: &'static str,
+    listen: String,
+}
+
+pub struct Host(Running);
+
+impl Host {
+    pub fn end(&mut self, signal: Signal) -> ExitStatus {
+        kill_process(Pid::from_child(&self.0.0), signal).expect("it runs");
+        self.0.0.wait().expect("it ends")
+    }
+}
+
+impl Drop for Host {
+    /// Waits for the node too, which would otherwise write into a folder that is being removed.
+    fn drop(&mut self) {
+        if matches!(self.0.0.try_wait(), Ok(None)) {
+            self.end(Signal::TERM);
+        }
+    }
+}
+
+impl Home {
+    pub fn new(user: &'static str) -> Self {
+        let listen = format!("127.0.0.1:{}", free_ports(1)[0]);
+        let home = Self { folder: tempfile::tempdir().expect("a folder"), user, listen };
+        for folder in ["Music", "bin"] {
+            fs::create_dir(home.path(folder)).expect("a folder");
+        }
+        for tune in fs::read_dir(TUNES).expect("the tunes").flatten() {
+            fs::copy(tune.path(), home.path("Music").join(tune.file_name())).expect("a copy");
+        }
+        home
+    }
+
+    pub fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    pub fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap_or_default()
+    }
+
+    /// The last line that a command prints, which may be an error.
+    pub fn jam(&self, words: &[&str]) -> Value {
+        let ran = Ran::of(self.command().arg("--json").args(words));
+        last_line(&ran.stdout, |_| true).unwrap_or_default()
+    }
+
+    pub fn host(&self, words: &[&str]) -> Command {
+        let mut jam = self.command();
+        jam.arg("host").args(words).env("JAM_LISTEN", &self.listen);
+        jam.envs([("JAM_DATA", "data"), ("JAM_RENDITIONS", "none"), ("JAM_HOST", "alsa")]);
+        jam
+    }
+
+    pub fn refusal(&self, words: &[&str]) -> String {
+        let ran = Ran::of(&mut self.host(words));
+        assert_eq!(ran.code, 1, "{ran:?}");
+        ran.stderr
+    }
+
+    /// Also returns the line with the link.
+    pub async fn start(&self, host: &mut Command) -> (Host, Value) {
+        host.arg("--json")
+            .stdin(Stdio::null())
+            .stdout(File::create(self.path("out")).expect("a file"));
+        let host = Host(Running(host.spawn().expect("it runs")));
+        (host, self.line(|line| line["link"].is_string()).await)
+    }
+
+    pub async fn notice(&self, kind: &str) -> String {
+        text(&self.line(|line| line["kind"] == kind).await["message"]).to_owned()
+    }
+
+    /// The HTTP response of `/web/session`.
+    pub fn session(&self, request: &Value) -> String {
+        let (body, mut response) = (request.to_string(), String::new());
+        let mut stream = TcpStream::connect(&self.listen).expect("a node");
+        let head =
+            "POST /web/session HTTP/1.0\r\nHost: localhost\r\nContent-Type: application/json";
+        write!(stream, "{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).expect("sent");
+        stream.read_to_string(&mut response).expect("a response");
+        response
+    }
+
+    async fn line(&self, is_wanted: impl Fn(&Value) -> bool) -> Value {
+        let line = wait("a line of jam host", async || {
+            last_line(&self.read("out"), |line| is_wanted(line) || line["error"].is_object())
+        });
+        Some(line.await).filter(&is_wanted).expect("jam host failed")
+    }
+
+    fn command(&self) -> Command {
+        let mut jam = Command::new(Path::new(env!("CARGO_BIN_EXE_jamd")).with_file_name("jam"));
+        jam.env_clear().env("HOME", self.folder.path()).env("PATH", self.path("bin"));
+        jam.envs([("USER", self.user), ("JAM_DEADLINE", "30")]).current_dir(self.folder.path());
+        jam
+    }
+}
+
+impl Drop for Home {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("{}{}", self.read("out"), self.read("data/jamd.log"));
+        }
+    }
+}
+
+pub fn last_line(lines: &str, is_wanted: impl Fn(&Value) -> bool) -> Option<Value> {
+    lines.lines().rev().filter_map(|line| serde_json::from_str(line).ok()).find(is_wanted)
+}
+
+pub fn text(value: &Value) -> &str {
+    value.as_str().expect("a string")
+}

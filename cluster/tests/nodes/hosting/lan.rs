@@ -1,0 +1,98 @@
+//! `jam host` with its default address, on a LAN of network namespaces.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::host::{TUNES, last_line, text};
+use crate::cluster::wait;
+use crate::jam::Running;
+use crate::manual::lan::Lan;
+
+/// Sends a query for an A record (RFC 6762), and succeeds on a response with that name and address.
+const MDNS_QUERY: &str = r#"
+import sys
+from socket import *
+labels = [bytes([len(label)]) + label for label in sys.argv[1].encode().split(b".")]
+own, mdns = inet_aton("192.0.2.2"), socket(AF_INET, SOCK_DGRAM)
+mdns.bind(("", 5353))
+mdns.setsockopt(IPPROTO_IP, IP_MULTICAST_IF, own)
+mdns.setsockopt(IPPROTO_IP, IP_ADD_MEMBERSHIP, inet_aton("224.0.0.251") + own)
+mdns.settimeout(1)
+mdns.sendto(bytes(5) + b"\1" + bytes(6) + b"".join(labels) + b"\0\0\1\0\1", ("224.0.0.251", 5353))
+while not ((got := mdns.recv(9000))[2] & 0x80 and labels[0] in got and inet_aton(sys.argv[2]) in got):
+    pass"#;
+
+/// Waits until the machine prints a line that has `wanted` in it.
+async fn line(lan: &Lan, machine: usize, wanted: &str) -> Value {
+    wait(wanted, async || {
+        let printed = fs::read_to_string(lan.folder.path().join(format!("out{machine}"))).ok()?;
+        assert_eq!(last_line(&printed, |line| line["error"].is_object()), None);
+        last_line(&printed, |line| line.to_string().contains(wanted))
+    })
+    .await
+}
+
+/// Its path has no tools that would keep the real machine awake.
+fn host(lan: &Lan, machine: usize, words: &str) -> Running {
+    let command =
+        format!("env PATH=bin USER=ann jam host {words} --output=none --json >out{machine}");
+    lan.spawn(machine, &command)
+}
+
+/// Asks by mDNS from machine 2, until the name has this address.
+async fn resolves(lan: &Lan, name: &str, address: &str) {
+    let query = format!("python3 -c '{MDNS_QUERY}' {name} {address}");
+    wait(name, async || (lan.run(2, &query).code == 0).then_some(())).await;
+}
+
+#[tokio::test]
+async fn the_link_and_the_name_follow_a_new_address() {
+    let lan = Lan::new();
+    let _host = host(&lan, 1, &format!("'{TUNES}' --hint-after=0.1"));
+    let first = line(&lan, 1, "http://192.0.2.1:7700/j/").await;
+    assert!(text(&first["warning"]).contains("not encrypted"));
+    assert!(text(&line(&lan, 1, "no_guests").await["message"]).contains("firewall"));
+    let name = text(&first["mdns_link"]).split(['/', ':']).nth(3).expect("a host");
+    resolves(&lan, name, "192.0.2.1").await;
+    lan.done(2, &format!("curl -fsS --resolve {name}:7700:192.0.2.1 {}", first["mdns_link"]));
+
+    lan.done(1, "ip address flush dev eth0; ip address add 192.0.2.41/24 dev eth0");
+    let second = line(&lan, 1, "http://192.0.2.41:7700/j/").await;
+    lan.done(2, &format!("jam join {} --user=sam --output=none --for=0.1", second["link"]));
+    assert!(lan.done(1, "jam room").contains("sam"));
+    let invite = lan.run(1, "jam invite");
+    assert!(
+        invite.stdout.contains("192.0.2.41") && !invite.stderr.contains("warning"),
+        "{invite:?}"
+    );
+    resolves(&lan, name, "192.0.2.41").await;
+}
+
+#[tokio::test]
+async fn a_joined_machine_has_its_own_link_to_the_same_room() {
+    let lan = Lan::new();
+    let _founder = host(&lan, 1, &format!("'{TUNES}'"));
+    let first = line(&lan, 1, "/j/").await;
+    let invite = last_line(&lan.done(1, "jam cluster invite --json"), |_| true).expect("a token");
+    let _joiner = host(&lan, 2, &format!("--join {}", invite["token"]));
+    let second = line(&lan, 2, "http://192.0.2.2:7700/j/").await;
+    assert_eq!(second["room"], first["room"]);
+    lan.done(3, &format!("jam join {} --user=sam --output=none --for=0.1", second["link"]));
+    assert!(lan.done(2, "jam whoami").contains("ann 2"));
+    line(&lan, 1, "copying").await;
+    assert!(lan.done(2, "jam library status --json").contains(r#""copy_all":true"#));
+}
+
+#[tokio::test]
+async fn an_invite_warns_of_an_address_that_the_machine_no_longer_has() {
+    let lan = Lan::new();
+    lan.done(1, "echo a-token-that-only-nodes-know >token");
+    let flags =
+        "--listen=0.0.0.0:7701 --peers=1=192.0.2.9:7701 --peer-token-file=token --insecure-listen";
+    let _node = lan.spawn(1, &format!("jamd --id=1 --data=data {flags}"));
+    let invite = "jam people invite --servers=127.0.0.1:7701 --token-file=data/admin-token";
+    let ran =
+        wait("an invite", async || Some(lan.run(1, invite)).filter(|ran| ran.code == 0)).await;
+    assert!(ran.stderr.contains("warning: nothing answers at 192.0.2.9:7701"), "{ran:?}");
+}
