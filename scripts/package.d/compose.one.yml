@@ -1,7 +1,7 @@
 # One node, which only this machine reaches. In this folder:
 #   (umask 077; openssl rand -hex 32 >peer-token)
 #   sudo chown 7701 peer-token    # the image's user; Compose keeps a secret's owner and mode
-#   docker compose -f compose.one.yml up
+#   MUSIC=~/Music docker compose -f compose.one.yml up    # user 7701 must be able to read it; default: two bundled tunes
 # The node prints a claim. Use it with: jam --servers 127.0.0.1:7701 register NAME --invite CLAIM
 name: jam-one
 services:
@@ -18,8 +18,9 @@ services:
       JAM_PEERS: 1=127.0.0.1:7701
       JAM_PEER_TOKEN_FILE: /run/secrets/peer-token
       JAM_INSECURE_LISTEN: "true"
+      JAM_MUSIC: /music
     ports: ["127.0.0.1:7701:7701"]
-    volumes: ["node1:/var/lib/jam"]
+    volumes: ["node1:/var/lib/jam", "${MUSIC:-../../docs/tunes}:/music:ro"]
 volumes: { node1: {} }
 secrets:
   peer-token: { file: peer-token }

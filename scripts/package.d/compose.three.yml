@@ -1,7 +1,7 @@
 # Three nodes on one machine, to try a cluster out. Only this machine reaches them. In this folder:
 #   (umask 077; openssl rand -hex 32 >peer-token)
 #   sudo chown 7701 peer-token    # the image's user; Compose keeps a secret's owner and mode
-#   docker compose -f compose.three.yml up
+#   MUSIC=~/Music docker compose -f compose.three.yml up    # user 7701 must be able to read it; default: two bundled tunes
 # Node 1 prints a claim. Use it with: jam --servers 127.0.0.1:7701,127.0.0.1:7702,127.0.0.1:7703 register NAME --invite CLAIM
 name: jam-three
 x-node: &node
@@ -20,9 +20,9 @@ x-settings: &settings
 services:
   node1:
     <<: *node
-    environment: { <<: *settings, JAM_ID: "1", JAM_ADVERTISE: "127.0.0.1:7701" }
+    environment: { <<: *settings, JAM_ID: "1", JAM_ADVERTISE: "127.0.0.1:7701", JAM_MUSIC: /music }
     ports: ["127.0.0.1:7701:7701"]
-    volumes: ["node1:/var/lib/jam"]
+    volumes: ["node1:/var/lib/jam", "${MUSIC:-../../docs/tunes}:/music:ro"]
   node2:
     <<: *node
     environment: { <<: *settings, JAM_ID: "2", JAM_ADVERTISE: "127.0.0.1:7702" }

@@ -95,5 +95,6 @@ stage_all_scenarios() {
 
 stage_monitoring() { JAM_BIN=$bin scripts/monitoring; }
 stage_package() { JAM_BIN=$bin scripts/package; }
+stage_install() { JAM_BIN=$bin scripts/test.d/install; }
 stage_planted() { scripts/planted; scripts/planted --real; }
 stage_fuzz() { scripts/fuzz 10; }
