@@ -1,1 +1,13 @@
 //! Music folders and song lists as people keep them, read the same way by the client and the scanner.
+//!
+//! Only [`convert`] touches files or starts processes. The other modules work on names and text, so a node can feed them
+//! from a simulated disk.
+
+pub mod convert;
+pub mod cue;
+mod error;
+pub mod lists;
+pub mod location;
+pub mod names;
+
+pub use jam_media::decode_text;

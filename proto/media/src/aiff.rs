@@ -32,6 +32,7 @@ pub(crate) fn is_aiff(head: &[u8; 12]) -> bool {
 /// Puts an AIFF of `length` bytes right. Whatever is not one that can be is given back as it is.
 pub(crate) fn open(mut source: Source, length: u64) -> io::Result<Aiff> {
     let (mut at, mut frame, mut foreign) = (12, 1, None);
+    let mut common = None;
     for _ in 0..CHUNKS_MAX {
         if at + 8 > length.min(HEAD_BYTES_MAX) {
             break;
@@ -42,6 +43,7 @@ pub(crate) fn open(mut source: Source, length: u64) -> io::Result<Aiff> {
         let size = u64::from(u32::from_be_bytes([head[4], head[5], head[6], head[7]]));
         match &head[..4] {
             b"COMM" if at + 8 + size <= length && size >= 18 => {
+                common = Some((at as usize, size as usize));
                 let mut body = [0; 22];
                 let held = body.len().min(size as usize);
                 source.read_exact(&mut body[..held])?;
@@ -57,7 +59,7 @@ pub(crate) fn open(mut source: Source, length: u64) -> io::Result<Aiff> {
                 let rest = there.saturating_sub(SOUND_HEAD_BYTES) % frame;
                 let sound = if is_open || size > there { there - rest } else { size };
                 let missing = if is_open { 0 } else { size.saturating_sub(there).div_ceil(frame) };
-                let source = with_sizes(source, at, length, sound)?;
+                let source = with_sizes(source, at, length, sound, common)?;
                 return Ok(Aiff { source, missing_frames: missing, foreign });
             }
             _ => {}
@@ -68,15 +70,30 @@ pub(crate) fn open(mut source: Source, length: u64) -> io::Result<Aiff> {
     Ok(Aiff { source, missing_frames: 0, foreign })
 }
 
-/// With the true size of the file, and this one for the sound, whose chunk is at `at`.
-fn with_sizes(mut source: Source, at: u64, length: u64, sound: u64) -> io::Result<Source> {
+/// With the true size of the file, and this one for the sound, whose chunk is at `at`. `common` is the offset and size of COMM.
+fn with_sizes(
+    mut source: Source,
+    at: u64,
+    length: u64,
+    sound: u64,
+    common: Option<(usize, usize)>,
+) -> io::Result<Source> {
     let body = at + 8;
     let mut head = vec![0; body as usize];
     source.seek(SeekFrom::Start(0))?;
     source.read_exact(&mut head)?;
     let size = |bytes: u64| u32::try_from(bytes).unwrap_or(u32::MAX).to_be_bytes();
-    head[4..8].copy_from_slice(&size(length - 8));
     head[at as usize + 4..].copy_from_slice(&size(sound));
+    if let Some((first, stated)) = common {
+        // The reader does not skip padding in COMM. It gets the fields alone, in an AIFC with an empty codec name.
+        let (fields, name) = if &head[8..12] == b"AIFC" { (22, 2) } else { (18, 0) };
+        if stated >= fields {
+            head[first + 4..first + 8].copy_from_slice(&size((fields + name) as u64));
+            head.splice(first + 8 + fields..first + 8 + stated.next_multiple_of(2), vec![0; name]);
+        }
+    }
+    let all = size(head.len() as u64 + length - body - 8);
+    head[4..8].copy_from_slice(&all);
     Ok(Part::behind(head, source, body, length - body))
 }
 

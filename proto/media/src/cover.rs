@@ -15,6 +15,17 @@ pub struct Cover {
     pub bytes: Box<[u8]>,
 }
 
+impl Cover {
+    /// A picture file as a cover, scaled down if it is too large. `None` if it is not a picture that may be served.
+    pub fn from_picture(bytes: &[u8]) -> Option<Self> {
+        let media_type = picture_type(bytes)?;
+        if bytes.len() <= COVER_BYTES_MAX {
+            return Some(Self { media_type, bytes: bytes.into() });
+        }
+        Some(Self { media_type: "image/jpeg", bytes: picture::scaled(bytes, COVER_BYTES_MAX)? })
+    }
+}
+
 impl std::fmt::Debug for Cover {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Cover({}, {} bytes)", self.media_type, self.bytes.len())
@@ -38,6 +49,10 @@ struct Picture {
 }
 
 impl Pictures {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.small.is_none() && self.large.is_none()
+    }
+
     pub(crate) fn look_at(&mut self, revision: &MetadataRevision) {
         let per_track = revision.per_track.iter().flat_map(|track| &track.metadata.visuals);
         for visual in revision.media.visuals.iter().chain(per_track) {
@@ -50,10 +65,8 @@ impl Pictures {
         let small = self.small;
         let is_better =
             |large: &Picture| small.as_ref().is_none_or(|small| large.is_front && !small.is_front);
-        let scaled = self.large.filter(is_better).and_then(|large| {
-            let bytes = picture::scaled(&large.cover.bytes, COVER_BYTES_MAX)?;
-            Some(Cover { media_type: "image/jpeg", bytes })
-        });
+        let scaled =
+            self.large.filter(is_better).and_then(|large| Cover::from_picture(&large.cover.bytes));
         scaled.or(small.map(|small| small.cover))
     }
 

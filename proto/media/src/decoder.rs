@@ -81,6 +81,11 @@ impl Decoder {
         self.failure.as_deref()
     }
 
+    /// Whether a read went past the last packet, and got silence.
+    pub(crate) fn ran_out(&self) -> bool {
+        self.ended
+    }
+
     /// Fills `out` with interleaved stereo frames and returns how many: all that fit, or all up to the
     /// song's end. 0 only there. What can't be read or decoded is silence.
     pub fn read(&mut self, out: &mut [f32]) -> usize {

@@ -20,6 +20,7 @@ use symphonia::core::units::{Duration, TimeBase, Timestamp};
 
 use crate::allowance::Allowance;
 use crate::cover::Pictures;
+use crate::fields::Fields;
 use crate::probe::{probe_within, promises_more};
 use crate::refusal::unreadable;
 use crate::tags::{self, Tags};
@@ -43,6 +44,10 @@ pub(crate) struct Demux {
     /// Frames before the song's first one: what the encoder added.
     pub(crate) delay: u64,
     pub(crate) tags: Tags,
+    /// The text of each tag, the most trusted first.
+    pub(crate) fields: Vec<Fields>,
+    /// The positions that the reader gives are wrong (see `flac.rs`).
+    miscounts: bool,
     pub(crate) pictures: Pictures,
     pub(crate) mp4: Option<mp4::Facts>,
     pub(crate) matroska: Option<matroska::Facts>,
@@ -78,8 +83,16 @@ impl Demux {
     /// Finds out what the bytes are, and reads the headers.
     pub(crate) fn open(source: Source) -> Result<Self, Refusal> {
         let unwrapped = unwrap(source).map_err(unreadable)?;
-        let Unwrapped { source, tags, missing_frames, foreign, lacks_table, cut_page, matroska } =
-            unwrapped;
+        let Unwrapped {
+            source,
+            tags,
+            missing_frames,
+            foreign,
+            lacks_table,
+            cut_page,
+            matroska,
+            miscounts,
+        } = unwrapped;
         if let Some(what) = foreign {
             return Err(Refusal::Foreign(what));
         }
@@ -95,7 +108,7 @@ impl Demux {
         let stream = MediaSourceStream::new(source, MediaSourceStreamOptions::default());
         let mut demux = Self::open_stream(stream, allowance, tags, mp4)?;
         demux.tags.add_title(matroska.as_ref().and_then(|facts| facts.title()));
-        Ok(Self { missing_frames, matroska, cut_page, ..demux })
+        Ok(Self { missing_frames, matroska, cut_page, miscounts, ..demux })
     }
 
     /// As `open`, from a stream that was looked at before.
@@ -124,7 +137,7 @@ impl Demux {
             }
             probed => probed?,
         };
-        let (tags, pictures) = tags::read(reader.as_mut(), &around);
+        let (tags, pictures, fields) = tags::read(reader.as_mut(), &around);
         let track = match reader.default_track(TrackType::Audio) {
             Some(track) => track.clone(),
             None if reader.tracks().is_empty() => return Err(Refusal::NotAudio),
@@ -154,6 +167,8 @@ impl Demux {
             track,
             delay: 0,
             tags,
+            fields,
+            miscounts: false,
             pictures,
             mp4,
             missing_frames: 0,
@@ -249,7 +264,7 @@ impl Demux {
     fn place(&mut self, mut packet: Packet) -> PositionedPacket {
         let (start, frames, skip, decoded) = match self.format {
             // These count their frames themselves, so a hole in them is known as such.
-            FORMAT_ID_FLAC | FORMAT_ID_WAVE | FORMAT_ID_AIFF => {
+            FORMAT_ID_FLAC | FORMAT_ID_WAVE | FORMAT_ID_AIFF if !self.miscounts => {
                 let start = u64::try_from(packet.pts.get()).unwrap_or(0);
                 (start, packet.dur.get(), 0, packet.dur.get())
             }
@@ -336,7 +351,8 @@ impl Demux {
     /// Jumps to the packet that holds `frame`, or one before it, where the container counts its frames
     /// itself and a jump is exact. Elsewhere the packets from the start on have to be counted.
     pub(crate) fn jump(&mut self, frame: u64) -> bool {
-        let exact = matches!(self.format, FORMAT_ID_FLAC | FORMAT_ID_WAVE | FORMAT_ID_AIFF);
+        let exact = matches!(self.format, FORMAT_ID_FLAC | FORMAT_ID_WAVE | FORMAT_ID_AIFF)
+            && !self.miscounts;
         let (true, Ok(ts), Some(reader)) = (exact, i64::try_from(frame), self.reader.as_mut())
         else {
             return false;
@@ -359,7 +375,8 @@ impl Demux {
 
     /// Begins anew with the bytes that were taken.
     pub(crate) fn reopen(self, stream: MediaSourceStream<'static>) -> Result<Self, Refusal> {
-        Self::open_stream(stream, self.allowance, self.around, None)
+        let reopened = Self::open_stream(stream, self.allowance, self.around, None)?;
+        Ok(Self { tags: self.tags, ..reopened })
     }
 }
 

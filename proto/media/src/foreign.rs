@@ -1,17 +1,73 @@
 //! Files that other programs play and Jam does not: each is told by its name, since "not a song" about a song is a riddle.
 
+use crate::Refusal;
+
+const WMA: &str = "a Windows Media file (WMA)";
+const APE: &str = "a Monkey's Audio file (APE)";
+const WAVPACK: &str = "a WavPack file";
+const DSF: &str = "a DSD file";
+
+/// A format that Jam does not decode, but converts where ffmpeg is installed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Convertible {
+    /// Windows Media Audio.
+    Wma,
+    /// Monkey's Audio.
+    Ape,
+    /// WavPack.
+    WavPack,
+    /// DSD in a DSF file.
+    Dsf,
+    /// HE-AAC, in MP4 or as a raw stream.
+    HeAac,
+}
+
+impl Convertible {
+    /// The format of a file that was refused, if it is one of these.
+    pub fn of(refusal: &Refusal) -> Option<Self> {
+        Some(match refusal {
+            Refusal::Foreign(WMA) => Self::Wma,
+            Refusal::Foreign(APE) => Self::Ape,
+            Refusal::Foreign(WAVPACK) => Self::WavPack,
+            Refusal::Foreign(DSF) => Self::Dsf,
+            Refusal::HeAac => Self::HeAac,
+            _ => return None,
+        })
+    }
+}
+
+/// As [`name`], but only where the first kilobyte leaves no doubt that Jam does not play the file.
+pub(crate) fn by_signature(head: &[u8]) -> Option<&'static str> {
+    let start = head.first_chunk::<12>()?;
+    // Two bytes prove nothing alone: FF FE also starts UTF-16 text. A stream repeats them with its next frame.
+    let repeats = |step| head.chunks_exact(step).skip(1).any(|next| next[..2] == start[..2]);
+    match start {
+        [b'O', b'g', b'g', b'S', ..] => (head.get(28..33)? == b"Speex").then_some("a Speex file"),
+        [0x1a, ..] | [b'c', ..] => None,
+        [0xff, second, ..] => name(start).filter(|_| second >> 1 & 3 == 3 && repeats(4)),
+        [0x0b, ..] => name(start).filter(|_| repeats(2)),
+        _ => name(start),
+    }
+}
+
 /// What a file is by its first bytes, in the words of the people who have it.
 pub(crate) fn name(head: &[u8; 12]) -> Option<&'static str> {
     let [first, second, third, ..] = *head;
     Some(match head {
         [0x1a, 0x45, 0xdf, 0xa3, ..] => "a WebM or Matroska file",
         [b'c', b'a', b'f', b'f', ..] => "a Core Audio file (CAF)",
-        [0x30, 0x26, 0xb2, 0x75, ..] => "a Windows Media file (WMA)",
-        [b'M', b'A', b'C', b' ', ..] => "a Monkey's Audio file (APE)",
-        [b'w', b'v', b'p', b'k', ..] => "a WavPack file",
+        [0x30, 0x26, 0xb2, 0x75, ..] => WMA,
+        [b'M', b'A', b'C', b' ', ..] => APE,
+        [b'w', b'v', b'p', b'k', ..] => WAVPACK,
         [b'M', b'P', b'C', b'K', ..] | [b'M', b'P', b'+', ..] => "a Musepack file",
         [b'T', b'T', b'A', b'1', ..] => "a True Audio file (TTA)",
-        [b'D', b'S', b'D', b' ', ..] | [b'F', b'R', b'M', b'8', ..] => "a DSD file",
+        [b'D', b'S', b'D', b' ', ..] => DSF,
+        [b'F', b'R', b'M', b'8', ..] => "a DSD file (DSDIFF)",
+        [b't', b'B', b'a', b'K', ..] => "a TAK file",
+        [b'O', b'F', b'R', b' ', ..] => "an OptimFROG file",
+        [b'a', b'j', b'k', b'g', ..] => "a Shorten file",
+        [b'F', b'L', b'V', 1, ..] => "a Flash video file (FLV)",
+        [0x7f, 0xfe, 0x80, 1, ..] => "DTS sound",
         [b'M', b'T', b'h', b'd', ..] => "a MIDI file, which holds notes and no sound",
         [b'.', b'r', b'a', 0xfd, ..] | [b'.', b'R', b'M', b'F', ..] => "a RealAudio file",
         [b'#', b'!', b'A', b'M', b'R', ..] => "an AMR file",

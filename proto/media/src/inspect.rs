@@ -20,7 +20,7 @@ use crate::frame_headers::{self, FrameKind};
 use crate::loudness::Loudness;
 use crate::refusal::{cut_short, unreadable};
 use crate::runs::{self, Runs};
-use crate::{Cover, Refusal, Source, Tags, codec, sbr};
+use crate::{Cover, Refusal, Source, Tags, codec, identify, sbr};
 
 /// What is too much.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +73,7 @@ pub fn inspect(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
 }
 
 fn inspect_all(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
-    let mut demux = Demux::open(source)?;
+    let mut demux = identify::open(source)?;
     let kind = match demux.format {
         FORMAT_ID_MP3 => Some(FrameKind::Mp3),
         FORMAT_ID_MP2 => Some(FrameKind::Mp2),
@@ -136,7 +136,7 @@ fn inspect_all(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
 }
 
 /// What the headers alone rule out, before time is spent on the rest.
-fn check_headers(demux: &Demux, limits: Limits) -> Result<(), Refusal> {
+pub(crate) fn check_headers(demux: &Demux, limits: Limits) -> Result<(), Refusal> {
     let config = demux.params.extra_data.as_deref().unwrap_or_default();
     if demux.params.codec == CODEC_ID_AAC && sbr::announced(config) {
         return Err(Refusal::HeAac);
@@ -172,12 +172,12 @@ fn check_headers(demux: &Demux, limits: Limits) -> Result<(), Refusal> {
 /// What no converter has is a lie, or made to trip us.
 fn check_rate(rate: u32) -> Result<(), Refusal> {
     if !(RATE_MIN..=RATE_MAX).contains(&rate) {
-        return Err(Refusal::OutOfBounds(format!("{rate} frames per second")));
+        return Err(Refusal::sample_rate(rate, RATE_MIN, RATE_MAX));
     }
     Ok(())
 }
 
-fn over_limit(frames: u64, sample_rate: u32, limits: Limits) -> Result<(), Refusal> {
+pub(crate) fn over_limit(frames: u64, sample_rate: u32, limits: Limits) -> Result<(), Refusal> {
     if frames > limits.secs_max.saturating_mul(u64::from(sample_rate)) {
         return Err(Refusal::TooLong { limit_secs: limits.secs_max });
     }
@@ -243,7 +243,7 @@ fn count(demux: &mut Demux, limits: Limits, runs: &mut Runs<'_>) -> Result<Count
     }
 }
 
-fn check_elementary(facts: &frame_headers::Facts) -> Result<(), Refusal> {
+pub(crate) fn check_elementary(facts: &frame_headers::Facts) -> Result<(), Refusal> {
     // Among random bytes something looks like a frame now and then.
     if facts.covered * 2 < facts.bytes {
         return Err(Refusal::NotAudio);
@@ -363,7 +363,7 @@ fn is_rounding(demux: &Demux, found: u64, told: u64) -> bool {
     is_lossless && found.abs_diff(told) <= u64::from(demux.sample_rate()) / 500
 }
 
-fn codec_name(codec: AudioCodecId) -> String {
+pub(crate) fn codec_name(codec: AudioCodecId) -> String {
     match codec::info(codec).map_or("", |info| info.short_name) {
         name if name.starts_with("pcm") => "pcm".to_owned(),
         name => name.to_owned(),

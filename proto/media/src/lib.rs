@@ -19,19 +19,26 @@
 
 mod aiff;
 mod allowance;
+mod cached;
 mod caf;
 mod codec;
 mod codec_names;
 mod cover;
 mod decoder;
 mod demux;
+mod details;
 mod downmix;
 mod early;
 mod ending;
+mod excerpt;
+mod fields;
 mod filter;
+mod flac;
 mod foreign;
 mod frame_headers;
+mod header;
 mod id3;
+mod identify;
 mod inspect;
 mod k_weighted;
 mod length;
@@ -52,6 +59,7 @@ mod runs;
 mod sbr;
 mod segments;
 mod tags;
+mod text;
 mod trailer;
 mod true_peak;
 mod types;
@@ -65,11 +73,16 @@ use std::path::Path;
 
 pub use cover::{COVER_BYTES_MAX, Cover};
 pub use decoder::Decoder;
+pub use details::{Artist, Details};
 pub use early::inspect_early;
+pub use excerpt::{SECTORS_PER_SEC, write_excerpt};
 pub use filter::Filter;
+pub use foreign::Convertible;
+pub use header::{Header, read_cover, read_header};
+pub use identify::archive_type;
 pub use inspect::{Limits, SongInfo, inspect};
 pub use loudness::Loudness;
-pub use picture::square_pixels;
+pub use picture::{square_pixels, thumbnail};
 pub use refusal::Refusal;
 pub use render::{LADDER_KBPS, RENDITION_RATE, render, rendition_frames};
 pub use segments::{
@@ -78,6 +91,7 @@ pub use segments::{
 };
 pub use symphonia::core::io::MediaSource;
 pub use tags::{Tags, clean, title_from_file_name};
+pub use text::decode_text;
 pub use types::{HEAD_BYTES, picture_type, song_type};
 
 /// Where a song's bytes come from.
@@ -123,7 +137,7 @@ pub fn file(path: &Path) -> io::Result<Source> {
 /// Reads the tags of a file, without decoding it: cheap enough to sort a folder by them.
 pub fn tags(path: &Path) -> Result<Tags, Refusal> {
     let source = file(path).map_err(refusal::unreadable)?;
-    Ok(demux::Demux::open(source)?.tags)
+    Ok(identify::open(source)?.tags)
 }
 
 /// Reads the cover of a file, without decoding its sound.

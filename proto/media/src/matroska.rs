@@ -9,6 +9,7 @@ use symphonia::core::codecs::audio::well_known as id;
 use symphonia::core::io::MediaSource;
 
 use crate::Source;
+use crate::patch::Patch;
 
 const SEGMENT: u64 = 0x1853_8067;
 const CLUSTER: u64 = 0x1f43_b675;
@@ -21,6 +22,12 @@ const TITLE: u64 = 0x7ba9;
 const TRACKS: u64 = 0x1654_ae6b;
 const TRACK: u64 = 0xae;
 const TRACK_NAME: u64 = 0x536e;
+const CHAPTERS: u64 = 0x1043_a770;
+const SEEK_HEAD: u64 = 0x114d_9b74;
+const SEEK: u64 = 0x4dbb;
+const SEEK_ID: u64 = 0x53ab;
+/// Mentions of chapters that are hidden. A file has the element, and one or two indexes.
+const CHAPTER_IDS_MAX: usize = 8;
 /// A longer title is none.
 const TITLE_BYTES_MAX: u64 = 4096;
 /// Elements that are looked at. Six hours of the shortest packets have 9 million.
@@ -38,9 +45,17 @@ pub(crate) struct Facts {
     title: Option<String>,
     track_name: Option<String>,
     tracks: u32,
+    /// The offsets behind each id of the chapters.
+    chapter_ids: Vec<u64>,
 }
 
 impl Facts {
+    /// Gives the chapters an unknown id, so that symphonia skips them. It rejects those that ffmpeg writes.
+    pub(crate) fn without_chapters(&self, source: Source) -> Source {
+        let patches = self.chapter_ids.iter().map(|end| Patch { at: end - 1, bytes: vec![0x71] });
+        patches.fold(source, |source, patch| patch.over(source))
+    }
+
     /// What the whole is called, or its only track.
     pub(crate) fn title(&self) -> Option<&str> {
         let only = self.track_name.as_ref().filter(|_| self.tracks == 1);
@@ -142,10 +157,17 @@ impl<F: Read + Seek> Walk<BufReader<F>> {
             return Ok(None);
         }
         let Some((kind, _)) = self.number(4, true)? else { return Ok(None) };
+        self.note_chapters(kind);
         let Some((size, is_unknown)) = self.number(8, false)? else { return Ok(None) };
         let is_whole = is_unknown || self.length - self.at >= size;
         self.facts.is_cut |= !is_whole;
         Ok(Some((kind, (!is_unknown).then_some(size))))
+    }
+
+    fn note_chapters(&mut self, id: u64) {
+        if id == CHAPTERS && self.facts.chapter_ids.len() < CHAPTER_IDS_MAX {
+            self.facts.chapter_ids.push(self.at);
+        }
     }
 
     /// `last`: the last cluster that was passed over; a later block makes it the last no more.
@@ -156,7 +178,12 @@ impl<F: Read + Seek> Walk<BufReader<F>> {
         last: &mut Option<(u64, u64)>,
     ) -> io::Result<()> {
         match (kind, size) {
-            (SEGMENT | INFO | TRACKS | CLUSTER | BLOCK_GROUP, _) => {}
+            (SEGMENT | INFO | TRACKS | CLUSTER | BLOCK_GROUP | SEEK_HEAD | SEEK, _) => {}
+            (SEEK_ID, Some(4)) => {
+                let mut id = [0; 4];
+                self.bytes(&mut id)?;
+                self.note_chapters(u32::from_be_bytes(id).into());
+            }
             (TRACK, _) => self.facts.tracks = self.facts.tracks.saturating_add(1),
             (TITLE, Some(size @ 0..=TITLE_BYTES_MAX)) => self.facts.title = self.text(size)?,
             (TRACK_NAME, Some(size @ 0..=TITLE_BYTES_MAX)) => {

@@ -4,7 +4,7 @@ use std::io::Cursor;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use image::codecs::jpeg::JpegEncoder;
-use image::imageops::thumbnail;
+use image::imageops;
 use image::{DynamicImage, ImageDecoder, ImageReader, Limits, Rgb, RgbImage};
 
 /// Pixels of a picture that is decoded: 5,000 by 5,000, as the largest scans have. A progressive JPEG takes 9 bytes for each,
@@ -25,10 +25,15 @@ pub(crate) fn scaled(bytes: &[u8], bytes_max: usize) -> Option<Box<[u8]>> {
     guarded(|| fitting(decoded(bytes, SIDE_MAX)?, bytes_max))
 }
 
+/// The picture as a JPEG with at most `side_max` pixels on its longer side. `None` if it does not decode.
+pub fn thumbnail(bytes: &[u8], side_max: u32) -> Option<Box<[u8]>> {
+    guarded(|| fitting(decoded(bytes, side_max.max(1))?, usize::MAX))
+}
+
 /// The picture as a square of `side` by `side` pixels: red, green and blue, row by row. `None` if it does not decode.
 pub fn square_pixels(bytes: &[u8], side: u32) -> Option<Vec<[u8; 3]>> {
     guarded(|| {
-        let square = thumbnail(&decoded(bytes, side)?, side, side);
+        let square = imageops::thumbnail(&decoded(bytes, side)?, side, side);
         Some(square.pixels().map(|pixel| pixel.0).collect())
     })
 }
@@ -79,7 +84,7 @@ fn fitting(mut image: RgbImage, bytes_max: usize) -> Option<Box<[u8]>> {
         if width.max(height) < SIDE_MIN {
             return None;
         }
-        image = thumbnail(&image, (width / 2).max(1), (height / 2).max(1));
+        image = imageops::thumbnail(&image, (width / 2).max(1), (height / 2).max(1));
     }
 }
 

@@ -63,7 +63,7 @@ pub enum Refusal {
     )]
     EditList,
     /// More of something than any song has: it would take a node's memory or its time.
-    #[error("the file has {0}, which Jam does not play; convert it to FLAC or Opus")]
+    #[error("the file has {0}, which Jam does not play; {advice}", advice = advice(.0))]
     OutOfBounds(String),
     /// Nothing wrong with it, but no piece of it is small enough to be fetched by itself.
     #[error("the song can't be cut into segments ({0}); convert it to FLAC or Opus")]
@@ -87,7 +87,27 @@ pub enum Refusal {
     Unreadable(String),
 }
 
+const SAMPLE_RATE: &str = "a sample rate of";
+
+/// A conversion alone would keep a sample rate.
+fn advice(excess: &str) -> &'static str {
+    if excess.starts_with(SAMPLE_RATE) {
+        "resample it to 48000 Hz"
+    } else {
+        "convert it to FLAC or Opus"
+    }
+}
+
 impl Refusal {
+    /// Whether the file holds no sound at all, so that it is no error to find it in a folder of songs.
+    pub fn is_not_a_song(&self) -> bool {
+        matches!(self, Self::NotAudio | Self::NoAudioTrack | Self::EmptyFile)
+    }
+
+    pub(crate) fn sample_rate(rate: u32, min: u32, max: u32) -> Self {
+        Self::OutOfBounds(format!("{SAMPLE_RATE} {rate} Hz (the limits are {min} and {max} Hz)"))
+    }
+
     /// For containers that tell at their end where the sound's packets are.
     pub(crate) fn lacks_table() -> Self {
         Self::Truncated("the index at its end is missing".to_owned())

@@ -186,21 +186,22 @@ fn info(list: &[u8]) -> Option<MetadataRevision> {
             b"IPRT" | b"ITRK" | b"TRCK" => number().map(StandardTag::TrackNumber),
             _ => None,
         };
-        if let Some(tag) = tag {
-            let name = String::from_utf8_lossy(&head[..4]).into_owned();
-            builder.add_tag(Tag::new_std(RawTag::new(name, text), tag));
+        let name = match &head[..4] {
+            b"TITL" => "INAM".into(),
+            name => String::from_utf8_lossy(name),
+        };
+        if tag.is_some() || ["IGNR", "ICRD", "IPRT", "ITRK"].contains(&&*name) {
+            builder.add_tag(Tag { raw: RawTag::new(name, text), std: tag });
         }
         rest = behind.get(size.saturating_add(size & 1)..).unwrap_or_default();
     }
     Some(builder.build())
 }
 
-/// UTF-8 where it is that, else Latin-1: the chunk does not say.
+/// As Latin-1, which keeps every byte. The encoding is detected later, from all fields together.
 fn text(bytes: &[u8]) -> String {
     let end = bytes.iter().position(|byte| *byte == 0).unwrap_or(bytes.len());
-    let bytes = &bytes[..end];
-    std::str::from_utf8(bytes)
-        .map_or_else(|_| bytes.iter().map(|byte| char::from(*byte)).collect(), str::to_owned)
+    bytes[..end].iter().map(|byte| char::from(*byte)).collect()
 }
 
 fn id3(tag: Vec<u8>) -> Option<MetadataRevision> {

@@ -86,6 +86,11 @@ impl Watch {
         }
     }
 
+    /// Whether so many packets had no SBR data that further ones can't change the result.
+    pub(crate) fn is_ruled_out(&self) -> bool {
+        (self.packets - self.with_sbr) * 10 > Self::ENOUGH
+    }
+
     /// Whether this is HE-AAC.
     pub(crate) fn found(&self) -> bool {
         self.packets >= 4 && self.with_sbr * 10 >= self.packets * 9

@@ -1,12 +1,15 @@
 //! What a file says about itself.
 
+use lofty::tag::ItemKey;
 use symphonia::core::formats::FormatReader;
 use symphonia::core::meta::well_known::{
-    METADATA_ID_APEV1, METADATA_ID_APEV2, METADATA_ID_ID3V1, METADATA_ID_ID3V2,
+    METADATA_ID_APEV1, METADATA_ID_APEV2, METADATA_ID_ID3V1, METADATA_ID_ID3V2, METADATA_ID_WAVE,
 };
 use symphonia::core::meta::{MetadataId, MetadataRevision, RawValue, StandardTag, Tag};
 
 use crate::cover::Pictures;
+use crate::fields::Fields;
+use crate::id3::unswapped;
 
 /// A song's tags, as far as Jam shows or sorts by them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,7 +48,10 @@ pub fn title_from_file_name(name: &str) -> String {
 }
 
 /// All that a file says about itself, and its pictures.
-pub(crate) fn read(reader: &mut dyn FormatReader, around: &[MetadataRevision]) -> (Tags, Pictures) {
+pub(crate) fn read(
+    reader: &mut dyn FormatReader,
+    around: &[MetadataRevision],
+) -> (Tags, Pictures, Vec<Fields>) {
     let mut metadata = reader.metadata();
     // A later revision is of a tag that lies nearer to the sound; what is set first stays.
     let mut found: Vec<_> = std::iter::from_fn(|| metadata.pop()).collect();
@@ -54,14 +60,23 @@ pub(crate) fn read(reader: &mut dyn FormatReader, around: &[MetadataRevision]) -
     found.sort_by_key(|revision| rank(revision.info.metadata));
     let mut tags = Tags::default();
     let mut pictures = Pictures::default();
+    let mut all_fields = Vec::new();
     for revision in &found {
+        let mut fields = Fields::of_revision(revision);
+        if matches!(revision.info.metadata, METADATA_ID_ID3V1 | METADATA_ID_WAVE) {
+            fields = fields.repaired();
+            tags.take_text(&fields, |_, _| false);
+        }
         tags.add(revision);
+        tags.add_numbers(&fields);
+        all_fields.push(fields);
         pictures.look_at(revision);
     }
     if tags.artist.is_none() {
-        tags.artist.clone_from(&tags.album_artist);
+        let listed = all_fields.iter().flat_map(|fields| fields.values(ItemKey::TrackArtists));
+        tags.artist = Field::Artist.joined(listed.map(clean)).or_else(|| tags.album_artist.clone());
     }
-    (tags, pictures)
+    (tags, pictures, all_fields)
 }
 
 /// The container's own tags and ID3v2 go first. Then comes APE. ID3v1 has 30 letters of one byte, and fills in what is still missing.
@@ -74,6 +89,49 @@ fn rank(kind: MetadataId) -> u8 {
 }
 
 impl Tags {
+    /// Takes from a second reading of the ID3v2 tag what the demuxer lost or garbled.
+    pub(crate) fn correct(&mut self, id3: &Fields) {
+        let is_borrowed =
+            self.artist == self.album_artist && id3.values(ItemKey::TrackArtist).next().is_none();
+        // Of repeated frames, the demuxer has all and the second reading only the last.
+        self.take_text(id3, |old, new| !old.ends_with(&format!(", {new}")));
+        if is_borrowed {
+            self.artist.clone_from(&self.album_artist);
+        }
+        self.add_numbers(id3);
+    }
+
+    /// Sets text that is missing, or that `replaces(old, new)` selects.
+    fn take_text(&mut self, fields: &Fields, replaces: impl Fn(&str, &str) -> bool) {
+        for (field, key, text) in [
+            (Field::Title, ItemKey::TrackTitle, &mut self.title),
+            (Field::Artist, ItemKey::TrackArtist, &mut self.artist),
+            (Field::AlbumArtist, ItemKey::AlbumArtist, &mut self.album_artist),
+            (Field::Album, ItemKey::AlbumTitle, &mut self.album),
+        ] {
+            if let Some(new) = field.joined(fields.values(key).map(clean))
+                && text.as_ref().is_none_or(|old| replaces(old, &new))
+            {
+                *text = Some(new);
+            }
+        }
+    }
+
+    /// Adds numbers in the forms that the demuxer does not parse.
+    fn add_numbers(&mut self, fields: &Fields) {
+        let text = |key| fields.values(key).next().unwrap_or_default().trim();
+        let number =
+            |key| text(key).split(['/', ' ']).next().and_then(|n| n.parse().ok()).unwrap_or(0);
+        set_number(&mut self.disc_number, number(ItemKey::DiscNumber));
+        set_number(&mut self.track_number, number(ItemKey::TrackNumber));
+        if self.track_number.is_none()
+            && let Some((disc, track)) =
+                vinyl_position(text(ItemKey::TrackNumber), self.disc_number)
+        {
+            (self.disc_number, self.track_number) = (Some(disc), Some(track));
+        }
+    }
+
     /// A title that stands outside of all tags, for a song that has none.
     pub(crate) fn add_title(&mut self, title: Option<&str>) {
         if self.title.is_none() {
@@ -124,6 +182,10 @@ enum Field {
 impl Field {
     /// What a tag says of it.
     fn values(self, tag: &Tag, is_id3: bool) -> Vec<String> {
+        // `ARTISTS` lists the names that the credit already has.
+        if tag.raw.key.to_ascii_uppercase().ends_with("ARTISTS") {
+            return Vec::new();
+        }
         let unswapped = |text: &str| if is_id3 { unswapped(text) } else { text.to_owned() };
         let one = match (&tag.std, self) {
             (Some(StandardTag::TrackTitle(text)), Self::Title)
@@ -201,21 +263,17 @@ pub fn clean(text: &str) -> String {
     text.chars().map(|c| if unfit(c) { ' ' } else { c }).collect::<String>().trim().to_owned()
 }
 
-/// UTF-16 without a byte order mark is read with the high byte first. Where the other order gives more letters that people
-/// write, it was that.
-fn unswapped(text: &str) -> String {
-    let units: Vec<u16> = text.encode_utf16().map(u16::swap_bytes).collect();
-    let Ok(swapped) = String::from_utf16(&units) else { return text.to_owned() };
-    // Swapped Latin is Han: each of its letters speaks for Latin.
-    let latin = |text: &str| text.chars().filter(|c| (' '..='\u{17f}').contains(c)).count();
-    let common = |text: &str| text.chars().filter(|c| is_common(*c)).count();
-    let plausible = |text: &str| (common(text), latin(text));
-    if plausible(&swapped) > plausible(text) { swapped } else { text.to_owned() }
-}
-
-/// Latin, Greek, Cyrillic, Hebrew, Arabic, Devanagari, Thai, kana, Han and Hangul.
-fn is_common(c: char) -> bool {
-    matches!(c, ' '..='\u{17f}' | '\u{370}'..='\u{52f}' | '\u{590}'..='\u{6ff}' | '\u{900}'..='\u{97f}' | '\u{e00}'..='\u{e7f}' | '\u{3040}'..='\u{30ff}' | '\u{4e00}'..='\u{9fff}' | '\u{ac00}'..='\u{d7a3}')
+/// The disc and track of a position on a record, such as `B2`. Each side counts as a disc.
+fn vinyl_position(text: &str, disc: Option<u32>) -> Option<(u32, u32)> {
+    let mut letters = text.trim().split('/').next()?.chars();
+    let side = letters.next()?.to_digit(36)?.checked_sub(9).filter(|side| *side > 0)?;
+    let track = match letters.as_str().trim_start_matches([' ', '-', '.']) {
+        "" => 1,
+        number => number.parse().ok()?,
+    };
+    // Some sets start each record with side A.
+    let before = if side <= 2 { disc.map_or(0, |disc| (disc - 1).saturating_mul(2)) } else { 0 };
+    Some((before.saturating_add(side), track))
 }
 
 fn set_number(field: &mut Option<u32>, number: u64) {

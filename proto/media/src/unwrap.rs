@@ -9,7 +9,7 @@ use crate::caf::{self, Caf};
 use crate::matroska::{self, InOrder};
 use crate::part::Part;
 use crate::riff::{self, Wave};
-use crate::{Source, id3, ogg, trailer};
+use crate::{Source, flac, id3, ogg, trailer};
 
 /// A file without that.
 pub(crate) struct Unwrapped {
@@ -27,6 +27,8 @@ pub(crate) struct Unwrapped {
     pub(crate) cut_page: ogg::Cut,
     /// What the elements of a Matroska file say.
     pub(crate) matroska: Option<matroska::Facts>,
+    /// It is FLAC whose frames must be counted.
+    pub(crate) miscounts: bool,
 }
 
 /// Takes off tags at both ends, and puts headers right that are not.
@@ -51,6 +53,7 @@ pub(crate) fn unwrap(source: Source) -> io::Result<Unwrapped> {
         lacks_table: false,
         cut_page: ogg::Cut::default(),
         matroska: None,
+        miscounts: false,
     };
     if riff::is_wave(&head) {
         let Wave { source, tags, missing_frames, foreign } = riff::open(found.source, end)?;
@@ -74,10 +77,14 @@ pub(crate) fn unwrap(source: Source) -> io::Result<Unwrapped> {
     } else if matroska::is_matroska(&head) {
         let facts = matroska::read(&mut found.source, end)?;
         found.source.seek(SeekFrom::Start(0))?;
+        found.source = facts.without_chapters(found.source);
         if facts.is_cut {
             found.source = Box::new(InOrder(found.source));
         }
         found.matroska = Some(facts);
+    } else if let Some(patch) = flac::old_blocking(&mut found.source, end)? {
+        found.source.rewind()?;
+        found = Unwrapped { source: patch.over(found.source), miscounts: true, ..found };
     }
     Ok(found)
 }

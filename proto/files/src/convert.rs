@@ -1,0 +1,227 @@
+//! Converts local files that Jam does not decode to FLAC, with ffmpeg.
+//!
+//! The demuxer is fixed by what Jam found in the file, and only the `file` protocol is allowed, so a file can't make ffmpeg
+//! open another file or a connection. Never pass uploaded bytes.
+
+use std::ffi::OsString;
+use std::fs::File;
+use std::io::{self, Read};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::mpsc;
+use std::time::Duration;
+
+pub use jam_media::Convertible;
+use jam_media::{Cover, Header, Limits, Refusal, clean};
+use tempfile::NamedTempFile;
+
+/// For one conversion. A CD in the slowest mode of Monkey's Audio takes minutes.
+const TIME_LIMIT: Duration = Duration::from_secs(600);
+/// For converting the start of a file.
+const SAMPLE_TIME_LIMIT: Duration = Duration::from_secs(60);
+/// Bytes of a converted file: as many as a song may have.
+const OUTPUT_BYTES_MAX: u64 = 2 << 30;
+/// Bytes that are kept of ffmpeg's messages.
+const LOG_BYTES_MAX: u64 = 1 << 20;
+
+/// An installed ffmpeg.
+#[derive(Clone, Debug)]
+pub struct Ffmpeg {
+    program: PathBuf,
+    scratch: PathBuf,
+    time_limit: Duration,
+}
+
+/// The reason for a refusal, which mentions ffmpeg if that would have helped.
+pub fn explain(refusal: &Refusal) -> String {
+    match Convertible::of(refusal) {
+        Some(_) => format!("{refusal}, or install ffmpeg so that Jam converts it"),
+        None => refusal.to_string(),
+    }
+}
+
+impl Ffmpeg {
+    /// Finds ffmpeg in the absolute folders of `PATH`. Its output will go to temporary files in `scratch`.
+    pub fn find(scratch: &Path) -> Option<Self> {
+        let is_program = |path: &PathBuf| {
+            path.is_absolute()
+                && path
+                    .metadata()
+                    .is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+        };
+        let folders = std::env::var_os("PATH")?;
+        let program =
+            std::env::split_paths(&folders).map(|folder| folder.join("ffmpeg")).find(is_program)?;
+        Some(Self { program, scratch: scratch.to_owned(), time_limit: TIME_LIMIT })
+    }
+
+    /// Reads a file's tags and length, and makes its fingerprint from the first seconds.
+    ///
+    /// # Errors
+    /// If ffmpeg fails, or the song is over the limits.
+    pub fn header(
+        &self,
+        path: &Path,
+        format: Convertible,
+        limits: Limits,
+    ) -> Result<Header, Refusal> {
+        let read = |flac: NamedTempFile| jam_media::read_header(Box::new(flac.into_file()), limits);
+        let (sample, log) = self.run(path, format, true)?;
+        let header = read(sample)?;
+        let length_ms = match stated_length_ms(&log) {
+            Some(length_ms) => length_ms,
+            None => read(self.convert(path, format)?)?.length_ms,
+        };
+        if u64::from(length_ms) > limits.secs_max.saturating_mul(1000) {
+            return Err(Refusal::TooLong { limit_secs: limits.secs_max });
+        }
+        let codec = match format {
+            Convertible::Wma => "wma",
+            Convertible::Ape => "ape",
+            Convertible::WavPack => "wavpack",
+            Convertible::Dsf => "dsd",
+            Convertible::HeAac => "he-aac",
+        };
+        let fingerprint = header.fingerprint ^ u64::from(length_ms);
+        Ok(Header { length_ms, codec: codec.to_owned(), fingerprint, ..header })
+    }
+
+    /// Reads a file's embedded cover.
+    ///
+    /// # Errors
+    /// If ffmpeg fails.
+    pub fn cover(&self, path: &Path, format: Convertible) -> Result<Option<Cover>, Refusal> {
+        jam_media::read_cover(Box::new(self.run(path, format, true)?.0.into_file()))
+    }
+
+    /// Converts a file, with its tags and cover. One ffmpeg build on one machine always makes the same bytes of it.
+    ///
+    /// # Errors
+    /// If ffmpeg fails, takes more than ten minutes, or makes more than 2 GiB.
+    pub fn convert(&self, path: &Path, format: Convertible) -> Result<NamedTempFile, Refusal> {
+        let (flac, _) = self.run(path, format, false)?;
+        if flac.as_file().metadata().map_err(failed)?.len() >= OUTPUT_BYTES_MAX {
+            return Err(Refusal::OutOfBounds("more than 2 GiB of sound".to_owned()));
+        }
+        Ok(flac)
+    }
+
+    /// The output and the messages.
+    fn run(
+        &self,
+        path: &Path,
+        format: Convertible,
+        is_sample: bool,
+    ) -> Result<(NamedTempFile, String), Refusal> {
+        let limit =
+            if is_sample { self.time_limit.min(SAMPLE_TIME_LIMIT) } else { self.time_limit };
+        let output =
+            NamedTempFile::with_prefix_in("jam-convert-", &self.scratch).map_err(failed)?;
+        let mut reason = String::new();
+        // A picture that FLAC can't hold must not cost the song.
+        for picture in [&["-map", "0:v:0?", "-c:v", "copy"][..], &[]] {
+            let mut command = self.command(path, format).map_err(failed)?;
+            if is_sample {
+                command.args(["-t", "3"]);
+            }
+            command.args(picture).arg(file_url(output.path()));
+            let (succeeded, log) = wait_for(command, limit).map_err(failed)?;
+            if succeeded {
+                return Ok((output, log));
+            }
+            let error = log
+                .lines()
+                .find_map(|line| line.split_once("[error]").or(line.split_once("[fatal]")));
+            // What precedes the colon may be the path.
+            reason = clean(
+                error.and_then(|(_, text)| text.rsplit(": ").next()).unwrap_or("no reason given"),
+            );
+        }
+        Err(Refusal::Damaged(format!("ffmpeg can't convert this {} file ({reason})", name(format))))
+    }
+
+    fn command(&self, path: &Path, format: Convertible) -> io::Result<Command> {
+        let mut command = Command::new(&self.program);
+        command.env_remove("FFREPORT").env("AV_LOG_FORCE_NOCOLOR", "1");
+        command.args(["-nostdin", "-hide_banner", "-nostats", "-loglevel", "level+info", "-y"]);
+        command.args(["-protocol_whitelist", "file", "-f", demuxer(path, format)?]);
+        command.args(["-threads", "1", "-i"]).arg(file_url(path));
+        command.args(["-map", "0:a:0", "-map_chapters", "-1", "-c:a", "flac"]);
+        match format {
+            // DSD decodes to 352.8 kHz or more, most of which is noise above hearing.
+            Convertible::Dsf => command.args(["-ar", "88200"]),
+            Convertible::HeAac => command.args(["-sample_fmt", "s16"]),
+            // These have checksums, so an error means that sound is lost.
+            Convertible::Ape | Convertible::WavPack => command.arg("-xerror"),
+            Convertible::Wma => &mut command,
+        };
+        command.args(["-fflags", "+bitexact", "-flags:a", "+bitexact", "-f", "flac"]);
+        command.args(["-fs", &OUTPUT_BYTES_MAX.to_string()]);
+        Ok(command)
+    }
+}
+
+fn name(format: Convertible) -> &'static str {
+    match format {
+        Convertible::Wma => "WMA",
+        Convertible::Ape => "Monkey's Audio (APE)",
+        Convertible::WavPack => "WavPack",
+        Convertible::Dsf => "DSD (DSF)",
+        Convertible::HeAac => "HE-AAC",
+    }
+}
+
+fn demuxer(path: &Path, format: Convertible) -> io::Result<&'static str> {
+    Ok(match format {
+        Convertible::Wma => "asf",
+        Convertible::Ape => "ape",
+        Convertible::WavPack => "wv",
+        Convertible::Dsf => "dsf",
+        Convertible::HeAac => {
+            let mut head = [0; 8];
+            File::open(path)?.read_exact(&mut head)?;
+            if head.ends_with(b"ftyp") { "mov" } else { "aac" }
+        }
+    })
+}
+
+/// With the prefix, no file name is taken for an option or a protocol.
+fn file_url(path: &Path) -> OsString {
+    OsString::from_iter(["file:".as_ref(), path.as_os_str()])
+}
+
+/// Whether the program succeeded, and its messages. It is killed at the time limit.
+fn wait_for(mut command: Command, limit: Duration) -> io::Result<(bool, String)> {
+    let mut child =
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
+    let mut messages = child.stderr.take().expect("stderr is piped");
+    let (sender, receiver) = mpsc::channel();
+    std::thread::spawn(move || {
+        let mut log = Vec::new();
+        let read = (&mut messages).take(LOG_BYTES_MAX).read_to_end(&mut log);
+        sender.send(read.and_then(|_| io::copy(&mut messages, &mut io::sink())).map(|_| log))
+    });
+    let Ok(log) = receiver.recv_timeout(limit) else {
+        child.kill()?;
+        // A process that is stuck on a hung mount does not end at once.
+        std::thread::spawn(move || child.wait());
+        return Err(io::Error::other(format!(
+            "it took more than {} s, the limit",
+            limit.as_secs()
+        )));
+    };
+    Ok((child.wait()?.success(), String::from_utf8_lossy(&log?).into_owned()))
+}
+
+/// From the line `Duration: 00:03:05.33, …`. Tags are indented further.
+fn stated_length_ms(log: &str) -> Option<u32> {
+    let line = log.lines().find_map(|line| line.strip_prefix("[info]   Duration: "))?;
+    let mut parts = line.split(',').next()?.split(':');
+    let secs = parts.try_fold(0.0, |sum, part| Some(sum * 60.0 + part.parse::<f64>().ok()?))?;
+    Some((secs * 1000.0).round() as u32).filter(|length_ms| *length_ms > 0)
+}
+
+fn failed(error: io::Error) -> Refusal {
+    Refusal::Unreadable(format!("the conversion by ffmpeg failed: {error}"))
+}

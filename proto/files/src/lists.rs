@@ -1,0 +1,206 @@
+//! Playlists as other players write them.
+
+mod xspf;
+
+use std::collections::BTreeMap;
+use std::io::{self, Read};
+use std::path::Path;
+
+use jam_media::{clean, decode_text};
+
+use crate::cue;
+pub use crate::error::ListError;
+
+/// Bytes of a playlist or cue sheet.
+pub const LIST_BYTES_MAX: u64 = 32 << 20;
+/// Entries of a playlist.
+pub const ENTRIES_MAX: usize = 200_000;
+
+/// A format of song lists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    /// M3U or M3U8, with or without `#EXTINF`.
+    M3u,
+    /// PLS.
+    Pls,
+    /// XSPF.
+    Xspf,
+    /// A cue sheet. [`cue::parse`] also gives the positions of its tracks.
+    Cue,
+}
+
+impl Format {
+    /// The format that a file's extension names.
+    pub fn of(path: &Path) -> Option<Self> {
+        Some(match path.extension()?.to_ascii_lowercase().to_str()? {
+            "m3u" | "m3u8" => Self::M3u,
+            "pls" => Self::Pls,
+            "xspf" => Self::Xspf,
+            "cue" => Self::Cue,
+            _ => return None,
+        })
+    }
+
+    /// The format that the text's first lines show. Plain M3U can't be recognised.
+    pub fn detect(text: &str) -> Option<Self> {
+        lines(text).take(40).find_map(|line| {
+            let has = |prefix| without_prefix(line, prefix).is_some();
+            if has("#EXTM3U") || has("#EXTINF") {
+                Some(Self::M3u)
+            } else if line.eq_ignore_ascii_case("[playlist]") {
+                Some(Self::Pls)
+            } else if has("<?xml") || has("<playlist") {
+                Some(Self::Xspf)
+            } else {
+                (has("INDEX 0") && line.contains(':')).then_some(Self::Cue)
+            }
+        })
+    }
+}
+
+/// A playlist.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct List {
+    /// Its name, or empty.
+    pub title: String,
+    /// Its songs, in order.
+    pub entries: Vec<Entry>,
+}
+
+/// A song of a playlist. Empty text and 0 mean that the list does not say.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Entry {
+    /// A path or URL as written. Unlike the other fields it may contain control characters.
+    pub location: String,
+    /// The title. In M3U and PLS it often includes the artist.
+    pub title: String,
+    /// The artist.
+    pub artist: String,
+    /// The album.
+    pub album: String,
+    /// The length.
+    pub length_ms: u32,
+}
+
+/// Reads a list in any encoding.
+///
+/// # Errors
+/// If reading fails, or there are more than [`LIST_BYTES_MAX`] bytes.
+pub fn read_text(file: impl Read) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    if file.take(LIST_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > LIST_BYTES_MAX {
+        let why = format!("it is larger than {} MiB, the limit for a list", LIST_BYTES_MAX >> 20);
+        return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+    }
+    Ok(decode_text(&bytes))
+}
+
+/// Parses a list.
+///
+/// # Errors
+/// If it is not a list of songs in that format, or has more than [`ENTRIES_MAX`].
+pub fn parse(format: Format, text: &str) -> Result<List, ListError> {
+    // Old programs end text with NUL or Ctrl-Z.
+    let text = text.trim_end_matches(['\0', '\x1a']);
+    if text.contains('\0') {
+        return Err(ListError::NotText);
+    }
+    match format {
+        Format::M3u => m3u(text),
+        Format::Pls => pls(text),
+        Format::Xspf => xspf::parse(text),
+        Format::Cue => cue::parse(text).map(of_sheet),
+    }
+}
+
+fn m3u(text: &str) -> Result<List, ListError> {
+    let (mut list, mut next) = (List::default(), Entry::default());
+    for line in lines(text) {
+        let after = |prefix| without_prefix(line, prefix);
+        if line.starts_with("#EXT-X-") {
+            return Err(ListError::Stream);
+        } else if let Some(info) = after("#EXTINF:") {
+            next.length_ms = milliseconds(info.trim().split([',', ' ']).next().unwrap_or_default());
+            next.title = clean(extinf_title(info));
+        } else if let Some(artist) = after("#EXTART:") {
+            next.artist = clean(artist);
+        } else if let Some(album) = after("#EXTALB:") {
+            next.album = clean(album);
+        } else if let Some(title) = after("#PLAYLIST:") {
+            list.title = clean(title);
+        } else if !line.starts_with('#') {
+            list.entries.push(Entry { location: line.to_owned(), ..std::mem::take(&mut next) });
+            check_count(list.entries.len())?;
+        }
+    }
+    Ok(list)
+}
+
+/// The text after the first comma. Some lists have properties before it, with commas between quotes.
+fn extinf_title(info: &str) -> &str {
+    let mut is_quoted = false;
+    let parts = info.split_once(|letter| {
+        is_quoted ^= letter == '"';
+        letter == ',' && !is_quoted
+    });
+    parts.map_or("", |(_, title)| title)
+}
+
+fn pls(text: &str) -> Result<List, ListError> {
+    let (mut title, mut entries) = (String::new(), BTreeMap::<u64, Entry>::new());
+    for (key, value) in lines(text).filter_map(|line| line.split_once('=')) {
+        let (key, value) = (key.trim().to_ascii_lowercase(), value.trim());
+        let name = key.trim_end_matches(|c: char| c.is_ascii_digit());
+        match (name, key[name.len()..].parse()) {
+            ("file", Ok(number)) => entries.entry(number).or_default().location = value.to_owned(),
+            ("title", Ok(number)) => entries.entry(number).or_default().title = clean(value),
+            ("length", Ok(number)) => {
+                entries.entry(number).or_default().length_ms = milliseconds(value)
+            }
+            ("playlistname" | "x-gnome-title", _) => title = clean(value),
+            _ => {}
+        }
+        check_count(entries.len())?;
+    }
+    Ok(List {
+        title,
+        entries: entries.into_values().filter(|entry| !entry.location.is_empty()).collect(),
+    })
+}
+
+fn of_sheet(sheet: cue::Sheet) -> List {
+    let mut list = List::default();
+    for file in sheet.files {
+        for track in file.tracks {
+            list.title.clone_from(&track.details.album);
+            list.entries.push(Entry {
+                location: file.name.clone(),
+                length_ms: cue::milliseconds(track.end.saturating_sub(track.start)),
+                title: track.details.title,
+                artist: track.details.artist,
+                album: track.details.album,
+            });
+        }
+    }
+    list
+}
+
+fn check_count(entries: usize) -> Result<(), ListError> {
+    if entries > ENTRIES_MAX { Err(ListError::TooLong(ENTRIES_MAX)) } else { Ok(()) }
+}
+
+/// Lists that were concatenated have byte order marks in the middle.
+fn lines(text: &str) -> impl Iterator<Item = &str> {
+    let lines = text.split(['\r', '\n']).map(|line| line.trim_start_matches('\u{feff}').trim());
+    lines.filter(|line| !line.is_empty())
+}
+
+fn without_prefix<'a>(line: &'a str, prefix: &str) -> Option<&'a str> {
+    let (start, rest) = line.split_at_checked(prefix.len())?;
+    start.eq_ignore_ascii_case(prefix).then_some(rest)
+}
+
+/// An unknown length is written as -1, which the cast turns into 0.
+fn milliseconds(seconds: &str) -> u32 {
+    seconds.parse::<f64>().map_or(0, |seconds| (seconds * 1000.0).round() as u32)
+}

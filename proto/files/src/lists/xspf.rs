@@ -1,0 +1,77 @@
+//! XSPF, the XML playlist format. Entities from a DTD are never expanded.
+
+use jam_media::clean;
+use quick_xml::Reader;
+use quick_xml::escape::resolve_predefined_entity;
+use quick_xml::events::Event;
+
+use super::{Entry, List, ListError, check_count};
+
+/// Levels of elements. The format has four, and players' extensions a few more.
+const DEPTH_MAX: usize = 64;
+
+pub(super) fn parse(xml: &str) -> Result<List, ListError> {
+    let mut reader = Reader::from_str(xml);
+    reader.config_mut().allow_dangling_amp = true;
+    let (mut list, mut entry) = (List::default(), Entry::default());
+    let (mut path, mut text) = (Vec::<String>::new(), String::new());
+    loop {
+        let event = reader.read_event();
+        let invalid = |why: &str| {
+            let before = xml.bytes().take(reader.buffer_position() as usize);
+            ListError::Syntax {
+                line: 1 + before.filter(|byte| *byte == b'\n').count(),
+                why: why.to_owned(),
+            }
+        };
+        match event.map_err(|_| invalid("this is not valid XML"))? {
+            Event::Start(element) => {
+                path.push(String::from_utf8_lossy(element.local_name().as_ref()).to_lowercase());
+                if path[0] != "playlist" || path.len() > DEPTH_MAX {
+                    return Err(invalid("this is not an XSPF playlist"));
+                }
+                text.clear();
+            }
+            Event::Text(part) => text += &String::from_utf8_lossy(&part),
+            Event::CData(part) => text += &String::from_utf8_lossy(&part),
+            Event::GeneralRef(reference) => {
+                let name = String::from_utf8_lossy(&reference);
+                match (reference.resolve_char_ref(), resolve_predefined_entity(&name)) {
+                    (Ok(Some(letter)), _) => text.push(letter),
+                    (_, Some(letter)) => text += letter,
+                    _ => text += &format!("&{name};"),
+                }
+            }
+            Event::End(_) => {
+                close(&path, std::mem::take(&mut text).trim(), &mut entry, &mut list);
+                check_count(list.entries.len())?;
+                path.pop();
+                if path.is_empty() {
+                    return Ok(list);
+                }
+            }
+            Event::Eof => return Err(invalid("the XSPF playlist is incomplete")),
+            _ => {}
+        }
+    }
+}
+
+/// Takes the text of the element that has just ended.
+fn close(path: &[String], text: &str, entry: &mut Entry, list: &mut List) {
+    match path.iter().skip(1).map(String::as_str).collect::<Vec<_>>()[..] {
+        ["title"] => list.title = clean(text),
+        ["tracklist", "track"] if *entry != Entry::default() => {
+            list.entries.push(std::mem::take(entry))
+        }
+        ["tracklist", "track", field] => match field {
+            // Further locations are alternatives.
+            "location" if entry.location.is_empty() => entry.location = text.to_owned(),
+            "title" => entry.title = clean(text),
+            "creator" => entry.artist = clean(text),
+            "album" => entry.album = clean(text),
+            "duration" => entry.length_ms = text.parse().unwrap_or(0),
+            _ => {}
+        },
+        _ => {}
+    }
+}

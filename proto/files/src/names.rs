@@ -1,0 +1,117 @@
+//! What the names of files and folders in a music collection mean.
+
+use std::cmp::Ordering;
+use std::ffi::OsStr;
+use std::path::Path;
+
+/// A larger picture beside the songs is not read.
+pub const PICTURE_BYTES_MAX: u64 = 32 << 20;
+
+/// What operating systems and NAS devices leave in folders.
+const LITTER: &[&str] = &[
+    "#recycle",
+    "#snapshot",
+    "$recycle.bin",
+    "@eadir",
+    "@recently-snapshot",
+    "@recycle",
+    "__macosx",
+    "desktop.ini",
+    "lost+found",
+    "network trash folder",
+    "system volume information",
+    "temporary items",
+    "thumbs.db",
+];
+const PICTURES: &[&str] = &["jpg", "jpeg", "png", "webp", "gif"];
+const COMPANIONS: &[&str] = &[
+    "accurip", "bmp", "cue", "db", "ffp", "htm", "html", "ini", "json", "log", "lrc", "m3u",
+    "m3u8", "md5", "nfo", "pdf", "pls", "sfv", "tif", "tiff", "toc", "txt", "url", "wvc", "xml",
+    "xspf",
+];
+/// The best first.
+const COVERS: &[&str] = &["cover", "folder", "front", "album", "albumart", "artwork"];
+
+/// Whether a file or folder is hidden, a recycle bin, or a system's own. `...And Then` and `.38 Special` are not hidden.
+pub fn is_litter(name: &OsStr) -> bool {
+    match name.as_encoded_bytes() {
+        [b'.', b'.' | b' ', _, ..] => false,
+        // A number and words, but not the `.01 Song.mp3.XXXXXX` of a transfer in progress.
+        [b'.', b'0'..=b'9', rest @ ..] => !rest.contains(&b' ') || rest.contains(&b'.'),
+        // In other letter case these are names of albums.
+        [b'.', ..] | b"RECYCLER" | b"RECYCLED" => true,
+        _ => LITTER.iter().any(|litter| name.eq_ignore_ascii_case(litter)),
+    }
+}
+
+/// Whether the extension is that of a picture, list, log or other file that accompanies songs.
+pub fn is_companion(name: &OsStr) -> bool {
+    has_extension(name, PICTURES) || has_extension(name, COMPANIONS)
+}
+
+/// Whether the extension is that of a cue sheet.
+pub fn is_cue_sheet(name: &OsStr) -> bool {
+    has_extension(name, &["cue"])
+}
+
+fn has_extension(name: &OsStr, known: &[&str]) -> bool {
+    let extension = Path::new(name).extension().unwrap_or_default();
+    known.iter().any(|known| extension.eq_ignore_ascii_case(known))
+}
+
+/// How likely a picture is its folder's front cover; the lowest rank wins. `None`: it is not a cover.
+pub fn cover_rank(name: &OsStr) -> Option<u8> {
+    let stem = Path::new(name)
+        .file_stem()
+        .filter(|_| has_extension(name, PICTURES) && !is_litter(name))?;
+    let stem = stem.to_string_lossy().to_lowercase();
+    let has = |word: &&str| stem.split(|c: char| !c.is_alphabetic()).any(|part| part == *word);
+    let is_other = ["back", "rear", "inside", "inlay", "small"].iter().any(has);
+    let within =
+        || COVERS.iter().position(has).filter(|_| !is_other).map(|rank| rank + COVERS.len());
+    u8::try_from(COVERS.iter().position(|cover| *cover == stem).or_else(within)?).ok()
+}
+
+/// The disc that a folder holds, for names such as `CD1`, `Disc 02` or `Disk 3 - Live`.
+pub fn disc_number(folder: &OsStr) -> Option<u32> {
+    let name = folder.to_string_lossy().to_lowercase();
+    let name = name.trim_start_matches(['(', '[']);
+    let words = ["cd", "disc", "disk", "disque", "lp", "диск"];
+    let rest = words.iter().find_map(|word| name.strip_prefix(word))?;
+    let word = rest
+        .trim_start_matches([' ', '_', '-', '.', '#'])
+        .split(|c: char| !c.is_alphanumeric())
+        .next()?;
+    let spelled =
+        (1..).zip(["one", "two", "three", "four", "five", "six"]).find(|pair| pair.1 == word);
+    spelled.map(|pair| pair.0).or(word.parse().ok()).filter(|disc| (1..1000).contains(disc))
+}
+
+/// The folder of a song's album: the song's own folder, or the one above a disc folder.
+pub fn album_folder(song: &Path) -> &Path {
+    let folder = song.parent().unwrap_or(Path::new(""));
+    let is_disc = folder.file_name().and_then(disc_number).is_some();
+    folder.parent().filter(|_| is_disc).unwrap_or(folder)
+}
+
+/// Orders names as people do: numbers by value, and ASCII letters regardless of case. Only identical names are equal.
+pub fn natural_order(a: &OsStr, b: &OsStr) -> Ordering {
+    sort_keys(a).cmp(sort_keys(b)).then_with(|| a.cmp(b))
+}
+
+/// One key for each number and for each other byte.
+fn sort_keys(name: &OsStr) -> impl Iterator<Item = (u8, usize, &[u8])> {
+    let parts = name.as_encoded_bytes().chunk_by(|a, b| a.is_ascii_digit() && b.is_ascii_digit());
+    parts.map(|part| match part[0] {
+        b'0'..=b'9' => {
+            let digits = &part[part.iter().take_while(|digit| **digit == b'0').count()..];
+            (b'0', digits.len(), digits)
+        }
+        byte => (byte.to_ascii_lowercase(), 0, &part[..0]),
+    })
+}
+
+/// A name or path as text that is safe to print. Bytes that are not UTF-8 are read in a detected code page.
+pub fn display(name: &OsStr) -> String {
+    jam_media::clean(&jam_media::decode_text(name.as_encoded_bytes()))
+}

@@ -1,0 +1,89 @@
+//! Decodes text whose encoding is not stated, or is stated wrongly: old tags, playlists and cue sheets.
+
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+
+/// Bytes that the detector sees, from the first one outside ASCII.
+const SAMPLE_BYTES: usize = 64 << 10;
+/// With this many bytes outside ASCII, the detector needs no other evidence.
+const RELIABLE_BYTES: usize = 16;
+
+/// Decodes UTF-8, UTF-16, or a detected code page. A byte order mark is removed.
+pub fn decode_text(bytes: &[u8]) -> String {
+    // `decode` lets a byte order mark override the encoding.
+    utf16(bytes).unwrap_or_else(|| code_page(bytes)).decode(bytes).0.into_owned()
+}
+
+/// UTF-16 without a byte order mark, if it starts with two ASCII characters.
+fn utf16(bytes: &[u8]) -> Option<&'static Encoding> {
+    match bytes {
+        [1..=127, 0, 1..=127, 0, ..] => Some(UTF_16LE),
+        [0, 1..=127, 0, 1..=127, ..] => Some(UTF_16BE),
+        _ => None,
+    }
+}
+
+/// The encoding of 8-bit text. Detection is unreliable on a few letters, so short text that is plausible as Windows-1252
+/// is read as that.
+fn code_page(bytes: &[u8]) -> &'static Encoding {
+    if std::str::from_utf8(bytes).is_ok() {
+        return UTF_8;
+    }
+    let first = Encoding::ascii_valid_up_to(bytes);
+    let sample = &bytes[..bytes.len().min(first + SAMPLE_BYTES)];
+    let count = sample.iter().filter(|byte| !byte.is_ascii()).count();
+    if count < RELIABLE_BYTES && looks_western(sample) {
+        return WINDOWS_1252;
+    }
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(sample, sample.len() == bytes.len());
+    detector.guess(None, Utf8Detection::Allow)
+}
+
+/// Western words have no four accented letters in a row, and no symbol before a letter.
+fn looks_western(bytes: &[u8]) -> bool {
+    let text: Vec<char> = WINDOWS_1252.decode_without_bom_handling(bytes).0.chars().collect();
+    let is_symbol = |c: char| "ƒ‚†‡ˆ‰¢¤¥¦§¨¬¯±³¶¸¹¼½¾÷".contains(c);
+    !text.iter().any(|c| ('\u{80}'..='\u{9f}').contains(c))
+        && !text.windows(4).any(|run| run.iter().all(|c| !c.is_ascii()))
+        && !text.windows(2).any(|pair| is_symbol(pair[0]) && pair[1].is_alphabetic())
+}
+
+/// The real encoding of a tag whose bytes were read as Latin-1.
+#[derive(Clone, Copy)]
+pub(crate) struct CodePage(&'static Encoding);
+
+impl CodePage {
+    /// Detects it from all fields together, since one field is often too short.
+    pub(crate) fn of<'a>(fields: impl Iterator<Item = &'a str>) -> Self {
+        let fields = fields.filter_map(latin1_bytes).filter(|bytes| as_utf8(bytes).is_none());
+        let mut sample = fields.collect::<Vec<_>>().join(&b' ');
+        sample.push(b' ');
+        Self(code_page(&sample))
+    }
+
+    /// The text that was meant.
+    pub(crate) fn repair(self, field: &str) -> String {
+        let Some(bytes) = latin1_bytes(field) else { return field.to_owned() };
+        match as_utf8(&bytes) {
+            Some(text) => text.trim_start_matches('\u{feff}').to_owned(),
+            None => self.0.decode_without_bom_handling(&bytes).0.into_owned(),
+        }
+    }
+}
+
+/// Also accepts UTF-8 that a field of fixed size cut within a character.
+fn as_utf8(bytes: &[u8]) -> Option<&str> {
+    const ID3V1_FIELD_BYTES: usize = 30;
+    match std::str::from_utf8(bytes) {
+        Ok(text) => Some(text),
+        Err(error) if error.error_len().is_none() && bytes.len() == ID3V1_FIELD_BYTES => {
+            std::str::from_utf8(&bytes[..error.valid_up_to()]).ok().filter(|text| !text.is_ascii())
+        }
+        Err(_) => None,
+    }
+}
+
+fn latin1_bytes(text: &str) -> Option<Vec<u8>> {
+    text.chars().map(|c| u8::try_from(c).ok()).collect()
+}
