@@ -29,6 +29,7 @@ pub(crate) mod report;
 pub(crate) mod rooms;
 mod session;
 pub mod songs;
+pub(crate) mod sources;
 mod status;
 pub(crate) mod time;
 mod transfer;

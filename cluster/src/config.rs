@@ -7,6 +7,7 @@ mod exposure;
 mod file;
 mod help;
 pub(crate) mod legacy;
+mod music;
 pub(crate) mod origins;
 mod startup;
 mod tls;

@@ -3,4 +3,6 @@
 pub(crate) mod catalog;
 pub(crate) mod changes;
 pub(crate) mod playlists;
+pub(crate) mod details;
 pub(crate) mod rows;
+pub(crate) mod sources;

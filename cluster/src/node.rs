@@ -16,6 +16,7 @@ pub mod record;
 pub(crate) mod routing;
 pub(crate) mod scheduled_backups;
 mod services;
+mod sources;
 mod stamps;
 
 use std::sync::Arc;
@@ -86,7 +87,7 @@ async fn run_until(
     hangups: Option<Signal>,
     mut stop: BoxFuture<'static, ()>,
 ) -> anyhow::Result<()> {
-    let Startup { config, exceptions } = &startup;
+    let Startup { config, exceptions, .. } = &startup;
     let credential = credential(config)?;
     let certificates = Arc::new(Certificates::open(&world, config)?);
     let _reloading = hangups.map(|it| certificates.clone().reload_on(it, world.clone()));
@@ -107,6 +108,7 @@ async fn run_until(
     let mut parts = Parts::new(config, credential, world, observer, clock_saver, lines, stops);
     (parts.lost_lines, parts.certificates) = (lost_lines, certificates);
     (parts.is_founder, parts.is_legacy) = (local.may_found(), exceptions.is_legacy());
+    parts.music.clone_from(&startup.music);
     let runtime = doors.runtime();
     let group = tokio::select! {
         started = parts.start(&runtime, local) => started?,

@@ -4,8 +4,10 @@ use clap::Parser;
 use jam_world::Disk;
 
 use super::legacy::{self, LegacyMode};
+use super::music::MusicFlags;
 use super::values::resolve;
 use super::{Args, Config, ConfigError};
+use crate::library::sources::MusicFolder;
 use crate::server::Proxies;
 
 // A doc comment would replace the description in `--help`, which comes from `Args`.
@@ -26,6 +28,8 @@ pub struct CommandLine {
     /// Stop when standard input closes, so that the node ends with the program that started it
     #[arg(long, help_heading = "Resource options")]
     pub exit_with_stdin: bool,
+    #[command(flatten)]
+    music: MusicFlags,
 }
 
 /// A validated [`CommandLine`].
@@ -34,6 +38,7 @@ pub struct Startup {
     /// The node's configuration.
     pub config: Config,
     pub(crate) exceptions: Exceptions,
+    pub(crate) music: Vec<MusicFolder>,
 }
 
 /// Exceptions to the usual access rules.
@@ -52,14 +57,15 @@ impl Exceptions {
 
 impl From<Config> for Startup {
     fn from(config: Config) -> Self {
-        Self { config, exceptions: Exceptions::default() }
+        Self { config, exceptions: Exceptions::default(), music: Vec::new() }
     }
 }
 
 impl CommandLine {
     /// Validates the flags against each other and against the data folder. Changes nothing.
     pub fn check(self, disk: &dyn Disk) -> Result<Startup, ConfigError> {
-        let Self { mut args, mdns, exit_with_stdin: _, open_access } = self;
+        let Self { mut args, mdns, exit_with_stdin: _, open_access, music } = self;
+        let music = music.check().map_err(ConfigError::Usage)?;
         let has_peer_credentials =
             args.access.peer_token_file.is_some() || args.tls.peer_cert.is_some();
         let is_old = is_old_command_line(&args)?;
@@ -84,7 +90,7 @@ impl CommandLine {
                     .to_owned(),
             ));
         }
-        Ok(Startup { config, exceptions })
+        Ok(Startup { config, exceptions, music })
     }
 }
 

@@ -49,6 +49,7 @@ impl Parts {
         let mut routes = LibraryRoutes::default();
         routes.add_catalog(&changes, tasks);
         routes.http.push(self.open_playlists(joined, &changes, &mut routes.grpc));
+        self.open_sources(&changes, &joined.blobs, (&mut routes.grpc, &mut routes.http), tasks);
         routes.http.extend(self.open_listening(&changes, &mut routes.grpc, tasks));
         Ok(routes)
     }

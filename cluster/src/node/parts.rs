@@ -21,6 +21,7 @@ use crate::group::formation::Local;
 use crate::group::forward::Forwarder;
 use crate::group::leader_changes::LeaderChanges;
 use crate::group::shard::Group;
+use crate::library::sources::MusicFolder;
 use crate::metrics::Metrics;
 use crate::net::credential::{Credential, PeerTokens};
 use crate::net::peers::NodeChannels;
@@ -67,6 +68,7 @@ pub(super) struct Parts {
     pub peer_tokens: Option<PeerTokens>,
     pub stopping: watch::Receiver<bool>,
     pub unheard: Duration,
+    pub music: Vec<MusicFolder>,
     pub scrub: Pace,
     pub ladder: Vec<u32>,
     pub packs_bytes: u64,
@@ -120,6 +122,7 @@ impl Parts {
             lines,
             stopping,
             unheard: Duration::from_millis(config.pause_idle_ms),
+            music: Vec::new(),
             scrub: Pace::mb_per_s(config.scrub_mb_per_s),
             ladder: config.renditions.clone(),
             packs_bytes: config.packs_bytes,

@@ -37,7 +37,7 @@ impl Doors {
     /// An address can't be listened on.
     pub async fn open(
         world: &World,
-        Startup { config, exceptions }: &Startup,
+        Startup { config, exceptions, .. }: &Startup,
         local: &Local,
         served: &Served,
         lines: &Arc<Lines>,

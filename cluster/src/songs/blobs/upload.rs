@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
+use jam_media::Cover;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
@@ -128,8 +129,18 @@ impl Blobs {
         start: Received,
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
     ) -> Result<Added, SongError> {
+        self.upload_with_cover(start, data, None).await
+    }
+
+    /// As [`Blobs::upload`], with a cover for a file that contains none.
+    pub(crate) async fn upload_with_cover(
+        self: &Arc<Self>,
+        start: Received,
+        data: impl Stream<Item = Result<Bytes, Status>> + Send,
+        cover: Option<Cover>,
+    ) -> Result<Added, SongError> {
         let (began, id, bytes) = (Instant::now(), start.id, start.bytes);
-        let uploaded = self.take_upload(start, data).await;
+        let uploaded = self.take_upload(start, data, cover).await;
         let (request, took_ms) =
             (request::current().map(display), began.elapsed().as_millis() as u64);
         match &uploaded {
@@ -146,16 +157,20 @@ impl Blobs {
         self: &Arc<Self>,
         start: Received,
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
+        cover: Option<Cover>,
     ) -> Result<Added, SongError> {
         start.check()?;
         if let Some(track) = self.kept(&start.id) {
             return Ok(Added { track, missing_frames: 0 });
         }
         // What is copied ahead stays until the others hold it.
-        let ((mut track, found), _ahead) = match self.inspect_held(&start).await? {
+        let ((mut track, mut found), _ahead) = match self.inspect_held(&start).await? {
             Some(inspected) => (inspected, None),
             None => self.receive(&start, data).await?,
         };
+        if found.to_keep.iter().all(|(name, _)| *name != "cover") {
+            found.to_keep.extend(cover.map(|cover| ("cover", cover.bytes.into_vec())));
+        }
         let missing_frames = found.missing_frames;
         track.derived = self.keep_found(found).await?;
         let track = self.commit(start.id, track).await?;

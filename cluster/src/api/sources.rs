@@ -1,0 +1,108 @@
+//! The `Sources` service, and covers over HTTP.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{Path, State};
+use axum::response::IntoResponse;
+use axum::routing::get;
+use http::{Extensions, HeaderMap, StatusCode, Uri, header};
+use jam_proto::command::Rejection;
+use jam_proto::library::Selection;
+use jam_proto::people::Denial;
+use jam_proto::shard::Shard;
+use jam_proto::wire::peer::v1::ScanReportRequest;
+use jam_proto::wire::v1::{CoverReply, CoverRequest, LibraryStatus, LibraryStatusRequest, ScanRequest, sources_server};
+use tonic::{Request, Response, Status};
+
+use crate::error::api_error::ApiError;
+use crate::error::http_error::HttpError;
+use crate::library::changes::{Changes, viewer};
+use crate::library::sources::{Sources, summarize};
+use crate::people::Requester;
+use crate::task::on_runtime::in_own_task;
+
+/// A cover's address stays the same when its picture or the caller's rights change.
+const CACHE_CONTROL: &str = "private, max-age=600";
+
+pub(crate) struct SourcesService {
+    pub changes: Changes,
+    pub sources: Arc<Sources>,
+}
+
+impl SourcesService {
+    pub fn cover_route(self: Arc<Self>) -> Router {
+        Router::new().route("/web/covers/{cover}", get(cover)).with_state(self)
+    }
+
+    /// Starts scans of the named sources first. An empty name stands for all.
+    async fn report(&self, who: &Requester, scan: Vec<String>) -> Result<LibraryStatus, ApiError> {
+        // The names of skipped files are for operators: those files are not part of the library.
+        let operates = self.changes.group.read(|state| who.operates(state));
+        let reports = self.sources.reports(ScanReportRequest { scan, skipped_files: operates }).await;
+        let state = self.changes.read().await;
+        let viewer = viewer(&state, who, "")?;
+        self.changes.compute(move || summarize(&state, &viewer, operates, &reports)).await
+    }
+
+    async fn read_cover(&self, who: &Requester, asked: CoverRequest) -> Result<CoverReply, ApiError> {
+        let (sources, size) = (self.sources.clone(), asked.size);
+        match Selection::parse(&asked.cover) {
+            Some(Selection::Song(id)) => {
+                let state = self.changes.read().await;
+                let item = state.item_for(&viewer(&state, who, &asked.room)?, id)?.clone();
+                in_own_task(async move { sources.cover_of_item(&state, &item, size).await }).await
+            }
+            Some(Selection::Track(track)) => {
+                who.expect_hear(track).await?;
+                let state = self.changes.group.read(Shard::clone);
+                in_own_task(async move { sources.cover_of_track(&state, track, size).await }).await
+            }
+            _ => Err(Rejection::item_unknown(&"such cover").into()),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl sources_server::Sources for SourcesService {
+    async fn status(&self, request: Request<LibraryStatusRequest>) -> Result<Response<LibraryStatus>, Status> {
+        Ok(Response::new(self.report(&Requester::of(request.extensions()), Vec::new()).await?))
+    }
+
+    async fn scan(&self, request: Request<ScanRequest>) -> Result<Response<LibraryStatus>, Status> {
+        let (who, asked) = (Requester::of(request.extensions()), &request.get_ref().source);
+        let state = self.changes.read().await;
+        if !who.operates(&state) {
+            return Err(ApiError::from(Denial::NeedsOperator).into());
+        }
+        if !asked.is_empty() && state.library().source_named(asked).is_none() {
+            let message = "there is no source of this name; `jam library status` lists them";
+            return Err(ApiError::Invalid(message.to_owned()).into());
+        }
+        Ok(Response::new(self.report(&who, vec![asked.clone()]).await?))
+    }
+
+    async fn cover(&self, request: Request<CoverRequest>) -> Result<Response<CoverReply>, Status> {
+        let who = Requester::of(request.extensions());
+        Ok(Response::new(self.read_cover(&who, request.into_inner()).await?))
+    }
+}
+
+async fn cover(
+    State(service): State<Arc<SourcesService>>,
+    Path(cover): Path<String>,
+    (uri, headers, extensions): (Uri, HeaderMap, Extensions),
+) -> Result<axum::response::Response, HttpError> {
+    let parameter = |name: &str| uri.query()?.split('&').find_map(|pair| pair.strip_prefix(name));
+    let size = parameter("size=").map_or(Ok(0), str::parse);
+    let size = size.map_err(|_| ApiError::Invalid("size must be a number of pixels".to_owned()))?;
+    let asked = CoverRequest { cover, size, room: parameter("room=").unwrap_or_default().to_owned() };
+    let CoverReply { media_type, data } = service.read_cover(&Requester::of(&extensions), asked).await?;
+    let tag = format!("\"{}\"", blake3::hash(&data));
+    let caching = [(header::ETAG, tag.as_str()), (header::CACHE_CONTROL, CACHE_CONTROL)];
+    if headers.get(header::IF_NONE_MATCH).is_some_and(|known| *known == tag) {
+        return Ok((StatusCode::NOT_MODIFIED, caching).into_response());
+    }
+    let content = [(header::CONTENT_TYPE, media_type.as_str()), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
+    Ok((caching, content, data).into_response())
+}

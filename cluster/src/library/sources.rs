@@ -1,0 +1,80 @@
+//! Music folders: indexed in place, and copied into the cluster one song at a time.
+//!
+//! The log names the one node that reads each source. That node probes the folder (`monitor`), lists it (`walk`), reads the headers of
+//! changed files (`headers`), matches them to items (`identity`) and commits the result (`scan`). Other nodes reach it through `peers`.
+//! Every access to a folder goes through `root`, so a hung mount holds only a few threads of its own.
+
+mod batch;
+mod claim;
+mod copy;
+mod covers;
+mod folder;
+mod headers;
+mod identity;
+mod monitor;
+mod notifications;
+mod peers;
+mod prepare;
+mod root;
+mod scan;
+mod stamp;
+mod status;
+mod walk;
+
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use futures_util::future::join_all;
+use jam_link::ChannelPool;
+use jam_proto::library::SourceId;
+
+use self::folder::Folder;
+pub(crate) use self::folder::MusicFolder;
+pub(crate) use self::monitor::MarkSourcesOffline;
+pub(crate) use self::status::summarize;
+use super::changes::Changes;
+use crate::songs::blobs::Blobs;
+
+/// The sources of all nodes, as one node reaches them.
+pub(crate) struct Sources {
+    changes: Changes,
+    blobs: Arc<Blobs>,
+    /// This node's own.
+    folders: Vec<Arc<Folder>>,
+    channels: ChannelPool,
+    copies: copy::Running,
+    thumbnails: covers::Thumbnails,
+}
+
+impl Sources {
+    /// Touches none of the folders. `data` is the node's data folder.
+    pub fn new(changes: Changes, blobs: Arc<Blobs>, folders: &[MusicFolder], data: &Path) -> Arc<Self> {
+        let world = &changes.world;
+        Arc::new(Self {
+            folders: folders.iter().map(|it| Arc::new(Folder::new(world, it, data))).collect(),
+            channels: peers::channels(world),
+            copies: copy::Running::default(),
+            thumbnails: covers::Thumbnails::default(),
+            changes,
+            blobs,
+        })
+    }
+
+    /// Keeps the catalog true to this node's folders, for as long as it is polled.
+    pub async fn run(self: Arc<Self>) {
+        let folders = self.folders.iter().map(|folder| async {
+            tokio::join!(self.monitor(folder), scan::run(&self.changes, folder), folder.schedule());
+        });
+        let folders = join_all(folders);
+        tokio::join!(folders, self.release_unconfigured());
+    }
+
+    /// The folder of a source, while it is online and this node reads it.
+    fn folder_of(&self, source: SourceId) -> Option<&Arc<Folder>> {
+        self.folders.iter().find(|folder| folder.state.borrow().active == Some(source))
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

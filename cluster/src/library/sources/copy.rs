@@ -1,0 +1,199 @@
+//! Copies a song from its folder into the cluster, the way that an upload goes, and checks that it could be copied again.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::{BoxFuture, Shared};
+use futures_util::{FutureExt, StreamExt, stream};
+use jam_files::names;
+use jam_proto::command::Rejection;
+use jam_proto::convert::cut_tag;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::TrackId;
+use jam_proto::library::{ItemId, SourceId};
+use jam_proto::limits::CHUNK_BYTES_MAX;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::{ItemDetails, SetCopy};
+use jam_proto::wire::peer::v1::{SourceItem, SourceItems};
+use tokio::time::timeout;
+use tonic::Status;
+
+use super::folder::Folder;
+use super::peers::answer;
+use super::prepare::{Failure, Prepared, prepare};
+use super::root::{Lane, Root, not_responding};
+use super::{Sources, lock, stamp, walk};
+use crate::error::api_error::ApiError;
+use crate::library::changes::operation;
+use crate::songs::blobs::{Received, SongError};
+
+/// A caller waits this long. The copy goes on, and the next call joins it.
+const WAIT: Duration = Duration::from_secs(20);
+/// The largest song over a slow uplink.
+const COPY_TIMEOUT: Duration = Duration::from_secs(3600);
+const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
+const RUNNING_MAX: usize = 64;
+
+/// The copies that this node is making.
+pub(super) type Running = Mutex<BTreeMap<ItemId, Shared<BoxFuture<'static, Result<TrackId, ApiError>>>>>;
+
+impl Sources {
+    /// Returns when an item has a copy on a majority. [`ApiError::Unavailable`] may pass; after any other error the file can't be played.
+    pub async fn copy(self: &Arc<Self>, item: ItemId) -> Result<TrackId, ApiError> {
+        let state = self.changes.current().await.map_err(unavailable)?;
+        if let Some(track) = state.library().item(item).and_then(|item| state.copy_of(item)) {
+            return Ok(track);
+        }
+        let (_, node, _) = locate(&state, item)?;
+        if node == self.changes.group.place() {
+            return self.copy_here(item).await;
+        }
+        let (mut client, request) = self.call(node, SourceItem { item: item.0, size: 0 })?;
+        let copied = answer(node, WAIT + Duration::from_secs(2), client.copy_item(request)).await?;
+        self.changes.current().await.map_err(unavailable)?;
+        Ok(TrackId::from_wire(&copied.track)?)
+    }
+
+    pub(super) async fn copy_here(self: &Arc<Self>, item: ItemId) -> Result<TrackId, ApiError> {
+        let copy = {
+            let mut running = lock(&self.copies);
+            if running.len() >= RUNNING_MAX && !running.contains_key(&item) {
+                return Err(unavailable("too many songs are being copied; try again in a moment"));
+            }
+            let this = self.clone();
+            let work = async move {
+                let copied = timeout(COPY_TIMEOUT, this.make_copy(item)).await;
+                lock(&this.copies).remove(&item);
+                copied.map_err(|_| not_responding())?
+            };
+            let start = || tokio::spawn(work).map(|ended| ended.map_err(unavailable)?).boxed().shared();
+            running.entry(item).or_insert_with(start).clone()
+        };
+        let slow = "the song is still being copied from its folder; try again in a moment";
+        timeout(WAIT, copy).await.map_err(|_| unavailable(slow))?
+    }
+
+    /// A file that was retagged or moved since the last scan is found by another scan.
+    async fn make_copy(&self, item: ItemId) -> Result<TrackId, ApiError> {
+        for _ in 0..2 {
+            let state = self.changes.current().await.map_err(unavailable)?;
+            let (folder, song) = self.locate_here(&state, item)?;
+            drop(state);
+            let copied = tokio::select! {
+                biased;
+                copied = self.ingest(&folder.root, song.clone()) => copied,
+                () = folder.until(|state| state.active.is_none()) => return Err(not_responding()),
+            };
+            match copied {
+                Ok(track) => {
+                    let copy = SetCopy { item: item.0, track: track.to_wire(), fingerprint: song.fingerprint() };
+                    let copy = operation(None, Kind::SetCopy(copy));
+                    return self.changes.propose(copy).await.map(|_| track).map_err(unavailable);
+                }
+                Err(Failure::Changed) => folder.rescan().await,
+                Err(Failure::Temporary(reason)) => return Err(unavailable(reason)),
+                Err(Failure::Unplayable(reason)) => return Err(unplayable(&song, &reason)),
+            }
+        }
+        Err(unavailable("the song's file is being changed; try again in a moment"))
+    }
+
+    async fn ingest(&self, root: &Arc<Root>, song: ItemDetails) -> Result<TrackId, Failure> {
+        let path = song.file.as_ref().map_or(&[][..], |file| &file.path);
+        let file_name = cut_tag(names::display(walk::name(stamp::path(path))));
+        let blobs = self.blobs.clone();
+        let prepared = root.clone().run(Lane::Serve, move |root| prepare(root, &blobs, &song)).await;
+        let Prepared { file, bytes, id, cover, scratch: _scratch } =
+            prepared.map_err(|error| Failure::Temporary(error.to_string()))??;
+        let root = root.clone();
+        let chunks = stream::iter((0..bytes).step_by(CHUNK_BYTES_MAX)).then(move |at| {
+            let file = file.clone();
+            let read = root.clone().run(Lane::Serve, move |_| {
+                let mut chunk = vec![0; (bytes - at).min(CHUNK_BYTES_MAX as u64) as usize];
+                file.read_exact_at(&mut chunk, at).map(|()| Bytes::from(chunk))
+            });
+            async move { Ok::<_, Status>(read.await?.map_err(unavailable)?) }
+        });
+        let start = Received { id, bytes, offset: 0, file_name, origin: None };
+        match self.blobs.upload_with_cover(start, chunks.boxed(), cover).await {
+            Ok(_) => Ok(id),
+            Err(SongError::HashMismatch) => Err(Failure::Changed),
+            Err(SongError::Unsupported(refusal)) => Err(refusal.into()),
+            Err(error @ SongError::TooLarge(_)) => Err(Failure::Unplayable(error.to_string())),
+            Err(error) => Err(Failure::Temporary(error.to_string())),
+        }
+    }
+
+    /// The items whose files are present and unchanged right now, in the given order.
+    pub async fn verify(&self, items: &[ItemId]) -> Vec<ItemId> {
+        let state = self.changes.group.read(Shard::clone);
+        let mut by_source = BTreeMap::<_, SourceItems>::new();
+        for item in items {
+            if let Ok((source, node, _)) = locate(&state, *item) {
+                by_source.entry((source, node)).or_default().items.push(item.0);
+            }
+        }
+        let mut present = Vec::new();
+        for ((_, node), items) in by_source {
+            match self.verify_at(node, items).await {
+                Ok(verified) => present.extend(verified.items),
+                Err(error) => tracing::debug!(node, %error, "could not verify the files of copies"),
+            }
+        }
+        present.sort_unstable();
+        items.iter().copied().filter(|item| present.binary_search(&item.0).is_ok()).collect()
+    }
+
+    async fn verify_at(&self, node: u64, items: SourceItems) -> Result<SourceItems, ApiError> {
+        if node == self.changes.group.place() {
+            return timeout(VERIFY_TIMEOUT, self.verify_here(items)).await.map_err(|_| not_responding())?;
+        }
+        let (mut client, request) = self.call(node, items)?;
+        answer(node, VERIFY_TIMEOUT, client.verify_items(request)).await
+    }
+
+    pub(super) async fn verify_here(&self, asked: SourceItems) -> Result<SourceItems, ApiError> {
+        let (state, mut items) = (self.changes.current().await?, Vec::new());
+        for item in asked.items {
+            let Ok((folder, song)) = self.locate_here(&state, ItemId(item)) else { continue };
+            let file = song.file.unwrap_or_default();
+            let is_current = folder.root.clone().run(Lane::Serve, move |root| {
+                root.open(stamp::path(&file.path)).is_ok_and(|(_, stat)| stamp::is_current(&file, &stat))
+            });
+            items.extend(is_current.await?.then_some(item));
+        }
+        Ok(SourceItems { items })
+    }
+
+    pub(super) fn locate_here(&self, state: &Shard, item: ItemId) -> Result<(&Folder, ItemDetails), ApiError> {
+        let (source, _, song) = locate(state, item)?;
+        Ok((self.folder_of(source).ok_or_else(not_responding)?, song))
+    }
+}
+
+/// An item's source and the node that reads it, if its file can be read now.
+pub(super) fn locate(state: &Shard, id: ItemId) -> Result<(SourceId, u64, ItemDetails), ApiError> {
+    let item = state.library().item(id).filter(|item| !item.is_hidden);
+    let item = item.ok_or_else(|| Rejection::item_unknown(&id))?;
+    let (song, source) = (item.details(), item.source.filter(|_| !item.is_missing));
+    match source.and_then(|id| Some((id, state.library().source(id)?))) {
+        Some((id, source)) if source.is_online => Ok((id, source.node, song)),
+        Some((_, source)) => Err(unavailable(format!(
+            "the source '{}' is offline, and '{}' has no copy; try again when it is back",
+            source.name, song.title
+        ))),
+        None => Err(unplayable(&song, "its file is missing")),
+    }
+}
+
+fn unavailable(reason: impl ToString) -> ApiError {
+    ApiError::Unavailable(reason.to_string())
+}
+
+fn unplayable(song: &ItemDetails, reason: &str) -> ApiError {
+    let message = format!("'{}' can't be played: {reason}", song.title);
+    Rejection::other(ErrorCode::UnsupportedSong, message).into()
+}

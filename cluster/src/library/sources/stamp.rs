@@ -1,0 +1,36 @@
+//! The stamp of a file: while it stays the same, the file is not read again.
+//!
+//! The low half hashes the file's size and times. The high half hashes the cover and the cue sheets beside it. Times are only compared
+//! for equality, so preserved and future times mislead nothing.
+
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+
+use jam_proto::wire::log::v1::ItemFile;
+use jam_world::Stat;
+
+use crate::library::details::hash;
+
+pub(super) fn of(stat: &Stat, companions: u32) -> u64 {
+    u64::from(companions) << 32 | u64::from(with_path(Path::new(""), stat) as u32)
+}
+
+pub(super) fn with_path(path: &Path, stat: &Stat) -> u64 {
+    let [modified, changed] = [stat.modified_ns, stat.changed_ns].map(i64::to_le_bytes);
+    hash(&[path.as_os_str().as_bytes(), &stat.len.to_le_bytes(), &modified, &changed])
+}
+
+pub(super) fn companions(file: &ItemFile) -> u32 {
+    (file.stamp >> 32) as u32
+}
+
+/// Whether the file itself is as it was indexed.
+pub(super) fn is_current(file: &ItemFile, stat: &Stat) -> bool {
+    file.bytes == stat.len && file.stamp == of(stat, companions(file))
+}
+
+/// A path as the catalog stores it.
+pub(super) fn path(bytes: &[u8]) -> &Path {
+    Path::new(OsStr::from_bytes(bytes))
+}

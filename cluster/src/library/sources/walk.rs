@@ -1,0 +1,209 @@
+//! Lists a music folder a few entries at a time, and finds the files that differ from the catalog. It reads no file.
+
+use std::collections::BTreeMap;
+use std::ffi::{OsStr, OsString};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+
+use jam_files::{cue, names};
+use jam_proto::library::{ItemId, Library, SourceId};
+use jam_world::{FileKind, Stat};
+
+use super::folder::Unindexed;
+use super::notifications::Notifications;
+use super::root::Root;
+use super::stamp;
+
+/// This also ends a cycle of mounts, or of links that a file server resolves.
+const DEPTH_MAX: usize = 32;
+
+/// A file that is new or has changed.
+pub(super) struct Changed {
+    pub path: PathBuf,
+    pub bytes: u64,
+    pub stamp: u64,
+    /// The items that the catalog has at its path.
+    pub items: Vec<ItemId>,
+    pub siblings: Arc<Siblings>,
+}
+
+/// What the songs of one folder share.
+pub(super) struct Siblings {
+    pub cover: Option<PathBuf>,
+    pub sheets: Vec<PathBuf>,
+    pub names: Vec<OsString>,
+    /// The files that those cue sheets split into tracks, by name.
+    pub images: OnceLock<BTreeMap<OsString, Vec<cue::Track>>>,
+}
+
+#[derive(Default)]
+struct Pending {
+    path: PathBuf,
+    stamp: Option<u64>,
+    /// The cover of the album, if this is a disc folder.
+    cover: Option<(PathBuf, Stat)>,
+}
+
+/// A listing in progress. Paths are relative to the root.
+#[derive(Default)]
+pub(super) struct Walk {
+    pending: Vec<Pending>,
+    /// The items whose files were not listed yet, with their stamps.
+    unseen: BTreeMap<Vec<u8>, Vec<(ItemId, u64)>>,
+    unindexed_before: Arc<BTreeMap<PathBuf, Unindexed>>,
+    notifications: Option<Arc<Notifications>>,
+    real_root: PathBuf,
+    data: Option<PathBuf>,
+    pub changed: Vec<Changed>,
+    pub unindexed: BTreeMap<PathBuf, Unindexed>,
+    pub files: u32,
+}
+
+impl Walk {
+    /// To it, every file is new. Blocks.
+    pub fn new(root: &Root) -> io::Result<Self> {
+        let real_root = root.world.disk.resolve(&root.path)?;
+        let data = root.world.disk.resolve(&root.data)?;
+        let data = data.strip_prefix(&real_root).ok().map(Path::to_owned);
+        Ok(Self { pending: vec![Pending::default()], real_root, data, ..Self::default() })
+    }
+
+    /// Leaves out the files that are known, and watches the folders.
+    pub fn for_scan(
+        mut self,
+        (library, source): (&Library, SourceId),
+        unindexed_before: Arc<BTreeMap<PathBuf, Unindexed>>,
+        notifications: Arc<Notifications>,
+    ) -> Self {
+        for item in library.items().filter(|it| it.source == Some(source) && !it.is_missing) {
+            let file = item.details().file.unwrap_or_default();
+            self.unseen.entry(file.path).or_default().push((item.id, file.stamp));
+        }
+        Self { unindexed_before, notifications: Some(notifications), ..self }
+    }
+
+    pub fn is_done(&self) -> bool {
+        self.pending.is_empty()
+    }
+
+    /// Once it is done, these are the items whose files are gone.
+    pub fn unseen(&self) -> impl Iterator<Item = ItemId> {
+        self.unseen.values().flatten().map(|(id, _)| *id)
+    }
+
+    /// Lists folders until it has seen about so many entries. Fails only if the root does. Blocks.
+    pub fn advance(&mut self, root: &Root, mut entries: usize) -> io::Result<()> {
+        while entries > 0
+            && let Some(folder) = self.pending.pop()
+        {
+            let listed = root.guarded(&folder.path, || {
+                let path = root.path.join(&folder.path);
+                if let Some(notifications) = &self.notifications {
+                    notifications.watch(&path, folder.stamp);
+                }
+                root.world.disk.entries(&path)
+            });
+            entries = entries.saturating_sub(1 + listed.as_ref().map_or(0, Vec::len));
+            match listed {
+                Ok(listed) => self.visit(root, folder, listed),
+                Err(error) if folder.stamp.is_none() => return Err(error),
+                Err(error) => self.failed(folder.path, &error),
+            }
+        }
+        Ok(())
+    }
+
+    fn visit(&mut self, root: &Root, folder: Pending, mut listed: Vec<(OsString, io::Result<Stat>)>) {
+        listed.retain(|(name, _)| !names::is_litter(name));
+        listed.sort_by(|one, other| names::natural_order(&one.0, &other.0));
+        let (mut files, mut folders) = (Vec::new(), Vec::new());
+        for (name, stat) in listed {
+            let path = folder.path.join(name);
+            match stat.map(|stat| (stat.kind, stat)) {
+                Ok((FileKind::File, stat)) => files.push((path, stat)),
+                Ok((FileKind::Folder, _)) if self.data.as_ref() == Some(&path) => {}
+                Ok((FileKind::Folder, _)) if path.iter().count() > DEPTH_MAX => {
+                    self.skip(path, format!("it is more than {DEPTH_MAX} folders deep"));
+                }
+                Ok((FileKind::Folder, stat)) => folders.push((path, stat)),
+                Ok((FileKind::Link, _)) => match root.guarded(&path, || self.follow(root, &path)) {
+                    Ok(target) => files.extend(target.map(|stat| (path, stat))),
+                    Err(error) => self.skip(path, format!("this link is not followed: {error}")),
+                },
+                Ok(_) => self.skip(path, "it is not a regular file".to_owned()),
+                Err(error) => self.failed(path, &error),
+            }
+        }
+        let pictures = files.iter().filter(|(_, stat)| (1..=names::PICTURE_BYTES_MAX).contains(&stat.len));
+        let ranked = pictures.filter_map(|file| Some((names::cover_rank(name(&file.0))?, file)));
+        let cover = ranked.min_by_key(|(rank, _)| *rank).map(|(_, file)| file.clone()).or(folder.cover);
+        self.pending.extend(folders.into_iter().rev().map(|(path, stat)| Pending {
+            cover: cover.clone().filter(|_| names::disc_number(name(&path)).is_some()),
+            stamp: Some(stamp::with_path(&path, &stat)),
+            path,
+        }));
+        self.compare(files, cover);
+    }
+
+    /// The file behind a link. `None`: the walk reaches the target by its own path, so it is indexed once.
+    fn follow(&self, root: &Root, link: &Path) -> io::Result<Option<Stat>> {
+        let target = root.world.disk.resolve(&root.path.join(link))?;
+        let within = target.strip_prefix(&self.real_root).ok();
+        let within = within.filter(|it| !self.data.as_ref().is_some_and(|data| it.starts_with(data)));
+        let target = within.ok_or_else(|| {
+            io::Error::other("it leads out of the source; give its target a --music flag of its own")
+        })?;
+        if !names::is_companion(name(link)) && !target.iter().any(names::is_litter) {
+            return Ok(None);
+        }
+        root.open(link).map(|(_, stat)| Some(stat))
+    }
+
+    fn compare(&mut self, mut files: Vec<(PathBuf, Stat)>, cover: Option<(PathBuf, Stat)>) {
+        files.retain(|(path, _)| names::is_cue_sheet(name(path)) || !names::is_companion(name(path)));
+        let sheets = files.iter().filter(|(path, _)| names::is_cue_sheet(name(path)));
+        let companions = sheets.clone().chain(&cover);
+        let companions = companions.fold(0, |all, (path, stat)| all ^ stamp::with_path(path, stat) as u32);
+        let siblings = Arc::new(Siblings {
+            cover: cover.as_ref().map(|(path, _)| path.clone()),
+            sheets: sheets.map(|(path, _)| path.clone()).collect(),
+            names: files.iter().map(|(path, _)| name(path).to_owned()).collect(),
+            images: OnceLock::new(),
+        });
+        for (path, stat) in files {
+            self.files += 1;
+            let stamp = stamp::of(&stat, companions);
+            let known = self.unseen.remove(path.as_os_str().as_encoded_bytes()).unwrap_or_default();
+            let verdict = self.unindexed_before.get(&path).filter(|it| it.stamp == Some(stamp));
+            if let Some(verdict) = verdict.filter(|_| known.is_empty()) {
+                self.unindexed.insert(path, verdict.clone());
+            } else if known.is_empty() || known.iter().any(|(_, indexed)| *indexed != stamp) {
+                let (items, siblings) = (known.iter().map(|(id, _)| *id).collect(), siblings.clone());
+                self.changed.push(Changed { path, bytes: stat.len, stamp, items, siblings });
+            }
+        }
+    }
+
+    /// What can't be read is not known to be gone, so the items at and below it stay as they are.
+    fn failed(&mut self, path: PathBuf, error: &io::Error) {
+        if error.kind() == io::ErrorKind::NotFound {
+            return;
+        }
+        let bytes = path.as_os_str().as_encoded_bytes();
+        // '0' follows '/'.
+        let below = self.unseen.range([bytes, b"/"].concat()..[bytes, b"0"].concat());
+        for key in below.map(|(key, _)| key.clone()).chain([bytes.to_vec()]).collect::<Vec<_>>() {
+            self.unseen.remove(&key);
+        }
+        self.skip(path, format!("it can't be read: {error}"));
+    }
+
+    fn skip(&mut self, path: PathBuf, reason: String) {
+        self.unindexed.insert(path, Unindexed { stamp: None, reason: Some(reason) });
+    }
+}
+
+pub(super) fn name(path: &Path) -> &OsStr {
+    path.file_name().unwrap_or_default()
+}

@@ -1,0 +1,39 @@
+//! Wires the music folders and their services.
+
+use std::sync::Arc;
+
+use axum::Router;
+use jam_proto::limits::REQUEST_BYTES_MAX;
+use jam_proto::wire::v1::sources_server::{Sources as _, SourcesServer};
+use tokio::task::JoinSet;
+use tonic::service::RoutesBuilder;
+
+use super::Parts;
+use crate::api::sources::SourcesService;
+use crate::library::changes::Changes;
+use crate::library::sources::{MarkSourcesOffline, Sources};
+use crate::songs::blobs::Blobs;
+use crate::web::json::JsonRoutes;
+
+impl Parts {
+    pub(super) fn open_sources(
+        &self,
+        changes: &Changes,
+        blobs: &Arc<Blobs>,
+        (grpc, http): (&mut RoutesBuilder, &mut Vec<Router>),
+        tasks: &mut JoinSet<()>,
+    ) -> Arc<Sources> {
+        let sources = Sources::new(changes.clone(), blobs.clone(), &self.music, &self.data);
+        tasks.spawn(sources.clone().run());
+        tasks.spawn(self.leader(&changes.group).repeat(MarkSourcesOffline::default()));
+        let service = Arc::new(SourcesService { changes: changes.clone(), sources: sources.clone() });
+        let server = SourcesServer::from_arc(service.clone());
+        grpc.add_service(server.max_decoding_message_size(REQUEST_BYTES_MAX));
+        grpc.add_service(sources.peer_service());
+        let json = JsonRoutes::new("Sources", &service)
+            .with("Status", |service, request| service.status(request))
+            .with("Scan", |service, request| service.scan(request));
+        http.extend([json.router, service.cover_route()]);
+        sources
+    }
+}
