@@ -1,7 +1,7 @@
 //! Snapshots that a leader sends. They go to a file as they come, and are read and checked before Raft hears of them.
 //!
-//! Whoever can call this node may begin one and never end it. So there are few at one time, each is bounded in bytes and in
-//! time, and the disk keeps some room.
+//! Whoever can call this node may begin one and never end it. So there are few at one time, each is bounded in bytes and must
+//! keep advancing, and the disk keeps some room.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,12 +18,12 @@ use jam_proto::wire::log::v1::ShardSnapshot;
 use jam_world::{File, Open, World};
 use prost::Message;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::timeout;
 use tonic::Status;
 
 use crate::disk::space::{DiskRoom, Promise, RoomError};
 
-/// For a whole snapshot to be sent, stored and installed.
+/// How long a sender waits without progress. After the last byte, this is the time to store and install the snapshot.
 pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
 /// Snapshots that may be on their way to a node at one time: the leader's, and one that was cut off and has not ended yet.
 pub const AT_ONE_TIME_MAX: usize = 2;
@@ -83,8 +83,7 @@ impl IncomingSnapshots {
         })?;
         let number = self.begun.fetch_add(1, Ordering::Relaxed);
         let path = self.folder.join(format!("{number}.part"));
-        let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
-        Ok(Incoming { snapshots: self.clone(), path, deadline, _permit: permit })
+        Ok(Incoming { snapshots: self.clone(), path, _permit: permit })
     }
 }
 
@@ -93,7 +92,6 @@ impl IncomingSnapshots {
 pub struct Incoming {
     snapshots: IncomingSnapshots,
     path: PathBuf,
-    deadline: Instant,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -103,9 +101,8 @@ impl Incoming {
         &self,
         parts: &mut (impl Stream<Item = Result<Part, Status>> + Unpin),
     ) -> Result<Option<Part>, Status> {
-        let until = self.deadline.min(Instant::now() + IDLE_TIMEOUT);
         let late = |_| Status::deadline_exceeded("the snapshot transfer timed out");
-        timeout_at(until, parts.next()).await.map_err(late)?.transpose()
+        timeout(IDLE_TIMEOUT, parts.next()).await.map_err(late)?.transpose()
     }
 
     /// Takes the `announced` bytes, and returns them once all are here.

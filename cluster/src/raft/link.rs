@@ -23,6 +23,9 @@ use crate::net::peers;
 pub const HEADER_KEY: &str = "jam-peer-bin";
 
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(500, 750);
+/// On a slow link, a ping waits for seconds behind the bytes of a large snapshot.
+const LARGE_KEEP_ALIVE: KeepAlive = KeepAlive::millis(2000, 60_000);
+const LARGE_SNAPSHOT_BYTES: usize = 256 << 10;
 /// More than the largest message of log entries: one entry beyond the budget of a read.
 pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
 
@@ -42,6 +45,7 @@ pub enum Traffic {
 pub struct RaftChannels {
     credential: Credential,
     channels: Arc<ChannelPool<Traffic>>,
+    large_snapshots: Arc<ChannelPool>,
     /// Where members are reached, by the latest membership: Raft keeps its ways to nodes when their addresses change.
     members: Arc<Mutex<BTreeMap<u64, String>>>,
     /// Members that answer elsewhere: the address in the membership, and the one to call instead of it.
@@ -54,6 +58,7 @@ impl RaftChannels {
         Self {
             credential,
             channels: Arc::new(ChannelPool::new(world, peers::options(KEEP_ALIVE))),
+            large_snapshots: Arc::new(ChannelPool::new(world, peers::options(LARGE_KEEP_ALIVE))),
             members: Arc::default(),
             elsewhere: Arc::default(),
         }
@@ -122,6 +127,14 @@ impl Link {
     /// A client.
     pub fn client(&self, lane: Traffic) -> Result<PeerClient<Channel>, Status> {
         self.links.client(&self.address(), lane)
+    }
+
+    /// A client for one snapshot of this size.
+    pub(super) fn snapshot_client(&self, bytes: usize) -> Result<PeerClient<Channel>, Status> {
+        if bytes < LARGE_SNAPSHOT_BYTES {
+            return self.client(Traffic::Bulk);
+        }
+        Ok(PeerClient::new(self.links.large_snapshots.own(&peers::parse(&self.address())?)))
     }
 
     fn address(&self) -> String {

@@ -4,6 +4,7 @@
 //! own, on a connection of their own, so that no batch of entries delays the proof that the leader lives.
 
 mod messages;
+mod progress;
 mod pulse;
 
 use std::future::Future;
@@ -23,7 +24,7 @@ use openraft::raft::{
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status};
@@ -41,7 +42,7 @@ pub use messages::{SnapshotHead, decode, encode};
 use pulse::{HEARTBEATS_OPEN_MAX, Pulse};
 
 /// Bytes of a snapshot in one message.
-const CHUNK_BYTES: usize = 256 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
 /// A follower that stores nothing of what it was sent for this long is treated as unreachable.
 /// Far above a slow disk's sync, so that one only slows the log down.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
@@ -255,20 +256,22 @@ impl Peer {
         &self,
         vote: Vote,
         snapshot: Snapshot,
-        ttl: Duration,
+        progress: Arc<Notify>,
     ) -> Result<SnapshotResponse<Types>, Status> {
         let Snapshot { meta, snapshot: body } = snapshot;
         let head = postcard::to_stdvec(&SnapshotHead { vote, meta, bytes: body.len() as u64 });
         let head = head.map_err(|error| Status::internal(error.to_string()))?;
         let first = SnapshotChunk { head: head.into(), data: Bytes::new() };
+        let mut client = self.link.snapshot_client(body.len())?;
         let offsets = (0..body.len()).step_by(CHUNK_BYTES);
         let rest = offsets.map(move |at| SnapshotChunk {
             head: Bytes::new(),
             data: body.slice(at..body.len().min(at + CHUNK_BYTES)),
         });
         let chunks = futures_util::stream::iter(std::iter::once(first).chain(rest));
-        let mut client = self.link.client(Traffic::Bulk)?;
-        let answer = client.install_snapshot(self.link.request(chunks, Some(ttl))).await?;
+        // Flow control asks for a chunk only when earlier ones have left.
+        let chunks = chunks.inspect(move |_| progress.notify_one());
+        let answer = client.install_snapshot(self.link.request(chunks, None)).await?;
         self.read(&answer.into_inner())
     }
 }
@@ -345,13 +348,15 @@ impl RaftNetworkV2<Types> for Peer {
         option: RPCOption,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         let ttl = option.hard_ttl();
-        let sending = tokio::time::timeout(ttl, self.send_snapshot(vote, snapshot, ttl));
+        let progress = Arc::new(Notify::new());
+let sending = self.send_snapshot(vote, snapshot, progress.clone());
+let sending = progress::unless_stalled(sending, &progress, ttl);
         tokio::select! {
             closed = cancel => Err(closed.into()),
             sent = sending => match sent {
-                Ok(Ok(answer)) => Ok(answer),
-                Ok(Err(status)) => Err(streaming(self.failed(&status, RPCTypes::InstallSnapshot, ttl))),
-                Err(_) => Err(streaming(self.timeout(RPCTypes::InstallSnapshot, ttl))),
+                Some(Ok(answer)) => Ok(answer),
+                Some(Err(status)) => Err(streaming(self.failed(&status, RPCTypes::InstallSnapshot, ttl))),
+                None => Err(streaming(self.timeout(RPCTypes::InstallSnapshot, ttl))),
             },
         }
     }

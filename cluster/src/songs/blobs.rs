@@ -8,6 +8,7 @@
 
 mod ahead;
 mod arriving;
+mod backlog;
 mod copy;
 mod derived;
 mod error;
@@ -30,7 +31,7 @@ mod upload;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use jam_proto::ids::{ContentHash, TrackId};
@@ -102,6 +103,10 @@ pub trait NodeContext: Send + Sync + 'static {
     async fn catch_up(&self) -> Result<(), Status>;
     /// All committed bytes, as far as this node has applied the log: their hashes and lengths.
     fn blobs(&self) -> Vec<(ContentHash, u64)>;
+    /// The bytes that rooms need, the soonest first. May take long.
+    fn queued(&self) -> Vec<ContentHash> {
+        Vec::new()
+    }
     /// The term in which this node leads and has a live lease, if it does.
     fn leads_in(&self) -> Option<u64>;
     /// Puts into a call to `node` what it wants to see: the token, and who calls whom.
@@ -120,6 +125,8 @@ pub struct Blobs {
     cluster: Arc<dyn NodeContext>,
     peers: Peers,
     pace: Pace,
+    /// The file that says where the scrub continues after a restart.
+    scrub_position: PathBuf,
     metrics: BlobMetrics,
     /// Where songs are kept besides, if anywhere.
     mirror: Option<Mirror>,
@@ -168,6 +175,7 @@ impl Blobs {
             cluster,
             peers: Peers::new(world),
             pace,
+            scrub_position: data.join("scrub-position"),
             metrics: BlobMetrics::default(),
             mirror,
             wanted: Mutex::default(),

@@ -62,6 +62,13 @@ impl NodeContext for SongCluster {
         self.group.read(|shard| shard.blobs().collect())
     }
 
+    fn queued(&self) -> Vec<ContentHash> {
+        let state = self.group.read(Shard::clone);
+        let tracks = super::queued::soonest_first(&state).into_iter().filter_map(|id| state.track(&id));
+        let ids = tracks.flat_map(|it| std::iter::once(&it.id).chain(it.derived.iter().map(|made| &made.id)));
+        ids.filter_map(|id| ContentHash::from_wire(id).ok()).collect()
+    }
+
     fn leads_in(&self) -> Option<u64> {
         let status = self.group.status();
         status.leads_with_lease.then_some(status.term)

@@ -11,21 +11,24 @@ use jam_media::Refusal;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::DERIVED_MAX;
 use jam_proto::quality::Quality;
-use jam_proto::shard::Outcome;
+use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::SetDerived;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::{Derived, Track};
 use jam_world::{Cursor, File, World};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::disk::temp_file::TempFile;
 use crate::group::shard::Group;
 use crate::songs::blobs::{Blobs, SongError, has_hash};
 use crate::songs::packs::{is_rendition, pack_tail};
+use crate::songs::queued::soonest_first;
 use crate::time::leader_jobs::{Job, Leader, Needs};
 
 /// Between two looks for a song to render.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// With many rooms, searches that find nothing take at most 2 % of a core.
+const IDLE_FACTOR: u32 = 50;
 /// After a song could not be rendered: it is not here yet, the disk is full, no majority takes it.
 const RETRY_AFTER: Duration = Duration::from_secs(20);
 /// After the log refused what was made of a song. Another build may lead by then.
@@ -76,7 +79,7 @@ impl Job for Rendering {
 
     async fn run(&mut self, _: &Leader) {
         self.passed_over.retain(|(_, until)| *until > Instant::now());
-        let Some(track) = self.next(&self.passed_over) else { return };
+        let Some(track) = self.next().await else { return };
         let Ok(id) = TrackId::from_wire(&track.id) else { return };
         let began = Instant::now();
         match self.render(id, track).await {
@@ -97,19 +100,31 @@ impl Job for Rendering {
 }
 
 impl Rendering {
-    /// A song that is still to be rendered, or of which every node has lost what was made. A song that is lost itself can't
-    /// be rendered.
-    fn next(&self, passed_over: &[(TrackId, Instant)]) -> Option<Track> {
-        let lost = self.blobs.lost();
-        self.group.read(|shard| {
+    /// The song without renditions that plays soonest, or one of which every node has lost what was made. Songs that no room has
+    /// queued are not rendered: a large library would take days and double in size. A song that is lost itself can't be rendered.
+    async fn next(&self) -> Option<Track> {
+        let (lost, shard) = (self.blobs.lost(), self.group.read(Shard::clone));
+        let renders = !self.ladder.is_empty() && shard.unrendered().next().is_some();
+        if !renders && lost.is_empty() {
+            return None;
+        }
+        let (passed_over, clock) = (self.passed_over.clone(), self.world.clock.clone());
+        let find = move || {
+            let began_ns = clock.processor_ns();
             let is_due = |id: &TrackId| {
                 !shard.is_lost(id) && passed_over.iter().all(|(passed, _)| passed != id)
             };
-            let renders = !self.ladder.is_empty();
-            let unrendered = shard.unrendered().filter(|_| renders).find(is_due);
+            let queued = if renders { soonest_first(&shard) } else { Vec::new() };
+            let unrendered = queued.into_iter().find(|id| shard.track(id).is_some_and(|it| !it.rendered) && is_due(id));
             let again = || lost.iter().find_map(|blob| shard.made_of(blob).filter(is_due));
-            unrendered.or_else(again).and_then(|id| shard.track(&id).cloned())
-        })
+            let track = unrendered.or_else(again).and_then(|id| shard.track(&id).cloned());
+            (track, Duration::from_nanos(clock.processor_ns().abs_diff(began_ns)))
+        };
+        let (track, took) = self.world.blocking(find).await.ok()?;
+        if track.is_none() {
+            sleep(took * IDLE_FACTOR).await;
+        }
+        track
     }
 
     /// How many renditions there are now.
@@ -118,11 +133,12 @@ impl Rendering {
         let lost = self.blobs.lost();
         let stays = |one: &Derived| {
             let is_here = ContentHash::from_wire(&one.id).is_ok_and(|hash| !lost.contains(&hash));
-            !is_rendition(one) || (self.ladder.is_empty() && is_here)
+            // A lost cover that came from a folder is not found again in the song.
+ is_here && (!is_rendition(one) || self.ladder.is_empty())
         };
         let mut derived = track.derived.clone();
         derived.retain(stays);
-        let found = self.found_again(id, &track).await?;
+        let found = self.found_again(id, &track, &lost).await?;
         derived.retain(|one| found.iter().all(|again| again.name != one.name));
         derived.extend(found);
         let kbps = fitting(self.worth_it(&track), derived.len());
@@ -161,8 +177,7 @@ impl Rendering {
     }
 
     /// The cover and the waveform, if every node has lost them: from the original, as at first.
-    async fn found_again(&self, id: TrackId, track: &Track) -> Result<Vec<Derived>, Failure> {
-        let lost = self.blobs.lost();
+    async fn found_again(&self, id: TrackId, track: &Track, lost: &[ContentHash]) -> Result<Vec<Derived>, Failure> {
         let is_lost = |one: &Derived| {
             let hash = ContentHash::from_wire(&one.id);
             !is_rendition(one) && hash.is_ok_and(|hash| lost.contains(&hash))

@@ -52,12 +52,23 @@ async fn few_are_on_their_way_at_one_time() -> TestResult {
     Ok(())
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+async fn a_slow_transfer_takes_as_long_as_it_needs() -> TestResult {
+    let folder = tempfile::tempdir()?;
+    let snapshots = IncomingSnapshots::open(&World::real(), folder.path())?;
+    let slow = parts(&[&b"a"[..]; 100]).then(|part| async {
+        tokio::time::sleep(IDLE_TIMEOUT / 2).await;
+        part
+    });
+    assert_eq!(snapshots.begin()?.receive(100, Box::pin(slow)).await?.len(), 100);
+    Ok(())
+}
+
+#[tokio::test(start_paused = true)]
 async fn one_that_brings_nothing_is_given_up() -> TestResult {
     let folder = tempfile::tempdir()?;
     let snapshots = IncomingSnapshots::open(&World::real(), folder.path())?;
-    let mut incoming = snapshots.begin()?;
-    incoming.deadline = Instant::now();
+    let incoming = snapshots.begin()?;
     let nothing = stream::pending::<Result<Part, Status>>();
     let late = incoming.receive(5, nothing).await.err().map(|status| status.code());
     assert_eq!(late, Some(Code::DeadlineExceeded));

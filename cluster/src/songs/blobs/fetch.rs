@@ -1,6 +1,5 @@
 //! Gets the bytes of songs from other nodes.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +14,7 @@ use jam_proto::wire::v1::{DoubtRequest, FetchChunk, FetchRequest};
 use tokio::time::{Instant, sleep_until, timeout};
 use tonic::Streaming;
 
+use super::backlog::Backlog;
 use super::mirror::Restored;
 use super::peers::signed;
 use super::{Blobs, LockKind, Neighbour, SongError, Want};
@@ -24,6 +24,9 @@ type Chunks = BoxStream<'static, Result<Bytes, SongError>>;
 
 /// Songs that are fetched at once.
 const AT_ONCE: usize = 3;
+/// Ranking looks at every room, which the few files of one new song are not worth.
+const RANKED_ABOVE: usize = 8;
+const RANK_EVERY: Duration = Duration::from_secs(5);
 /// Between two rounds over what could not be fetched.
 const RETRY_FIRST: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
@@ -48,33 +51,39 @@ impl Blobs {
 
     async fn keep_complete(&self) {
         let mut running = FuturesUnordered::new();
-        let mut busy = BTreeSet::new();
-        // Tried in vain: they wait for the next round.
-        let mut later = BTreeSet::new();
+        let mut backlog = Backlog::default();
         let mut pause = RETRY_FIRST;
-        let mut next_round = Instant::now();
+        let (mut next_round, mut next_ranking) = (Instant::now(), Instant::now());
         loop {
-            let wanted: Vec<_> = self.wanted().keys().copied().collect();
-            for id in wanted {
-                if busy.len() < AT_ONCE && !later.contains(&id) && busy.insert(id) {
-                    running.push(async move { (id, self.fetch(id).await) });
-                }
+            let due = self.wanted().len().saturating_sub(backlog.later.len());
+            if due > RANKED_ABOVE && Instant::now() >= next_ranking {
+                let cluster = self.cluster.clone();
+                backlog.urgent = self.world.blocking(move || cluster.queued()).await.unwrap_or_default().into();
+                next_ranking = Instant::now() + RANK_EVERY;
+            }
+            while backlog.busy.len() < AT_ONCE {
+                let Some(id) = backlog.next(&self.wanted()) else { break };
+                running.push(async move { (id, self.fetch(id).await) });
             }
             tokio::select! {
                 Some((id, fetched)) = running.next() => {
-                    busy.remove(&id);
+                    backlog.busy.remove(&id);
                     if fetched {
                         pause = RETRY_FIRST;
+                        if self.wanted().contains_key(&id) {
+                            backlog.sweep_again();
+                        }
                     } else {
-                        if later.is_empty() {
+                        if backlog.later.is_empty() {
                             next_round = Instant::now() + pause;
                         }
-                        later.insert(id);
+                        backlog.later.insert(id);
                     }
                 }
-                () = self.wake.notified() => {}
-                () = sleep_until(next_round), if !later.is_empty() => {
-                    later.clear();
+                () = self.wake.notified() => backlog.sweep_again(),
+                () = sleep_until(next_round), if !backlog.later.is_empty() => {
+                    backlog.later.clear();
+                    backlog.sweep_again();
                     pause = (pause * 2).min(PAUSE_MAX);
                 }
             }

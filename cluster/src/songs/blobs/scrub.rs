@@ -8,6 +8,7 @@ use std::io;
 use std::time::Duration;
 
 use jam_proto::ids::ContentHash;
+use jam_world::Open;
 use tokio::time::sleep;
 
 use super::lifecycle::{Damage, Found};
@@ -32,6 +33,8 @@ impl Pace {
 
 /// Bytes read at once.
 const CHUNK_BYTES: u64 = 256 << 10;
+/// A restart repeats about this much of a pass.
+const SAVE_EVERY_BYTES: u64 = 1 << 20;
 /// A file that is gone, or is longer or shorter, is noticed without reading it: so many files are looked at, so often.
 const LOOKED_AT_ONCE: usize = 512;
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -66,13 +69,32 @@ impl Blobs {
     }
 
     pub(super) async fn keep_scrubbed(&self) {
+        // Any position is valid, so the file needs neither a checksum nor a sync.
+        let saved = self.world.disk.read(&self.scrub_position).ok();
+ let saved = saved.and_then(|bytes| ContentHash::from_wire(&bytes).ok());
+        if saved.is_some() {
+            self.scrub_after(saved).await;
+        }
         loop {
-            let mut last = None;
-            while let Some((id, copy)) = self.store.held_after(last, 1).pop() {
-                self.examine(id, copy).await;
-                last = Some(id);
-            }
+            self.scrub_after(None).await;
             sleep(self.pace.pause).await;
+        }
+    }
+
+    async fn scrub_after(&self, mut last: Option<ContentHash>) {
+        let mut unsaved_bytes = 0;
+        while let Some((id, copy)) = self.store.held_after(last, 1).pop() {
+            self.examine(id, copy).await;
+            last = Some(id);
+            unsaved_bytes += copy.bytes;
+            if unsaved_bytes >= SAVE_EVERY_BYTES {
+                unsaved_bytes = 0;
+                let (disk, path) = (self.world.disk.clone(), self.scrub_position.clone());
+                let save = move || disk.open(&path, Open::Make)?.write_at(&id.0, 0);
+                if let Err(error) = self.world.try_blocking(save).await {
+                    tracing::debug!(%error, "could not save the position of the scrub");
+                }
+            }
         }
     }
 

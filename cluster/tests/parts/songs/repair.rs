@@ -231,3 +231,35 @@ async fn a_full_disk_keeps_a_damaged_copy_that_may_be_the_only_one() {
     two.until_complete(id).await;
     is_mended(&one, &song, 1).await;
 }
+
+#[tokio::test]
+async fn the_scrub_continues_after_a_restart_where_it_was() {
+    let mut nodes = Nodes::three().await;
+    let [mut node, _two, _three] = nodes.start_all().await;
+    let mut songs: Vec<_> = (40..48).map(song).collect();
+    songs.sort_by_key(|song| id_of(song));
+    for song in &songs {
+        node.send(song, 0, usize::MAX).await.expect("taken");
+    }
+    nodes.pace = Pace { bytes_per_s: 1 << 30, pause: Duration::from_secs(3600) };
+    nodes.restart(1, &mut node).await;
+    let position = node.data.path().join("scrub-position");
+    while !fs::read(&position).is_ok_and(|saved| saved.len() == 32) {
+        tokio::task::yield_now().await;
+    }
+    nodes.stop(&mut node).await;
+
+    // At this pace the scrub reads one chunk, and its size tells of which file.
+    nodes.pace.bytes_per_s = 1;
+    let tracks = nodes.registry.tracks.lock().expect("no panic").clone();
+    let waveform = tracks[&id_of(&songs[0])].derived[0].id.clone();
+    for (mut before, bytes) in [(id_of(&songs[7]).to_wire(), 256 << 10), (waveform, WAVEFORM_BYTES)] {
+        before[16..].fill(0);
+        fs::write(&position, before).expect("writes");
+        nodes.restart(1, &mut node).await;
+        while node.figure("jam_songs_scrubbed_bytes_total") == 0 {
+            tokio::task::yield_now().await;
+        }
+        assert_eq!(node.figure("jam_songs_scrubbed_bytes_total"), bytes);
+    }
+}
