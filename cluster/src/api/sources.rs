@@ -12,7 +12,9 @@ use jam_proto::library::Selection;
 use jam_proto::people::Denial;
 use jam_proto::shard::Shard;
 use jam_proto::wire::peer::v1::ScanReportRequest;
-use jam_proto::wire::v1::{CoverReply, CoverRequest, LibraryStatus, LibraryStatusRequest, ScanRequest, sources_server};
+use jam_proto::wire::v1::{
+    CoverReply, CoverRequest, LibraryStatus, LibraryStatusRequest, ScanRequest, sources_server,
+};
 use tonic::{Request, Response, Status};
 
 use crate::error::api_error::ApiError;
@@ -39,13 +41,18 @@ impl SourcesService {
     async fn report(&self, who: &Requester, scan: Vec<String>) -> Result<LibraryStatus, ApiError> {
         // The names of skipped files are for operators: those files are not part of the library.
         let operates = self.changes.group.read(|state| who.operates(state));
-        let reports = self.sources.reports(ScanReportRequest { scan, skipped_files: operates }).await;
+        let reports =
+            self.sources.reports(ScanReportRequest { scan, skipped_files: operates }).await;
         let state = self.changes.read().await;
         let viewer = viewer(&state, who, "")?;
         self.changes.compute(move || summarize(&state, &viewer, operates, &reports)).await
     }
 
-    async fn read_cover(&self, who: &Requester, asked: CoverRequest) -> Result<CoverReply, ApiError> {
+    async fn read_cover(
+        &self,
+        who: &Requester,
+        asked: CoverRequest,
+    ) -> Result<CoverReply, ApiError> {
         let (sources, size) = (self.sources.clone(), asked.size);
         match Selection::parse(&asked.cover) {
             Some(Selection::Song(id)) => {
@@ -65,7 +72,10 @@ impl SourcesService {
 
 #[tonic::async_trait]
 impl sources_server::Sources for SourcesService {
-    async fn status(&self, request: Request<LibraryStatusRequest>) -> Result<Response<LibraryStatus>, Status> {
+    async fn status(
+        &self,
+        request: Request<LibraryStatusRequest>,
+    ) -> Result<Response<LibraryStatus>, Status> {
         Ok(Response::new(self.report(&Requester::of(request.extensions()), Vec::new()).await?))
     }
 
@@ -96,13 +106,16 @@ async fn cover(
     let parameter = |name: &str| uri.query()?.split('&').find_map(|pair| pair.strip_prefix(name));
     let size = parameter("size=").map_or(Ok(0), str::parse);
     let size = size.map_err(|_| ApiError::Invalid("size must be a number of pixels".to_owned()))?;
-    let asked = CoverRequest { cover, size, room: parameter("room=").unwrap_or_default().to_owned() };
-    let CoverReply { media_type, data } = service.read_cover(&Requester::of(&extensions), asked).await?;
+    let asked =
+        CoverRequest { cover, size, room: parameter("room=").unwrap_or_default().to_owned() };
+    let CoverReply { media_type, data } =
+        service.read_cover(&Requester::of(&extensions), asked).await?;
     let tag = format!("\"{}\"", blake3::hash(&data));
     let caching = [(header::ETAG, tag.as_str()), (header::CACHE_CONTROL, CACHE_CONTROL)];
     if headers.get(header::IF_NONE_MATCH).is_some_and(|known| *known == tag) {
         return Ok((StatusCode::NOT_MODIFIED, caching).into_response());
     }
-    let content = [(header::CONTENT_TYPE, media_type.as_str()), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
+    let content =
+        [(header::CONTENT_TYPE, media_type.as_str()), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
     Ok((caching, content, data).into_response())
 }

@@ -45,7 +45,10 @@ impl MusicFlags {
                     return Err(format!("{both} overlap; give only the outer folder"));
                 }
                 if one.name == other.name {
-                    return Err(format!("{both} are both named '{}'; write NAME=DIR with different names", one.name));
+                    return Err(format!(
+                        "{both} are both named '{}'; write NAME=DIR with different names",
+                        one.name
+                    ));
                 }
             }
         }

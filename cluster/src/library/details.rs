@@ -51,7 +51,9 @@ pub(super) fn of_header(header: Header, path: &Path) -> ItemDetails {
     if tags.compilation && tags.album_artist.is_empty() {
         tags.album_artist = "Various Artists".to_owned();
     }
-    let disc_folder = path.parent().and_then(Path::file_name).and_then(names::disc_number);
+    let folder = path.parent().and_then(Path::file_name).unwrap_or_default();
+    let disc_folder =
+        names::disc_number(folder).or_else(|| split_disc(&fold(&folder.to_string_lossy())).1);
     ItemDetails {
         album_key: album_key(&tags, names::album_folder(path)),
         artists: artists(tags.artists, &tags.artist),
@@ -97,15 +99,15 @@ fn album_key(tags: &Details, folder: &Path) -> u64 {
         fold(&tags.album).as_bytes(),
         fold(&tags.album_artist).as_bytes(),
         parent.unwrap_or(Path::new("")).as_os_str().as_encoded_bytes(),
-        without_disc(&name).as_bytes(),
+        split_disc(&name).0.as_bytes(),
     ])
 }
 
-/// `the wall` for the folded name of the folder `The Wall (Disc 2)`.
-fn without_disc(name: &str) -> &str {
+/// `the wall` and 2 for the folded name of the folder `The Wall (Disc 2)`.
+fn split_disc(name: &str) -> (&str, Option<u32>) {
     let mut spaces = name.match_indices(' ').map(|(at, _)| at);
-    let disc = spaces.find(|at| names::disc_number(name[at + 1..].as_ref()).is_some());
-    &name[..disc.unwrap_or(name.len())]
+    let disc = spaces.find_map(|at| Some((at, names::disc_number(name[at + 1..].as_ref())?)));
+    disc.map_or((name, None), |(at, disc)| (&name[..at], Some(disc)))
 }
 
 fn artists(artists: Vec<Artist>, credited: &str) -> Vec<Credit> {

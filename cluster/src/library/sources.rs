@@ -40,7 +40,7 @@ pub(crate) struct Sources {
     changes: Changes,
     blobs: Arc<Blobs>,
     /// This node's own.
-    folders: Vec<Arc<Folder>>,
+    folders: Vec<Folder>,
     channels: ChannelPool,
     copies: copy::Running,
     thumbnails: covers::Thumbnails,
@@ -48,10 +48,15 @@ pub(crate) struct Sources {
 
 impl Sources {
     /// Touches none of the folders. `data` is the node's data folder.
-    pub fn new(changes: Changes, blobs: Arc<Blobs>, folders: &[MusicFolder], data: &Path) -> Arc<Self> {
+    pub fn new(
+        changes: Changes,
+        blobs: Arc<Blobs>,
+        folders: &[MusicFolder],
+        data: &Path,
+    ) -> Arc<Self> {
         let world = &changes.world;
         Arc::new(Self {
-            folders: folders.iter().map(|it| Arc::new(Folder::new(world, it, data))).collect(),
+            folders: folders.iter().map(|it| Folder::new(world, it, data)).collect(),
             channels: peers::channels(world),
             copies: copy::Running::default(),
             thumbnails: covers::Thumbnails::default(),
@@ -62,15 +67,16 @@ impl Sources {
 
     /// Keeps the catalog true to this node's folders, for as long as it is polled.
     pub async fn run(self: Arc<Self>) {
-        let folders = self.folders.iter().map(|folder| async {
-            tokio::join!(self.monitor(folder), scan::run(&self.changes, folder), folder.schedule());
-        });
-        let folders = join_all(folders);
+        let folders = join_all(self.folders.iter().map(|folder| self.run_folder(folder)));
         tokio::join!(folders, self.release_unconfigured());
     }
 
+    async fn run_folder(&self, folder: &Folder) {
+        tokio::join!(self.monitor(folder), scan::run(&self.changes, folder), folder.schedule());
+    }
+
     /// The folder of a source, while it is online and this node reads it.
-    fn folder_of(&self, source: SourceId) -> Option<&Arc<Folder>> {
+    fn folder_of(&self, source: SourceId) -> Option<&Folder> {
         self.folders.iter().find(|folder| folder.state.borrow().active == Some(source))
     }
 }

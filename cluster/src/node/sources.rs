@@ -26,7 +26,8 @@ impl Parts {
         let sources = Sources::new(changes.clone(), blobs.clone(), &self.music, &self.data);
         tasks.spawn(sources.clone().run());
         tasks.spawn(self.leader(&changes.group).repeat(MarkSourcesOffline::default()));
-        let service = Arc::new(SourcesService { changes: changes.clone(), sources: sources.clone() });
+        let service =
+            Arc::new(SourcesService { changes: changes.clone(), sources: sources.clone() });
         let server = SourcesServer::from_arc(service.clone());
         grpc.add_service(server.max_decoding_message_size(REQUEST_BYTES_MAX));
         grpc.add_service(sources.peer_service());

@@ -349,8 +349,8 @@ impl RaftNetworkV2<Types> for Peer {
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         let ttl = option.hard_ttl();
         let progress = Arc::new(Notify::new());
-let sending = self.send_snapshot(vote, snapshot, progress.clone());
-let sending = progress::unless_stalled(sending, &progress, ttl);
+        let sending = self.send_snapshot(vote, snapshot, progress.clone());
+        let sending = progress::unless_stalled(sending, &progress, ttl);
         tokio::select! {
             closed = cancel => Err(closed.into()),
             sent = sending => match sent {

@@ -64,8 +64,10 @@ impl NodeContext for SongCluster {
 
     fn queued(&self) -> Vec<ContentHash> {
         let state = self.group.read(Shard::clone);
-        let tracks = super::queued::soonest_first(&state).into_iter().filter_map(|id| state.track(&id));
-        let ids = tracks.flat_map(|it| std::iter::once(&it.id).chain(it.derived.iter().map(|made| &made.id)));
+        let tracks =
+            super::queued::soonest_first(&state).into_iter().filter_map(|id| state.track(&id));
+        let ids = tracks
+            .flat_map(|it| std::iter::once(&it.id).chain(it.derived.iter().map(|made| &made.id)));
         ids.filter_map(|id| ContentHash::from_wire(id).ok()).collect()
     }
 

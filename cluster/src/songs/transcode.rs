@@ -115,7 +115,9 @@ impl Rendering {
                 !shard.is_lost(id) && passed_over.iter().all(|(passed, _)| passed != id)
             };
             let queued = if renders { soonest_first(&shard) } else { Vec::new() };
-            let unrendered = queued.into_iter().find(|id| shard.track(id).is_some_and(|it| !it.rendered) && is_due(id));
+            let unrendered = queued
+                .into_iter()
+                .find(|id| shard.track(id).is_some_and(|it| !it.rendered) && is_due(id));
             let again = || lost.iter().find_map(|blob| shard.made_of(blob).filter(is_due));
             let track = unrendered.or_else(again).and_then(|id| shard.track(&id).cloned());
             (track, Duration::from_nanos(clock.processor_ns().abs_diff(began_ns)))
@@ -134,7 +136,7 @@ impl Rendering {
         let stays = |one: &Derived| {
             let is_here = ContentHash::from_wire(&one.id).is_ok_and(|hash| !lost.contains(&hash));
             // A lost cover that came from a folder is not found again in the song.
- is_here && (!is_rendition(one) || self.ladder.is_empty())
+            is_here && (!is_rendition(one) || self.ladder.is_empty())
         };
         let mut derived = track.derived.clone();
         derived.retain(stays);
@@ -177,7 +179,12 @@ impl Rendering {
     }
 
     /// The cover and the waveform, if every node has lost them: from the original, as at first.
-    async fn found_again(&self, id: TrackId, track: &Track, lost: &[ContentHash]) -> Result<Vec<Derived>, Failure> {
+    async fn found_again(
+        &self,
+        id: TrackId,
+        track: &Track,
+        lost: &[ContentHash],
+    ) -> Result<Vec<Derived>, Failure> {
         let is_lost = |one: &Derived| {
             let hash = ContentHash::from_wire(&one.id);
             !is_rendition(one) && hash.is_ok_and(|hash| lost.contains(&hash))

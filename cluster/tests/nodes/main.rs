@@ -36,6 +36,7 @@ mod proxy;
 mod releases;
 mod rooms;
 mod settings;
+mod sources;
 mod status;
 #[cfg(feature = "s3")]
 mod stores;

@@ -41,8 +41,14 @@ impl Batch {
     ///
     /// The tracks of a cue sheet share one file and its stamp. If they need several batches, the first track gets its stamp last, so
     /// the file is read again after an interruption.
-    pub async fn index(&mut self, songs: Vec<(Option<ItemId>, ItemDetails)>) -> Result<(), ApiError> {
-        let file = |(id, details): (Option<ItemId>, _)| IndexedFile { item: id.map_or(0, |id| id.0), details: Some(details) };
+    pub async fn index(
+        &mut self,
+        songs: Vec<(Option<ItemId>, ItemDetails)>,
+    ) -> Result<(), ApiError> {
+        let file = |(id, details): (Option<ItemId>, _)| IndexedFile {
+            item: id.map_or(0, |id| id.0),
+            details: Some(details),
+        };
         let mut files: Vec<_> = songs.into_iter().map(file).collect();
         let size = |file: &IndexedFile| file.encoded_len() + 4;
         let bytes = files.iter().map(size).sum();

@@ -45,7 +45,12 @@ pub(super) struct Claim {
 
 impl Claim {
     /// Proposes only what has changed.
-    pub async fn update(&mut self, sources: &Sources, folder: &Folder, is_readable: bool) -> Result<Role, ApiError> {
+    pub async fn update(
+        &mut self,
+        sources: &Sources,
+        folder: &Folder,
+        is_readable: bool,
+    ) -> Result<Role, ApiError> {
         let (changes, node) = (&sources.changes, sources.changes.group.place());
         let known = changes.group.read(|state| state.library().source(self.same?).cloned());
         if let Some((id, source)) = self.same.zip(known) {
@@ -57,7 +62,8 @@ impl Claim {
             }
         }
         let library = changes.current().await?.library().clone();
-        let namesakes: Vec<_> = library.sources().filter(|(_, it)| folder.is_named(&it.name)).collect();
+        let namesakes: Vec<_> =
+            library.sources().filter(|(_, it)| folder.is_named(&it.name)).collect();
         let own = namesakes.iter().find(|(_, source)| source.node == node).map(|(id, _)| *id);
         let same = self.same.filter(|id| library.source(*id).is_some());
         self.same = own.or(same);
@@ -75,8 +81,12 @@ impl Claim {
             }
         }
         let (name, reader) = match self.same.and_then(|id| Some((id, library.source(id)?))) {
-            Some((id, it)) if it.node == node && it.is_online == is_readable => return Ok(Role::Reader(id)),
-            Some((_, it)) if it.node != node && (it.is_online || !is_readable) => return Ok(Role::Standby),
+            Some((id, it)) if it.node == node && it.is_online == is_readable => {
+                return Ok(Role::Reader(id));
+            }
+            Some((_, it)) if it.node != node && (it.is_online || !is_readable) => {
+                return Ok(Role::Standby);
+            }
             Some((_, source)) => (source.name.clone(), source.node),
             None => (free_name(&library, &folder.settings.name, node), 0),
         };
@@ -102,12 +112,15 @@ impl Claim {
             report = reports.into_iter().find(|report| report.name == source.name);
         }
         let batches = sources.changes.current().await?.library().source(id).map(|it| it.batches);
-        let is_scanning = batches != Some(source.batches) || report.as_ref().is_some_and(|it| it.scanning);
+        let is_scanning =
+            batches != Some(source.batches) || report.as_ref().is_some_and(|it| it.scanning);
         if is_scanning && self.similar.contains(&id) {
             return Ok(None);
         }
         let (root, library) = (folder.root.clone(), library.clone());
-        let Some(percent) = root.clone().run(Lane::Scan, move |root| percent_present(root, &library, id)).await? else {
+        let Some(percent) =
+            root.clone().run(Lane::Scan, move |root| percent_present(root, &library, id)).await?
+        else {
             return Ok((!is_scanning).then_some(false));
         };
         if is_scanning && percent > 0 {
@@ -138,10 +151,14 @@ fn free_name(library: &Library, name: &str, node: u64) -> String {
 
 /// How much of a sample of the source's files the folder has. `None`: the source has none.
 fn percent_present(root: &Root, library: &Library, source: SourceId) -> Option<usize> {
-    let items: Vec<_> = library.items().filter(|it| it.source == Some(source) && !it.is_missing).collect();
+    let items: Vec<_> =
+        library.items().filter(|it| it.source == Some(source) && !it.is_missing).collect();
     let sample = items.iter().step_by(items.len().div_ceil(SAMPLE).max(1));
-    let is_present = |file: &ItemFile| match (stamp::path(&file.path), file.cue_start, file.cue_end) {
-        (path, 0, 0) => headers::header(root, path).is_ok_and(|it| it.fingerprint == file.fingerprint),
+    let is_present = |file: &ItemFile| match (stamp::path(&file.path), file.cue_start, file.cue_end)
+    {
+        (path, 0, 0) => {
+            headers::header(root, path).is_ok_and(|it| it.fingerprint == file.fingerprint)
+        }
         (path, ..) => root.open(path).is_ok_and(|(_, stat)| stat.len == file.bytes),
     };
     let present = sample.clone().filter_map(|item| item.details().file).filter(is_present).count();

@@ -38,7 +38,8 @@ const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
 const RUNNING_MAX: usize = 64;
 
 /// The copies that this node is making.
-pub(super) type Running = Mutex<BTreeMap<ItemId, Shared<BoxFuture<'static, Result<TrackId, ApiError>>>>>;
+pub(super) type Running =
+    Mutex<BTreeMap<ItemId, Shared<BoxFuture<'static, Result<TrackId, ApiError>>>>>;
 
 impl Sources {
     /// Returns when an item has a copy on a majority. [`ApiError::Unavailable`] may pass; after any other error the file can't be played.
@@ -69,7 +70,8 @@ impl Sources {
                 lock(&this.copies).remove(&item);
                 copied.map_err(|_| not_responding())?
             };
-            let start = || tokio::spawn(work).map(|ended| ended.map_err(unavailable)?).boxed().shared();
+            let start =
+                || tokio::spawn(work).map(|ended| ended.map_err(unavailable)?).boxed().shared();
             running.entry(item).or_insert_with(start).clone()
         };
         let slow = "the song is still being copied from its folder; try again in a moment";
@@ -89,7 +91,11 @@ impl Sources {
             };
             match copied {
                 Ok(track) => {
-                    let copy = SetCopy { item: item.0, track: track.to_wire(), fingerprint: song.fingerprint() };
+                    let copy = SetCopy {
+                        item: item.0,
+                        track: track.to_wire(),
+                        fingerprint: song.fingerprint(),
+                    };
                     let copy = operation(None, Kind::SetCopy(copy));
                     return self.changes.propose(copy).await.map(|_| track).map_err(unavailable);
                 }
@@ -105,7 +111,8 @@ impl Sources {
         let path = song.file.as_ref().map_or(&[][..], |file| &file.path);
         let file_name = cut_tag(names::display(walk::name(stamp::path(path))));
         let blobs = self.blobs.clone();
-        let prepared = root.clone().run(Lane::Serve, move |root| prepare(root, &blobs, &song)).await;
+        let prepared =
+            root.clone().run(Lane::Serve, move |root| prepare(root, &blobs, &song)).await;
         let Prepared { file, bytes, id, cover, scratch: _scratch } =
             prepared.map_err(|error| Failure::Temporary(error.to_string()))??;
         let root = root.clone();
@@ -149,7 +156,9 @@ impl Sources {
 
     async fn verify_at(&self, node: u64, items: SourceItems) -> Result<SourceItems, ApiError> {
         if node == self.changes.group.place() {
-            return timeout(VERIFY_TIMEOUT, self.verify_here(items)).await.map_err(|_| not_responding())?;
+            return timeout(VERIFY_TIMEOUT, self.verify_here(items))
+                .await
+                .map_err(|_| not_responding())?;
         }
         let (mut client, request) = self.call(node, items)?;
         answer(node, VERIFY_TIMEOUT, client.verify_items(request)).await
@@ -161,14 +170,19 @@ impl Sources {
             let Ok((folder, song)) = self.locate_here(&state, ItemId(item)) else { continue };
             let file = song.file.unwrap_or_default();
             let is_current = folder.root.clone().run(Lane::Serve, move |root| {
-                root.open(stamp::path(&file.path)).is_ok_and(|(_, stat)| stamp::is_current(&file, &stat))
+                root.open(stamp::path(&file.path))
+                    .is_ok_and(|(_, stat)| stamp::is_current(&file, &stat))
             });
             items.extend(is_current.await?.then_some(item));
         }
         Ok(SourceItems { items })
     }
 
-    pub(super) fn locate_here(&self, state: &Shard, item: ItemId) -> Result<(&Folder, ItemDetails), ApiError> {
+    pub(super) fn locate_here(
+        &self,
+        state: &Shard,
+        item: ItemId,
+    ) -> Result<(&Folder, ItemDetails), ApiError> {
         let (source, _, song) = locate(state, item)?;
         Ok((self.folder_of(source).ok_or_else(not_responding)?, song))
     }

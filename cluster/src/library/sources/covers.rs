@@ -73,7 +73,12 @@ impl Thumbnails {
 
 impl Sources {
     /// The source's picture is preferred, since it may be newer than the copy's.
-    pub async fn cover_of_item(&self, state: &Shard, item: &Item, size: u32) -> Result<CoverReply, ApiError> {
+    pub async fn cover_of_item(
+        &self,
+        state: &Shard,
+        item: &Item,
+        size: u32,
+    ) -> Result<CoverReply, ApiError> {
         if !item.details().has_cover {
             return Err(no_cover());
         }
@@ -84,10 +89,17 @@ impl Sources {
         }
     }
 
-    pub async fn cover_of_track(&self, state: &Shard, track: TrackId, size: u32) -> Result<CoverReply, ApiError> {
-        let blob = state.track(&track).and_then(|it| Blobs::derived(it, "cover")).ok_or_else(no_cover)?;
+    pub async fn cover_of_track(
+        &self,
+        state: &Shard,
+        track: TrackId,
+        size: u32,
+    ) -> Result<CoverReply, ApiError> {
+        let blob =
+            state.track(&track).and_then(|it| Blobs::derived(it, "cover")).ok_or_else(no_cover)?;
         let (key, side) = ((hash(&[&blob.0]), side(size)), side(size));
-        let not_here = || ApiError::Unavailable("this node does not have the cover yet; try again".to_owned());
+        let not_here =
+            || ApiError::Unavailable("this node does not have the cover yet; try again".to_owned());
         let make = async {
             let permit = self.thumbnails.from_copies.clone().acquire_owned().await;
             let file = self.blobs.file(&blob).await.ok_or_else(not_here)?;
@@ -102,7 +114,12 @@ impl Sources {
         self.thumbnails.cached(key, make).await
     }
 
-    async fn cover_from_source(&self, state: &Shard, item: ItemId, side: u32) -> Result<CoverReply, ApiError> {
+    async fn cover_from_source(
+        &self,
+        state: &Shard,
+        item: ItemId,
+        side: u32,
+    ) -> Result<CoverReply, ApiError> {
         let (source, node, song) = locate(state, item)?;
         if node == self.changes.group.place() {
             return self.cover_here(item, side).await;
@@ -121,7 +138,8 @@ impl Sources {
         let key = key(source, &file, side);
         let make = async {
             let _permit = self.thumbnails.from_folders.acquire().await;
-            let read = root.run(Lane::Serve, move |root| scaled(read_cover(root, &file).ok()??.bytes, side));
+            let read = root
+                .run(Lane::Serve, move |root| scaled(read_cover(root, &file).ok()??.bytes, side));
             // The songs of an album share a picture, so another request may have made it meanwhile.
             self.thumbnails.cached(key, async { read.await?.ok_or_else(no_cover) }).await
         };
@@ -143,7 +161,10 @@ fn side(size: u32) -> u32 {
 
 fn scaled(picture: Box<[u8]>, side: u32) -> Option<CoverReply> {
     let data = if side == 0 { picture } else { jam_media::thumbnail(&picture, side)? };
-    Some(CoverReply { media_type: jam_media::picture_type(&data)?.to_owned(), data: data.into_vec() })
+    Some(CoverReply {
+        media_type: jam_media::picture_type(&data)?.to_owned(),
+        data: data.into_vec(),
+    })
 }
 
 fn no_cover() -> ApiError {

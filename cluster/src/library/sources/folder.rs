@@ -103,7 +103,8 @@ impl Folder {
     /// The part of a source's status that only its node knows.
     pub fn report(&self, with_files: bool) -> SourceStatus {
         let state = self.state.borrow();
-        let skipped = state.unindexed.iter().filter_map(|(path, it)| Some((path, it.reason.as_ref()?)));
+        let skipped =
+            state.unindexed.iter().filter_map(|(path, it)| Some((path, it.reason.as_ref()?)));
         let listed = skipped.clone().take(if with_files { SKIPPED_LISTED_MAX } else { 0 });
         let listed = listed.map(|(path, reason)| SkippedFile {
             path: names::display(path.as_os_str()),

@@ -19,7 +19,11 @@ use super::walk::{Changed, Siblings, name};
 use crate::library::details::{self, LIMITS};
 
 /// `source` is the source's name. Blocks.
-pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Vec<ItemDetails>, Unindexed> {
+pub(super) fn read(
+    root: &Root,
+    source: &str,
+    file: &Changed,
+) -> Result<Vec<ItemDetails>, Unindexed> {
     let settled = |reason| Unindexed { stamp: Some(file.stamp), reason };
     if names::is_cue_sheet(name(&file.path)) {
         let sheet = read_sheet(root, &file.path);
@@ -32,7 +36,10 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Vec<Item
         // ffmpeg may be installed by the next scan.
         let may_pass = matches!(refusal, Refusal::Unreadable(_))
             || convert::Convertible::of(&refusal).is_some();
-        Unindexed { stamp: (!may_pass).then_some(file.stamp), reason: Some(convert::explain(&refusal)) }
+        Unindexed {
+            stamp: (!may_pass).then_some(file.stamp),
+            reason: Some(convert::explain(&refusal)),
+        }
     })?;
     if entries.iter().any(|entry| entry.encoded_len() > DETAILS_BYTES_MAX) {
         return Err(settled(Some("its path and tags are too long; shorten them".to_owned())));
@@ -69,7 +76,9 @@ fn entries(root: &Root, source: &str, file: &Changed) -> Result<Vec<ItemDetails>
     };
     let images = file.siblings.images.get_or_init(|| images(root, &file.siblings));
     match images.get(name(&file.path)) {
-        Some(tracks) => tracks.iter().map(|it| Ok(entry(it.header(&whole)?, it.start, it.end))).collect(),
+        Some(tracks) => {
+            tracks.iter().map(|it| Ok(entry(it.header(&whole)?, it.start, it.end))).collect()
+        }
         None => Ok(vec![entry(whole, 0, 0)]),
     }
 }

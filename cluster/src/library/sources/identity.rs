@@ -35,8 +35,15 @@ impl Keys {
         let path = stamp::path(&file.path);
         let (source, sound) = (source.0.to_le_bytes(), file.fingerprint.to_le_bytes());
         let owner = if song.album.is_empty() { &song.artist } else { &song.album };
-        let tags = format!("{}\0{}\0{}\0{}", fold(owner), song.disc.max(1), song.number, fold(&song.title));
-        let (tags, mbid, stem) = (tags.as_bytes(), song.release_track_mbid.as_bytes(), path.with_extension(""));
+        let tags = format!(
+            "{}\0{}\0{}\0{}",
+            fold(owner),
+            song.disc.max(1),
+            song.number,
+            fold(&song.title)
+        );
+        let (tags, mbid, stem) =
+            (tags.as_bytes(), song.release_track_mbid.as_bytes(), path.with_extension(""));
         let by_rule = [
             hash(&[b"path", &sound, &source, &file.path]),
             hash(&[b"tags", &sound, tags]),
@@ -66,7 +73,8 @@ pub(super) struct Candidates {
 impl Candidates {
     pub fn among(library: &Library, is_candidate: impl Fn(&Item) -> bool) -> Self {
         let items = library.items().filter(|item| is_candidate(item));
-        let items: BTreeMap<_, _> = items.filter_map(|item| Some((item.id, Keys::of(item)?))).collect();
+        let items: BTreeMap<_, _> =
+            items.filter_map(|item| Some((item.id, Keys::of(item)?))).collect();
         let keys = items.iter().flat_map(|(id, keys)| keys.by_rule.map(|key| (key, *id)));
         Self { by_key: keys.filter(|(key, _)| *key != 0).collect(), items }
     }
@@ -101,7 +109,8 @@ impl Candidates {
         let mut assigned = vec![None; files.len()];
         for rule in 0..RULES {
             let mut claims = BTreeMap::<ItemId, Vec<usize>>::new();
-            for (index, file) in files.iter().enumerate().filter(|(at, _)| assigned[*at].is_none()) {
+            for (index, file) in files.iter().enumerate().filter(|(at, _)| assigned[*at].is_none())
+            {
                 let found: Vec<_> = self.matching(file, rule).take(2).collect();
                 match found[..] {
                     [id, ..] if rule < EXACT_RULES => self.remove(id),

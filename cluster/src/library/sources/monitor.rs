@@ -72,7 +72,8 @@ impl Sources {
 
 /// `request` is the last request for a scan before the probe.
 fn publish(folder: &Folder, role: Role, problem: Option<String>, request: u64) {
-    let active = if let (Role::Reader(source), None) = (role, &problem) { Some(source) } else { None };
+    let active =
+        if let (Role::Reader(source), None) = (role, &problem) { Some(source) } else { None };
     folder.state.send_modify(|state| {
         if let Some(problem) = problem.as_ref().filter(|it| **it != state.offline_reason) {
             tracing::warn!(path = %folder.settings.path.display(), "a music folder is offline: {problem}");
@@ -109,7 +110,11 @@ impl Job for MarkSourcesOffline {
             let rounds = before.get(&source.name).map_or(1, |rounds| rounds + 1);
             if rounds >= SILENT_ROUNDS {
                 match group.propose(set_offline(&source), INTERVAL).await {
-                    Ok(_) => tracing::warn!(source = source.name, node = source.node, "a source is offline: its node does not answer"),
+                    Ok(_) => tracing::warn!(
+                        source = source.name,
+                        node = source.node,
+                        "a source is offline: its node does not answer"
+                    ),
                     Err(error) => tracing::debug!(%error, "could not mark a source offline"),
                 }
             }

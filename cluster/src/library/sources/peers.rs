@@ -8,7 +8,9 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::library::ItemId;
 use jam_proto::wire::peer::v1::source_files_client::SourceFilesClient;
 use jam_proto::wire::peer::v1::source_files_server::{SourceFiles, SourceFilesServer};
-use jam_proto::wire::peer::v1::{CopiedItem, ScanReportRequest, ScanReports, SourceItem, SourceItems};
+use jam_proto::wire::peer::v1::{
+    CopiedItem, ScanReportRequest, ScanReports, SourceItem, SourceItems,
+};
 use jam_proto::wire::v1::CoverReply;
 use jam_world::World;
 use tokio::time::timeout;
@@ -32,7 +34,11 @@ impl Sources {
     }
 
     /// A client for the node with this `--id`, and a signed request to it.
-    pub(super) fn call<T>(&self, node: u64, message: T) -> Result<(SourceFilesClient<Channel>, Request<T>), ApiError> {
+    pub(super) fn call<T>(
+        &self,
+        node: u64,
+        message: T,
+    ) -> Result<(SourceFilesClient<Channel>, Request<T>), ApiError> {
         let members = self.changes.group.status().members.into_iter();
         let member = members.filter(|it| it.place == node).max_by_key(|it| it.id);
         let member = member.ok_or_else(|| silent(node))?;
@@ -58,7 +64,9 @@ pub(super) async fn answer<T>(
 }
 
 fn silent(node: u64) -> ApiError {
-    ApiError::Unavailable(format!("node {node}, which has the music folder, does not answer; try again when it is back"))
+    ApiError::Unavailable(format!(
+        "node {node}, which has the music folder, does not answer; try again when it is back"
+    ))
 }
 
 pub(crate) struct Service(Arc<Sources>);
@@ -72,21 +80,33 @@ impl Service {
 
 #[tonic::async_trait]
 impl SourceFiles for Service {
-    async fn copy_item(&self, request: Request<SourceItem>) -> Result<Response<CopiedItem>, Status> {
+    async fn copy_item(
+        &self,
+        request: Request<SourceItem>,
+    ) -> Result<Response<CopiedItem>, Status> {
         let track = self.0.copy_here(ItemId(self.admit(request)?.item)).await?;
         Ok(Response::new(CopiedItem { track: track.to_wire().into() }))
     }
 
-    async fn verify_items(&self, request: Request<SourceItems>) -> Result<Response<SourceItems>, Status> {
+    async fn verify_items(
+        &self,
+        request: Request<SourceItems>,
+    ) -> Result<Response<SourceItems>, Status> {
         Ok(Response::new(self.0.verify_here(self.admit(request)?).await?))
     }
 
-    async fn read_cover(&self, request: Request<SourceItem>) -> Result<Response<CoverReply>, Status> {
+    async fn read_cover(
+        &self,
+        request: Request<SourceItem>,
+    ) -> Result<Response<CoverReply>, Status> {
         let SourceItem { item, size } = self.admit(request)?;
         Ok(Response::new(self.0.cover_here(ItemId(item), size).await?))
     }
 
-    async fn report_scans(&self, request: Request<ScanReportRequest>) -> Result<Response<ScanReports>, Status> {
+    async fn report_scans(
+        &self,
+        request: Request<ScanReportRequest>,
+    ) -> Result<Response<ScanReports>, Status> {
         Ok(Response::new(ScanReports { sources: self.0.reports_here(&self.admit(request)?) }))
     }
 }

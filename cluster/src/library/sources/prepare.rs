@@ -59,16 +59,25 @@ pub(super) fn prepare(root: &Root, blobs: &Blobs, song: &ItemDetails) -> Result<
         (file, stat) if stamp::is_current(indexed, &stat) => Ok(file),
         _ => Err(Failure::Changed),
     };
-    let media = |file: &Arc<dyn File>| file.len().map(|len| jam_media::source(Cursor::new(file.clone()), len));
+    let media = |file: &Arc<dyn File>| {
+        file.len().map(|len| jam_media::source(Cursor::new(file.clone()), len))
+    };
     let (mut file, mut scratch) = (open()?, None);
     if let Err(refusal) = jam_media::read_header(media(&file)?, LIMITS) {
-        let flac = root.with_ffmpeg(path, refusal, |ffmpeg, path, format| ffmpeg.convert(path, format))?;
+        let flac =
+            root.with_ffmpeg(path, refusal, |ffmpeg, path, format| ffmpeg.convert(path, format))?;
         file = Arc::new(flac.into_file());
     }
     if (indexed.cue_start, indexed.cue_end) != (0, 0) {
         let excerpt = scratch.insert(blobs.temp_file()?);
         let mut out = BufWriter::with_capacity(256 << 10, Appender(excerpt));
-        jam_media::write_excerpt(media(&file)?, indexed.cue_start, indexed.cue_end, &tags(song), &mut out)?;
+        jam_media::write_excerpt(
+            media(&file)?,
+            indexed.cue_start,
+            indexed.cue_end,
+            &tags(song),
+            &mut out,
+        )?;
         out.flush()?;
         file = root.world.disk.open(out.get_ref().0.path(), Open::Read)?;
     }
@@ -78,7 +87,13 @@ pub(super) fn prepare(root: &Root, blobs: &Blobs, song: &ItemDetails) -> Result<
     let needs_cover = song.has_cover && (scratch.is_some() || !indexed.cover_path.is_empty());
     // A bad picture must not cost the song.
     let cover = needs_cover.then(|| read_cover(root, indexed).ok().flatten()).flatten();
-    Ok(Prepared { file, bytes: hasher.count(), id: TrackId(hasher.finalize().into()), cover, scratch })
+    Ok(Prepared {
+        file,
+        bytes: hasher.count(),
+        id: TrackId(hasher.finalize().into()),
+        cover,
+        scratch,
+    })
 }
 
 /// From the song's tags, or from the picture beside it.
@@ -99,11 +114,8 @@ pub(super) fn read_cover(root: &Root, song: &ItemFile) -> Result<Option<Cover>, 
 }
 
 fn tags(song: &ItemDetails) -> Details {
-    let mut tags = Details::default();
-    (tags.title, tags.artist) = (song.title.clone(), song.artist.clone());
-    (tags.album, tags.album_artist) = (song.album.clone(), song.album_artist.clone());
-    (tags.disc, tags.number) = (song.disc, song.number);
-    tags
+    let ItemDetails { title, artist, album, album_artist, disc, number, .. } = song.clone();
+    Details { title, artist, album, album_artist, disc, number, ..Details::default() }
 }
 
 struct Appender<'a>(&'a mut TempFile);

@@ -81,7 +81,8 @@ impl Root {
             format!("the folder can't be read: {error}; check its path, permissions and mount")
         })?;
         let mut contents = entries.into_iter().filter(|(name, stat)| {
-            let is_content = |stat: &Stat| stat.kind == FileKind::Folder || !names::is_companion(name);
+            let is_content =
+                |stat: &Stat| stat.kind == FileKind::Folder || !names::is_companion(name);
             !names::is_litter(name) && stat.as_ref().is_ok_and(is_content)
         });
         let empty = || "the folder is empty; mount its disk, or put music into it".to_owned();
@@ -90,7 +91,8 @@ impl Root {
 
     /// Reads something for a scan, unless an earlier scan still hangs on it.
     pub fn guarded<T>(&self, path: &Path, read: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
-        let since = *lock(&self.reading).entry(path.to_owned()).or_insert(self.world.clock.raw_ns());
+        let since =
+            *lock(&self.reading).entry(path.to_owned()).or_insert(self.world.clock.raw_ns());
         if self.is_overdue(since) {
             return Err(io::Error::new(io::ErrorKind::TimedOut, "it does not respond"));
         }

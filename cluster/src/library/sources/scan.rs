@@ -48,7 +48,9 @@ pub(super) async fn run(changes: &Changes, folder: &Folder) {
             scanned = scan(changes, folder, source, &mut merged_at) => scanned,
         };
         match scanned {
-            Ok(()) => folder.state.send_modify(|state| state.answered = state.answered.max(request)),
+            Ok(()) => {
+                folder.state.send_modify(|state| state.answered = state.answered.max(request))
+            }
             Err(error) => {
                 let problem = format!("the scan was interrupted, and will continue: {error}");
                 tracing::debug!(source = folder.settings.name, "{problem}");
@@ -119,7 +121,11 @@ struct Scan<'a> {
 }
 
 impl<'a> Scan<'a> {
-    async fn new(changes: &'a Changes, folder: &'a Folder, source: SourceId) -> Result<Self, ApiError> {
+    async fn new(
+        changes: &'a Changes,
+        folder: &'a Folder,
+        source: SourceId,
+    ) -> Result<Self, ApiError> {
         let library = changes.current().await?.library().clone();
         let (known, notifications) = (library.clone(), folder.notifications.clone());
         let unindexed = folder.state.borrow().unindexed.clone();
@@ -170,10 +176,13 @@ impl<'a> Scan<'a> {
             while is_useful && readers.len() < READERS && files.len() > 0 {
                 let count = self.files_read.clamp(STEP_MIN, FILES_PER_STEP_MAX);
                 let step: Vec<_> = files.by_ref().take(count).collect();
-                let name = self.library.source(self.source).map(|it| it.name.clone()).unwrap_or_default();
+                let name =
+                    self.library.source(self.source).map(|it| it.name.clone()).unwrap_or_default();
                 self.files_read += step.len();
                 readers.push_back(self.folder.root.clone().run(Lane::Scan, move |root| {
-                    step.into_iter().map(|file| (headers::read(root, &name, &file), file)).collect::<Vec<_>>()
+                    step.into_iter()
+                        .map(|file| (headers::read(root, &name, &file), file))
+                        .collect::<Vec<_>>()
                 }));
             }
             let Some(step) = readers.next().await else { return Ok(()) };
@@ -212,7 +221,8 @@ impl<'a> Scan<'a> {
     async fn match_deferred(&mut self) -> Result<(), ApiError> {
         let keys: Vec<_> = self.deferred.iter().flatten().map(|(keys, _)| *keys).collect();
         let mut candidates = take(&mut self.candidates);
-        let (items, candidates) = self.changes.compute(move || (candidates.assign(&keys), candidates)).await?;
+        let (items, candidates) =
+            self.changes.compute(move || (candidates.assign(&keys), candidates)).await?;
         self.candidates = candidates;
         let mut items = items.into_iter();
         for file in take(&mut self.deferred) {

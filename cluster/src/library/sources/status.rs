@@ -21,12 +21,18 @@ pub(crate) type Reports = BTreeMap<u64, Result<Vec<SourceStatus>, ApiError>>;
 impl Sources {
     /// Asks every node, since one may have a folder that is not in the catalog yet.
     pub async fn reports(&self, request: ScanReportRequest) -> Reports {
-        let nodes: BTreeSet<_> = self.changes.group.status().members.iter().map(|it| it.place).collect();
-        let asked: Vec<_> = nodes.iter().map(|node| self.reports_of(*node, request.clone())).collect();
+        let nodes: BTreeSet<_> =
+            self.changes.group.status().members.iter().map(|it| it.place).collect();
+        let asked: Vec<_> =
+            nodes.iter().map(|node| self.reports_of(*node, request.clone())).collect();
         nodes.into_iter().zip(join_all(asked).await).collect()
     }
 
-    pub(super) async fn reports_of(&self, node: u64, request: ScanReportRequest) -> Result<Vec<SourceStatus>, ApiError> {
+    pub(super) async fn reports_of(
+        &self,
+        node: u64,
+        request: ScanReportRequest,
+    ) -> Result<Vec<SourceStatus>, ApiError> {
         if node == self.changes.group.place() {
             return Ok(self.reports_here(&request));
         }
@@ -35,12 +41,14 @@ impl Sources {
     }
 
     pub(super) fn reports_here(&self, request: &ScanReportRequest) -> Vec<SourceStatus> {
-        let (library, node) = (self.changes.group.read(|it| it.library().clone()), self.changes.group.place());
+        let (library, node) =
+            (self.changes.group.read(|it| it.library().clone()), self.changes.group.place());
         let reports = self.folders.iter().map(|folder| {
             if request.scan.iter().any(|name| name.is_empty() || folder.is_named(name)) {
                 folder.request_scan();
             }
-            let own = library.sources().find(|(_, it)| it.node == node && folder.is_named(&it.name));
+            let own =
+                library.sources().find(|(_, it)| it.node == node && folder.is_named(&it.name));
             let name = own.map_or(&folder.settings.name, |(_, source)| &source.name).clone();
             SourceStatus { name, node, ..folder.report(request.skipped_files) }
         });
@@ -49,10 +57,16 @@ impl Sources {
 }
 
 /// Looks at every item. `state` must be newer than `reports`, so that a finished scan is counted completely.
-pub(crate) fn summarize(state: &Shard, viewer: &Viewer, operates: bool, reports: &Reports) -> LibraryStatus {
+pub(crate) fn summarize(
+    state: &Shard,
+    viewer: &Viewer,
+    operates: bool,
+    reports: &Reports,
+) -> LibraryStatus {
     let library = state.library();
     let seen = library.sources().filter(|(id, _)| viewer.sees_source(Some(*id)));
-    let mut sources: BTreeMap<_, _> = seen.map(|(id, it)| (id, describe(state, it, operates, reports))).collect();
+    let mut sources: BTreeMap<_, _> =
+        seen.map(|(id, it)| (id, describe(state, it, operates, reports))).collect();
     let (mut uploads, mut copies) = (SourceStatus::default(), BTreeSet::new());
     for item in library.items().filter(|item| viewer.sees(item)) {
         let counts = item.source.and_then(|id| sources.get_mut(&id)).unwrap_or(&mut uploads);
@@ -64,7 +78,8 @@ pub(crate) fn summarize(state: &Shard, viewer: &Viewer, operates: bool, reports:
     }
     // Folders that are about to become a source, or can't.
     let pending = reports.values().flatten().flatten().filter(|report| {
-        let is_source = library.source_named(&report.name).is_some_and(|(_, it)| it.node == report.node);
+        let is_source =
+            library.source_named(&report.name).is_some_and(|(_, it)| it.node == report.node);
         operates && !is_source && (report.scanning || !report.problem.is_empty())
     });
     let sources: Vec<_> = sources.into_values().chain(pending.cloned()).collect();
@@ -92,7 +107,8 @@ fn describe(state: &Shard, source: &Source, operates: bool, reports: &Reports) -
         None => Err(format!("node {node} is not a member of the cluster")),
     };
     let accounts = source.accounts.iter().flatten().filter(|_| operates);
-    let accounts = accounts.filter_map(|id| Some(state.people().get(*id)?.author.name().to_owned()));
+    let accounts =
+        accounts.filter_map(|id| Some(state.people().get(*id)?.author.name().to_owned()));
     SourceStatus {
         name: source.name.clone(),
         node,

@@ -114,7 +114,12 @@ impl Walk {
         Ok(())
     }
 
-    fn visit(&mut self, root: &Root, folder: Pending, mut listed: Vec<(OsString, io::Result<Stat>)>) {
+    fn visit(
+        &mut self,
+        root: &Root,
+        folder: Pending,
+        mut listed: Vec<(OsString, io::Result<Stat>)>,
+    ) {
         listed.retain(|(name, _)| !names::is_litter(name));
         listed.sort_by(|one, other| names::natural_order(&one.0, &other.0));
         let (mut files, mut folders) = (Vec::new(), Vec::new());
@@ -135,9 +140,11 @@ impl Walk {
                 Err(error) => self.failed(path, &error),
             }
         }
-        let pictures = files.iter().filter(|(_, stat)| (1..=names::PICTURE_BYTES_MAX).contains(&stat.len));
+        let pictures =
+            files.iter().filter(|(_, stat)| (1..=names::PICTURE_BYTES_MAX).contains(&stat.len));
         let ranked = pictures.filter_map(|file| Some((names::cover_rank(name(&file.0))?, file)));
-        let cover = ranked.min_by_key(|(rank, _)| *rank).map(|(_, file)| file.clone()).or(folder.cover);
+        let cover =
+            ranked.min_by_key(|(rank, _)| *rank).map(|(_, file)| file.clone()).or(folder.cover);
         self.pending.extend(folders.into_iter().rev().map(|(path, stat)| Pending {
             cover: cover.clone().filter(|_| names::disc_number(name(&path)).is_some()),
             stamp: Some(stamp::with_path(&path, &stat)),
@@ -150,9 +157,12 @@ impl Walk {
     fn follow(&self, root: &Root, link: &Path) -> io::Result<Option<Stat>> {
         let target = root.world.disk.resolve(&root.path.join(link))?;
         let within = target.strip_prefix(&self.real_root).ok();
-        let within = within.filter(|it| !self.data.as_ref().is_some_and(|data| it.starts_with(data)));
+        let within =
+            within.filter(|it| !self.data.as_ref().is_some_and(|data| it.starts_with(data)));
         let target = within.ok_or_else(|| {
-            io::Error::other("it leads out of the source; give its target a --music flag of its own")
+            io::Error::other(
+                "it leads out of the source; give its target a --music flag of its own",
+            )
         })?;
         if !names::is_companion(name(link)) && !target.iter().any(names::is_litter) {
             return Ok(None);
@@ -161,10 +171,13 @@ impl Walk {
     }
 
     fn compare(&mut self, mut files: Vec<(PathBuf, Stat)>, cover: Option<(PathBuf, Stat)>) {
-        files.retain(|(path, _)| names::is_cue_sheet(name(path)) || !names::is_companion(name(path)));
+        files.retain(|(path, _)| {
+            names::is_cue_sheet(name(path)) || !names::is_companion(name(path))
+        });
         let sheets = files.iter().filter(|(path, _)| names::is_cue_sheet(name(path)));
         let companions = sheets.clone().chain(&cover);
-        let companions = companions.fold(0, |all, (path, stat)| all ^ stamp::with_path(path, stat) as u32);
+        let companions =
+            companions.fold(0, |all, (path, stat)| all ^ stamp::with_path(path, stat) as u32);
         let siblings = Arc::new(Siblings {
             cover: cover.as_ref().map(|(path, _)| path.clone()),
             sheets: sheets.map(|(path, _)| path.clone()).collect(),
@@ -179,7 +192,8 @@ impl Walk {
             if let Some(verdict) = verdict.filter(|_| known.is_empty()) {
                 self.unindexed.insert(path, verdict.clone());
             } else if known.is_empty() || known.iter().any(|(_, indexed)| *indexed != stamp) {
-                let (items, siblings) = (known.iter().map(|(id, _)| *id).collect(), siblings.clone());
+                let (items, siblings) =
+                    (known.iter().map(|(id, _)| *id).collect(), siblings.clone());
                 self.changed.push(Changed { path, bytes: stat.len, stamp, items, siblings });
             }
         }

@@ -36,7 +36,10 @@ mod tests {
                     progress.notify_one();
                 }
             };
-            assert_eq!(unless_stalled(transfer, &progress, Duration::from_secs(10)).await, expected);
+            assert_eq!(
+                unless_stalled(transfer, &progress, Duration::from_secs(10)).await,
+                expected
+            );
         }
     }
 }

@@ -58,7 +58,8 @@ impl Blobs {
             let due = self.wanted().len().saturating_sub(backlog.later.len());
             if due > RANKED_ABOVE && Instant::now() >= next_ranking {
                 let cluster = self.cluster.clone();
-                backlog.urgent = self.world.blocking(move || cluster.queued()).await.unwrap_or_default().into();
+                backlog.urgent =
+                    self.world.blocking(move || cluster.queued()).await.unwrap_or_default().into();
                 next_ranking = Instant::now() + RANK_EVERY;
             }
             while backlog.busy.len() < AT_ONCE {

@@ -71,7 +71,7 @@ impl Blobs {
     pub(super) async fn keep_scrubbed(&self) {
         // Any position is valid, so the file needs neither a checksum nor a sync.
         let saved = self.world.disk.read(&self.scrub_position).ok();
- let saved = saved.and_then(|bytes| ContentHash::from_wire(&bytes).ok());
+        let saved = saved.and_then(|bytes| ContentHash::from_wire(&bytes).ok());
         if saved.is_some() {
             self.scrub_after(saved).await;
         }

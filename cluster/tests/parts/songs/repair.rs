@@ -253,7 +253,8 @@ async fn the_scrub_continues_after_a_restart_where_it_was() {
     nodes.pace.bytes_per_s = 1;
     let tracks = nodes.registry.tracks.lock().expect("no panic").clone();
     let waveform = tracks[&id_of(&songs[0])].derived[0].id.clone();
-    for (mut before, bytes) in [(id_of(&songs[7]).to_wire(), 256 << 10), (waveform, WAVEFORM_BYTES)] {
+    for (mut before, bytes) in [(id_of(&songs[7]).to_wire(), 256 << 10), (waveform, WAVEFORM_BYTES)]
+    {
         before[16..].fill(0);
         fs::write(&position, before).expect("writes");
         nodes.restart(1, &mut node).await;

@@ -1,0 +1,10 @@
+//! Music folders: scans, identity, outages, copies and covers.
+
+mod albums;
+mod copies;
+mod disk;
+mod folder;
+mod identity;
+mod node;
+mod outages;
+mod scans;

@@ -1,0 +1,144 @@
+//! Songs and covers on their way from a folder into the cluster.
+
+use std::os::unix::fs::symlink;
+
+use jam_proto::command::Command;
+use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::ids::RoomCode;
+use jam_proto::wire::v1::library_client::LibraryClient;
+use jam_proto::wire::v1::sources_client::SourcesClient;
+use jam_proto::wire::v1::{CoverReply, CoverRequest, QueueReply, QueueRequest};
+use tonic::Status;
+
+use super::folder::{Music, PICTURE, song};
+use super::node::{Node, until};
+use crate::cluster::{Cluster, Session, channel, create, wait};
+
+async fn start(size: usize, music: &Music) -> (Cluster, RoomCode) {
+    let mut cluster = Cluster::of_nodes(size, &[]);
+    cluster.set_flags(1, &[&music.flag()]);
+    (1..=size).for_each(|node| cluster.run(node));
+    until(&cluster.address(1), |status| !status.scanning).await;
+    let room = create(&cluster, &mut Session::open(&cluster, 1, 1).await, 1).await;
+    (cluster, room)
+}
+
+/// Through the last node, until the outcome is final.
+async fn queue(cluster: &Cluster, room: &RoomCode, item: u32) -> Result<QueueReply, Status> {
+    let client = LibraryClient::new(cluster.channel(cluster.up().pop().expect("a node")));
+    let (id, user) = (format!("song-{item}"), "user 1".to_owned());
+    let request = QueueRequest {
+        room: room.to_string(),
+        request: id.clone(),
+        id,
+        user,
+        ..QueueRequest::default()
+    };
+    wait("an outcome", async || match client.clone().queue(request.clone()).await {
+        Err(status) => {
+            (ErrorCode::of(&status)?.kind() == ErrorKind::Refused).then_some(Err(status))
+        }
+        Ok(reply) => Some(Ok(reply.into_inner())),
+    })
+    .await
+}
+
+async fn cover(address: &str, item: u32, size: u32) -> Result<CoverReply, Status> {
+    let request = CoverRequest { cover: format!("song-{item}"), size, room: String::new() };
+    Ok(SourcesClient::new(channel(address)).cover(request).await?.into_inner())
+}
+
+#[tokio::test]
+async fn a_copy_and_its_cover_outlive_the_node_with_the_folder() {
+    let music = Music::new();
+    (1..=2).for_each(|number| music.put(format!("{number}.wav"), number, ""));
+    music.write("cover.gif", PICTURE);
+    let (mut cluster, room) = start(3, &music).await;
+    let address = cluster.address(3);
+    let thumbnail = wait("a thumbnail", async || cover(&address, 2, 100).await.ok()).await;
+    assert_eq!(thumbnail.media_type, "image/jpeg");
+    let track = queue(&cluster, &room, 1).await.expect("queued").song.expect("a song").track;
+    assert_eq!(track, blake3::hash(&song(1, 1, "")).to_string());
+
+    cluster.kill(1);
+    let status = until(&address, |status| !status.sources[0].online).await;
+    assert_eq!((status.items, status.copied, status.missing), (2, 1, 0));
+    assert_eq!(wait("a cover", async || cover(&address, 1, 0).await.ok()).await.data, PICTURE);
+    let known = format!("Host: localhost\r\nIf-None-Match: \"{}\"\r\n", blake3::hash(PICTURE));
+    for (cover, status) in
+        [("song-1", 304), ("song-2", 503), ("song-3", 404), ("song-1?size=big", 400)]
+    {
+        let page = cluster.http(3, &format!("GET /web/covers/{cover}"), &known, b"");
+        assert!(page.starts_with(&format!("HTTP/1.1 {status}")), "{cover}: {page}");
+    }
+}
+
+#[tokio::test]
+async fn a_copy_follows_a_move_and_a_cue_sheet_but_no_link_out_of_the_folder() {
+    let music = Music::new();
+    music.write("a.wav", &song(1, 3, ""));
+    music.write("a.cue", b"FILE \"a.wav\" WAVE\nTRACK 01 AUDIO\nINDEX 01 00:00:00\nTRACK 02 AUDIO\nINDEX 01 00:01:00\n");
+    music.put("b.wav", 2, "");
+    music.put("c/1.wav", 3, "");
+    let (cluster, room) = start(1, &music).await;
+    assert_eq!(queue(&cluster, &room, 2).await.expect("a track of the sheet").frames, 16_000);
+    music.rename("b.wav", "moved.wav");
+    assert_eq!(queue(&cluster, &room, 3).await.expect("a moved song").frames, 8000);
+
+    music.rename("c", "../outside");
+    symlink("../outside", music.path("c")).expect("a link");
+    queue(&cluster, &room, 4).await.expect_err("it is outside");
+    let status = until(&cluster.address(1), |status| !status.scanning).await;
+    assert_eq!((status.copied, status.missing), (2, 1));
+}
+
+#[tokio::test]
+async fn a_cover_that_became_a_link_out_of_the_folder_is_not_served() {
+    let music = Music::new();
+    music.put("a.wav", 1, "");
+    music.write("cover.gif", PICTURE);
+    let node = Node::start(&[&music.flag()]).await;
+    cover(&node.address, 1, 64).await.expect("a thumbnail");
+    music.rename("cover.gif", "../private.gif");
+    symlink("../private.gif", music.path("cover.gif")).expect("a link");
+    assert_eq!(
+        cover(&node.address, 1, 0).await.expect_err("refused").code(),
+        tonic::Code::NotFound
+    );
+    cover(&node.address, 1, 60).await.expect("the cached thumbnail");
+}
+
+#[tokio::test]
+async fn renditions_are_made_for_queued_songs_in_the_order_of_the_queue() {
+    let music = Music::new();
+    (1..=3).for_each(|number| music.write(format!("{number}.wav"), &song(number, 20, "")));
+    let (mut cluster, room) = start(1, &music).await;
+    let restart = async |cluster: &mut Cluster, ladder| {
+        cluster.kill(1);
+        cluster.set_flags(1, &[&music.flag(), "--renditions", ladder]);
+        cluster.run(1);
+        cluster.leader().await;
+    };
+    restart(&mut cluster, "none").await;
+    crate::forgetting::add(&cluster, 1, song(4, 1, "")).await;
+    let hash = |item: &u32| blake3::hash(&song(*item, 20, "")).to_string();
+    let mut items = [1, 2, 3];
+    items.sort_by_key(|item| std::cmp::Reverse(hash(item)));
+    let mut session = Session::open(&cluster, 1, 2).await;
+    for item in items {
+        queue(&cluster, &room, item).await.expect("queued");
+        session.surely(&cluster, &room, Command::Pause { entry: None }).await;
+    }
+    // Above the bitrate of these songs, so each is marked as done without encoding.
+    restart(&mut cluster, "320").await;
+    let done = wait("three renditions", async || {
+        let log = cluster.log(1);
+        let done = log.lines().filter(|line| line.contains("transcoded a song"));
+        Some(Vec::from_iter(done.map(str::to_owned))).filter(|done| done.len() >= 3)
+    })
+    .await;
+    assert!(
+        done.len() == 3 && done.iter().zip(&items).all(|(line, item)| line.contains(&hash(item))),
+        "{done:?}"
+    );
+}
