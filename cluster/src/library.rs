@@ -2,7 +2,7 @@
 
 pub(crate) mod catalog;
 pub(crate) mod changes;
-pub(crate) mod playlists;
 pub(crate) mod details;
+pub(crate) mod playlists;
 pub(crate) mod rows;
 pub(crate) mod sources;
