@@ -9,5 +9,6 @@ mod error;
 pub mod lists;
 pub mod location;
 pub mod names;
+pub mod table;
 
 pub use jam_media::decode_text;

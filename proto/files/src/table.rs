@@ -1,0 +1,201 @@
+//! Lists of songs as CSV: what Spotify exporters write, and what a spreadsheet makes of that.
+//!
+//! Columns are found by their headings, so their order, the delimiter and any lines above the header do not matter.
+
+#[cfg(test)]
+mod tests;
+
+use csv::{ReaderBuilder, StringRecord, Trim};
+
+const DELIMITERS: [u8; 4] = *b",;\t|";
+/// The header is among the first so many rows.
+const HEADER_ROWS_MAX: usize = 30;
+/// A number without a unit is in seconds below this, and else in milliseconds.
+const SECONDS_MAX: f64 = 10_000.0;
+
+// Headings in lower case and without punctuation, the most specific first.
+const TITLE: &[&str] =
+    &["trackname", "tracktitle", "songname", "songtitle", "title", "song", "name", "track"];
+const ARTIST: &[&str] = &["artistnames", "artistname", "trackartist", "artists", "artist"];
+const ALBUM: &[&str] = &["albumname", "albumtitle", "trackalbumname", "album"];
+const ISRC: &[&str] = &["isrc", "trackisrc"];
+const LENGTH_MS: &[&str] = &["trackdurationms", "durationms", "lengthms"];
+const LENGTH: &[&str] = &["trackduration", "duration", "durations", "length", "time"];
+const PLAYLIST: &[&str] = &["playlistname", "playlist"];
+
+/// One row. Any field may be empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Song {
+    /// Its name.
+    pub title: String,
+    /// One or several, as written.
+    pub artist: String,
+    /// The name of its album.
+    pub album: String,
+    /// As written.
+    pub isrc: String,
+    /// 0 if it is absent or unreadable. It only tells versions of a song apart.
+    pub length_ms: u32,
+    /// The playlist that it belongs to. Some exporters put several into one file.
+    pub playlist: String,
+}
+
+/// Why a text is not a list of songs.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum TableError {
+    /// No row has headings that are known.
+    #[error(
+        "it has no header row that names its columns; add one, such as Title,Artist,Album,ISRC,Duration"
+    )]
+    NoHeader,
+    /// A cell swallows the rows below it.
+    #[error("a quotation mark in row {0} is not closed; fix that row")]
+    OpenQuote(usize),
+}
+
+/// Where the fields are.
+#[derive(Clone, Copy, Default)]
+struct Columns {
+    title: Option<usize>,
+    artist: Option<usize>,
+    album: Option<usize>,
+    isrc: Option<usize>,
+    length_ms: Option<usize>,
+    length: Option<usize>,
+    playlist: Option<usize>,
+    kind: Option<usize>,
+}
+
+/// Reads the songs of a decoded file, in order.
+///
+/// # Errors
+/// If it has no header, or a quotation mark is not closed.
+pub fn parse(text: &str) -> Result<Vec<Song>, TableError> {
+    let candidates = DELIMITERS.into_iter().flat_map(|delimiter| {
+        let first = rows(text, delimiter).take(HEADER_ROWS_MAX).enumerate();
+        first.filter_map(move |(index, row)| Some((Columns::of(&row)?, delimiter, index, row)))
+    });
+    let best = candidates
+        .min_by_key(|(columns, _, index, _)| (std::cmp::Reverse(columns.count()), *index));
+    let (columns, delimiter, start, header) = best.ok_or(TableError::NoHeader)?;
+    let mut songs = Vec::new();
+    for (index, row) in
+        rows(text, delimiter).enumerate().skip(start + 1).filter(|(_, row)| *row != header)
+    {
+        let holds_rows = |cell: &str| {
+            cell.contains(['\n', '\r'])
+                && (row.len() != header.len()
+                    || cell.split(char::from(delimiter)).count() >= header.len())
+        };
+        if row.iter().any(holds_rows) {
+            return Err(TableError::OpenQuote(index + 1));
+        }
+        songs.extend(columns.song(&row));
+    }
+    Ok(songs)
+}
+
+/// Flexible rows of valid UTF-8 in memory can't fail.
+fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = StringRecord> {
+    let mut reader = ReaderBuilder::new();
+    reader.delimiter(delimiter).has_headers(false).flexible(true).trim(Trim::All);
+    reader.from_reader(text.as_bytes()).into_records().map_while(Result::ok)
+}
+
+impl Columns {
+    fn of(header: &StringRecord) -> Option<Self> {
+        let plain =
+            |cell: &str| cell.to_lowercase().chars().filter(|it| it.is_alphanumeric()).collect();
+        let headings: Vec<String> = header.iter().map(plain).collect();
+        let find = |names: &[&str]| {
+            names.iter().find_map(|name| headings.iter().position(|it| it == name))
+        };
+        let named = Self {
+            title: find(TITLE),
+            artist: find(ARTIST),
+            album: find(ALBUM),
+            isrc: find(ISRC),
+            length_ms: find(LENGTH_MS),
+            length: find(LENGTH),
+            playlist: find(PLAYLIST),
+            kind: find(&["type"]),
+        };
+        // Exportify translates its headings, but keeps their order and these abbreviations.
+        if named.artist.is_none()
+            && named.isrc == Some(16)
+            && [0, 2, 4].iter().all(|at| headings[*at].contains("uri"))
+        {
+            return Some(Self {
+                title: Some(1),
+                artist: Some(3),
+                album: Some(5),
+                length_ms: Some(12),
+                ..named
+            });
+        }
+        named.title.or(named.isrc).map(|_| named)
+    }
+
+    fn count(self) -> usize {
+        [self.title, self.artist, self.album, self.isrc, self.length_ms, self.length]
+            .iter()
+            .flatten()
+            .count()
+    }
+
+    fn song(self, row: &StringRecord) -> Option<Song> {
+        let cell = |column: Option<usize>| {
+            column.and_then(|at| row.get(at)).map(text_of).unwrap_or_default()
+        };
+        let song = Song {
+            title: cell(self.title),
+            artist: cell(self.artist),
+            album: cell(self.album),
+            isrc: cell(self.isrc),
+            length_ms: number(&cell(self.length_ms))
+                .or_else(|| length_ms(&cell(self.length)))
+                .unwrap_or(0.0)
+                .round() as u32,
+            playlist: cell(self.playlist),
+        };
+        // TuneMyMusic lists saved albums and followed artists among the songs.
+        let is_song = !matches!(cell(self.kind).as_str(), "Album" | "Artist");
+        (is_song && !(song.title.is_empty() && song.isrc.is_empty())).then_some(song)
+    }
+}
+
+/// With single spaces, and without the `="…"` that keeps a spreadsheet from converting it.
+fn text_of(cell: &str) -> String {
+    let cell = cell.strip_prefix("=\"").and_then(|it| it.strip_suffix('"')).unwrap_or(cell);
+    cell.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// In any locale. A last separator with three digits behind it groups thousands.
+fn number(text: &str) -> Option<f64> {
+    let text = text.replace([' ', '\'', '’'], "");
+    let (whole, fraction) =
+        text.rsplit_once(['.', ',']).filter(|(_, rest)| rest.len() != 3).unwrap_or((&text, ""));
+    let whole = whole.replace(['.', ','], "");
+    let plain = if fraction.is_empty() { whole } else { format!("{whole}.{fraction}") };
+    plain.parse().ok().filter(|value: &f64| value.is_finite())
+}
+
+/// From `215`, `215s`, `215000`, `3:35` or `0:03:35`.
+fn length_ms(text: &str) -> Option<f64> {
+    let parts = text.trim_end_matches(|it: char| it.is_alphabetic() || it == ' ').split(':');
+    let parts: Vec<f64> =
+        parts.map(|part| part.parse().ok().or_else(|| number(part))).collect::<Option<_>>()?;
+    let secs = match parts[..] {
+        [value] if value >= SECONDS_MAX => value / 1000.0,
+        [secs] => secs,
+        [minutes, secs] => minutes * 60.0 + secs,
+        // Excel takes 3:35 for a time of day, and may save it as 03:35:00. So 0:04:00 is four seconds or four minutes.
+        [minutes, secs, 0.0] if minutes > 0.0 => minutes * 60.0 + secs,
+        [_, _, 0.0] => return None,
+        [hours, minutes, secs] => hours * 3600.0 + minutes * 60.0 + secs,
+        _ => return None,
+    };
+    Some(secs * 1000.0)
+}
