@@ -39,6 +39,10 @@ pub(crate) use verbs::listening::{
 pub use verbs::people::{
     DeviceArgs, DevicesVerb, InviteArgs, InvitesVerb, MeVerb, PeopleVerb, PersonVerb, RegisterArgs,
 };
+pub(crate) use verbs::playlists::{
+    CollectionVerb, FollowArgs, ImportArgs, LikeArgs, Page, PlayListArgs, PlaylistVerb, ShareArgs,
+    Which,
+};
 pub use verbs::{
     AddArgs, BackupArgs, BackupPlace, BackupVerb, CalibrateArgs, CertsArgs, ClusterVerb,
     HistoryArgs, JoinArgs, LevelVerb, LookArgs, MoveArgs, QueueArgs, RoomArg, RoomsArgs, RuleVerb,
@@ -158,7 +162,7 @@ const SYNONYMS: jam_cli::Synonyms = &[
     ("loop", &["repeat"]),
     ("new", &["create"]),
     ("now", &["status"]),
-    ("playlist", &["queue"]),
+    ("playlists", &["playlist"]),
     ("random", &["shuffle"]),
     ("resume", &["play"]),
     ("share", &["invite"]),

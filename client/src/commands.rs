@@ -16,6 +16,7 @@ mod look;
 mod once;
 mod people;
 mod play;
+mod playlists;
 mod progress;
 mod queue;
 mod remarks;
@@ -59,6 +60,9 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::Host(args) => Box::pin(host::run(typed, args)).await,
         AnyVerb::Core(verb) => run(typed, verb, output).await,
         AnyVerb::AddItems(args) => library::room::add(&typed.logged_in(), &args, output).await,
+        AnyVerb::Collection(verb) => {
+            Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
+        }
         AnyVerb::Catalog(verb) => library::run(&typed.logged_in(), verb, output).await,
         AnyVerb::Listening(verb) => listening::run(&typed.logged_in(), verb, for_join()).await,
     }

@@ -17,6 +17,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         &["add", "queue", "remove", "move", "shuffle", "clear", "note", "history", "export"],
     ),
     ("Library commands", &["search", "songs", "albums", "artists", "genres", "library"]),
+    ("Playlist commands", &["playlist", "like", "unlike", "likes", "follow", "unfollow"]),
     ("Playback commands", &["play", "pause", "toggle", "seek", "skip", "vote", "back", "repeat"]),
     ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),
     ("Account commands", &["register", "login", "logout", "whoami", "passwd", "devices", "me"]),

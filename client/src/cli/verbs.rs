@@ -12,6 +12,7 @@ pub(super) mod listening;
 mod look;
 mod order;
 pub(super) mod people;
+pub(super) mod playlists;
 mod rules;
 
 use std::path::PathBuf;

@@ -38,7 +38,7 @@ pub(crate) fn name(row: &Row) -> String {
 pub(crate) fn detail(row: &Row) -> String {
     let songs = text::count(row.songs as usize, "song");
     text::clean(&match (row.r#type.as_str(), row.date.get(..4)) {
-        ("song", _) => row.album.clone(),
+        ("song" | "person", _) => row.album.clone(),
         (_, Some(year)) => format!("{year}, {songs}"),
         _ if row.albums > 0 => format!("{}, {songs}", text::count(row.albums as usize, "album")),
         _ => songs,
@@ -48,7 +48,8 @@ pub(crate) fn detail(row: &Row) -> String {
 /// Its length, or why it can't be played.
 pub(crate) fn length(row: &Row) -> String {
     match row.state.as_str() {
-        "offline" | "missing" => row.state.clone(),
+        "offline" | "missing" | "restricted" => text::clean(&row.state),
+        _ if row.r#type == "person" => String::new(),
         _ => text::clock(Flicks::from_millis(row.length_ms as i64)),
     }
 }

@@ -30,6 +30,7 @@ mod moving;
 mod operators;
 mod parties;
 mod people;
+mod playlists;
 #[path = "../common/ports.rs"]
 mod ports;
 mod proxy;

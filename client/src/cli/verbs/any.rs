@@ -7,6 +7,7 @@ use super::add_items::AddItems;
 use super::host::HostArgs;
 use super::library::CatalogVerb;
 use super::listening::ListeningVerb;
+use super::playlists::CollectionVerb;
 
 #[derive(Subcommand, Debug)]
 #[allow(clippy::large_enum_variant, reason = "a process has one")]
@@ -22,6 +23,8 @@ pub(crate) enum AnyVerb {
     AddItems(AddItems),
     #[command(flatten)]
     Catalog(CatalogVerb),
+    #[command(flatten)]
+    Collection(CollectionVerb),
     #[command(flatten)]
     Listening(ListeningVerb),
 }
@@ -57,6 +60,7 @@ impl AnyVerb {
             Self::Host(_) => false,
             Self::Core(verb) => verb.changes_something(),
             Self::AddItems(args) => !args.dry_run,
+            Self::Collection(verb) => verb.changes_something(),
             Self::Catalog(verb) => verb.changes_something(),
             Self::Listening(verb) => verb.changes_something(),
         }

@@ -1,0 +1,91 @@
+//! `jam playlist`, and the commands for likes and follows.
+
+mod edit;
+mod import;
+mod likes;
+mod names;
+mod service;
+mod show;
+
+use jam_proto::wire::v1::{ChangePlaylistRequest, CreatePlaylistRequest};
+
+use self::service::Service;
+pub(super) use self::show::add_to_export;
+use super::once::RequestId;
+use crate::cli::target::Target;
+use crate::cli::{CollectionVerb, Options, PlaylistVerb};
+use crate::error::Failure;
+use crate::print::output::Output;
+
+pub(super) async fn run(
+    options: &Options,
+    verb: CollectionVerb,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut service = Service::open(options, output).await?;
+    let id = RequestId::open(options, &service.catalog.cluster, &(&verb, &options.default_room))?;
+    service.request.clone_from(&id.text);
+    id.close(match verb {
+        CollectionVerb::Playlist(verb) => Box::pin(playlist(&mut service, verb)).await,
+        CollectionVerb::Like(args) => service.like(&args, false).await,
+        CollectionVerb::Unlike(args) => service.like(&args, true).await,
+        CollectionVerb::Likes { kind, page } => service.print_likes(&[&kind], page).await,
+        CollectionVerb::Follow(args) => service.follow(&args, false).await,
+        CollectionVerb::Unfollow(args) => service.follow(&args, true).await,
+    })
+}
+
+async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), Failure> {
+    match verb {
+        PlaylistVerb::Create { name, ids } => {
+            let ids = service.ids(&ids).await?;
+            service
+                .create_and_print(CreatePlaylistRequest { name, ids, ..Default::default() })
+                .await
+        }
+        PlaylistVerb::Save { name, room, evening } => {
+            let room = Target::find(service.options, room.word()).await?.room.to_string();
+            service
+                .create_and_print(CreatePlaylistRequest {
+                    name,
+                    room,
+                    evening,
+                    ..Default::default()
+                })
+                .await
+        }
+        PlaylistVerb::List { public, of, page } => service.print_playlists(public, of, page).await,
+        PlaylistVerb::Show { which, page, watch } => {
+            service.print_entries(&which, page, watch).await
+        }
+        PlaylistVerb::Add { which, ids, before } => {
+            service.add_and_print(&which, &ids, before.unwrap_or(0)).await
+        }
+        PlaylistVerb::Remove { which, entries } => service.remove(&which, &entries).await,
+        PlaylistVerb::Move { which, entries, before, to_end } => {
+            service.reorder(&which, &entries, before.filter(|_| !to_end)).await
+        }
+        PlaylistVerb::Rename { which, name } => {
+            service
+                .describe(&which, ChangePlaylistRequest { name: Some(name), ..Default::default() })
+                .await
+        }
+        PlaylistVerb::Describe { which, text } => {
+            service
+                .describe(
+                    &which,
+                    ChangePlaylistRequest { description: Some(text), ..Default::default() },
+                )
+                .await
+        }
+        PlaylistVerb::Share(args) => service.share(args).await,
+        PlaylistVerb::Follow(which) => service.follow_playlist(&which, false).await,
+        PlaylistVerb::Unfollow(which) => service.follow_playlist(&which, true).await,
+        PlaylistVerb::Play(args) => service.play(&args).await,
+        PlaylistVerb::Import(args) => service.import(&args).await,
+        PlaylistVerb::Export { which, prefix } => {
+            service.export(&which, &prefix.unwrap_or_default()).await
+        }
+        PlaylistVerb::Delete(which) => service.delete(&which).await,
+    }
+}

@@ -1,0 +1,165 @@
+//! What the words of a command stand for: playlists, songs and entries.
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::library::Selection;
+use jam_proto::playlists::{LIKES, User};
+use jam_proto::wire::v1::{Playlist, PlaylistEntry, Row};
+
+use super::service::{Service, row_of};
+use crate::cli::target::Target;
+use crate::cli::{Page, Which};
+use crate::commands::View;
+use crate::commands::catalog::is_id;
+use crate::error::Failure;
+use crate::print::{rows, text};
+
+/// An error names so many candidates.
+const NAMED_MAX: usize = 5;
+
+impl Service<'_> {
+    /// The playlist with this id, link or name, or the only one whose name has these words.
+    pub(super) async fn find(&mut self, which: &Which) -> Result<Playlist, Failure> {
+        let typed = which.playlist.trim().to_lowercase();
+        if let Some(id) = id_in(&which.playlist) {
+            return Ok(self.entries(id, Page { limit: Some(0), offset: 0 }).await?.0);
+        }
+        // The caller's own come first, so that nobody can capture a name with a public playlist.
+        let rank = |list: &Playlist| {
+            let name = row_of(list).title.to_lowercase();
+            let fits =
+                !typed.is_empty() && typed.split_whitespace().all(|word| name.contains(word));
+            fits.then_some((name != typed, list.role != "owner" && name == typed))
+        };
+        for public in [false, true] {
+            let mut lists = self.playlists(public, "", Page::default()).await?;
+            let Some(best) = lists.iter().filter_map(rank).min() else { continue };
+            lists.retain(|list| rank(list) == Some(best));
+            return only(lists, &which.playlist, |list| {
+                format!("{} ({})", row_of(list).id, rows::name(&row_of(list)))
+            });
+        }
+        Err(unknown(format!(
+            "you see no playlist called '{}'; `jam playlist list --public` lists them",
+            which.playlist
+        )))
+    }
+
+    /// For what can't be undone: a part of the name is not enough.
+    pub(super) async fn find_exactly(&mut self, which: &Which) -> Result<Playlist, Failure> {
+        let list = self.find(which).await?;
+        let row = row_of(&list);
+        if id_in(&which.playlist).is_none() && !is_named(&row, &which.playlist) {
+            return Err(Failure::Usage(text::clean(&format!(
+                "give the playlist's whole name, '{}', or its id: {}",
+                row.title, row.id
+            ))));
+        }
+        Ok(list)
+    }
+
+    /// The ids of what is to be added. Says what words were taken for.
+    pub(super) async fn ids(&mut self, words: &[String]) -> Result<Vec<String>, Failure> {
+        let mut ids = Vec::new();
+        for phrase in phrases(words) {
+            if let Some(id) = id_in(&phrase) {
+                ids.push(id.to_owned());
+                continue;
+            }
+            // A playlist is often named after one of its songs, so it is added by id only.
+            let found = self
+                .catalog
+                .search(&phrase, "", 0, 20)
+                .await?
+                .rows
+                .into_iter()
+                .find(|row| row.r#type != "playlist");
+            let row = found.ok_or_else(|| {
+                unknown(format!(
+                    "nothing in the library matches '{phrase}'; look for it with `jam search`"
+                ))
+            })?;
+            self.output.remark(&format!(
+                "found the {} {}",
+                text::clean(&row.r#type),
+                rows::name(&row)
+            ));
+            ids.push(row.id);
+        }
+        Ok(ids)
+    }
+
+    pub(super) async fn current_song(&mut self) -> Result<Row, Failure> {
+        let entry = View::of(&mut Target::find(self.options, None).await?).await?.heard();
+        let entry = entry.ok_or_else(|| {
+            Failure::refused(ErrorCode::NoSongs, "the room has no current song; name one")
+        })?;
+        let id = Selection::Track(entry.track).to_string();
+        self.depend_on(&id);
+        self.catalog.resolve(&id, "song").await
+    }
+
+    /// Entry numbers for numbers, ids and whole titles.
+    pub(super) async fn entry_numbers(
+        &mut self,
+        playlist: &str,
+        words: &[String],
+    ) -> Result<Vec<u32>, Failure> {
+        if let Ok(numbers) = words.iter().map(|word| word.parse::<u32>()).collect() {
+            return Ok(numbers);
+        }
+        let (_, entries) = self.entries(playlist, Page::default()).await?;
+        let number = |word: &String| {
+            word.parse::<u32>().or_else(|_| {
+                let is_meant =
+                    |it: &&PlaylistEntry| it.song.as_ref().is_some_and(|song| is_named(song, word));
+                only(
+                    entries.iter().filter(is_meant).map(|it| it.entry).collect(),
+                    word,
+                    u32::to_string,
+                )
+            })
+        };
+        words.iter().map(number).collect()
+    }
+}
+
+/// An id, or the id at the end of a link.
+pub(super) fn id_in(text: &str) -> Option<&str> {
+    let last = text.split(['?', '#']).next()?.trim_end_matches('/').rsplit('/').next()?;
+    (text == LIKES || is_id(last)).then_some(last)
+}
+
+/// Joins single words that follow each other. Ids and quoted phrases stand alone.
+pub(super) fn phrases(words: &[String]) -> Vec<String> {
+    let is_word =
+        |word: &str| !word.contains([' ', '/']) && !is_id(word) && User::parse(word).is_none();
+    words.chunk_by(|one, next| is_word(one) && is_word(next)).map(|run| run.join(" ")).collect()
+}
+
+/// Whether a text is a row's id or its whole name.
+pub(super) fn is_named(row: &Row, text: &str) -> bool {
+    let text = text.trim().to_lowercase();
+    [&row.id, &row.title, &rows::name(row), &format!("track-{}", row.track)]
+        .iter()
+        .any(|name| name.to_lowercase() == text)
+}
+
+pub(super) fn only<T>(
+    mut found: Vec<T>,
+    typed: &str,
+    name: impl Fn(&T) -> String,
+) -> Result<T, Failure> {
+    if found.len() > 1 {
+        let named = found.iter().take(NAMED_MAX).map(name).collect::<Vec<_>>().join(", ");
+        return Err(Failure::Usage(text::clean(&format!(
+            "'{typed}' is ambiguous; give one of {named}"
+        ))));
+    }
+    found.pop().ok_or_else(|| {
+        unknown(format!("'{typed}' is not in that list; give an id or a whole name"))
+    })
+}
+
+fn unknown(message: String) -> Failure {
+    Failure::refused(ErrorCode::ItemUnknown, text::clean(&message))
+}
