@@ -2,6 +2,7 @@
 
 mod desktop;
 mod party;
+mod playlists;
 
 use anyhow::Result;
 use jam_chaos::harness::cluster::wait_until;

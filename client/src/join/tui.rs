@@ -9,6 +9,7 @@
 //! This file is the loop around the [`Model`]. It only reads what the listener publishes, so the player never waits for it.
 
 mod action;
+mod collection;
 mod command_line;
 mod cursor;
 mod desktop;
@@ -256,6 +257,7 @@ impl<'a> Tui<'a> {
         if let Some(room) = self.model.room() {
             self.fetches.page(room, self.model.library.wanted());
         }
+        self.fetches.watch_collection(self.model.library.collection().and_then(|it| it.watched()));
         for effect in self.model.take_effects() {
             match effect {
                 Effect::Quit => return ControlFlow::Break(()),

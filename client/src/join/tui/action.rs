@@ -73,6 +73,9 @@ pub(super) enum Action {
     Search,
     Files,
     Parent,
+    Like,
+    Unlike,
+    ToPlaylist,
     Cancel,
     Show(View),
     NextView,
@@ -86,6 +89,17 @@ pub(super) enum Action {
     Redraw,
     Suspend,
     Quit,
+}
+
+impl Action {
+    /// Whether its effect depends on the rows of the view's list.
+    pub fn needs_rows(self) -> bool {
+        matches!(self, Self::Go(_) | Self::Mark | Self::Choose | Self::Add | Self::AddNext)
+            || matches!(
+                self,
+                Self::Remove | Self::Shift(_) | Self::Like | Self::Unlike | Self::ToPlaylist
+            )
+    }
 }
 
 /// An action, its name in `config.toml`, its default keys, and what the help says of it.
@@ -134,6 +148,9 @@ const LISTS: &[Binding] = &[
     (Action::Cancel, "cancel", &["esc"], "clear marks and search"),
     (Action::Files, "files", &["f"], "files, or the cluster"),
     (Action::Parent, "parent", &["backspace"], "parent folder"),
+    (Action::Like, "like", &["l"], "like or follow"),
+    (Action::Unlike, "unlike", &["L"], "unlike or unfollow"),
+    (Action::ToPlaylist, "to-playlist", &["P"], "add to a playlist"),
 ];
 
 const OWN: &[Binding] = &[

@@ -65,6 +65,9 @@ pub(super) fn complete(line: &str) -> (String, Vec<String>) {
 
 /// The others read the keyboard, never end, change who the user is, or are not about this room.
 fn is_for_screen(verb: &AnyVerb) -> bool {
+    if let AnyVerb::Collection(verb) = verb {
+        return !verb.needs_shell();
+    }
     if let AnyVerb::Listening(verb) = verb {
         return !verb.plays();
     }

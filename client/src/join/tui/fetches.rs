@@ -14,10 +14,11 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::collection;
 use super::details::{self, Details};
 use super::health::Node;
 use super::library::Item;
-use super::shelf::{PageRequest, Shelf, ShelfReader};
+use super::shelf::{PageRequest, Shelf, ShelfPage, ShelfReader};
 use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
 
@@ -35,7 +36,9 @@ pub(super) enum Fetched {
     Details(Box<Details>),
     Songs(Vec<Item>),
     Folder(PathBuf, std::io::Result<Vec<Item>>),
-    Page(PageRequest, Result<wire::Listing, String>),
+    Page(PageRequest, Result<ShelfPage, String>),
+    /// The user's playlists or likes may have changed.
+    Changed,
     Nodes(Vec<Node>),
 }
 
@@ -54,6 +57,8 @@ pub(super) struct Fetches {
     shelves: Arc<ShelfReader>,
     /// The page that is being fetched.
     page: Option<(PageRequest, JoinSet<()>)>,
+    /// The long poll for the open playlist.
+    changes: Option<(String, JoinSet<()>)>,
     watching: JoinSet<()>,
 }
 
@@ -70,6 +75,7 @@ impl Fetches {
             track: None,
             shelves,
             page: None,
+            changes: None,
             details,
             songs,
             folder,
@@ -118,6 +124,18 @@ impl Fetches {
             };
             (asked, alone(fetch))
         });
+    }
+
+    /// Tells when the user's lists or this playlist change. `None` ends that.
+    pub fn watch_collection(&mut self, playlist: Option<&str>) {
+        if self.changes.as_ref().map(|(id, _)| id.as_str()) != playlist {
+            let (nodes, user, tell) =
+                (self.nodes.clone(), self.shelves.user.clone(), self.teller());
+            let changed = move || tell(Fetched::Changed);
+            self.changes = playlist.map(|id| {
+                (id.to_owned(), alone(collection::watch(nodes, user, id.to_owned(), changed)))
+            });
+        }
     }
 
     pub fn folder(&mut self, folder: PathBuf) {

@@ -29,12 +29,24 @@ pub(super) struct Library {
     levels: Vec<browsing::Level>,
     /// The shelf whose first page is on its way, with its title.
     opening: Option<(String, Shelf)>,
+    /// A key's edit of a playlist or of the likes is under way.
+    pub is_editing: bool,
+    round: u64,
 }
 
 impl Library {
     pub fn new(folder: PathBuf) -> Self {
         let (songs, files, levels, opening) = Default::default();
-        Self { shows_files: false, songs, files, folder, levels, opening }
+        Self {
+            shows_files: false,
+            songs,
+            files,
+            folder,
+            levels,
+            opening,
+            is_editing: false,
+            round: 0,
+        }
     }
 
     pub fn picker(&self) -> &Picker {
@@ -63,9 +75,17 @@ pub(super) enum Content {
     Song(Arc<Song>),
     /// A song, or a set of songs, of the library.
     Row(Arc<Row>),
+    /// A song of the open playlist, with its entry number.
+    Entry(u32, Arc<Row>),
     Shelf(Shelf),
     File(PathBuf),
     Folder(PathBuf),
+}
+
+impl Content {
+    pub fn entry(&self) -> Option<u32> {
+        if let Self::Entry(entry, _) = self { Some(*entry) } else { None }
+    }
 }
 
 /// A row of a picker.

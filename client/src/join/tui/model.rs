@@ -5,6 +5,7 @@ mod answers;
 mod controls;
 mod input;
 mod mouse;
+mod playlists;
 
 use std::cell::Cell;
 use std::path::PathBuf;

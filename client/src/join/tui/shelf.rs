@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::wire::v1::catalog_client::CatalogClient;
-use jam_proto::wire::v1::{ListRequest, Listing, Row, SearchRequest};
+use jam_proto::wire::v1::{ListRequest, Row, SearchRequest};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tonic::Status;
 
+use super::collection::{Collection, Line, Query};
 use crate::error::call_error::CallError;
 use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
@@ -23,6 +24,7 @@ const ATTEMPTS: usize = 3;
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Shelf {
     Search(String),
+    Own(Collection),
     /// As in [`ListRequest`].
     List {
         kind: &'static str,
@@ -35,13 +37,15 @@ impl Shelf {
     /// What the view begins with.
     pub fn menu() -> Vec<(&'static str, Self)> {
         let all = |kind, order| Self::List { kind, within: String::new(), order };
-        vec![
+        let mut menu = vec![
             ("Artists", all("artist", "name")),
             ("Albums", all("album", "name")),
             ("Songs", all("song", "name")),
             ("Genres", all("genre", "name")),
             ("Recently added", all("album", "added")),
-        ]
+        ];
+        menu.extend(Collection::menu().map(|(name, own)| (name, Self::Own(own))));
+        menu
     }
 
     /// What a row opens. `None`: it is a song.
@@ -50,13 +54,16 @@ impl Shelf {
             "artist" if row.albums > 0 => ("album", "year"),
             "genre" if row.albums > 0 => ("album", "name"),
             "artist" | "genre" | "album" => ("song", ""),
-            _ => return None,
+            _ => return Collection::inside(row).map(Self::Own),
         };
         Some(Self::List { kind, within: row.id.clone(), order })
     }
 
     /// A row above the node's. Some songs of an artist or a genre may be on no album.
     pub fn first_row(&self) -> Option<(&'static str, Self)> {
+        if let Self::Own(own) = self {
+            return own.first_row().map(|(name, own)| (name, Self::Own(own)));
+        }
         let Self::List { kind: "album", within, .. } = self else { return None };
         let songs = Self::List { kind: "song", within: within.clone(), order: "" };
         (!within.is_empty()).then_some(("All songs", songs))
@@ -68,12 +75,17 @@ impl Shelf {
 pub(super) struct PageRequest {
     pub shelf: Shelf,
     pub offset: usize,
+    /// Rises when lists change, so that a page from before is not taken.
+    pub round: u64,
 }
+
+/// How many lines a shelf has, and those of one page.
+pub(super) type ShelfPage = (u32, Vec<Line>);
 
 /// Fetches pages over one connection, so that a key costs one round trip.
 pub(super) struct ShelfReader {
     nodes: Arc<NodeDirectory>,
-    user: String,
+    pub user: String,
     open: Mutex<Option<NodeClient>>,
 }
 
@@ -83,7 +95,7 @@ impl ShelfReader {
     }
 
     /// The error is a sentence for the user.
-    pub async fn page(&self, room: &str, request: &PageRequest) -> Result<Listing, String> {
+    pub async fn page(&self, room: &str, request: &PageRequest) -> Result<ShelfPage, String> {
         let (mut open, mut why) = (self.open.lock().await, "no node answers".to_owned());
         for _ in 0..ATTEMPTS {
             if open.is_none() {
@@ -105,10 +117,14 @@ impl ShelfReader {
         node: NodeClient,
         room: String,
         request: &PageRequest,
-    ) -> Result<Listing, Status> {
+    ) -> Result<ShelfPage, Status> {
         let (offset, limit, user) = (request.offset as u32, PAGE_ROWS as u32, self.user.clone());
         let mut catalog = node.service(CatalogClient::new);
-        Ok(match request.shelf.clone() {
+        let listing = match request.shelf.clone() {
+            Shelf::Own(own) => {
+                let now_unix = self.nodes.dialer().world().clock.unix_secs();
+                return own.page(node, Query { user, room, offset, limit, now_unix }).await;
+            }
             Shelf::Search(words) => {
                 let request =
                     SearchRequest { words, room, offset, limit, user, r#type: String::new() };
@@ -119,6 +135,7 @@ impl ShelfReader {
                 let request = ListRequest { r#type, within, order, room, offset, limit, seed: 0 };
                 catalog.list(request).await?.into_inner()
             }
-        })
+        };
+        Ok((listing.total, listing.rows.into_iter().map(Line::Row).collect()))
     }
 }

@@ -138,6 +138,18 @@ fn hints(model: &Model) -> &'static [(Action, &'static str)] {
             (Action::Files, "cluster"),
             (Action::Search, "search"),
         ],
+        View::Library
+            if model.library.picker().selected().is_some_and(|it| it.entry().is_some()) =>
+        {
+            &[
+                (Action::Add, "add"),
+                (Action::Remove, "remove"),
+                (Action::Shift(Shift::Down), "down"),
+                (Action::Shift(Shift::Up), "up"),
+                (Action::Like, "like"),
+                (Action::Parent, "back"),
+            ]
+        }
         View::Library if model.library.path().is_some() => &[
             (Action::Add, "add"),
             (Action::Choose, "open"),

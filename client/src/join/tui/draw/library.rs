@@ -63,6 +63,9 @@ fn why_empty(model: &Model, picker: &Picker) -> String {
         _ if !picker.query().is_empty() => {
             ("no matches", model.keymap.hint(Action::Cancel, "ends the search"))
         }
+        _ if model.library.collection().is_some() => {
+            ("nothing here yet", model.keymap.hint(Action::Parent, "goes back"))
+        }
         true => ("this folder is empty", model.keymap.hint(Action::Parent, "goes up")),
         false => ("no songs yet", model.keymap.hint(Action::Files, "shows your files")),
     };

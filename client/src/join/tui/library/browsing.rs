@@ -3,10 +3,11 @@
 //! A shelf is shown once its first page has come. Until then, and if no node answers, a search filters the songs that are here.
 
 use jam_proto::library::Selection;
-use jam_proto::wire::v1::{Listing, Row};
+use jam_proto::wire::v1::Row;
 
 use super::{Content, Item, Library, Picker};
-use crate::join::tui::shelf::{PAGE_ROWS, PageRequest, Shelf};
+use crate::join::tui::collection::{Collection, Line};
+use crate::join::tui::shelf::{PAGE_ROWS, PageRequest, Shelf, ShelfPage};
 
 /// An open shelf.
 pub(super) struct Level {
@@ -27,6 +28,25 @@ impl Library {
     /// Whether other rows are about to replace those on the screen.
     pub fn is_opening(&self) -> bool {
         self.opening.is_some() && !self.shows_files
+    }
+
+    /// The user's own list that is shown.
+    pub fn collection(&self) -> Option<&Collection> {
+        let Shelf::Own(own) = &self.levels.last()?.shelf else { return None };
+        (!self.shows_files).then_some(own)
+    }
+
+    /// Has the pages of the user's own lists fetched again. Their rows stay until then.
+    pub fn outdate(&mut self) {
+        self.round += 1;
+        for level in self.levels.iter_mut().filter(|level| matches!(level.shelf, Shelf::Own(_))) {
+            level.asked.clear();
+        }
+    }
+
+    /// Whether the rows of such a list are about to change.
+    pub fn is_outdated(&self) -> bool {
+        self.collection().is_some() && (self.is_editing || self.wanted().is_some())
     }
 
     /// Opens the selected row. False if it is no shelf.
@@ -67,25 +87,27 @@ impl Library {
     pub fn back(&mut self) {
         self.opening = None;
         if let Some(level) = self.levels.pop() {
-            self.cluster_picker().marked = level.picker.marked;
+            self.cluster_picker().marked =
+                level.picker.marked.into_iter().map(without_entry).collect();
         }
     }
 
     /// The page that the view needs next.
     pub fn wanted(&self) -> Option<PageRequest> {
         if let Some((_, shelf)) = &self.opening {
-            return Some(PageRequest { shelf: shelf.clone(), offset: 0 });
+            return Some(PageRequest { shelf: shelf.clone(), offset: 0, round: 0 });
         }
         let Level { shelf, picker, asked, .. } = self.levels.last()?;
         let at = picker.cursor.at();
-        let near = [at, at + PAGE_ROWS - 1, at.saturating_sub(PAGE_ROWS)];
+        let near = [at, at + PAGE_ROWS - 1, at.saturating_sub(PAGE_ROWS), 0];
         let mut offsets = near.into_iter().map(|row| row - row % PAGE_ROWS);
-        let offset = offsets.find(|offset| *offset < picker.len() && !asked.contains(offset))?;
-        Some(PageRequest { shelf: shelf.clone(), offset })
+        let offset =
+            offsets.find(|offset| *offset < picker.len().max(1) && !asked.contains(offset))?;
+        Some(PageRequest { shelf: shelf.clone(), offset, round: self.round })
     }
 
     /// Takes the page that [`Self::wanted`] names. `None`: it could not be fetched.
-    pub fn take_page(&mut self, offset: usize, listing: Option<Listing>) {
+    pub fn take_page(&mut self, offset: usize, listing: Option<ShelfPage>) {
         if let Some((title, shelf)) = self.opening.take() {
             if listing.is_none() {
                 return;
@@ -94,14 +116,21 @@ impl Library {
         }
         let Some(level) = self.levels.last_mut() else { return };
         level.asked.push(offset);
-        let Some(Listing { rows, total }) = listing else { return };
+        let Some((total, lines)) = listing else { return };
+        let selected = level.picker.selected().and_then(Content::entry);
+        let moved = lines
+            .iter()
+            .position(|it| matches!(it, Line::Entry(entry, _) if Some(*entry) == selected));
         let first = level.shelf.first_row().map(Item::shelf);
         let above = usize::from(first.is_some());
         let (len, items) = level.picker.paged.get_or_insert_default();
         *len = above + total as usize;
         items.extend(first.map(|item| (0, item)));
-        items.extend((above + offset..).zip(rows.into_iter().map(|row| item_of(row, &self.songs))));
-        level.picker.cursor.go_to(level.picker.cursor.at(), *len);
+        items
+            .extend((above + offset..).zip(lines.into_iter().map(|it| line_item(it, &self.songs))));
+        items.retain(|row, _| *row < *len);
+        let at = moved.map_or(level.picker.cursor.at(), |row| above + offset + row);
+        level.picker.cursor.go_to(at, *len);
     }
 
     pub(super) fn cluster_picker(&mut self) -> &mut Picker {
@@ -121,8 +150,27 @@ impl Library {
                 self.back();
             }
         }
-        picker.marked = std::mem::take(&mut self.cluster_picker().marked);
+        picker.marked = self.cluster_picker().marked.drain(..).map(without_entry).collect();
         self.levels.push(Level { shelf, title, picker, asked: Vec::new() });
+    }
+}
+
+/// An entry number means nothing outside its playlist.
+fn without_entry(content: Content) -> Content {
+    match content {
+        Content::Entry(_, row) => Content::Row(row),
+        other => other,
+    }
+}
+
+fn line_item(line: Line, songs: &Picker) -> Item {
+    match line {
+        Line::Row(row) => item_of(row, songs),
+        Line::Entry(entry, row) => {
+            Item { content: Content::Entry(entry, row.clone().into()), ..Item::row(row) }
+        }
+        Line::Noted(row, album) => Item { album, ..Item::row(row) },
+        Line::Link(name, own) => Item::shelf((name, Shelf::Own(own))),
     }
 }
 

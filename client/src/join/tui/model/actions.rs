@@ -18,11 +18,16 @@ const PAGE_LINES: usize = 10;
 
 impl Model {
     pub(super) fn act(&mut self, action: Action) {
+        if self.view == View::Library
+            && action.needs_rows()
+            && (self.library.is_opening() || self.library.is_outdated())
+        {
+            return self.typed_ahead.push(action);
+        }
+        if self.act_on_collection(action) {
+            return;
+        }
         match (action, self.view) {
-            (
-                Action::Go(_) | Action::Choose | Action::Add | Action::AddNext | Action::Mark,
-                View::Library,
-            ) if self.library.is_opening() => self.typed_ahead.push(action),
             (Action::Control(control), _) => self.control(control),
             (Action::Undo, _) => {
                 let undone = self.edits.undo(self.at());
@@ -167,7 +172,7 @@ impl Model {
         for content in self.library.picker_mut().take_chosen() {
             match content {
                 Content::Song(song) => edits.push(Edit::add(&song, next)),
-                Content::Row(row) => items.flags.item.push(row.id.clone()),
+                Content::Row(row) | Content::Entry(_, row) => items.flags.item.push(row.id.clone()),
                 Content::Shelf(_) => self.tell(Tone::Refused, "open this list, and add from there"),
                 Content::File(path) | Content::Folder(path) => words.push(path),
             }

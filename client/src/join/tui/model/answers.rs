@@ -64,6 +64,9 @@ impl Model {
 
     /// Shows what a command has printed: one line as a toast, more on a page.
     pub fn end_job(&mut self, Ended { purpose, mut lines, result }: Ended) {
+        if std::mem::take(&mut self.library.is_editing) {
+            self.library.outdate();
+        }
         match (result, purpose) {
             (Ok(()), Purpose::Invite) => self.open(Page::Invite(lines.join("\n"))),
             (Ok(()), Purpose::Add) => {}
@@ -100,6 +103,7 @@ impl Model {
                 self.typed_ahead.clear();
                 self.tell(Tone::Refused, format!("can't read the library: {why}"));
             }
+            Fetched::Changed => self.library.outdate(),
             Fetched::Nodes(nodes) => self.health.nodes = nodes,
         }
     }

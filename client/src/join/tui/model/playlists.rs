@@ -1,0 +1,120 @@
+//! The keys for likes and playlists. Each runs a command of `jam`, and the lists show its result.
+
+use jam_proto::library::Selection;
+use jam_proto::playlists::LIKES;
+use tui_input::Input;
+
+use super::{Model, Prompt};
+use crate::join::tui::action::{Action, Shift, View};
+use crate::join::tui::collection::Collection;
+use crate::join::tui::library::Content;
+use crate::join::tui::messages::Tone;
+use crate::join::tui::shelf::Shelf;
+
+const ADD: &str = "playlist add ";
+
+impl Model {
+    /// Returns whether the action was about likes or playlists.
+    pub(super) fn act_on_collection(&mut self, action: Action) -> bool {
+        let is_library = self.view == View::Library;
+        let is_likes = matches!(
+            self.library.picker().selected(),
+            Some(Content::Shelf(Shelf::Own(Collection::Playlist(_))))
+        );
+        match (action, self.library.collection().filter(|_| is_library).cloned()) {
+            (Action::Like, _) => self.run_on_chosen("like"),
+            (Action::Unlike, _) | (Action::Remove, Some(Collection::Likes(_))) => {
+                self.run_on_chosen("unlike")
+            }
+            (Action::ToPlaylist, _) => {
+                if let Some(ids) = self.chosen_ids() {
+                    let input = Input::new(format!("{ADD} {ids}")).with_cursor(ADD.len());
+                    self.prompt = Some(Prompt { is_search: false, input });
+                    self.tell(Tone::News, "type a word of the playlist's name");
+                }
+            }
+            (Action::Add, _) if is_library && is_likes => self.run("playlist play likes --queue"),
+            (Action::AddNext, _) if is_library && is_likes => {
+                self.run("playlist play likes --next")
+            }
+            (Action::Remove, Some(Collection::Playlist(id))) if id == LIKES => {
+                self.run_on_chosen("unlike")
+            }
+            (Action::Remove, Some(Collection::Playlist(id))) => self.remove_entries(&id),
+            (Action::Shift(shift), Some(Collection::Playlist(id))) => self.move_entry(&id, shift),
+            (Action::Remove, Some(Collection::Playlists { .. })) => {
+                if let Some(id) = self.chosen_ids() {
+                    self.ask(false, &format!("playlist delete {id}"));
+                }
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    fn remove_entries(&mut self, playlist: &str) {
+        let chosen = self.library.picker_mut().take_chosen();
+        let entries: Vec<String> =
+            chosen.iter().filter_map(Content::entry).map(|entry| entry.to_string()).collect();
+        if !entries.is_empty() {
+            self.run_edit(&format!("playlist remove {} {}", quoted(playlist), entries.join(" ")));
+        }
+    }
+
+    fn move_entry(&mut self, playlist: &str, shift: Shift) {
+        let picker = self.library.picker();
+        let (at, entry) = (picker.cursor.at(), |row: usize| {
+            picker.row(row).and_then(|item| item.content.entry())
+        });
+        let (moved, before) = match shift {
+            Shift::Up => (at, at.saturating_sub(1)),
+            Shift::Down => (at + 1, at),
+            Shift::Next => (at, 0),
+        };
+        if let Some((moved, before)) =
+            entry(moved).zip(entry(before)).filter(|(moved, before)| moved != before)
+        {
+            self.run_edit(&format!("playlist move {} {moved} --before {before}", quoted(playlist)));
+        }
+    }
+
+    fn run_on_chosen(&mut self, command: &str) {
+        if let Some(ids) = self.chosen_ids() {
+            self.run_edit(&format!("{command} {ids}"));
+        }
+    }
+
+    /// Later keys wait for its result, so that they act on the rows that the user expects.
+    fn run_edit(&mut self, line: &str) {
+        let before = self.effects.len();
+        self.run(line);
+        self.library.is_editing |= self.effects.len() > before;
+    }
+
+    /// What is chosen in the view's list, or else the current song, as words of a command.
+    fn chosen_ids(&mut self) -> Option<String> {
+        let of_track = |track| Selection::Track(track).to_string();
+        let id = |content: Content| match content {
+            Content::Row(row) | Content::Entry(_, row) => Some(quoted(&row.id)),
+            Content::Song(song) => Some(of_track(song.track)),
+            _ => None,
+        };
+        let ids: Vec<String> = match self.view {
+            View::Library => {
+                self.library.picker_mut().take_chosen().into_iter().filter_map(id).collect()
+            }
+            View::Queue => {
+                self.queue.selected().map(|entry| of_track(entry.track)).into_iter().collect()
+            }
+            _ => self.sounding().entry.map(|entry| of_track(entry.track)).into_iter().collect(),
+        };
+        if ids.is_empty() {
+            self.tell(Tone::Refused, "select something from the library or the queue first");
+        }
+        (!ids.is_empty()).then(|| ids.join(" "))
+    }
+}
+
+fn quoted(word: &str) -> String {
+    shlex::try_quote(word).unwrap_or_default().into_owned()
+}
