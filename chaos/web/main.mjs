@@ -42,12 +42,12 @@ test('the owner logs in, and stays logged in without a token that a script could
   await ann.look(shots, 'login');
   await ann.page.type('#name', 'Ann');
   await ann.page.type('#password', 'wrong horse\n');
-  await ann.says('#door-problem', 'is wrong');
+  await ann.says('form [role=alert]', 'is wrong');
   await ann.page.locator('#password').fill('correct horse');
   await ann.tap('#come-in');
   await ann.says('#rooms', 'Friday night');
   await ann.look(shots, 'rooms');
-  await Promise.all([ann.page.waitForNavigation(), ann.tap('#rooms a')]);
+  await ann.tap('#rooms a');
   await ann.says('#door-about', 'You are joining as Ann');
   assert.doesNotMatch(await ann.page.evaluate(() => document.cookie + JSON.stringify(localStorage)), /eyJ|jam-/);
   await ann.tap('#come-in');
@@ -69,13 +69,17 @@ test('a guest comes in by Firefox and adds files', async () => {
   await sam.page.locator('#name').fill('Sam');
   await sam.tap('#as-remote');
   await sam.says('#title', 'Harbour Lights');
+  await ann.tap('#tab-people');
   await ann.says('#listeners', 'Remote only');
+  await ann.tap('#tab-queue');
   assert.equal(await sam.page.evaluate(() => location.hash), '');
-  const input = await sam.page.$('#files');
+  const input = await sam.page.waitForSelector('#files');
   await input.uploadFile(song('Paper Boats', 'Sam and the Puddles', ['teal', 'yellow']), `${process.cwd()}/README.md`);
   await ann.says('#queue', 'Paper Boats');
   await sam.says('#uploads [role=alert]', 'README.md');
-  assert.equal(await sam.page.$$eval('#queue button', (buttons) => buttons.length), 1, 'only the own song can be removed');
+  await sam.tap('#tab-queue');
+  await sam.says('#queue', 'Paper Boats');
+  assert.equal(await sam.page.$$eval('#queue .remove', (buttons) => buttons.length), 1, 'only the own song can be removed');
   await sam.page.screenshot({ path: `${shots}/guest-firefox.png`, fullPage: true });
   await ann.look(shots, 'room');
 });
@@ -107,7 +111,7 @@ test('the queue is edited by dragging and by keys, and titles stay text', async 
   await ann.says('#queue li:nth-child(2)', 'Slow Tide');
   assert.equal(await ann.page.evaluate(() => document.activeElement.id), 'move-2');
   await ann.says('#queue li:nth-child(3)', '<script>');
-  await ann.drag('#queue li:nth-child(3) .grow', 170, 0);
+  await ann.drag('#queue li:nth-child(3) .lines', 170, 0);
   await ann.says('#toast', 'Removed <script>');
   assert.deepEqual(titles(), ['Harbour Lights', 'Lantern Street', 'Slow Tide', 'Paper Boats']);
 });
@@ -119,10 +123,10 @@ test('a song of the cluster is found and added', async () => {
   const [chooser] = await Promise.all([ann.page.waitForFileChooser(), ann.tap('#drop')]);
   assert.ok(chooser.isMultiple());
   await ann.page.type('#search', 'tide');
-  await ann.says('#found-state', '1 song');
-  await ann.tap('#found button');
-  await ann.says('#found-state', 'Added Slow Tide');
-  await ann.page.keyboard.press('Escape');
+  await ann.page.waitForFunction(() => location.search.endsWith('tide') && document.querySelectorAll('#found li').length === 1);
+  await ann.tap('#found .plus');
+  await ann.tap('#confirm');
+  await ann.says('#toast', 'Added Slow Tide');
 });
 
 test('a file that is dropped on the page is added', async () => {
@@ -140,9 +144,14 @@ test('a trim is kept, and the room is sought by keys', async () => {
   assert.ok(await ann.page.$eval('#clicks', (box) => box.checked));
   await ann.look(shots, 'sound');
   await ann.page.reload();
-  await ann.tap('#come-in');
+  await ann.tap('#listen');
   await ann.says('#step', 'In step');
+  await ann.tap('#step');
+  await ann.says('#trim', 'ms');
   assert.equal(await ann.page.$eval('#trim', (trim) => trim.textContent), '20 ms');
+  await ann.tap('#close-dialog');
+  await ann.tap('#expand');
+  await ann.page.waitForSelector('#player.full');
   const { revision } = jam('status');
   await ann.page.focus('#seek');
   await ann.page.keyboard.press('ArrowLeft');
@@ -150,29 +159,36 @@ test('a trim is kept, and the room is sought by keys', async () => {
   await ann.says('#step', 'Paused');
   assert.equal(jam('status').revision, revision + 2);
   await ann.tap('#toggle');
+  await ann.tap('#collapse');
+  await ann.page.waitForSelector('#player.docked');
 });
 
 test('a vote skips, the owner changes the rules, and a kick ends the visit', async () => {
   await sam.tap('#vote');
   await sam.says('#title', 'Lantern Street');
-  await ann.tap('#open-rules');
+  await ann.says('#activity', 'Skipped by vote');
+  await ann.tap('#tab-queue');
+  await ann.tap('.chips a[href$=settings]');
   await ann.tap('#setting-guests-skip');
   await sam.page.waitForSelector('#skip', { visible: true });
   await ann.look(shots, 'rules');
-  ann.page.once('dialog', (question) => question.accept());
-  await ann.page.select('#members select', 'kick');
+  await ann.tap('#tab-people');
+  await ann.tap('#members button');
+  await ann.tap('.menu ::-p-text(Remove from the room)');
+  await ann.tap('#confirm');
   await sam.says('#door-about', 'You are not in this room');
 });
 
 test('the wall screen shows a link that leads in', async () => {
   await ann.page.goto(link.replace('#', '/screen#'));
   await ann.says('#title', 'Lantern Street');
+  await ann.says('#wall-invite', 'Scan');
   await ann.look(shots, 'screen');
   assert.equal(run('zbarimg', '--raw', `${shots}/screen-desktop-dark.png`), link);
-  await ann.page.goto(origin);
+  await ann.page.goto(`${origin}/account`);
   await Promise.all([ann.page.waitForNavigation(), ann.tap('#log-out')]);
   await ann.page.goto(link);
-  await ann.says('#door-title', 'You are invited');
+  await ann.says('#door-about', 'You are invited');
   await ann.look(shots, 'door');
   await ann.tap('#come-in');
   await ann.says('#title', 'Lantern Street');

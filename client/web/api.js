@@ -1,7 +1,9 @@
 // The shapes of version 1 of the web API. Types only: no browser loads this file.
 // docs/reference/web-api.md explains each field, and docs/web-api.schema.json is what the node is tested against.
 
-/** @typedef {{id: string | null, name: string}} Person */
+/** @typedef {{id: string | null, name: string, kind?: string}} Person Only a login has a `kind`. */
+/** @typedef {{by: Person, what: string, at_ns: number}} Action */
+/** @typedef {{revision: number, entry: number}} Applied Only `enqueue` has an `entry`. */
 
 /**
  * @typedef {object} Song What a player needs of an entry.
@@ -28,6 +30,7 @@
  * @property {string} track
  * @property {string} title
  * @property {string} artist
+ * @property {string} album
  * @property {number} length_ms
  * @property {boolean} has_cover
  * @property {Person} added_by
@@ -46,6 +49,8 @@
  * @property {string} repeat
  * @property {Record<string, string>} settings
  * @property {{person: Person, role: string}[]} members
+ * @property {Action | null} last_action
+ * @property {Action | null} stopped
  */
 
 /** @typedef {{person: Person, role: string, may: string[]}} You */

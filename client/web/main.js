@@ -1,38 +1,22 @@
-// Where the page begins: reads its address, and leads through the door into the room.
-//
-//   /                 the rooms of whoever has logged in
-//   /j/CODE#SECRET    a room; the secret of an invite is in the fragment, which no server sees
-//   /j/CODE/screen    the same for a wall
+// Starts the app: resumes the login, builds the shell, and shows the view of the address.
 
-import { Nodes } from './net/nodes.js';
-import { clockResolutionNs } from './net/probes.js';
-import { Clock } from './sound/clock.js';
-import { Player } from './sound/player.js';
-import { explain } from './texts.js';
-import { prepareDocument, show } from './views/dom.js';
-import { comeIn, showEnd, showHome, showProblem } from './views/door.js';
-import { visit } from './views/page.js';
+import { nodes } from './state/app.js';
+import { startLockScreen } from './state/lock-screen.js';
+import { failed } from './ui/states.js';
+import { startRoutes } from './views/routes.js';
+import { shell } from './views/shell.js';
 
-const [, code, screen] = location.pathname.match(/^\/j\/([^/]+)(\/screen)?$/) ?? [];
-const link = { code, secret: location.hash.match(/^#([0-9a-f]{32})$/)?.[1] ?? null, isScreen: !!screen };
-const nodes = new Nodes();
+// Relative URLs would change their meaning with each navigation.
+for (const link of document.querySelectorAll('link')) {
+  if (link.rel !== 'stylesheet') link.setAttribute('href', link.href);
+}
 
-prepareDocument();
-document.documentElement.classList.toggle('screen', link.isScreen);
-// Another link to this room differs in its fragment only, which loads nothing by itself.
-addEventListener('hashchange', () => location.reload());
-await nodes.renew().catch((failure) => showProblem(explain(failure)));
-
-if (code) {
-  const clock = new Clock(clockResolutionNs());
-  const player = new Player(clock, nodes);
-  const user = await comeIn(link, nodes, player);
-  // The invite has done its work. A wall screen goes on showing it.
-  if (!link.isScreen) history.replaceState(null, '', location.pathname);
-  const failure = await visit({ ...link, user }, nodes, clock, player);
-  show({ room: false });
-  if (failure) showEnd(explain(failure));
-  else location.reload();
-} else {
-  await showHome(nodes);
+try {
+  await nodes.renew();
+  const { root, outlet } = shell();
+  document.body.replaceChildren(root);
+  startLockScreen();
+  startRoutes(outlet);
+} catch (failure) {
+  document.getElementById('boot')?.replaceChildren(failed(failure, () => location.reload()));
 }

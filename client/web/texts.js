@@ -1,132 +1,12 @@
-// All that the page says to people.
+// Texts that several views share: the states of the sound and the connection, and errors.
 
-/** @param {number} count @param {string} one @param {string} many */
-const counted = (count, one, many) => `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
+import { capital, counted } from './ui/format.js';
 
-/** Of the elements in index.html, by their `data-text`, `data-label` and `data-title`. @type {Record<string, string>} */
-export const labels = {
-  name: 'Your name',
-  password: 'Password',
-  asRemote: 'Join without sound',
-  hasAccount: 'I have an account',
-  logOut: 'Log out',
-  rules: 'Room rules',
-  leave: 'Leave',
-  now: 'Now playing',
-  position: 'Position in the song',
-  back: 'Previous song',
-  skip: 'Next song',
-  mute: 'Mute this device',
-  volume: 'Volume on this device',
-  upNext: 'Up next',
-  addSongs: 'Add songs',
-  moveHelp: 'Drag the song, or press the up and down arrows.',
-  invite: 'Invite',
-  qr: 'QR code of the link to this room',
-  scanToJoin: 'Scan to listen and add songs',
-  chooseFiles: 'Choose songs from this device',
-  orDrop: 'or drop them anywhere on the page',
-  search: 'Search songs in your rooms',
-  inviteUses: 'Number of people',
-  inviteAs: 'Invite people as',
-  link: 'Link',
-  openScreen: 'Wall screen',
-  soundHere: 'Sound on this device',
-  remoteOnly: 'Remote only: no sound here',
-  trim: 'Speaker delay',
-  trimAbout:
-    'A phone or a Bluetooth speaker can play up to a third of a second later than the browser reports. ' +
-    'Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.',
-  playClicks: 'Play clicks instead of the music',
-  members: 'Members',
-  close: 'Close',
-};
-
-export const door = {
-  invited: 'You are invited to a jam',
-  join: 'Join the jam',
-  about: 'Everybody here hears the same music at the same instant.',
-  again: (/** @type {string} */ name) => `You are joining as ${name}.`,
-  needsLogin: 'Log in, or ask somebody in the room for a link.',
-  listen: 'Listen',
-  logIn: 'Log in',
-  showScreen: 'Show the wall screen',
-  home: 'Jam',
-  homeLogin: 'Log in to see your rooms. A guest needs no login: open the link that you were given.',
-  rooms: 'Choose a room.',
-  noRooms: 'You have no rooms yet. Open the link that you were given, or create a room with “jam create”.',
-  /** For a guest who types none. */
-  names: [
-    ['Merry', 'Mellow', 'Funky', 'Jazzy', 'Groovy', 'Dreamy', 'Lively', 'Swinging'],
-    ['Otter', 'Finch', 'Badger', 'Lynx', 'Heron', 'Gecko', 'Panda', 'Walrus'],
-  ],
-};
-
-export const now = {
-  nothing: 'Nothing is playing',
-  addFirst: 'Add a song, and everybody hears it.',
-  play: 'Play for everybody',
-  pause: 'Pause for everybody',
-  addedBy: (/** @type {string} */ name) => `added by ${name}`,
-  you: 'you',
-  vote: 'Vote to skip',
-  /** @param {number} votes @param {number} needed */
-  votes: (votes, needed) => `Vote to skip · ${votes} of ${needed}`,
-  /** @param {string} position @param {string} length */
-  positionOf: (position, length) => `${position} of ${length}`,
-};
-
-export const queue = {
-  empty: 'The queue is empty.',
-  more: (/** @type {number} */ count) => `and ${counted(count, 'more song', 'more songs')}`,
-  move: (/** @type {string} */ title) => `Move ${title}`,
-  remove: (/** @type {string} */ title) => `Remove ${title}`,
-  removed: (/** @type {string} */ title) => `Removed ${title}`,
-  /** @param {string} title @param {number} place */
-  moved: (title, place) => `${title} is number ${place} now`,
-};
-
-export const adding = {
-  add: (/** @type {string} */ title) => `Add ${title}`,
-  added: (/** @type {string} */ title) => `Added ${title}`,
-  queued: 'in the queue',
-  found: (/** @type {number} */ count) => (count === 0 ? 'No songs found.' : counted(count, 'song', 'songs')),
-  waiting: 'Waiting',
-  sending: 'Uploading',
-  checking: 'Checking and storing',
-  dismiss: 'Dismiss',
-};
-
-export const people = {
-  here: (/** @type {number} */ count) => `Here · ${count}`,
-  more: (/** @type {number} */ count) => `and ${counted(count, 'other', 'others')}`,
-  roles: /** @type {Record<string, string>} */ ({ listener: 'Listener', guest: 'Guest', dj: 'DJ', owner: 'Owner' }),
-  changes: /** @type {Record<string, string>} */ ({ kick: 'Kick', ban: 'Ban' }),
-  roleOf: (/** @type {string} */ name) => `Role of ${name}`,
-  /** @param {string} change @param {string} name */
-  confirm: (change, name) =>
-    change === 'owner' ? `Hand the room over to ${name}?` : `${people.changes[change]} ${name}?`,
-  /** By their names in `jam room`. @type {Record<string, string>} */
-  settings: {
-    'fair-turns': 'People take turns',
-    'guests-add': 'Guests add songs',
-    'guests-skip': 'Guests skip songs',
-    'guests-pause': 'Guests pause and play',
-    'guests-seek': 'Guests seek',
-    'guests-move': 'Guests reorder the queue',
-    'guests-remove': 'Guests remove other people’s songs',
-    'listeners-vote': 'Listeners vote',
-  },
-};
-
-export const invite = {
-  share: 'Share',
-  copy: 'Copy the link',
-  copied: 'Link copied.',
-  copyYourself: 'The link is selected: copy it.',
-  /** @param {number} uses @param {number} hours */
-  lasts: (uses, hours) => `It lets ${uses} ${uses === 1 ? 'person' : 'people'} in during the next ${hours} hours.`,
-};
+/** For a guest who types none. */
+export const guestNames = [
+  ['Merry', 'Mellow', 'Funky', 'Jazzy', 'Groovy', 'Dreamy', 'Lively', 'Swinging'],
+  ['Otter', 'Finch', 'Badger', 'Lynx', 'Heron', 'Gecko', 'Panda', 'Walrus'],
+];
 
 export const sound = {
   /** @type {Record<string, string>} */
@@ -145,11 +25,8 @@ export const sound = {
   honest: (ms, underruns, silences) =>
     `The browser reports that this device is within ${ms} ms of the room. It cannot measure any delay that the speaker adds. ` +
     `So far: ${counted(underruns, 'output dropout', 'output dropouts')}, ${counted(silences, 'silence', 'silences')} while waiting for audio.`,
-  listenHere: 'Listen on this device',
-  resume: 'Tap to hear the music again',
   trim: (/** @type {number} */ ms) => `${ms} ms`,
   trimBy: (/** @type {number} */ ms) => (ms < 0 ? `−${-ms}` : `+${ms}`),
-  devices: { phone: 'phone', other: 'browser' },
 };
 
 /** @type {Record<string, string>} */
@@ -177,9 +54,16 @@ const failures = {
   no_history: 'There is no previous song.',
 };
 
-/** @param {import('./api.js').Failure} failure */
-export const explain = ({ code, message }) => failures[code] ?? `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
+/** @param {unknown} failure A failure or an `Error`. */
+export function explain(failure) {
+  const { code = '', message = 'something went wrong' } = /** @type {Partial<import('./api.js').Failure>} */ (failure);
+  // A ban has the same code as a missing invite, but no link helps against it.
+  const isBan = code === 'not_member' && message.includes('banned');
+  return (!isBan && failures[code]) || `${capital(message)}.`;
+}
 
-/** Of a command, whose outcome may be unknown. @param {import('./api.js').Failure} failure */
+/** Of a command, whose outcome may be unknown. @param {unknown} failure */
 export const explainCommand = (failure) =>
-  failure.outcome === 'unknown' ? 'The server did not respond. The change may or may not have been made.' : explain(failure);
+  /** @type {import('./api.js').Failure} */ (failure).outcome === 'unknown'
+    ? 'The server did not respond. The change may or may not have been made.'
+    : explain(failure);

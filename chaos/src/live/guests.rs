@@ -73,11 +73,14 @@ pub(super) async fn party(
 
 /// The style sheet, and every module that the page imports.
 async fn page_files(http: &mut Http) -> anyhow::Result<Vec<String>> {
-    let mut files = ["style.css", "main.js"].map(|name| format!("/web/app/{name}")).to_vec();
+    let mut files = ["style.css", "styles/shell.css", "styles/views.css", "boot.js", "main.js"]
+        .map(|name| format!("/web/app/{name}"))
+        .to_vec();
     let mut read = 0;
     while let Some(file) = files.get(read).cloned() {
         let text = String::from_utf8(http.get(&file).await?.into())?;
-        let imports = text.lines().filter(|line| line.starts_with("import "));
+        let imports =
+            text.lines().filter(|line| line.starts_with("import ") || line.starts_with("} from "));
         for import in imports.filter_map(|line| line.split('\'').nth(1)) {
             let folder = file.rsplitn(2 + import.matches("../").count(), '/').last();
             let path =

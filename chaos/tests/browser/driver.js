@@ -13,6 +13,8 @@ const browser = await puppeteer.connect({
 const page = await browser.newPage();
 const session = await page.createCDPSession();
 page.setDefaultTimeout(90_000);
+// The app has so many modules that the default buffer could miss the audio requests.
+await page.evaluateOnNewDocument(() => performance.setResourceTimingBufferSize(2_000));
 
 const actions = {
   async open(link) {
@@ -21,8 +23,8 @@ const actions = {
     await page.goto(link);
   },
   preload: (script) => page.evaluateOnNewDocument(script),
-  click: (id) => page.click(`#${id}`),
-  upload: async (id, path) => (await page.$(`#${id}`)).uploadFile(path),
+  click: (id) => page.locator(`#${id}`).click(),
+  upload: async (id, path) => (await page.waitForSelector(`#${id}`)).uploadFile(path),
   hide: async () => (await browser.newPage()).bringToFront(),
   show: () => page.bringToFront(),
   // `page.evaluate` counts as a user gesture, which would let sound start without a tap.

@@ -59,6 +59,7 @@ fn two_phones_hear_what_jam_join_hears() -> Result<()> {
     let mut ann = party.cluster.listen("ann", &party.room, 0)?;
     secure.come_in("Sam")?;
     plain.come_in("Pat")?;
+    secure.tap("tab-people")?;
     secure.wait_for_text("listeners", "Pat")?;
     ann.play_on(4.0)?;
     assert_eq!((fetched(&secure, "/320/")?, fetched(&secure, "/pcm")?), (true, false));
@@ -167,6 +168,8 @@ fn command(
     ann.play_on(2.0)?;
 
     let file = party.compose(HOSTILE, 30.0)?;
+    guest.tap("tab-search")?;
+    dj.tap("tab-queue")?;
     guest.driver.call("upload", &["files", &file])?;
     dj.wait_for_text("queue", HOSTILE)?;
     assert_eq!(dj.run("document.querySelectorAll('#queue img').length")?, 0);

@@ -35,7 +35,10 @@ fn unplugged_headphones_and_calls_mute_only_that_device() -> Result<()> {
     const LOUD: &str = "phone.gain.value > 0.999 && !phone.element.paused";
     with_phone("", |party, page| {
         page.come_in("Pat")?;
+        page.tap("step")?;
+        page.wait_for_text("trim", "ms")?;
         assert_eq!(page.run("document.getElementById('trim').textContent")?, "0 ms");
+        page.tap("close-dialog")?;
         // Headphones arrive as media actions; a call pauses the element.
         for target in ["actions", "element"] {
             page.run(&format!("phone.{target}.pause()"))?;
@@ -51,9 +54,12 @@ fn unplugged_headphones_and_calls_mute_only_that_device() -> Result<()> {
         page.tap("listen")?;
         wait_for(page, LOUD)?;
 
+        page.tap("expand")?;
         page.tap("mute")?;
+        wait_for(page, "document.getElementById('mute').ariaPressed === 'true'")?;
         page.run("new Promise((done) => { phone.element.onpause = () => done(); phone.element.pause(); })")?;
-        page.run("phone.element.play()")?;
+        // The page draws in a later task.
+        page.run("phone.element.play().then(() => new Promise((done) => setTimeout(done)))")?;
         assert_eq!(page.run("document.getElementById('mute').ariaPressed")?, "true");
 
         assert_eq!(page.run("phone.commands")?, json!([]));
@@ -67,7 +73,10 @@ fn an_iphone_on_a_slow_network_has_a_default_delay_and_a_warning() -> Result<()>
     let setup = "phone.userAgent = 'iPhone AppleWebKit/605.1.15'; phone.delayMs = 100;";
     with_phone(setup, |_, page| {
         page.tap("come-in")?;
+        page.tap("step")?;
         page.wait_for_text("trim", "100 ms")?;
+        page.tap("close-dialog")?;
+        page.tap("tab-people")?;
         page.wait_for_text("step", "May be out of step")?;
         page.wait_for_text("listeners", "May be out of step")?;
         wait_for(page, "document.querySelectorAll('[data-state=out-of-step]').length === 2")?;
@@ -89,6 +98,6 @@ fn a_wall_screen_accepts_the_invite_to_a_second_room() -> Result<()> {
         page.driver.call("open", &[without_invite])?;
         page.wait_for_text("door-about", "You are not in this room")?;
         page.driver.call("open", &[&link])?;
-        page.wait_for_text("room-name", "Saturday")
+        page.wait_for_text("wall", "Saturday")
     })
 }

@@ -22,7 +22,7 @@ async function uploadTo(responses) {
   };
   const nodes = new Nodes();
   nodes.learn(Object.keys(responses));
-  const result = await upload(nodes, { name: 'song.ogg' }, () => null).catch((failure) => failure);
+  const result = await upload(nodes, new File(['sound'], 'song.ogg'), () => null).catch((failure) => failure);
   return [result.track ?? result.code, asked];
 }
 

@@ -4,13 +4,15 @@ import { UNANSWERED } from './failure.js';
 import { randomHex } from './random.js';
 import { Socket } from './socket.js';
 
-/** @import {Command, Failure, Here, RoomState, You} from '../api.js' */
+/** @import {Applied, Command, Failure, Here, RoomState, You} from '../api.js' */
 
 /** As long as `jam` tries. */
 const COMMAND_TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
 /** A node that has heard no leader for so long may be cut off, so another one is tried. */
 const STALE_MS = 3_000;
+/** While the page tries one node after another, the cluster counts as stale for so long after a node last said so. */
+const STALE_KEPT_MS = 12_000;
 /** Refusals that may be about one attempt alone, and say nothing of earlier ones. */
 const BEFORE_THE_LOG = ['logged_out', 'not_member', 'level_needed', 'limit'];
 /** @type {Failure} */
@@ -39,6 +41,7 @@ export class Room extends EventTarget {
   #answer = null;
   #isFresh = true;
   #welcomedMs = 0;
+  #staleMs = -Infinity;
   /** The last message of each type, which a `change` refers to. @type {Record<string, any>} */
   #last = {};
 
@@ -87,7 +90,7 @@ export class Room extends EventTarget {
     this.#socket.close();
   }
 
-  /** @param {Command} command @param {number} untilMs @returns {Promise<void>} */
+  /** @param {Command} command @param {number} untilMs @returns {Promise<Applied>} */
   async #submit(command, untilMs) {
     if (!this.#session) {
       const session = randomHex(16);
@@ -97,7 +100,7 @@ export class Room extends EventTarget {
       [this.#session, this.#number] = [session, 0];
     }
     try {
-      await this.#ask({ type: 'command', session: this.#session, number: (this.#number += 1), command }, untilMs);
+      return await this.#ask({ type: 'command', session: this.#session, number: (this.#number += 1), command }, untilMs);
     } catch (caught) {
       const failure = /** @type {Failure} */ (caught);
       if (failure.code !== 'session_expired') throw failure;
@@ -112,13 +115,13 @@ export class Room extends EventTarget {
   async #ask(request, untilMs) {
     for (let mayBeApplied = false; ; ) {
       /** @type {{error?: Failure}} */
-      const { error } = await new Promise((resolve) => {
+      const { error, ...applied } = await new Promise((resolve) => {
         this.#answer = resolve;
         if (this.#socket.isOpen) this.#socket.send(request);
         else resolve({ error: UNSENT });
       });
       this.#answer = null;
-      if (!error) return;
+      if (!error) return /** @type {Applied} */ (applied);
       const isExpired = error.code === 'session_expired';
       mayBeApplied ||= error.outcome === 'unknown' && !isExpired;
       if (isExpired) throw { ...error, outcome: mayBeApplied ? 'unknown' : 'refused' };
@@ -141,7 +144,8 @@ export class Room extends EventTarget {
       case 'answer':
         return this.#answer?.(message);
       case 'alive':
-        this.#setLink(message.stale_ms === null ? 'live' : 'stale');
+        this.#staleMs = message.stale_ms === null ? -Infinity : performance.now();
+        this.#setLink('live');
         if (message.stale_ms > STALE_MS && performance.now() - this.#welcomedMs > STALE_MS) {
           this.#socket.redial();
           this.dispatchEvent(new Event('stale'));
@@ -165,6 +169,7 @@ export class Room extends EventTarget {
 
   /** @param {Room['link']} link */
   #setLink(link) {
+    if (performance.now() - this.#staleMs < STALE_KEPT_MS) link = 'stale';
     if (link === this.link) return;
     this.link = link;
     this.dispatchEvent(new Event('change'));

@@ -1,9 +1,17 @@
-// Sends a file to the cluster. Only XMLHttpRequest tells how far an upload has come.
+// Sends a file to the cluster in pieces, and resumes where a node says it stopped. Only XMLHttpRequest reports progress.
 
-import { failureOf, needsToken } from './failure.js';
+import { keep, recall } from '../kept.js';
+import { failureOf, needsToken, UNANSWERED } from './failure.js';
+import { randomHex } from './random.js';
 
-/** The same bytes are the same song, so a repeat is harmless. */
-const TRIES = 3;
+/** @import {Nodes} from './nodes.js' */
+/** @typedef {{track: string, title: string, album: string, disc: number | null, number: number | null}} Uploaded */
+
+/** Below nginx's default limit of 1 MiB for a request. */
+const PIECE_BYTES = 1_000_000;
+/** Failures without getting further. */
+const TRIES = 6;
+const RETRY_MS = 500;
 /** Without progress. A node may let an upload wait a minute for its turn, and decodes all of a song before it answers. */
 const TIMEOUT_MS = { sending: 70_000, checking: 180_000 };
 /** A file's name may have 300 bytes, and a character has up to four. */
@@ -11,41 +19,72 @@ const NAME_CHARS_MAX = 75;
 
 /**
  * Resolves with the track when a majority of the nodes has it. Rejects with a failure.
- * @param {import('./nodes.js').Nodes} nodes
+ * @param {Nodes} nodes
  * @param {File} file
  * @param {(share: number) => void} progress From 0 to 1.
- * @returns {Promise<{track: string, title: string}>}
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Uploaded>}
  */
-export async function upload(nodes, file, progress) {
+export async function upload(nodes, file, progress, signal) {
+  const key = keyOf(file);
   /** The nodes that have no space for the file. @type {Set<string>} */
   const full = new Set();
-  for (let tries = 1; ; tries += 1) {
+  for (let [offset, furthest, failures] = [0, 0, 0]; ; ) {
     const { origin } = nodes;
-    const request = new XMLHttpRequest();
-    request.open('POST', `${origin}/web/songs`);
-    const name = encodeURIComponent([...file.name].slice(-NAME_CHARS_MAX).join(''));
-    for (const [key, value] of Object.entries({ ...nodes.headers(), 'jam-file-name': name })) {
-      request.setRequestHeader(key, value);
+    signal?.throwIfAborted();
+    const request = await sendPiece(nodes, { file, key, offset }, progress, signal);
+    const answer = request.status === 200 ? JSON.parse(request.responseText) : null;
+    if (answer?.track) return answer;
+    signal?.throwIfAborted();
+    if (answer) {
+      if (answer.held <= offset && ++failures >= TRIES) throw UNANSWERED;
+      offset = answer.held;
+      if (offset > furthest) [furthest, failures] = [offset, 0];
+      continue;
     }
-    let timer = setTimeout(() => request.abort(), TIMEOUT_MS.sending);
-    request.upload.onprogress = ({ loaded, total }) => {
-      clearTimeout(timer);
-      timer = setTimeout(() => request.abort(), TIMEOUT_MS[loaded < total ? 'sending' : 'checking']);
-      progress(loaded / total);
-    };
-    await new Promise((resolve) => {
-      request.onloadend = resolve;
-      request.send(file);
-    });
-    clearTimeout(timer);
-    if (request.status === 200) return JSON.parse(request.responseText);
     const failure = failureOf(request.status, (name) => request.getResponseHeader(name), request.responseText);
     if (failure.code === 'disk_full' && !full.has(origin)) {
       full.add(origin);
       nodes.leave(origin);
       if (!full.has(nodes.origin)) continue;
     }
-    if (tries >= TRIES + full.size || (failure.outcome === 'refused' && !needsToken(failure))) throw failure;
-    await nodes.recover(origin, failure);
+    if (++failures >= TRIES || (failure.outcome === 'refused' && !needsToken(failure))) throw failure;
+    await new Promise((resolve) => setTimeout(resolve, failure.wait_ms ?? RETRY_MS * (failures - 1)));
+    // Only this node has the earlier pieces, so it gets a second chance.
+    if (offset === 0 || failures > 1 || needsToken(failure)) await nodes.recover(origin, failure);
   }
+}
+
+/** The same file gets the same key, so an upload also resumes after a reload. @param {File} file */
+function keyOf({ name, size, lastModified }) {
+  const identity = JSON.stringify([name, size, lastModified]);
+  const last = recall('upload') ?? '';
+  const key = last.slice(32) === identity ? last.slice(0, 32) : randomHex(16);
+  keep('upload', key + identity);
+  return key;
+}
+
+/** @param {Nodes} nodes @param {{file: File, key: string, offset: number}} piece @param {(share: number) => void} progress @param {AbortSignal} [signal] */
+async function sendPiece(nodes, { file, key, offset }, progress, signal) {
+  const request = new XMLHttpRequest();
+  request.open('POST', `${nodes.origin}/web/uploads/${key}/${file.size}/${offset}`);
+  const name = encodeURIComponent([...file.name].slice(-NAME_CHARS_MAX).join(''));
+  for (const [header, value] of Object.entries({ ...nodes.headers(), 'jam-file-name': name })) {
+    request.setRequestHeader(header, value);
+  }
+  const abort = () => request.abort();
+  let timer = setTimeout(abort, TIMEOUT_MS.sending);
+  request.upload.onprogress = ({ loaded }) => {
+    clearTimeout(timer);
+    timer = setTimeout(abort, TIMEOUT_MS[offset + loaded < file.size ? 'sending' : 'checking']);
+    progress((offset + loaded) / file.size);
+  };
+  signal?.addEventListener('abort', abort);
+  await new Promise((resolve) => {
+    request.onloadend = resolve;
+    request.send(file.slice(offset, offset + PIECE_BYTES));
+  });
+  signal?.removeEventListener('abort', abort);
+  clearTimeout(timer);
+  return request;
 }

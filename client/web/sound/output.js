@@ -35,7 +35,9 @@ export class Output {
     this.rate = this.context.sampleRate;
     this.wake = wake;
     this.#volume = this.context.createGain();
-    this.#volume.connect(route(this.context));
+    this.gate = this.context.createGain();
+    this.#volume.connect(this.gate);
+    this.gate.connect(route(this.context));
     this.context.onstatechange = () => {
       // The output's clock has stood still, so what was known of it is wrong now.
       this.stamps.clear();

@@ -2,6 +2,7 @@
 
 import { CLICK_SPANS, clicks } from './clicks.js';
 import { sharedAt } from './filter.js';
+import { Gate } from './gate.js';
 import { Output } from './output.js';
 import { keepAwake, release, route } from './phone.js';
 import { Scheduler } from './scheduler.js';
@@ -52,10 +53,17 @@ export class Player {
   #lookedNs = 0;
   #turned = { wallMs: Date.now(), pageMs: performance.now() };
   #ranMs = 0;
+  /** Shared time at the last turn, if a song was audible then. @type {number | null} */
+  #heardNs = null;
   /** @type {'remote' | 'blocked' | 'joining' | 'playing' | 'paused' | 'starved' | 'ended'} */
   state = 'remote';
   /** Whether it plays the clicks of `jam calibrate` in place of the room. */
   clicks = false;
+  gate = new Gate();
+  /** Called in each turn, before sound is scheduled. @type {() => void} */
+  onTurn = () => {};
+  /** Called with each stretch that was audible. @type {(span: import('../net/plays.js').HeardSpan) => void} */
+  onHeard = () => {};
 
   /** @param {import('./clock.js').Clock} clock @param {import('../net/nodes.js').Nodes} nodes */
   constructor(clock, nodes) {
@@ -122,7 +130,9 @@ export class Player {
     clearTimeout(this.#timer);
     this.#noticeSleep();
     this.#clock.steer(localNs(), this.state === 'playing');
+    this.onTurn();
     const hasMore = this.#play();
+    this.#tellHeard();
     const waitMs = this.#sound?.output.stamps.isInDoubt ? DOUBT_TURN_MS : TURN_MS[document.visibilityState];
     this.#timer = setTimeout(() => this.turn(), hasMore ? 0 : waitMs);
   }
@@ -140,7 +150,7 @@ export class Player {
     return {
       ...this.#counts,
       silent_ns: Math.round(this.#counts.silent_ns),
-      state: this.state,
+      state: this.gate.isOpen ? this.state : 'remote',
       bound_ns: boundNs === null ? null : Math.ceil(boundNs),
       need_ns: need,
       buffer_ms: nowNs === null ? 0 : Math.floor(this.#heldNs(nowNs) / 1e6),
@@ -148,6 +158,17 @@ export class Player {
       kbps: this.state === 'playing' ? this.#songs.kbps : null,
       receipt: sound ? this.#songs.receipt : '',
     };
+  }
+
+  #tellHeard() {
+    const [thenNs, nowNs] = [this.#heardNs, this.state === 'playing' && this.#gain > 0 && !this.clicks ? this.nowNs() : null];
+    this.#heardNs = nowNs;
+    if (thenNs === null || nowNs === null || nowNs - thenNs > AHEAD_SECS.hidden * 1e9) return;
+    for (const { song, playing, from_ns: fromNs, until_ns: untilNs } of this.#spans) {
+      const fromMs = Math.floor(Math.max(fromNs, thenNs, this.gate.fromNs) / 1e6);
+      const untilMs = Math.floor(Math.min(untilNs ?? nowNs, nowNs, this.gate.untilNs) / 1e6);
+      if (song && playing && fromMs < untilMs) this.onHeard({ entry: song.entry, track: song.track, from_ms: fromMs, until_ms: untilMs });
+    }
   }
 
   /** On phones the page's clock stands still during a sleep, and the wall clock does not. */
@@ -183,6 +204,7 @@ export class Player {
     }
     const [spans, source] = this.clicks ? [CLICK_SPANS, clicks] : [this.#spans, this.#songs];
     const aheadSecs = Math.min(AHEAD_SECS[document.visibilityState], AHEAD_SECS.visible + AHEAD_GROWTH * output.context.currentTime);
+    this.gate.apply(output, line);
     const hasMore = scheduler.turn(spans, source, line, aheadSecs);
     const earliest = output.earliest();
     if (this.#stampNs !== null && scheduler.hasFollowed) {

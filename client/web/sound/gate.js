@@ -1,0 +1,51 @@
+// The gate lets a player's sound out only for a stretch of shared time. Two gates that share an instant make a cross-fade.
+
+/** The fade is linear, since both devices play the same signal and their amplitudes add up. */
+const FADE_SECS = 0.05;
+
+export class Gate {
+  fromNs = -Infinity;
+  untilNs = Infinity;
+  /** What an output has been told: its last level, and when it reaches that. @type {{gain: AudioParam, level: number, secs: number} | null} */
+  #planned = null;
+
+  /** Whether no end is planned. */
+  get isOpen() {
+    return this.untilNs === Infinity;
+  }
+
+  /** @param {boolean} isOpen */
+  reset(isOpen) {
+    [this.fromNs, this.untilNs] = isOpen ? [-Infinity, Infinity] : [Infinity, -Infinity];
+  }
+
+  /** Opens at `atNs`, or stays open if it has not closed yet. @param {number} atNs @param {number} nowNs */
+  open(atNs, nowNs) {
+    [this.fromNs, this.untilNs] = [this.untilNs > nowNs ? Math.min(this.fromNs, atNs) : atNs, Infinity];
+  }
+
+  /** @param {number} atNs */
+  close(atNs) {
+    this.untilNs = Math.min(this.untilNs, atNs);
+  }
+
+  /**
+   * Schedules the fade that an output lacks. If its instant has passed, the whole fade is late, so there is no click.
+   * @param {import('./output.js').Output} output
+   * @param {import('./scheduler.js').Line} line
+   */
+  apply(output, line) {
+    const [gain, earliestSecs] = [output.gate.gain, output.earliest() / output.rate];
+    const secsAt = (/** @type {number} */ ns) => (ns - line.originNs) / line.stepNs / output.rate;
+    if (this.#planned?.gain !== gain) {
+      const level = Number(secsAt(this.fromNs) <= earliestSecs && earliestSecs < secsAt(this.untilNs));
+      gain.value = level;
+      this.#planned = { gain, level, secs: 0 };
+    }
+    const level = Number(this.isOpen);
+    if (level === this.#planned.level) return;
+    const secs = Math.max(secsAt(this.isOpen ? this.fromNs : this.untilNs), earliestSecs, this.#planned.secs);
+    gain.setValueAtTime(1 - level, secs).linearRampToValueAtTime(level, secs + FADE_SECS);
+    this.#planned = { gain, level, secs: secs + FADE_SECS };
+  }
+}

@@ -1,0 +1,82 @@
+// What lives as long as the page: the connection, the player, and the signal that tells views to redraw.
+
+import { recall } from '../kept.js';
+import { Nodes } from '../net/nodes.js';
+import { clockResolutionNs } from '../net/probes.js';
+import { randomHex } from '../net/random.js';
+import { Clock } from '../sound/clock.js';
+import { Player } from '../sound/player.js';
+
+/** The position advances without events. A hidden page only updates the lock screen. */
+const TICK_MS = { visible: 500, hidden: 3_000 };
+const BATCH_IDS_MAX = 200;
+
+export const nodes = new Nodes();
+export const clock = new Clock(clockResolutionNs());
+export const player = new Player(clock, nodes);
+/** `tick` fires after each change and periodically; `draw` follows it while the page is visible. */
+export const events = new EventTarget();
+
+export const isGuest = () => nodes.person?.kind === 'guest';
+export const hasAccount = () => !!nodes.person && !isGuest();
+export const isAdmitted = () => !!nodes.person || !nodes.needsLogin;
+export const userName = () => nodes.person?.name ?? (recall('name') || 'Listener');
+
+let timer = 0;
+
+function tick() {
+  timer = setTimeout(tick, TICK_MS[document.visibilityState]);
+  events.dispatchEvent(new Event('tick'));
+  if (!document.hidden) events.dispatchEvent(new Event('draw'));
+}
+
+/** Redraws in a later task, so that the sound of a change is rendered first. */
+export function changed() {
+  clearTimeout(timer);
+  timer = setTimeout(tick);
+}
+document.addEventListener('visibilitychange', changed);
+
+/** Calls `draw` now and after each change. @param {AbortSignal | undefined} signal @param {() => void} draw */
+export function watch(signal, draw) {
+  events.addEventListener('draw', draw, { signal });
+  draw();
+}
+
+/** A function that says whether its argument differs from that of the previous call. */
+export function changes() {
+  let last = '';
+  return (/** @type {unknown} */ value) => {
+    const before = last;
+    last = JSON.stringify(value);
+    return before !== last;
+  };
+}
+
+/** Calls a JSON service. Its retries are applied once. @param {string} method @param {object} [request] */
+export const rpc = (method, request) =>
+  nodes.post(`/web/api/${method}`, { user: nodes.person ? '' : userName(), request: randomHex(16), ...request });
+
+/**
+ * Joins the lookups of one task into one request.
+ * @template Answer
+ * @param {(ids: string[]) => Promise<Answer>} ask
+ * @returns {(id: string) => Promise<Answer>}
+ */
+export function batched(ask) {
+  /** @type {{ids: string[], answer: Promise<Answer>} | null} */
+  let batch = null;
+  return (id) => {
+    if (!batch || batch.ids.length >= BATCH_IDS_MAX) {
+      /** @type {string[]} */
+      const ids = [];
+      const answer = new Promise((resolve) => setTimeout(resolve, 30)).then(() => {
+        if (batch?.ids === ids) batch = null;
+        return ask(ids);
+      });
+      batch = { ids, answer };
+    }
+    batch.ids.push(id);
+    return batch.answer;
+  };
+}

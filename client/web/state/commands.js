@@ -1,0 +1,52 @@
+// Commands to the current room, with feedback when they fail or take long.
+
+import { explainCommand } from '../texts.js';
+import { toast } from '../ui/overlays.js';
+import { sound } from './sound.js';
+import { visit } from './visit.js';
+
+const SLOW_MS = 1_000;
+const OFFLINE = { code: 'offline', message: 'no connection, so nothing was changed', outcome: 'later', wait_ms: null };
+
+/** The room, or a failure at once if it cannot be reached. */
+export function connectedRoom() {
+  if (!visit.room || visit.trouble === 'lost') throw OFFLINE;
+  return visit.room;
+}
+
+/** Resolves with whether it was applied. @param {import('../api.js').Command} request */
+export async function command(request) {
+  let dismiss = () => {};
+  const slow = setTimeout(() => {
+    dismiss = toast('Waiting for the server…');
+  }, SLOW_MS);
+  try {
+    await connectedRoom().send(request);
+    return true;
+  } catch (failure) {
+    toast(explainCommand(failure));
+    return false;
+  } finally {
+    clearTimeout(slow);
+    dismiss();
+  }
+}
+
+/** Names the song that was seen, so that two who skip at once skip one song. @param {string} kind */
+export const control = (kind, more = {}) => command({ kind, entry: visit.current?.entry ?? 0, ...more });
+
+export function toggle() {
+  if (!visit.isPlaying) sound.listenIfAlone();
+  return control(visit.isPlaying ? 'pause' : 'play');
+}
+
+/** @param {number} ms */
+export const seek = (ms) =>
+  control('seek', { position_ms: Math.round(Math.max(0, Math.min((visit.current?.length_ms ?? 0) - 1, ms))) });
+
+export async function shuffle() {
+  if (await command({ kind: 'shuffle', seed: Math.floor(Math.random() * 2 ** 53) })) toast('Shuffled the queue');
+}
+
+export const cycleRepeat = () =>
+  command({ kind: 'repeat', repeat: { off: 'all', all: 'one' }[visit.state?.repeat ?? ''] ?? 'off' });

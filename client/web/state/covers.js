@@ -1,0 +1,76 @@
+// Covers need the token, so they are fetched and shown as blobs. They yield to the sound, which shares six connections with them.
+
+import { events, isGuest, nodes, player } from './app.js';
+import { resolve } from './catalog.js';
+import { visit } from './visit.js';
+
+const PARALLEL = 2;
+const CACHED_MAX = 600;
+const TIMEOUT_MS = 15_000;
+
+/** Blob URLs, least recently used first. Empty: there is no such cover. @type {Map<string, string>} */
+const cache = new Map();
+/** @type {{key: string, isWanted: () => boolean, done: (url: string) => void}[]} */
+const waiting = [];
+/** @type {Set<string>} */
+const loading = new Set();
+
+/** @param {string | undefined} cover @param {number} size */
+const keyOf = (cover, size) => `${encodeURIComponent(cover ?? '')}?size=${size}`;
+
+/** @param {import('../types.js').Row} row @param {number} size */
+export const cachedCover = (row, size) => cache.get(keyOf(row.cover, size));
+
+/**
+ * Resolves with a URL, or with an empty string.
+ * @param {import('../types.js').Row} row
+ * @param {number} size In pixels.
+ * @param {() => boolean} isWanted Rows that have scrolled away cost no request.
+ * @returns {Promise<string>}
+ */
+export async function coverUrl(row, size, isWanted = () => true) {
+  const cover = row.cover || (await resolve(row)).cover;
+  if (!cover) return '';
+  return new Promise((done) => {
+    waiting.push({ key: keyOf(cover, size), isWanted, done });
+    advance();
+  });
+}
+
+function advance() {
+  const isTuningIn = player.state === 'joining' && !!visit.room;
+  for (const job of waiting.splice(0)) {
+    const url = cache.get(job.key);
+    if (url !== undefined) remember(job.key, url);
+    if (url !== undefined || !job.isWanted()) job.done(url ?? '');
+    else if (isTuningIn || loading.size >= PARALLEL || loading.has(job.key)) waiting.push(job);
+    else load(job.key).then(job.done);
+  }
+}
+events.addEventListener('tick', advance);
+
+/** A slow cover says nothing about a node, so this causes no failover. @param {string} key */
+async function load(key) {
+  loading.add(key);
+  try {
+    const url = `${nodes.origin}/web/covers/${key}${isGuest() ? `&room=${visit.code}` : ''}`;
+    const answer = await fetch(url, { headers: nodes.headers(), signal: AbortSignal.timeout(TIMEOUT_MS) });
+    if (answer.ok) remember(key, URL.createObjectURL(await answer.blob()));
+    else if (answer.status === 404) remember(key, '');
+  } catch {
+    // The placeholder stays, and the next view asks again.
+  }
+  loading.delete(key);
+  queueMicrotask(advance);
+  return cache.get(key) ?? '';
+}
+
+/** @param {string} key @param {string} url */
+function remember(key, url) {
+  cache.delete(key);
+  cache.set(key, url);
+  if (cache.size <= CACHED_MAX) return;
+  const [[oldest, oldUrl]] = cache;
+  cache.delete(oldest);
+  URL.revokeObjectURL(oldUrl);
+}

@@ -1,0 +1,77 @@
+// Finds the songs among dropped files and folders, and puts them in album order.
+
+/** @import {Uploaded} from '../net/upload.js' */
+/** @typedef {{file: File, path: string, folder: string}} Found */
+
+const SONG = /\.(aac|aif[cf]?|ape|caf|dsf|flac|m4[ab]|mka|mp[234]|og[ag]|opus|wave?|webm|wma|wv)$/i;
+const COMPANION = /^\.|\.(accurip|bmp|cue|db|gif|ini|jpe?g|log|lrc|m3u8?|md5|nfo|pdf|pls|png|sfv|txt|webp|xspf)$/i;
+const DISC_FOLDER = /\/(cd|dis[ck])\W*\d+[^/]*$/i;
+const natural = new Intl.Collator('en', { numeric: true });
+
+/** By folder, then by name. A file chosen by itself is kept, so that the node says what is wrong with it. @param {(File | FileSystemEntry)[]} dropped */
+export async function findSongs(dropped) {
+  const all = (await Promise.all(dropped.map(walk))).flat();
+  const songs = all.filter(({ file: { name }, folder }) =>
+    folder ? SONG.test(name) && !name.startsWith('.') : all.length === 1 || !COMPANION.test(name),
+  );
+  return songs.sort((a, b) => natural.compare(a.folder, b.folder) || natural.compare(a.path, b.path));
+}
+
+/** @param {File | FileSystemEntry} entry @returns {Promise<Found[]>} */
+async function walk(entry) {
+  /** @param {File} file @param {string} path */
+  const found = (file, path) => [{ file, path, folder: path.replace(/\/?[^/]*$/, '').replace(DISC_FOLDER, '') }];
+  if (entry instanceof File) return found(entry, entry.webkitRelativePath || entry.name);
+  if (entry.name.startsWith('.')) return [];
+  if (entry.isFile)
+    return found(
+      await new Promise((...settle) => /** @type {FileSystemFileEntry} */ (entry).file(...settle)),
+      entry.fullPath,
+    );
+  const [reader, all] = [/** @type {FileSystemDirectoryEntry} */ (entry).createReader(), /** @type {Found[][]} */ ([])];
+  for (;;) {
+    /** A reader gives a part of its folder at a time. @type {FileSystemEntry[]} */
+    const entries = await new Promise((...settle) => reader.readEntries(...settle));
+    if (entries.length === 0) return all.flat();
+    all.push(...(await Promise.all(entries.map(walk))));
+  }
+}
+
+/** Orders one folder. Tags are known only after the upload, so a song waits until those before it have arrived. */
+export class AlbumOrder {
+  /** @type {Uploaded[]} */
+  #waiting = [];
+  /** @type {Uploaded | null} */
+  #last = null;
+
+  /** Returns the songs that can be queued now. @param {Uploaded} song */
+  push(song) {
+    if (!song.number && !song.album) return [song];
+    this.#waiting.push(song);
+    const ready = [];
+    for (;;) {
+      const last = this.#last;
+      const next = this.#waiting.findIndex(
+        ({ album, disc, number }) =>
+          (disc || 1) === 1 && number === (last?.number ?? 0) + 1 && album === (last?.album ?? album),
+      );
+      if (next < 0) return ready;
+      [this.#last] = this.#waiting.splice(next, 1);
+      ready.push(this.#last);
+    }
+  }
+
+  /** The folder is done. Returns the rest. */
+  finish() {
+    const albums = [this.#last?.album, ...this.#waiting.map(({ album }) => album)];
+    this.#last = null;
+    return this.#waiting
+      .splice(0)
+      .sort(
+        (a, b) =>
+          albums.indexOf(a.album) - albums.indexOf(b.album) ||
+          (a.disc || 1) - (b.disc || 1) ||
+          (a.number || 1e9) - (b.number || 1e9),
+      );
+  }
+}

@@ -1,0 +1,52 @@
+// Links for other people: their address, and the guest link of a wall screen.
+
+import { keep, recall } from '../kept.js';
+import { BASE } from '../net/base.js';
+import { randomHex } from '../net/random.js';
+import { nodes } from './app.js';
+import { visit } from './visit.js';
+
+/** @param {string} url */
+export const isLoopback = (url) => /^(localhost|127\.[\d.]+|\[::1\])$/.test(new URL(url).hostname);
+
+/** The URL of a path at a node that is running, preferring one that other machines can reach. @param {string} path */
+export async function publicLink(path) {
+  /** @type {{public_url: string | null, origins: string[]}} */
+  const { public_url: url, origins } = await nodes.post('/web/address', {});
+  const reachable = [nodes.origin, ...origins].find((origin) => !isLoopback(origin));
+  return (url ?? reachable ?? nodes.origin) + path;
+}
+
+/** @param {string} invite @returns {Promise<import('../types.js').Preview>} */
+export const preview = (invite) => nodes.post('/web/preview', { invite });
+
+/** Reuses a link while it works, since a person may have only so many. @type {Map<string, string>} */
+const secrets = new Map();
+
+/** An invite to the current room. @param {string} role @param {number} uses @param {number} hours */
+export async function roomInvite(role, uses, hours) {
+  const key = [visit.code, role, uses, hours].join();
+  let secret = uses > 1 ? secrets.get(key) : '';
+  const known = secret && (await preview(secret)).invite;
+  if (secret && known) return { secret, uses: known.uses_left, expiresUnix: known.expires_unix };
+  secret = randomHex(16);
+  const made = await nodes.post('/web/invites', { room: visit.code, role, secret, uses, lifetime_secs: hours * 3600 });
+  secrets.set(key, secret);
+  return { secret, uses, expiresUnix: /** @type {number} */ (made.expires_unix) };
+}
+
+/** What this browser shares with the walls that it set up for the current room. */
+export const wallKey = () => recall(`wall.${visit.code}`);
+
+/** The secret that the wall shows, or null. @param {string} key @returns {Promise<string | null>} */
+export const wallSecret = async (key, create = false) =>
+  (await nodes.post('/web/wall', { room: visit.code, key, create })).secret;
+
+/** The address of a wall screen. It enters as a listener, and shows a guest link. */
+export async function wallLink() {
+  const key = wallKey() || randomHex(32);
+  await wallSecret(key, true);
+  keep(`wall.${visit.code}`, key);
+  const path = `/j/${visit.code}/screen#${(await roomInvite('listener', 5, 24)).secret}&wall=${key}`;
+  return { here: BASE + path, elsewhere: await publicLink(path) };
+}

@@ -1,0 +1,47 @@
+// Finding a room to play in: the one from last time, the personal one, or a new one.
+
+import { recall } from '../kept.js';
+import { randomHex } from '../net/random.js';
+import { events, hasAccount, isGuest, nodes, rpc, userName } from './app.js';
+import { connectedRoom } from './commands.js';
+import { visit } from './visit.js';
+
+/** @returns {Promise<import('../types.js').RoomSummary[]>} */
+export const listRooms = async () => (await nodes.post('/web/rooms', {})).rooms;
+
+/** Opens, without sound, the room that another device plays or that this browser was in. */
+export async function resumeRoom() {
+  const elsewhere = hasAccount() ? await rpc('Speakers/List').catch(() => null) : null;
+  let code = elsewhere?.room || recall('room');
+  if (!code && hasAccount()) code = (await listRooms().catch(() => [])).find(isOwnPersonal)?.room;
+  if (code && !visit.room) await visit.open(code, { isResumed: true });
+}
+
+/** @param {import('../types.js').RoomSummary} room */
+export const isOwnPersonal = (room) => room.personal && room.owner?.id === nodes.person?.id;
+
+/** Creates a room and enters it. It plays as soon as it has a song. @param {string} name */
+export async function createRoom(name, session = randomHex(16)) {
+  const { room } = await nodes.post('/web/create', { name, session, user: userName() });
+  await visit.open(room);
+  await connectedRoom().send({ kind: 'play', entry: 0 });
+}
+
+export async function ensureRoom() {
+  if (visit.room) await visit.ready;
+  else if (isGuest()) throw new Error('join a room first');
+  else if (hasAccount()) await visit.open((await rpc('Speakers/PersonalRoom')).room);
+  else await createRoom(`${userName()}’s room`);
+  return connectedRoom();
+}
+
+// The cluster pauses a room that nobody hears, also an empty one. Its owner's page starts it when a song arrives.
+let emptyRoom = '';
+events.addEventListener('tick', () => {
+  const { current, state, code } = visit;
+  if (current && emptyRoom === code && state?.stopped?.what === 'paused_nobody_listening' && visit.may('manage')) {
+    // If this fails, the room says that it waits for the owner.
+    visit.room?.send({ kind: 'play', entry: current.entry }).catch(() => {});
+  }
+  emptyRoom = state && !current ? code : '';
+});

@@ -1,0 +1,93 @@
+// This device's own sound: volume, mute, speaker delay, and its part among an account's speakers.
+
+import { keep, recall } from '../kept.js';
+import { isWebKit } from '../sound/output.js';
+import { onInterruption } from '../sound/phone.js';
+import { changed, player } from './app.js';
+import { visit } from './visit.js';
+
+/** No speaker is later, and none is much earlier than its browser says. */
+const TRIM_MS = { min: -200, max: 1_000 };
+/** WebKit reports a latency that is about this much too short (sendspin-js, pull request 171). Not measured here. */
+const WEBKIT_TRIM_MS = 100;
+
+class Sound {
+  trimMs = Number(recall('trim') ?? (isWebKit() ? WEBKIT_TRIM_MS : 0)) || 0;
+  volume = Number(recall('volume') ?? 100);
+  isMuted = false;
+  /** An interruption has muted this device, so its end unmutes it. */
+  isInterrupted = false;
+  /** Only accounts have one. @type {import('../sound/speaker.js').Speaker | null} */
+  speaker = null;
+
+  constructor() {
+    onInterruption((isInterrupted) => this.#interrupt(isInterrupted));
+    player.setTrim(this.trimMs);
+    this.setLevel(this.volume, false);
+  }
+
+  /** The account's other device that plays this room, while this one is silent. */
+  get elsewhere() {
+    const { speaker } = this;
+    if (!speaker || speaker.sounds) return null;
+    return speaker.list.find((row) => row.sounds && row.room === visit.code && row.id !== speaker.id) ?? null;
+  }
+
+  /** As the player's, but a device that has handed its sound over counts as a remote. */
+  get state() {
+    return this.speaker && !this.speaker.sounds && player.state === 'playing' ? 'remote' : player.state;
+  }
+
+  /** Call it inside a tap. When listening alone it moves the sound here; in a jam it adds this device. */
+  listen() {
+    keep('listens', 'yes');
+    if (this.speaker && !this.speaker.sounds && visit.room) {
+      this.speaker.here(this.speaker.needsTap ? {} : { also: visit.isJam });
+    } else player.listen();
+    this.#interrupt(false);
+  }
+
+  /** Pressing play alone should be audible somewhere. Call it inside a tap. */
+  listenIfAlone() {
+    if (!visit.isJam && !this.elsewhere) this.listen();
+  }
+
+  stop() {
+    keep('listens', '');
+    player.stopListening();
+    changed();
+  }
+
+  /** @param {boolean} isMuted @param {number} volume In percent. */
+  mute(isMuted, volume = this.volume) {
+    if (!isMuted && player.state !== 'remote') player.listen();
+    if (isMuted !== this.isMuted || volume !== this.volume) this.speaker?.setVolume(this.speaker.id, volume, isMuted);
+    this.setLevel(volume, isMuted);
+  }
+
+  /** @param {number} volume @param {boolean} isMuted */
+  setLevel(volume, isMuted) {
+    [this.volume, this.isMuted, this.isInterrupted] = [volume, isMuted, false];
+    keep('volume', volume);
+    // The ear hears a cube as an even slope.
+    player.setVolume(isMuted ? 0 : (volume / 100) ** 3);
+    changed();
+  }
+
+  /** @param {number} ms */
+  trimBy(ms) {
+    this.trimMs = Math.max(TRIM_MS.min, Math.min(TRIM_MS.max, this.trimMs + ms));
+    keep('trim', this.trimMs);
+    player.setTrim(this.trimMs);
+    changed();
+  }
+
+  /** A device that was muted before an interruption stays muted after it. @param {boolean} isInterrupted */
+  #interrupt(isInterrupted) {
+    if (this.isMuted && !this.isInterrupted) return;
+    this.mute(isInterrupted);
+    this.isInterrupted = isInterrupted;
+  }
+}
+
+export const sound = new Sound();

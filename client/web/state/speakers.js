@@ -1,0 +1,23 @@
+// Makes this page one of its account's speakers.
+
+import { Speaker } from '../sound/speaker.js';
+import { explain } from '../texts.js';
+import { toast } from '../ui/overlays.js';
+import { changed, events, nodes, player } from './app.js';
+import { sound } from './sound.js';
+import { visit } from './visit.js';
+
+export function startSpeaker() {
+  if (sound.speaker) return;
+  const speaker = new Speaker(nodes, player, {
+    onChange: changed,
+    onVolume: (percent, isMuted) => sound.setLevel(percent, isMuted),
+    onRoom: (code) => visit.open(code),
+    onFailure: (failure) => toast(explain(failure)),
+  });
+  sound.speaker = speaker;
+  speaker.setVolume(speaker.id, sound.volume, sound.isMuted);
+  const follow = () => speaker.enter((!visit.isWall && visit.code) || null, { silent: player.state === 'remote' });
+  events.addEventListener('room', follow);
+  follow();
+}

@@ -1,0 +1,149 @@
+// The room that this page is in. It outlives views.
+
+import { keep } from '../kept.js';
+import { Probes } from '../net/probes.js';
+import { Room } from '../net/room.js';
+import { isPhone } from '../sound/phone.js';
+import { positionAt, spanAt } from '../sound/timeline.js';
+import { changed, clock, events, nodes, player, userName } from './app.js';
+
+/** @import {Entry, Failure} from '../api.js' */
+
+/** A failover takes less, and is not worth a message. */
+const TROUBLE_AFTER_MS = 1_500;
+
+/** Fires `room` on the app's events when the room changes, and `ended` when a node ends the visit. */
+class Visit {
+  /** @type {Room | null} */
+  room = null;
+  isWall = false;
+  /** Whether it was opened without the user asking, or is being closed by them. Its end then needs no explanation. */
+  endsQuietly = false;
+  /** @type {{failure: Failure, code: string, wasInside: boolean} | null} */
+  ended = null;
+  /** Resolves when the room's state has arrived, or the visit is over. @type {Promise<unknown>} */
+  ready = Promise.resolve();
+  /** @type {Probes | null} */
+  #probes = null;
+  /** @type {number | null} */
+  #lostMs = null;
+
+  /** @param {string} code @param {{isWall?: boolean, isResumed?: boolean}} options */
+  open(code, { isWall = false, isResumed = false } = {}) {
+    this.#disconnect();
+    const hello = { room: code, user: userName() };
+    const room = new Room(nodes, hello, (spans, stampNs) => player.follow(spans, stampNs));
+    const probes = new Probes(nodes, hello, clock, player, isWall ? null : isPhone ? 'phone' : 'browser');
+    [this.room, this.#probes, this.isWall, this.endsQuietly, this.ended] = [room, probes, isWall, false, null];
+    this.ready = new Promise((resolve) => {
+      room.addEventListener('change', () => {
+        this.#lostMs = room.link === 'live' ? null : (this.#lostMs ?? performance.now());
+        if (room.state) resolve(null);
+        changed();
+      });
+      room.addEventListener('end', () => {
+        this.#end(room, this.endsQuietly || (isResumed && !room.state));
+        resolve(null);
+      });
+    });
+    // A node that is cut off still answers probes, but can't tell the leader that this page is here.
+    room.addEventListener('stale', () => probes.redial());
+    if (!isWall) keep('room', code);
+    events.dispatchEvent(new Event('room'));
+    return this.ready;
+  }
+
+  leave() {
+    if (!this.isWall) keep('room', '');
+    this.#disconnect();
+    player.stopListening();
+    events.dispatchEvent(new Event('room'));
+  }
+
+  get code() {
+    return this.room?.code ?? '';
+  }
+
+  get state() {
+    return this.room?.state ?? null;
+  }
+
+  /** Whether the room is meant for others too. */
+  get isJam() {
+    return !!this.state && this.state.settings.personal !== 'on';
+  }
+
+  get isDj() {
+    return this.may('back');
+  }
+
+  /** A command shows at once, though it is heard a moment later. */
+  get isPlaying() {
+    return this.state?.spans.at(-1)?.playing ?? false;
+  }
+
+  /** The head of the queue, the current song first. While no node says that a song has ended, the spans do. */
+  get entries() {
+    const [entries, span] = [this.state?.entries ?? [], this.#span];
+    if (span && !span.song && this.room?.link !== 'live') return [];
+    if (this.room?.link === 'live') return entries;
+    return entries.slice(
+      Math.max(
+        0,
+        entries.findIndex((entry) => entry.entry === span?.song?.entry),
+      ),
+    );
+  }
+
+  /** @returns {Entry | null} */
+  get current() {
+    return this.entries[0] ?? null;
+  }
+
+  get positionMs() {
+    const span = this.#span;
+    return span?.song && span.song.entry === this.current?.entry ? positionAt(span, player.nowNs() ?? 0) / 1e6 : 0;
+  }
+
+  /** What is wrong with the connection, as a key of the `links` texts. */
+  get trouble() {
+    if (nodes.isExpired) return 'expired';
+    return this.room && this.#lostMs !== null && performance.now() - this.#lostMs > TROUBLE_AFTER_MS
+      ? this.room.link
+      : '';
+  }
+
+  /** @param {string} right One of `You.may`. @param {Entry | null} [entry] One's own entries need only `edit_own`. */
+  may(right, entry) {
+    if (!this.room || this.isWall) return false;
+    return this.room.may(right) || (!!entry && this.room.isYou(entry.added_by) && this.room.may('edit_own'));
+  }
+
+  /** @param {import('../api.js').Person} person */
+  nameOf(person) {
+    return !this.isWall && this.room?.isYou(person) ? 'you' : person.name;
+  }
+
+  get #span() {
+    const nowNs = player.nowNs();
+    return nowNs === null || !this.state ? null : spanAt(this.state.spans, nowNs);
+  }
+
+  /** @param {Room} room @param {boolean} isQuiet */
+  #end({ failure, code, state }, isQuiet) {
+    this.leave();
+    if (isQuiet || !failure) return;
+    this.ended = { failure, code, wasInside: !!state };
+    events.dispatchEvent(new Event('ended'));
+  }
+
+  #disconnect() {
+    this.room?.close();
+    this.#probes?.close();
+    if (this.room) player.follow([], null);
+    [this.room, this.#probes, this.#lostMs, this.isWall] = [null, null, null, false];
+    changed();
+  }
+}
+
+export const visit = new Visit();

@@ -1,0 +1,57 @@
+// A cover that loads when it comes into view, and the colour that it lends to its surroundings.
+
+import { cachedCover, coverUrl } from '../state/covers.js';
+import { h, tint } from './dom.js';
+import { icon } from './icons.js';
+
+/** @import {Row} from '../types.js' */
+
+const PIXELS = { small: 96, medium: 300, large: 600 };
+const SAMPLE_SIDE = 12;
+
+/** @type {WeakMap<Element, () => void>} */
+const loaders = new WeakMap();
+const observer = new IntersectionObserver((seen) => {
+  for (const { target } of seen.filter((entry) => entry.isIntersecting)) {
+    observer.unobserve(target);
+    loaders.get(target)?.();
+  }
+});
+
+/** @param {Row} row @param {keyof PIXELS} size @param {HTMLElement} [themed] Gets the cover's `--hue` and `--saturation`. */
+export function cover(row, size = 'small', themed) {
+  const glyph = row.id === 'likes' ? 'heart' : row.type === 'artist' ? 'artist' : 'song';
+  const [element, seed] = [h('span', `cover of-${row.type}`, icon(glyph)), row.album || row.title];
+  tint(element, seed);
+  if (themed) tint(themed, seed);
+  const show = (/** @type {string} */ src) => {
+    if (!src) return;
+    const image = h('img', { src, alt: '', decoding: 'async', draggable: false });
+    if (themed) image.onload = () => element.isConnected && theme(themed, image);
+    element.replaceChildren(image);
+  };
+  const cached = cachedCover(row, PIXELS[size]);
+  if (cached) show(cached);
+  else if (row.cover || row.id.startsWith('track-')) {
+    loaders.set(element, () => coverUrl(row, PIXELS[size], () => element.isConnected).then(show));
+    observer.observe(element);
+  }
+  return element;
+}
+
+/** Takes the hue with the most colour. The style sheet sets the lightness, which keeps text readable. @param {HTMLElement} element @param {HTMLImageElement} image */
+function theme(element, image) {
+  const pen = h('canvas', { width: SAMPLE_SIDE, height: SAMPLE_SIDE }).getContext('2d');
+  if (!pen) return;
+  pen.drawImage(image, 0, 0, SAMPLE_SIDE, SAMPLE_SIDE);
+  const { data } = pen.getImageData(0, 0, SAMPLE_SIDE, SAMPLE_SIDE);
+  const weights = new Array(24).fill(0);
+  for (let at = 0; at < data.length; at += 4) {
+    const [red, green, blue] = data.subarray(at, at + 3);
+    const [x, y] = [red - (green + blue) / 2, (Math.sqrt(3) / 2) * (green - blue)];
+    weights[Math.round((Math.atan2(y, x) / Math.PI) * 12 + 24) % 24] += Math.hypot(x, y) / SAMPLE_SIDE ** 2;
+  }
+  const most = Math.max(...weights);
+  element.style.setProperty('--hue', `${weights.indexOf(most) * 15}`);
+  element.style.setProperty('--saturation', `${Math.round(Math.min(55, 3 * most))}%`);
+}

@@ -1,0 +1,72 @@
+// Fields, and forms that show their own errors.
+
+import { explain } from '../texts.js';
+import { h, write } from './dom.js';
+import { dialog } from './overlays.js';
+
+/** @import {Child} from './dom.js' */
+/** @typedef {(values: Record<string, string>, submitter: string) => unknown} Submit */
+
+/** @param {string} label @param {string} name @param {Partial<HTMLInputElement>} more */
+export const field = (label, name, more = {}) =>
+  h('label', 'field', label, h('input', { name, id: name, required: true, autocomplete: 'off', ...more }));
+
+/** @param {string} label @param {string} name @param {'new' | 'current'} age */
+export const passwordField = (label, name, age) =>
+  field(label, name, { type: 'password', autocomplete: `${age}-password`, minLength: age === 'new' ? 8 : 1 });
+
+/** @param {Record<string, string>} labels By value. @param {string} chosen @param {Partial<HTMLSelectElement>} more */
+export const select = (labels, chosen, more) =>
+  h(
+    'select',
+    more,
+    Object.entries(labels).map(([value, label]) => h('option', { value, selected: value === chosen }, label)),
+  );
+
+/** @param {string} label @param {HTMLElement} control */
+export const setting = (label, control) => h('label', 'setting', h('span', '', label), control);
+
+/** A switch that springs back if `change` fails. @param {string} label @param {string} id @param {boolean} checked @param {(isOn: boolean) => boolean | Promise<boolean>} change */
+export function toggle(label, id, checked, change) {
+  const box = h('input', { type: 'checkbox', role: 'switch', id, checked });
+  box.onchange = async () => {
+    const isOn = box.checked;
+    if (!(await change(isOn))) box.checked = !isOn;
+  };
+  return setting(label, box);
+}
+
+/** `submit` starts inside the tap, so it may start sound. @param {Submit} submit @param {...(Child | Child[])} children */
+export function form(submit, ...children) {
+  const problem = h('p', { className: 'problem', role: 'alert' });
+  const element = h('form', '', ...children, problem);
+  element.onsubmit = async (event) => {
+    event.preventDefault();
+    if (element.ariaBusy) return;
+    element.ariaBusy = 'true';
+    write(problem, '');
+    try {
+      const values = [...new FormData(element)].map(([name, value]) => [name, `${value}`]);
+      await submit(Object.fromEntries(values), event.submitter?.id ?? '');
+    } catch (failure) {
+      write(problem, explain(failure));
+    }
+    element.ariaBusy = null;
+  };
+  return element;
+}
+
+/** A form in a dialog, which closes when `submit` succeeds. @param {string} title @param {string} verb @param {Child[]} fields @param {Submit} submit */
+export function ask(title, verb, fields, submit) {
+  const element = dialog(title, ({ close }) =>
+    form(
+      async (values, submitter) => {
+        await submit(values, submitter);
+        close();
+      },
+      fields,
+      h('button', { className: 'primary', id: 'submit' }, verb),
+    ),
+  );
+  element.querySelector('input')?.focus();
+}

@@ -1,0 +1,60 @@
+// Handing a link or a file to the user.
+
+import { nodes } from '../state/app.js';
+import { isLoopback, publicLink } from '../state/links.js';
+import { button, h } from './dom.js';
+import { dialog, toast } from './overlays.js';
+import { later } from './states.js';
+
+/** Light modules around the code, as its standard requires. */
+const QUIET_ZONE = 4;
+
+/** @param {string} text */
+export async function qrCode(text) {
+  /** @type {{rows: string[]}} */
+  const { rows } = await nodes.post('/web/qr', { text });
+  const side = rows.length + 2 * QUIET_ZONE;
+  const canvas = h('canvas', {
+    className: 'qr',
+    role: 'img',
+    ariaLabel: 'QR code of the link',
+    width: side,
+    height: side,
+  });
+  canvas.dataset.link = text;
+  const pen = canvas.getContext('2d');
+  for (const [y, row] of rows.entries()) {
+    for (const { index: x } of row.matchAll(/1/g)) pen?.fillRect(QUIET_ZONE + x, QUIET_ZONE + y, 1, 1);
+  }
+  return canvas;
+}
+
+/** A link as a QR code and as text, with a button to pass it on. @param {string} url @param {string} about */
+export async function linkBox(url, about) {
+  const text = h('input', { id: 'invite-link', readOnly: true, value: url, ariaLabel: 'Link' });
+  const copy = () => {
+    text.select();
+    // Unlike the Clipboard API, this also works over plain HTTP.
+    toast(document.execCommand('copy') ? 'Link copied' : 'The link is selected: copy it');
+  };
+  // Sharing fails when the user cancels it.
+  const share = 'share' in navigator && button('Share', () => navigator.share({ url }).catch(() => {}));
+  return [
+    await qrCode(url),
+    h('p', { id: 'invite-state', className: 'quiet centered' }, about),
+    isLoopback(url) &&
+      h('p', 'problem', 'This link works only on this computer, because the server has no network address.'),
+    h('div', 'inline', text, button('Copy', copy, { className: 'primary' }), share),
+  ];
+}
+
+/** @param {string} title @param {string} path @param {string} about */
+export const showLink = (title, path, about) =>
+  dialog(title, () => later(async () => linkBox(await publicLink(path), about)));
+
+/** @param {string} name @param {unknown} data */
+export function downloadJson(name, data) {
+  const href = URL.createObjectURL(new Blob([JSON.stringify(data, null, 2)], { type: 'application/json' }));
+  h('a', { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+}

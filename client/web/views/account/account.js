@@ -1,0 +1,194 @@
+// The user's name, password, devices, privacy and data.
+
+import { keep } from '../../kept.js';
+import { BASE } from '../../net/base.js';
+import { randomHex } from '../../net/random.js';
+import { reload } from '../../state/address.js';
+import { hasAccount, isGuest, nodes, rpc, userName } from '../../state/app.js';
+import { visit } from '../../state/visit.js';
+import { button, h, heading, lines, link, section } from '../../ui/dom.js';
+import { ask, field, passwordField, setting, toggle } from '../../ui/forms.js';
+import { attempt, confirm, toast } from '../../ui/overlays.js';
+import { downloadJson, showLink } from '../../ui/share.js';
+import { later } from '../../ui/states.js';
+import { showShortcuts } from '../player/shortcuts.js';
+import { inviteList } from '../room/invite.js';
+
+const LINK_DAYS = 7;
+
+/** @param {string} action @param {object} [request] */
+export const account = (action, request) => nodes.post('/web/account', { action, ...request });
+
+/** Makes and shows a link that works once. @param {string} title @param {'account' | 'operator' | {reset: string}} purpose */
+export async function accountLink(title, purpose) {
+  const secret = randomHex(16);
+  await account('invite', { purpose, secret, lifetime_secs: LINK_DAYS * 86_400 });
+  const shown = showLink(
+    title,
+    `/${typeof purpose === 'string' ? 'register' : 'reset'}#${secret}`,
+    `It works once, within ${LINK_DAYS} days.`,
+  );
+  shown.addEventListener('close', reload);
+}
+
+/** @param {import('../../types.js').Context} context */
+export function accountView() {
+  /** @param {string} label @param {string} verb @param {string} id @param {() => unknown} run */
+  const action = (label, verb, id, run) =>
+    setting(
+      label,
+      button(verb, () => attempt(run), { id }),
+    );
+  return h(
+    'div',
+    'view narrow',
+    heading(
+      userName(),
+      !hasAccount() && link('/login', 'button', 'Log in'),
+      nodes.person && button('Log out', () => attempt(logOut), { id: 'log-out', glyph: 'leave' }),
+    ),
+    nodes.person?.kind === 'operator' && h('div', 'phone', link('/server', 'button', 'Manage the server')),
+    h(
+      'div',
+      'group',
+      action('Name', 'Change', 'rename', rename),
+      hasAccount() && action('Password', 'Change', 'change-password', changePassword),
+      h('div', 'desktop', action('Keyboard shortcuts', 'Show', 'shortcuts', showShortcuts)),
+    ),
+    section('Privacy', null, h('div', 'group', later(privacy))),
+    hasAccount() && section('Logged-in devices', null, later(devices)),
+    hasAccount() &&
+      section(
+        'Invitations',
+        button('Invite a friend', () => attempt(() => accountLink('Link for a new account', 'account')), {
+          id: 'invite-account',
+        }),
+        inviteList(null),
+      ),
+    nodes.person &&
+      section(
+        'Your data',
+        null,
+        h(
+          'div',
+          'group',
+          action('Download everything stored about you', 'Export', 'export', exportAll),
+          action('Delete your account', 'Delete', 'delete-account', erase),
+        ),
+      ),
+  );
+}
+
+/** A new document forgets everything that the old login has loaded. @param {() => Promise<unknown>} end */
+async function endLogin(end) {
+  visit.leave();
+  await end();
+  keep('name', '');
+  location.assign(`${BASE}/`);
+}
+
+async function logOut() {
+  if (!isGuest() || (await confirm('Log out?', 'As a guest, you need a link to come back.', 'Log out')))
+    await endLogin(() => nodes.logOut());
+}
+
+function erase() {
+  const about = h(
+    'p',
+    'quiet',
+    'Your playlists, likes and history are deleted, and your rooms pass to other members. This cannot be undone.',
+  );
+  ask('Delete your account?', 'Delete for good', [about, field('Type your name to confirm', 'name')], ({ name }) => {
+    if (name.trim() !== userName()) throw new Error('that is not your name');
+    return endLogin(() => account('delete', { person: nodes.person?.id }));
+  });
+}
+
+function rename() {
+  ask('Change your name', 'Save', [field('Name', 'name', { value: userName(), maxLength: 32 })], async ({ name }) => {
+    if (nodes.person) await account('rename', { name }).then(() => nodes.renew());
+    keep('name', name);
+    if (!nodes.person && visit.room) await visit.open(visit.code);
+    reload();
+  });
+}
+
+function changePassword() {
+  const fields = [
+    passwordField('Current password', 'old', 'current'),
+    passwordField('New password, at least 8 characters', 'password', 'new'),
+  ];
+  ask('Change your password', 'Save', fields, async (values) => {
+    await account('set_password', values);
+    reload();
+    toast('Password changed. Your other devices are logged out.');
+  });
+}
+
+async function privacy() {
+  const values = await rpc('Plays/Privacy');
+  /** @param {string} name @param {string} label */
+  const flag = (name, label) =>
+    toggle(label, `privacy-${name}`, values[name], (isOn) => attempt(() => rpc('Plays/Privacy', { [name]: isOn })));
+  return [
+    flag('history', 'Keep my listening history'),
+    hasAccount() && flag('listening_now', 'Show others what I am listening to'),
+  ];
+}
+
+/** @param {() => Promise<void>} again */
+async function devices(again) {
+  /** @type {{devices: {id: string, name: string, seen_unix: number, is_this: boolean}[]}} */
+  const me = await account('show');
+  return h(
+    'ul',
+    { id: 'devices' },
+    me.devices.map(({ id, name, seen_unix: seen, is_this: isThis }) =>
+      h(
+        'li',
+        'row',
+        lines(
+          name,
+          isThis
+            ? 'This device'
+            : `Last used ${new Date(seen * 1000).toLocaleDateString(undefined, { timeZone: 'UTC' })}`,
+        ),
+        !isThis && button('Log out', () => attempt(() => account('log_out', { device: id }).then(again))),
+      ),
+    ),
+  );
+}
+
+/** Every page of a list. @param {string} method @param {string} list @param {object} [request] */
+async function all(method, list, request) {
+  const items = [];
+  for (;;) {
+    /** @type {Record<string, {row?: {id: string}, role?: string}[]>} */
+    const page = await rpc(method, { ...request, offset: items.length, limit: 500 });
+    if (page[list].length === 0) return items;
+    items.push(...page[list]);
+  }
+}
+
+async function exportAll() {
+  toast('Collecting your data…');
+  const data = {
+    ...(await account('export')),
+    privacy: await rpc('Plays/Privacy'),
+    plays: await all('Plays/Export', 'lines'),
+    likes: [],
+    playlists: [],
+  };
+  if (hasAccount()) {
+    for (const type of ['song', 'album', 'artist', 'playlist', 'person'])
+      data.likes = data.likes.concat(await all('Playlists/Likes', 'rows', { type }));
+    for (const playlist of await all('Playlists/List', 'playlists')) {
+      if (playlist.role)
+        data.playlists.push({
+          ...playlist,
+          entries: await all('Playlists/Show', 'entries', { playlist: playlist.row?.id }),
+        });
+    }
+  }
+  downloadJson('jam-export.json', data);
+}

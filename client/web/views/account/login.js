@@ -1,0 +1,97 @@
+// Logging in, registering, the first-run setup, and a new password by link.
+
+import { randomHex } from '../../net/random.js';
+import { currentPath, go, linkSecret, reload } from '../../state/address.js';
+import { nodes } from '../../state/app.js';
+import { preview } from '../../state/links.js';
+import { visit } from '../../state/visit.js';
+import { h, link } from '../../ui/dom.js';
+import { field, form, passwordField } from '../../ui/forms.js';
+import { gate } from '../../ui/states.js';
+
+const nameField = () => field('Your name', 'name', { autocomplete: 'username', maxLength: 32, autofocus: true });
+const submit = (/** @type {string} */ label) => h('button', { id: 'come-in', className: 'primary' }, label);
+
+/** Goes on to the view that was asked for. An open room belongs to the previous login. */
+function proceed() {
+  if (visit.room) visit.leave();
+  if (/^\/(login|register|reset)/.test(currentPath())) go('/', { replace: true });
+  else reload();
+}
+
+export async function loginView() {
+  const server = await preview('');
+  if (server.needs_setup && currentPath() === '/') return setup('');
+  return gate(
+    'Welcome to Jam',
+    'Guests need no login: open the link that you were given.',
+    form(
+      ({ name, password }) => nodes.logIn(name, password).then(proceed),
+      nameField(),
+      passwordField('Password', 'password', 'current'),
+      submit('Log in'),
+    ),
+    (server.open_registration || server.needs_setup) &&
+      link('/register', 'button plain', server.needs_setup ? 'Set up this server' : 'Create an account'),
+    h('p', 'quiet small', 'Forgot your password? An operator of this server can send you a reset link.'),
+  );
+}
+
+export async function registerView() {
+  const secret = linkSecret();
+  const { invite, needs_setup: needsSetup, open_registration: isOpen } = await preview(secret);
+  const logIn = link('/login', 'button plain', 'I have an account');
+  if (invite?.purpose === 'reset')
+    return gate(
+      'Choose a new password',
+      `For the account ${invite.name}.`,
+      passwordForm('recover', secret, 'Set the password', []),
+    );
+  if (invite?.purpose === 'claim' || (needsSetup && !location.hash && !isOpen)) return setup(secret);
+  if (invite || (isOpen && !location.hash && currentPath() === '/register')) {
+    return gate(
+      'Create your account',
+      'Browse the library, keep playlists and host jams.',
+      passwordForm('register', secret, 'Create the account', [nameField()]),
+      logIn,
+    );
+  }
+  return gate(
+    location.hash ? 'This link has ended' : 'You need a link',
+    'Ask an operator of this server for a new one.',
+    logIn,
+  );
+}
+
+/** @param {string} secret */
+function setup(secret) {
+  const claim = !secret && [
+    field('Claim code', 'claim', { spellcheck: false }),
+    h('p', 'quiet small', 'The server printed it when it started. It is also in the file “claim” in its data folder.'),
+  ];
+  return gate(
+    'Set up Jam',
+    'The first account operates this server.',
+    passwordForm('register', secret, 'Create the account', [...(claim || []), nameField()]),
+    link('/login', 'button plain', 'I have an account'),
+  );
+}
+
+/** @param {string} action @param {string} secret @param {string} verb @param {HTMLElement[]} fields */
+function passwordForm(action, secret, verb, fields) {
+  // An attempt whose answer was lost may have used the link up, so the next tap repeats it.
+  const attempt = randomHex(32);
+  return form(
+    async ({ claim, ...values }) => {
+      const invite = claim === undefined ? secret : claim.match(/[0-9a-f]{32}/i)?.[0];
+      if (invite === undefined) throw new Error('a claim code has 32 letters and digits');
+      await nodes.admit({ action, attempt, invite, ...values }).catch((failure) => {
+        throw claim && failure.code === 'invite_void' ? new Error('this claim code is wrong or has expired') : failure;
+      });
+      proceed();
+    },
+    fields,
+    passwordField('Password, at least 8 characters', 'password', 'new'),
+    submit(verb),
+  );
+}

@@ -1,0 +1,251 @@
+// For operators: the nodes, the library's scans, and the people.
+
+import { reload } from '../../state/address.js';
+import { changed, nodes, rpc } from '../../state/app.js';
+import { explain } from '../../texts.js';
+import {
+  avatar,
+  button,
+  chips,
+  fill,
+  h,
+  heading,
+  iconButton,
+  lines,
+  link,
+  live,
+  section,
+  write,
+} from '../../ui/dom.js';
+import { capital, counted, dateTime } from '../../ui/format.js';
+import { ask, field, setting, toggle } from '../../ui/forms.js';
+import { icon } from '../../ui/icons.js';
+import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
+import { empty } from '../../ui/states.js';
+import { figures } from '../library/stats.js';
+import { account, accountLink } from './account.js';
+
+/** @import {Account} from '../../types.js' */
+/** @typedef {{id: number, address: string, role: string, alive: boolean, is_drained: boolean}} NodeStatus */
+
+/**
+ * @typedef {object} Folder As `SourceStatus` in sources.proto.
+ * @property {string} name
+ * @property {boolean} online
+ * @property {boolean} scanning
+ * @property {boolean} copy_all
+ * @property {boolean} restricted
+ * @property {string[]} accounts
+ * @property {number} items
+ * @property {number} files_seen
+ * @property {number} scanned_unix
+ * @property {number} skipped
+ * @property {string} problem
+ * @property {{path: string, reason: string}[]} skipped_files
+ */
+
+const POLL_MS = 2_000;
+const PEOPLE_SHOWN = 100;
+
+/** @param {import('../../types.js').Context} context */
+export async function serverView({ signal, id }) {
+  if (nodes.person?.kind !== 'operator')
+    return empty(
+      'server',
+      'This page is for operators',
+      'Log in with an operator’s account.',
+      link('/account', 'button', 'Your account'),
+    );
+  const tabs = chips(
+    { '/server': 'Library', '/server/nodes': 'Nodes', '/server/people': 'People' },
+    id ? `/server/${id}` : '/server',
+  );
+  const content =
+    id === 'people'
+      ? people()
+      : id === 'nodes'
+        ? polled(signal, 'Cluster/Status', cluster)
+        : polled(signal, 'Sources/Status', library);
+  return h('div', 'view narrow', heading('Server'), tabs, await content);
+}
+
+/** @template Status @param {AbortSignal} signal @param {string} method @param {(status: Status) => HTMLElement[]} build */
+async function polled(signal, method, build) {
+  let status = await rpc(method);
+  const problem = h('p', { className: 'problem', role: 'status' });
+  const poll = async () => {
+    if (signal.aborted) return;
+    try {
+      if (!document.hidden) status = await rpc(method);
+      write(problem, '');
+    } catch (failure) {
+      write(problem, `This may be out of date. ${explain(failure)}`);
+    }
+    changed();
+    setTimeout(poll, POLL_MS);
+  };
+  setTimeout(poll, POLL_MS);
+  return [
+    problem,
+    live(
+      signal,
+      () => status,
+      () => build(status),
+    ),
+  ];
+}
+
+/** @param {string} text @param {boolean} isWell */
+function health(text, isWell) {
+  const element = h('span', 'state', text);
+  element.dataset.state = isWell ? 'playing' : 'starved';
+  return element;
+}
+
+/** @param {{nodes: NodeStatus[]}} status */
+function cluster({ nodes: all }) {
+  const voters = all.filter(({ role }) => role !== 'learner');
+  const spare = voters.filter(({ alive }) => alive).length - Math.floor(voters.length / 2) - 1;
+  const summary =
+    spare < 0
+      ? 'Too few nodes are up, so nothing can be changed.'
+      : spare === 0
+        ? 'No further voting node may fail.'
+        : `${counted(spare, 'node')} may fail without stopping the music.`;
+  return [
+    h('p', 'quiet', summary),
+    h(
+      'ul',
+      { id: 'nodes' },
+      all.map((node) =>
+        h(
+          'li',
+          'row',
+          icon('server'),
+          lines(`Node ${node.id}`, capital(node.role), node.address),
+          health(node.alive ? (node.is_drained ? 'Drained' : 'Up') : 'Down', node.alive),
+        ),
+      ),
+    ),
+  ];
+}
+
+/** @param {{items: number, copied: number, missing: number, sources: Folder[]}} status */
+function library({ items, copied, missing, sources }) {
+  const counts = figures({
+    Songs: items.toLocaleString('en'),
+    Copied: copied.toLocaleString('en'),
+    Missing: missing.toLocaleString('en'),
+  });
+  const none = empty(
+    'library',
+    'No music folders',
+    'Start a node with --music FOLDER, or upload music.',
+    link('/library', 'button', 'Open the library'),
+  );
+  return [counts, ...(sources.length > 0 ? sources.map(folder) : [none])];
+}
+
+/** @param {Folder} status @param {number} index */
+function folder({ name: source, ...status }, index) {
+  const scan = () => attempt(() => rpc('Sources/Scan', { source }).then(() => toast('Scan started')));
+  const progress = status.scanning
+    ? `Scanning: ${counted(status.files_seen, 'file')} so far`
+    : status.scanned_unix > 0 && `Scanned ${dateTime(status.scanned_unix)}`;
+  /** @param {object} change */
+  const configure = (change) => rpc('Library/Configure', { source, ...change });
+  const showSkipped = () =>
+    dialog('Skipped files', () =>
+      status.skipped_files.map(({ path, reason }) => h('p', 'small', h('b', '', path), ': ', reason)),
+    );
+  const editAccounts = () =>
+    ask(
+      'Who else may use it',
+      'Save',
+      [field('Accounts, separated by commas', 'names', { value: status.accounts.join(', '), required: false })],
+      ({ names }) =>
+        configure({
+          restricted: true,
+          accounts: names
+            .split(',')
+            .map((name) => name.trim())
+            .filter(Boolean),
+        }),
+    );
+  return section(
+    source,
+    button('Scan now', scan, { id: `scan-${index}`, disabled: status.scanning }),
+    h(
+      'div',
+      'group',
+      h(
+        'div',
+        'setting',
+        lines(counted(status.items, 'song'), progress),
+        health(status.online ? 'Online' : 'Offline', status.online),
+      ),
+      status.problem && h('p', 'setting problem', capital(status.problem)),
+      status.skipped > 0 &&
+        setting(`${counted(status.skipped, 'file')} skipped`, button('Show', showSkipped, { id: `skipped-${index}` })),
+      toggle('Copy every song to the nodes', `copy-${index}`, status.copy_all, (isOn) =>
+        attempt(() => configure({ copy_all: isOn })),
+      ),
+      toggle('Only for some accounts', `restrict-${index}`, status.restricted, (isOn) =>
+        attempt(() => configure({ restricted: isOn })),
+      ),
+      status.restricted && setting(['Operators', ...status.accounts].join(', '), button('Change', editAccounts)),
+    ),
+  );
+}
+
+async function people() {
+  /** @type {{people: Account[]}} */
+  const { people: all } = await account('people');
+  all.sort((a, b) => Number(a.kind === 'guest') - Number(b.kind === 'guest') || a.name.localeCompare(b.name));
+  const [list, filter] = [
+    h('ul', { id: 'people' }),
+    h('input', { type: 'search', ariaLabel: 'Filter by name', placeholder: 'Filter by name' }),
+  ];
+  const draw = () => {
+    const found = all.filter(({ name }) => name.toLowerCase().includes(filter.value.toLowerCase()));
+    fill(
+      list,
+      found.slice(0, PEOPLE_SHOWN).map(personRow),
+      h(
+        'li',
+        'row quiet',
+        `Showing ${Math.min(PEOPLE_SHOWN, found.length)} of ${counted(all.length, 'person', 'people')}`,
+      ),
+    );
+  };
+  filter.oninput = draw;
+  draw();
+  const invite = (/** @type {MouseEvent} */ event) =>
+    menu(event, 'Invite', [
+      ['artist', 'A new account', () => accountLink('Link for a new account', 'account')],
+      ['server', 'A new operator', () => accountLink('Link for a new operator', 'operator')],
+    ]);
+  return [h('div', 'inline', filter, button('Add', invite, { glyph: 'add', id: 'add-person' })), list];
+}
+
+/** @param {Account} person */
+function personRow({ id, name, kind }) {
+  const reset = async () =>
+    (await confirm(
+      `Reset the password of ${name}?`,
+      'They are logged out everywhere until they use the link.',
+      'Reset',
+    )) && accountLink(`Reset link for ${name}`, { reset: id });
+  const erase = async () =>
+    (await confirm(`Delete ${name}?`, 'Their playlists, likes and history go too. This cannot be undone.', 'Delete')) &&
+    account('delete', { person: id }).then(reload);
+  const open = (/** @type {MouseEvent} */ event) =>
+    menu(event, name, [kind !== 'guest' && ['edit', 'Reset the password', reset], ['close', 'Delete', erase]]);
+  return h(
+    'li',
+    'row',
+    avatar(name),
+    lines(name, capital(kind)),
+    id !== nodes.person?.id && iconButton('more', `Manage ${name}`, open),
+  );
+}

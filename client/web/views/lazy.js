@@ -1,0 +1,27 @@
+// The modules that a guest does not need before the first sound.
+
+export const lazy = {
+  queue: () => import('./room/queue.js'),
+  people: () => import('./room/people.js'),
+  menu: () => import('./library/menu.js'),
+  item: () => import('./library/item.js'),
+  devices: () => import('./player/devices.js'),
+  invite: () => import('./room/invite.js'),
+  uploads: () => import('./room/uploads.js'),
+  settings: () => import('./room/settings.js'),
+  browse: () => import('./library/browse.js'),
+  home: () => import('./library/home.js'),
+  playlist: () => import('./library/playlist.js'),
+  login: () => import('./account/login.js'),
+  account: () => import('./account/account.js'),
+  shortcuts: () => import('./player/shortcuts.js'),
+  stats: () => import('./library/stats.js'),
+  server: () => import('./account/server.js'),
+  wall: () => import('./room/wall.js'),
+};
+
+/** Modules come only from the page's own node, so they are loaded while it is still up. */
+export async function loadAll() {
+  // A view that failed to load says so when it is opened.
+  for (const load of Object.values(lazy)) await load().catch(() => {});
+}

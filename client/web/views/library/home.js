@@ -1,0 +1,174 @@
+// Home: what to continue, the rooms, friends, and what is new.
+
+import { randomHex } from '../../net/random.js';
+import { mayAdd } from '../../state/adding.js';
+import { go, roomCode } from '../../state/address.js';
+import { hasAccount, isGuest, nodes, player, rpc, userName } from '../../state/app.js';
+import { asRow, catalog } from '../../state/catalog.js';
+import { control } from '../../state/commands.js';
+import { createRoom, isOwnPersonal, listRooms } from '../../state/rooms.js';
+import { sound } from '../../state/sound.js';
+import { visit } from '../../state/visit.js';
+import { cover } from '../../ui/cover.js';
+import { avatar, button, chips, h, heading, lines, link, section } from '../../ui/dom.js';
+import { ask, field, toggle } from '../../ui/forms.js';
+import { icon } from '../../ui/icons.js';
+import { emptyLibrary, shuffleLibrary } from './browse.js';
+import { likeButton } from './likes.js';
+import { openMenu, pathOf, shelf } from './rows.js';
+
+/** @import {Play, RoomSummary, Row} from '../../types.js' */
+
+const seed = Math.floor(Math.random() * 2 ** 31);
+
+/** @param {import('../../types.js').Context} context */
+export async function homeView() {
+  // Only the rooms are essential. The other parts have views of their own, which report errors.
+  const albums = (/** @type {string} */ order) =>
+    catalog('List', { type: 'album', order, seed, limit: 10 }).then(
+      ({ rows }) => rows,
+      () => null,
+    );
+  const [rooms, recent, people, added, random] = await Promise.all([
+    listRooms(),
+    isGuest() ? [] : recentAlbums().catch(() => []),
+    hasAccount() && friends().catch(() => null),
+    albums('added'),
+    albums('random'),
+  ]);
+  const [own, hour] = [rooms.find(isOwnPersonal), new Date().getHours()];
+  const resume = [...(own?.current ? [resumeTile(own.room, own.current)] : []), ...recent].slice(0, 6);
+  const shared = rooms.filter((room) => room !== own).sort((a, b) => Number(b.playing) - Number(a.playing));
+  const actions = h(
+    'div',
+    'actions',
+    button('Join', joinByCode, { id: 'join-room', className: 'plain' }),
+    !isGuest() && button('New room', newRoom, { id: 'new-room', glyph: 'add' }),
+  );
+  const about = isGuest()
+    ? 'Open the link that you were given.'
+    : 'In a room, everybody hears the same music at the same instant.';
+  return h(
+    'div',
+    'view',
+    heading(
+      `Good ${hour < 5 || hour >= 18 ? 'evening' : hour < 12 ? 'morning' : 'afternoon'}`,
+      !!added?.length && mayAdd('now') && button('Shuffle all', shuffleLibrary, { glyph: 'shuffle' }),
+    ),
+    !isGuest() &&
+      h('div', 'phone', chips({ '/playlist/likes': 'Liked songs', '/history': 'History', '/stats': 'Statistics' }, '')),
+    resume.length > 0 && section('Continue listening', null, h('div', { id: 'continue', className: 'tiles' }, resume)),
+    section(
+      'Rooms',
+      actions,
+      shared.length > 0 ? h('div', { id: 'rooms', className: 'tiles' }, shared.map(roomTile)) : h('p', 'quiet', about),
+    ),
+    people,
+    added &&
+      (shelf('Recently added', added, '/library/albums?order=added') || (!isGuest() && emptyLibrary('No albums yet'))),
+    random?.length === 10 && shelf('Something different', random, '/library/albums?order=random'),
+  );
+}
+
+async function recentAlbums() {
+  /** @type {{plays: Play[]}} */
+  const { plays } = await rpc('Plays/Recent', { limit: 100 });
+  const albums = new Map(plays.map(({ song }) => [song.album_id, song]));
+  return [...albums].flatMap(([id, song]) =>
+    id ? [link(pathOf({ type: 'album', id }), 'tile', cover(song), lines(song.album, song.artist))] : [],
+  );
+}
+
+/** @param {string} code @param {import('../../api.js').Entry} entry */
+function resumeTile(code, entry) {
+  const onclick = async () => {
+    if (visit.code !== code) visit.open(code);
+    sound.listen();
+    await visit.ready;
+    if (!visit.isPlaying) control('play');
+  };
+  return h(
+    'button',
+    { className: 'tile', onclick },
+    cover(asRow(entry)),
+    lines(entry.title, 'Where you left off'),
+    icon('play'),
+  );
+}
+
+/** @param {RoomSummary} room */
+const roomTile = ({ room, name, owner, playing, current }) =>
+  link(
+    `/j/${room}`,
+    'tile',
+    cover(current ? asRow(current) : { type: 'room', id: '', title: name }),
+    lines(name, owner?.name, current?.title),
+    playing && h('span', 'badge', 'Live'),
+  );
+
+/** Followed people come first. */
+async function friends() {
+  /** @type {{people: {person: string, name: string, song: Row | null}[]}} */
+  const { people } = await rpc('Plays/ListeningNow');
+  const others = people
+    .filter(({ person }) => person !== nodes.person?.id)
+    .slice(0, 500)
+    .map((it) => ({ ...it, id: `person-${it.person}` }));
+  if (others.length === 0) return null;
+  const { ids } = await rpc('Playlists/Liked', { ids: others.map(({ id }) => id) });
+  others.sort((a, b) => ids.includes(b.id) - ids.includes(a.id));
+  return section(
+    'Friends listening now',
+    null,
+    h(
+      'ul',
+      { id: 'friends', className: 'tiles' },
+      others
+        .slice(0, 9)
+        .map(({ id, name, song }) =>
+          h(
+            'li',
+            'row',
+            h(
+              'button',
+              { className: 'main', onclick: (event) => song && openMenu(event, song) },
+              avatar(name),
+              lines(name, song?.title, song?.artist),
+            ),
+            likeButton({ type: 'person', id, title: name }),
+          ),
+        ),
+    ),
+  );
+}
+
+function newRoom() {
+  let [session, searches] = [randomHex(16), true];
+  const fields = [
+    field('Name', 'name', { required: false, placeholder: `${userName()}’s jam`, maxLength: 100 }),
+    toggle('Guests may search the library', 'guests-search', searches, (isOn) => {
+      searches = isOn;
+      return true;
+    }),
+  ];
+  ask('New room', 'Create', fields, async ({ name }) => {
+    player.listen();
+    await createRoom(name.trim() || `${userName()}’s jam`, session).catch((failure) => {
+      if (failure.outcome === 'refused') session = randomHex(16);
+      throw failure;
+    });
+    if (searches) await rpc('Library/ChangeRoom', { room: visit.code, guests_search: true });
+    go('/search');
+  });
+}
+
+function joinByCode() {
+  ask('Join a room', 'Join', [field('Code or link', 'code', { placeholder: 'ABCD-EFGH-JKMN' })], ({ code }) => {
+    const [typed, secret] = code
+      .trim()
+      .replace(/^.*\/j\//, '')
+      .split('#');
+    if (roomCode(typed).length !== 14) throw new Error('a code has 12 letters and digits');
+    go(`/j/${roomCode(typed)}${secret ? `#${secret}` : ''}`);
+  });
+}

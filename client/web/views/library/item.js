@@ -1,0 +1,104 @@
+// The page of an album, an artist, a genre or a song.
+
+import { add, mayAdd } from '../../state/adding.js';
+import { isGuest } from '../../state/app.js';
+import { catalog, listing } from '../../state/catalog.js';
+import { visit } from '../../state/visit.js';
+import { cover } from '../../ui/cover.js';
+import { button, dotted, fill, h, iconButton, link, section } from '../../ui/dom.js';
+import { counted, duration } from '../../ui/format.js';
+import { VirtualList } from '../../ui/list.js';
+import { empty, later } from '../../ui/states.js';
+import { likeButton } from './likes.js';
+import { openMenu, pathOf, shelf, songRow } from './rows.js';
+
+/** @import {Row} from '../../types.js' */
+/** @import {Child} from '../../ui/dom.js' */
+
+const LONG_TITLE_CHARS = 24;
+
+/** @param {import('../../types.js').Context} context */
+export async function itemView({ signal, id }) {
+  const [row] = (await catalog('Get', { ids: [id] })).rows;
+  if (!row)
+    return empty(
+      'album',
+      'This is not in the library',
+      'It was removed, or you have no access to it.',
+      link('/search', 'button primary', 'Search'),
+    );
+  const links = (/** @type {string} */ type, /** @type {Row['artists']} */ all = []) =>
+    all
+      .filter((other) => other.id !== id)
+      .slice(0, 3)
+      .map((other) => link(pathOf({ type, id: other.id }), 'strong', other.name));
+  const details = [...links('artist', row.artists), row.date?.slice(0, 4), ...links('genre', row.genres)];
+  const head = hero(row, row.type, details, [
+    !isGuest() && row.type !== 'genre' && likeButton(row),
+    iconButton('more', 'More', (event) => openMenu(event, row)),
+  ]);
+  if (row.type === 'song') return h('div', 'view', head, h('ul', '', songRow(row)));
+  const isAlbum = row.type === 'album';
+  /** @param {Row} song @param {number} index */
+  const numbered = (song, index) => `${(song.disc ?? 0) > 1 ? `${song.disc}.` : ''}${song.number || index + 1}`;
+  const songs = new VirtualList({
+    signal,
+    source: listing({ type: 'song', within: id }),
+    row: (song, index) => songRow(song, { within: row, number: isAlbum ? numbered(song, index) : '' }),
+  });
+  if (!isAlbum) {
+    const [albums] = await Promise.all([albumShelf('Albums', id, id), songs.start()]);
+    return h('div', 'view', head, albums, section('Songs', null, songs.element));
+  }
+  const artist = row.artists?.[0];
+  return h(
+    'div',
+    'view',
+    head,
+    (await songs.start()).element,
+    artist && later(() => albumShelf(`More by ${artist.name}`, artist.id, id)),
+  );
+}
+
+/** @param {string} title @param {string} within @param {string} except */
+async function albumShelf(title, within, except) {
+  const { rows } = await catalog('List', { type: 'album', within, order: 'year', limit: 12 });
+  return shelf(
+    title,
+    rows.filter(({ id }) => id !== except),
+    `/library/albums?within=${encodeURIComponent(within)}`,
+  );
+}
+
+/** The top of a page, in the colour of its cover. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions */
+export function hero(row, kind, details, actions) {
+  const root = h('div', 'hero');
+  const size = [!!row.songs && counted(row.songs, 'song'), !!row.length_ms && duration(row.length_ms)];
+  const [isEmpty, when] = [
+    row.type !== 'song' && !row.songs,
+    /** @type {'end' | 'now'} */ (visit.isJam ? 'end' : 'now'),
+  ];
+  const play = !isEmpty &&
+    mayAdd(when) && [
+      button(visit.isJam ? 'Add to the queue' : 'Play', () => add(row, { when }), {
+        id: 'play-all',
+        className: 'primary large',
+        glyph: visit.isJam ? 'add' : 'play',
+      }),
+      row.type !== 'song' && iconButton('shuffle', 'Shuffle', () => add(row, { when, shuffle: true })),
+    ];
+  const title = h('h1', { dir: 'auto', className: row.title.length > LONG_TITLE_CHARS ? 'long' : '' }, row.title);
+  fill(
+    root,
+    cover(row, 'large', root),
+    h(
+      'div',
+      'text',
+      h('p', 'eyebrow', kind),
+      title,
+      h('p', '', dotted([...details, ...size])),
+      h('div', 'actions', play, actions),
+    ),
+  );
+  return root;
+}

@@ -1,0 +1,34 @@
+// The heart on songs, albums, artists, playlists and people.
+
+import { batched, events, rpc } from '../../state/app.js';
+import { resolve } from '../../state/catalog.js';
+import { iconButton } from '../../ui/dom.js';
+import { attempt } from '../../ui/overlays.js';
+
+/** @import {Row} from '../../types.js' */
+
+/** @type {(id: string) => Promise<{ids: string[]}>} */
+const lookUp = batched((ids) => rpc('Playlists/Liked', { ids }).catch(() => ({ ids: [] })));
+
+/** @param {Row} row */
+export const isLiked = async ({ id }) => (await lookUp(id)).ids.includes(id);
+
+/** @param {Row} row @param {boolean} likes */
+export async function setLiked(row, likes) {
+  const { id } = await resolve(row);
+  await rpc('Playlists/Like', { ids: [id], undo: !likes });
+  for (const heart of document.querySelectorAll(`.like[value="${CSS.escape(id)}"]`)) heart.ariaPressed = `${likes}`;
+  if (row.type === 'playlist') events.dispatchEvent(new Event('playlists'));
+}
+
+/** @param {Row} row */
+export function likeButton(row) {
+  const verb = { song: 'Like', album: 'Save' }[row.type] ?? 'Follow';
+  const heart = iconButton('heart', `${verb} ${row.title}`, null, { className: 'like', ariaPressed: 'false' });
+  heart.onclick = () => attempt(() => setLiked(row, heart.ariaPressed !== 'true'));
+  resolve(row).then(async (found) => {
+    heart.value = found.id;
+    if (await isLiked(found)) heart.ariaPressed = 'true';
+  });
+  return heart;
+}

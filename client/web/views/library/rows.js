@@ -1,0 +1,135 @@
+// Songs as rows, and albums, artists and playlists as cards.
+
+import { add, mayAdd } from '../../state/adding.js';
+import { changes, isGuest, watch } from '../../state/app.js';
+import { visit } from '../../state/visit.js';
+import { cover } from '../../ui/cover.js';
+import { fill, h, iconButton, lines, link, section, tint, write } from '../../ui/dom.js';
+import { capital, counted, minutes } from '../../ui/format.js';
+import { icon } from '../../ui/icons.js';
+import { attempt } from '../../ui/overlays.js';
+import { lazy } from '../lazy.js';
+import { likeButton } from './likes.js';
+
+/** @import {Row} from '../../types.js' */
+/** @import {MenuItem} from '../../ui/overlays.js' */
+
+/**
+ * @typedef {object} SongOptions
+ * @property {Row} [within] Playing the song goes on with this album, artist or playlist.
+ * @property {string} [number] Replaces the cover.
+ * @property {string} [detail]
+ * @property {MenuItem[]} [items] More items for its menu.
+ */
+
+/** @type {Record<string, string>} */
+const UNAVAILABLE = { offline: 'Its folder is offline', missing: 'Missing', restricted: 'You have no access' };
+
+/** @param {{type: string, id: string}} row */
+export const pathOf = ({ type, id }) => `/${type}/${encodeURIComponent(id)}`;
+
+/** @param {MouseEvent} event @param {Row} row @param {{items?: MenuItem[], queueing?: MenuItem[]}} [options] */
+export function openMenu(event, row, options) {
+  event.preventDefault();
+  attempt(async () => (await lazy.menu()).itemMenu(event, row, options));
+}
+
+/** A song has no track hash until it is first queued, so the playing one is found by its tags. @param {Partial<Row> | null} song */
+const songKey = (song) => (song ? `${song.title}\n${song.album}` : '');
+const isNewSong = changes();
+watch(undefined, () => {
+  const key = songKey(visit.current);
+  if (!isNewSong(key)) return;
+  for (const row of document.querySelectorAll('[data-song]'))
+    row.classList.toggle('current', row.getAttribute('data-song') === key);
+});
+
+/** A tap plays the song when listening alone, and queues it in a jam. @param {Row} song @param {SongOptions} options */
+export function songRow(song, { within, number, detail, items } = {}) {
+  const [problem, title] = [UNAVAILABLE[song.state ?? ''], song.title || 'Unavailable song'];
+  const [answer, names] = [
+    h('span', { className: 'answer', ariaLive: 'polite' }),
+    lines(title, problem, song.artist, detail),
+  ];
+  names.lastChild?.before(answer);
+  /** @param {Row} what @param {import('../../state/adding.js').Placement} placement */
+  const queue = async (what, placement) => {
+    if (row.ariaBusy) return;
+    row.ariaBusy = 'true';
+    await add(what, placement, (text) => {
+      write(answer, text);
+      fill(plus, icon(text.startsWith('Added') ? 'check' : 'add'));
+    });
+    row.ariaBusy = null;
+  };
+  const tap = () =>
+    visit.isJam || !mayAdd('now') ? queue(song, {}) : queue(within ?? song, { when: 'now', first: within && song.id });
+  const more = (/** @type {MouseEvent} */ event) => openMenu(event, song, { items });
+  const plus = iconButton('add', `Add ${title} to the queue`, () => queue(song, {}), {
+    className: 'plus',
+    disabled: !!problem,
+  });
+  /** @type {HTMLElement} */
+  const row = h(
+    'li',
+    { className: 'row song-row', oncontextmenu: more },
+    h(
+      'button',
+      { className: 'main', onclick: tap, disabled: !!problem },
+      number ? h('span', 'number quiet', number) : cover(song),
+      names,
+    ),
+    !number &&
+      h(
+        'span',
+        'album quiet',
+        song.album_id && song.album ? link(pathOf({ type: 'album', id: song.album_id }), '', song.album) : song.album,
+      ),
+    !isGuest() && song.id && likeButton(song),
+    h('span', 'length quiet', minutes(song.length_ms ?? 0)),
+    mayAdd() && plus,
+    iconButton('more', `More about ${title}`, more, { className: 'more' }),
+  );
+  row.dataset.song = songKey(song);
+  row.classList.toggle('current', songKey(song) === songKey(visit.current));
+  return row;
+}
+
+/** A row for any kind of item. @param {Row} row */
+export const itemRow = (row) =>
+  row.type === 'song'
+    ? songRow(row)
+    : h(
+        'li',
+        'row',
+        link(pathOf(row), 'main', cover(row), lines(row.title, capital(row.type), row.type !== 'artist' && row.artist)),
+        iconButton('more', `More about ${row.title}`, (event) => openMenu(event, row)),
+      );
+
+/** @param {Row} row */
+export function card(row) {
+  const details = row.type === 'album' ? [row.artist, row.date?.slice(0, 4)] : [counted(row.songs ?? 0, 'song')];
+  const play = () => add(row, { when: visit.isJam ? 'end' : 'now' });
+  return h(
+    'li',
+    { className: 'card', oncontextmenu: (event) => openMenu(event, row) },
+    link(pathOf(row), '', cover(row, 'medium'), lines(row.title, ...details)),
+    !isGuest() &&
+      mayAdd() &&
+      iconButton(visit.isJam ? 'add' : 'play', `${visit.isJam ? 'Queue' : 'Play'} ${row.title}`, play, {
+        className: 'primary',
+      }),
+  );
+}
+
+/** One line of cards, or nothing. @param {string} title @param {Row[]} rows @param {string} [path] Leads to all of them. */
+export const shelf = (title, rows, path) =>
+  rows.length > 0 && section(title, path && link(path, 'quiet small', 'Show all'), h('ul', 'shelf', rows.map(card)));
+
+/** @param {Row[]} genres */
+export const genreTiles = (genres) =>
+  h(
+    'div',
+    'tiles genres',
+    genres.map((row) => tint(link(pathOf(row), 'genre', h('bdi', '', row.title), cover(row)), row.title)),
+  );

@@ -1,0 +1,187 @@
+// Search while typing, with suggestions before the first key.
+
+import { mayAdd } from '../../state/adding.js';
+import { setQuery } from '../../state/address.js';
+import { isGuest, nodes } from '../../state/app.js';
+import { asRow, catalog } from '../../state/catalog.js';
+import { visit } from '../../state/visit.js';
+import { button, fill, h, iconButton, link, section, write } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
+import { icon } from '../../ui/icons.js';
+import { VirtualList } from '../../ui/list.js';
+import { attempt } from '../../ui/overlays.js';
+import { empty, failed, later, loading } from '../../ui/states.js';
+import { lazy } from '../lazy.js';
+import { genreTiles, itemRow, shelf } from './rows.js';
+
+/** @import {Page, Row} from '../../types.js' */
+
+const TYPES = {
+  '': 'All',
+  song: 'Songs',
+  album: 'Albums',
+  artist: 'Artists',
+  playlist: 'Playlists',
+  room: 'From rooms',
+};
+/** The songs of rooms are searched by a scan with a rate limit, so that waits until typing rests. */
+const REST_MS = 250;
+/** Fewer results than this are followed by the songs of rooms. */
+const FEW = 20;
+const seed = Math.floor(Math.random() * 2 ** 31);
+
+/** A room may keep its guests out of the library. @param {import('../../api.js').Failure} failure @returns {Page<Row>} */
+function noneIfClosed(failure) {
+  if (['forbidden', 'not_allowed', 'level_needed'].includes(failure.code)) return { rows: [], total: 0 };
+  throw failure;
+}
+
+/** @param {import('../../types.js').Context} context */
+export function searchView({ signal, query }) {
+  let [type, life, shown] = [query.get('type') ?? '', new AbortController(), new AbortController()];
+  const input = h('input', {
+    ...{
+      id: 'search',
+      type: 'search',
+      maxLength: 200,
+      autocomplete: /** @type {const} */ ('off'),
+      spellcheck: false,
+      ariaLabel: 'Search',
+    },
+    placeholder: visit.isJam ? 'Find a song to add' : 'Songs, albums, artists',
+    value: query.get('q') ?? '',
+    autofocus: matchMedia('(hover: hover)').matches,
+  });
+  const [found, count] = [
+    h('div', { id: 'found' }, loading()),
+    h('p', { id: 'found-state', className: 'quiet small', role: 'status' }),
+  ];
+  const filters = Object.entries(TYPES).map(([value, label]) =>
+    button(
+      label,
+      () => {
+        type = value;
+        search();
+      },
+      { value },
+    ),
+  );
+  const search = async () => {
+    const [words, own] = [input.value.trim(), new AbortController()];
+    if (life !== shown) life.abort();
+    [life, found.ariaBusy] = [own, 'true'];
+    for (const filter of filters) [filter.ariaPressed, filter.hidden] = [`${filter.value === type}`, !words];
+    // Safari limits how often the address may change.
+    if (found.isConnected) setTimeout(() => life === own && !signal.aborted && setQuery({ q: words, type }), REST_MS);
+    const result = await (words ? results(words, type, own.signal) : suggestions()).catch((failure) => ({
+      parts: [failed(failure, search)],
+      list: null,
+    }));
+    if (own.signal.aborted) return;
+    shown.abort();
+    [shown, found.ariaBusy] = [own, null];
+    write(count, result.list?.total ? counted(result.list.total, 'result') : '');
+    fill(found, result.parts);
+    found.closest('.scroller')?.scrollTo(0, 0);
+    result.list?.draw();
+  };
+  input.oninput = search;
+  input.onblur = () => signal.aborted || !found.isConnected || setQuery({ q: input.value.trim(), type });
+  signal.addEventListener('abort', () => [life.abort(), shown.abort()]);
+  search();
+  const box = h('div', 'inline', h('label', 'search-field', icon('search'), input), mayAdd() && filePicker());
+  return h(
+    'div',
+    'view',
+    h('h1', 'unseen', 'Search'),
+    h('div', 'sticky', box, h('div', 'chips', filters)),
+    count,
+    found,
+  );
+}
+
+function filePicker() {
+  const input = h('input', {
+    id: 'files',
+    type: 'file',
+    multiple: true,
+    hidden: true,
+    accept: 'audio/*,.flac,.m4a,.mp3,.ogg,.opus,.wav,.aiff,.caf,.webm',
+  });
+  input.onchange = () => {
+    const files = [...(input.files ?? [])];
+    input.value = '';
+    attempt(async () => (await lazy.uploads()).uploadAll(files, false));
+  };
+  return [iconButton('share', 'Add files from this device', () => input.click(), { id: 'drop' }), input];
+}
+
+const onward = () =>
+  mayAdd()
+    ? button('Add files from this device', () => document.getElementById('files')?.click(), { glyph: 'share' })
+    : link('/', 'button', 'Home');
+
+/** @param {string} words @param {string} type @param {AbortSignal} signal */
+async function results(words, type, signal) {
+  /** @type {Row[]} */
+  let seen = [];
+  /** @type {import('../../types.js').Source<Row>} */
+  const source = async (offset, limit) => {
+    const page = await catalog('Search', { words, type, offset, limit }).catch(noneIfClosed);
+    seen = page.rows;
+    return page;
+  };
+  const list = type === 'room' ? null : await new VirtualList({ signal, source, row: itemRow }).start();
+  const rest =
+    seen.length < FEW &&
+    later(async () => {
+      await new Promise((resolve) => setTimeout(resolve, REST_MS));
+      const songs = !signal.aborted && ['', 'song', 'room'].includes(type) && (await roomSongs(words, seen));
+      return (
+        songs ||
+        (seen.length === 0 && empty('search', `Nothing found for “${words}”`, 'Try fewer or other words.', onward()))
+      );
+    });
+  return { list, parts: [list?.element, rest] };
+}
+
+/** Uploads that are not in the library are known only to their rooms. @param {string} words @param {Row[]} except */
+async function roomSongs(words, except) {
+  if (!visit.room) return null;
+  const [list, more] = [h('ul', ''), button('Show more', () => attempt(load))];
+  let offset = 0;
+  const load = async () => {
+    /** @type {{songs: Row[], more: boolean}} */
+    const page = await nodes.post('/web/search', { room: visit.code, words, offset });
+    const isNew = (/** @type {Row} */ song) =>
+      !except.some((row) => row.track === song.track || (row.title === song.title && row.artist === song.artist));
+    list.append(...page.songs.filter(isNew).map(asRow).map(itemRow));
+    [offset, more.hidden] = [offset + page.songs.length, !page.more];
+  };
+  await load();
+  return list.firstChild && section('From your rooms and uploads', null, list, more);
+}
+
+async function suggestions() {
+  const requests = [
+    { type: 'song', order: 'random', seed, limit: 6 },
+    { type: 'album', order: 'added', limit: 8 },
+    { type: 'genre', order: 'random', seed, limit: 12 },
+  ];
+  const [songs, albums, genres] = await Promise.all(
+    requests.map(async (request) => (await catalog('List', request).catch(noneIfClosed)).rows),
+  );
+  if (songs.length === 0) {
+    const why = isGuest() ? 'The host has not shared a library with this room.' : 'The library is empty.';
+    return {
+      list: null,
+      parts: [(await roomSongs('', [])) ?? empty('song', 'No songs to choose from yet', why, onward())],
+    };
+  }
+  const parts = [
+    section('How about these?', null, h('ul', '', songs.map(itemRow))),
+    shelf('Recently added', albums, '/library/albums?order=added'),
+    genres.length > 0 && section('Genres', null, genreTiles(genres)),
+  ];
+  return { list: null, parts };
+}

@@ -1,0 +1,156 @@
+// What the user has listened to: the history, and statistics with charts.
+
+import { rpc } from '../../state/app.js';
+import { cover } from '../../ui/cover.js';
+import { chips, h, heading, lines, link, section } from '../../ui/dom.js';
+import { counted, dateTime, duration } from '../../ui/format.js';
+import { VirtualList } from '../../ui/list.js';
+import { empty, later } from '../../ui/states.js';
+import { pathOf, songRow } from './rows.js';
+
+/** @import {Play, Row} from '../../types.js' */
+/** @typedef {{row: Row, plays: number}} Top */
+/** @typedef {{plays: number, seconds: number, songs: Top[], artists: Top[], genres: Top[], months: string[]}} Stats */
+/** @typedef {{label: string, bars: number, start: (now: Date, back: number) => Date, format: Intl.DateTimeFormatOptions}} Period */
+
+/** @param {Date} now @param {number} days */
+const daysAgo = (now, days) => new Date(now.getFullYear(), now.getMonth(), now.getDate() - days);
+
+/** @type {Record<string, Period>} */
+const PERIODS = {
+  week: { label: '7 days', bars: 7, start: daysAgo, format: { weekday: 'short' } },
+  weeks: {
+    label: '6 weeks',
+    bars: 6,
+    start: (now, back) => daysAgo(now, 7 * back + 6),
+    format: { month: 'short', day: 'numeric' },
+  },
+  year: {
+    label: '12 months',
+    bars: 12,
+    start: (now, back) => new Date(now.getFullYear(), now.getMonth() - back),
+    format: { month: 'short' },
+  },
+  years: {
+    label: '5 years',
+    bars: 5,
+    start: (now, back) => new Date(Date.UTC(now.getFullYear() - back)),
+    format: { year: 'numeric', timeZone: 'UTC' },
+  },
+};
+
+const noPlays = () =>
+  empty(
+    'history',
+    'No plays yet',
+    'A song counts after 30 seconds, unless your history is turned off.',
+    link('/library', 'button primary', 'Browse the library'),
+  );
+
+/** @param {import('../../types.js').Context} context */
+export async function historyView({ signal }) {
+  /** @type {import('../../types.js').Source<Play>} */
+  const source = (offset, limit) =>
+    rpc('Plays/Recent', { offset, limit }).then(({ plays, total }) => ({ rows: plays, total }));
+  const list = await new VirtualList({
+    signal,
+    source,
+    row: (play) => songRow(play.song, { detail: dateTime(play.played_unix) }),
+  }).start();
+  return h('div', 'view', heading('History'), list.total > 0 ? list.element : noPlays());
+}
+
+/** @param {import('../../types.js').Context} context */
+export async function statsView({ id }) {
+  const name = Object.hasOwn(PERIODS, id) ? id : 'week';
+  const { bars, start, format } = PERIODS[name];
+  const starts = Array.from({ length: bars }, (_, bar) => start(new Date(), bars - 1 - bar));
+  /** @type {Stats} */
+  const stats = await rpc('Plays/Stats', { from_unix: +starts[0] / 1000 });
+  const tabs = chips(
+    Object.fromEntries(Object.entries(PERIODS).map(([key, { label }]) => [`/stats/${key}`, label])),
+    `/stats/${name}`,
+  );
+  if (stats.plays === 0) return h('div', 'view', heading('Statistics'), tabs, noPlays());
+  return h(
+    'div',
+    'view',
+    heading('Statistics'),
+    tabs,
+    figures({
+      Plays: stats.plays.toLocaleString('en'),
+      'Listening time': duration(stats.seconds * 1000),
+      'Top artist': stats.artists[0]?.row.title ?? 'None',
+    }),
+    section(
+      'Plays over time',
+      null,
+      later(() => columns(starts, format)),
+    ),
+    stats.months.length > 0 &&
+      h('p', 'quiet small', 'Older plays are kept as monthly counts, and those months are included whole.'),
+    h('div', 'pair', ranking('Top artists', stats.artists), ranking('Top genres', stats.genres)),
+    section(
+      'Top songs',
+      null,
+      h(
+        'ul',
+        '',
+        stats.songs.map(({ row, plays }) => songRow(row, { detail: counted(plays, 'play') })),
+      ),
+    ),
+  );
+}
+
+/** @param {Record<string, string>} values By label. */
+export const figures = (values) =>
+  h(
+    'div',
+    'figures',
+    Object.entries(values).map(([label, value]) => lines(value, label)),
+  );
+
+/** @param {number} share */
+function bar(share) {
+  const element = h('i', '');
+  element.style.setProperty('--share', `${share}`);
+  return element;
+}
+
+/** @param {Date[]} starts @param {Intl.DateTimeFormatOptions} format */
+async function columns(starts, format) {
+  /** @type {Stats[]} */
+  const parts = await Promise.all(
+    starts.map((from, at) =>
+      rpc('Plays/Stats', { from_unix: +from / 1000, to_unix: +(starts[at + 1] ?? 0) / 1000, limit: 1 }),
+    ),
+  );
+  const most = Math.max(1, ...parts.map(({ plays }) => plays));
+  return h(
+    'ol',
+    'columns',
+    parts.map(({ plays }, at) =>
+      h(
+        'li',
+        '',
+        h('span', 'quiet', starts[at].toLocaleDateString(undefined, format)),
+        bar(plays / most),
+        h('span', '', `${plays}`),
+      ),
+    ),
+  );
+}
+
+/** @param {string} title @param {Top[]} tops */
+function ranking(title, tops) {
+  const rows = tops.slice(0, 5).map(({ row, plays }) => {
+    const parts = [cover(row), h('span', 'lines', h('b', '', h('bdi', '', row.title)), bar(plays / tops[0].plays))];
+    return h(
+      'li',
+      'row',
+      row.id ? link(pathOf(row), 'main', parts) : h('div', 'main', parts),
+      h('span', 'quiet small', counted(plays, 'play')),
+    );
+  });
+  return rows.length > 0 && section(title, null, h('ol', 'ranking', rows));
+}

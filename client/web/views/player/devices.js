@@ -1,0 +1,86 @@
+// Where the sound plays, and this device's speaker delay.
+
+import { changed, player } from '../../state/app.js';
+import { sound } from '../../state/sound.js';
+import { visit } from '../../state/visit.js';
+import { sound as texts } from '../../texts.js';
+import { button, h, lines, live } from '../../ui/dom.js';
+import { toggle } from '../../ui/forms.js';
+import { icon } from '../../ui/icons.js';
+import { dialog } from '../../ui/overlays.js';
+import { boundMs } from '../room/status.js';
+
+const TRIM_ABOUT =
+  'A phone or a Bluetooth speaker can play up to a third of a second later than the browser reports. ' +
+  'Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.';
+
+const soundsHere = () => sound.speaker?.sounds ?? player.state !== 'remote';
+const others = () => sound.speaker?.list.filter(({ id }) => id !== sound.speaker?.id) ?? [];
+
+export function openDevices() {
+  dialog('Devices and sound', ({ signal }) => {
+    const setClicks = (/** @type {boolean} */ isOn) => {
+      player.clicks = isOn;
+      return true;
+    };
+    signal.onabort = () => setClicks(false);
+    const step = (/** @type {number} */ ms) => button(texts.trimBy(ms), () => sound.trimBy(ms));
+    const trim = live(
+      signal,
+      () => sound.trimMs,
+      () => texts.trim(sound.trimMs),
+      h('output', { id: 'trim' }),
+    );
+    return [
+      live(
+        signal,
+        () => [soundsHere(), others()],
+        () => [thisDevice(), ...others().map(otherDevice)],
+        h('ul', { id: 'speakers' }),
+      ),
+      live(signal, accuracy, accuracy, h('p', 'quiet small')),
+      h('h3', '', 'Speaker delay'),
+      h('p', 'quiet small', TRIM_ABOUT),
+      h('div', { id: 'trim-steps', className: 'inline' }, [-20, -2].map(step), trim, [2, 20].map(step)),
+      toggle('Play clicks instead of the music', 'clicks', false, setClicks),
+    ];
+  });
+}
+
+function accuracy() {
+  const [boundNs, { underruns, silences }] = [sound.state === 'playing' ? player.boundNs() : null, player.report()];
+  return boundNs === null ? '' : texts.honest(boundMs(boundNs), underruns, silences);
+}
+
+function thisDevice() {
+  const here = (/** @type {boolean} */ also) => {
+    sound.listen();
+    sound.speaker?.here({ also });
+    changed();
+  };
+  const actions = soundsHere()
+    ? [button('Stop', () => sound.stop(), { id: 'stop-here' })]
+    : [
+        sound.elsewhere && button('Also here', () => here(true)),
+        button('Play here', () => here(false), { id: 'play-here', className: 'primary' }),
+      ];
+  return h(
+    'li',
+    soundsHere() ? 'row current' : 'row',
+    icon('speaker'),
+    lines('This device', soundsHere() ? 'Sound is on' : 'Remote only'),
+    actions,
+  );
+}
+
+/** @param {import('../../sound/speaker.js').SpeakerRow} row */
+function otherDevice({ id, name, sounds, room, volume, asked_room: askedRoom }) {
+  const isOn = sounds && room === visit.code;
+  const slider = h('input', { type: 'range', id: `volume-${id}`, value: `${volume}`, ariaLabel: `Volume of ${name}` });
+  slider.onchange = () => sound.speaker?.setVolume(id, slider.valueAsNumber, false);
+  const state = isOn ? 'Sound is on' : askedRoom ? 'Getting ready…' : sounds ? 'In another room' : 'Silent';
+  const actions = isOn
+    ? [slider, button('Stop', () => sound.speaker?.stop(id))]
+    : button('Play there', () => sound.speaker?.send(id));
+  return h('li', isOn ? 'row current' : 'row', icon('speaker'), lines(name, state), actions);
+}

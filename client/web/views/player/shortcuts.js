@@ -1,0 +1,60 @@
+// Keyboard shortcuts. Most press a button of the player, so they have the same rights.
+
+import { go } from '../../state/address.js';
+import { events } from '../../state/app.js';
+import { seek } from '../../state/commands.js';
+import { visit } from '../../state/visit.js';
+import { h } from '../../ui/dom.js';
+import { dialog } from '../../ui/overlays.js';
+import { isExpanded, toggleExpanded } from './player.js';
+import { SEEK_STEP_MS } from './timeline.js';
+
+const press = (/** @type {string} */ selector) => () =>
+  /** @type {HTMLElement | null} */ (document.querySelector(selector))?.click();
+const seekBy = (/** @type {number} */ sign) => () => visit.may('seek') && seek(visit.positionMs + sign * SEEK_STEP_MS);
+
+/** @type {Record<string, [label: string, run: () => unknown]>} */
+const SHORTCUTS = {
+  Space: ['Play or pause', press('#toggle')],
+  N: ['Next song', press('#skip')],
+  P: ['Previous song', press('#back')],
+  '←': ['Back 5 seconds', seekBy(-1)],
+  '→': ['Forward 5 seconds', seekBy(1)],
+  M: ['Mute', press('#mute')],
+  S: ['Shuffle the queue', press('#shuffle')],
+  R: ['Repeat', press('#repeat')],
+  L: ['Like the current song', press('#player .like')],
+  Z: ['Undo', press('#undo')],
+  Q: ['Queue', () => events.dispatchEvent(new Event('panel'))],
+  F: ['Full-screen player', press('#expand')],
+  '/': ['Search', () => go('/search')],
+  '?': ['This list', showShortcuts],
+};
+
+export function showShortcuts() {
+  dialog('Keyboard shortcuts', () =>
+    h(
+      'div',
+      'keys',
+      Object.entries(SHORTCUTS).flatMap(([key, [label]]) => [h('kbd', '', key), h('span', '', label)]),
+    ),
+  );
+}
+
+export function startShortcuts() {
+  document.addEventListener('keydown', (event) => {
+    const target = /** @type {Element} */ (event.target);
+    const isTaken = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || event.repeat;
+    if (isTaken || !target.closest('.framed') || target.closest('input, select') || document.querySelector('dialog'))
+      return;
+    if (event.key === 'Escape' && isExpanded()) toggleExpanded();
+    const key = { ' ': 'Space', ArrowLeft: '←', ArrowRight: '→' }[event.key] ?? event.key.toUpperCase();
+    if (!SHORTCUTS[key] || (key === 'Space' && target.closest('button'))) return;
+    event.preventDefault();
+    SHORTCUTS[key][1]();
+  });
+  // After a click with the mouse, Space should pause, and not press that button again.
+  document.addEventListener('click', ({ detail, target }) => {
+    if (detail > 0) /** @type {Element} */ (target).closest('button')?.blur();
+  });
+}

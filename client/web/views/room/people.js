@@ -1,0 +1,115 @@
+// Who is here and how well in step, the room's members, and its bans.
+
+import { changes, nodes, watch } from '../../state/app.js';
+import { command } from '../../state/commands.js';
+import { visit } from '../../state/visit.js';
+import { avatar, button, h, iconButton, lines, live, section } from '../../ui/dom.js';
+import { counted, ROLES } from '../../ui/format.js';
+import { confirm, menu } from '../../ui/overlays.js';
+import { later } from '../../ui/states.js';
+import { checkWall } from './invite.js';
+import { roomTabs, stepLabel } from './status.js';
+
+/** @import {Person} from '../../api.js' */
+
+/** @param {import('../../types.js').Context} context */
+export function peopleView({ signal }) {
+  let reload = async () => {};
+  const members = later(async (again) => {
+    reload = again;
+    /** @type {{members: {person: Person, role: string}[], banned: Person[]}} */
+    const all = await nodes.post('/web/members', { room: visit.code });
+    const bannedRow = (/** @type {Person} */ person) =>
+      h(
+        'li',
+        'row',
+        avatar(person.name),
+        lines(person.name),
+        button('Lift the ban', () => change(person, 'unban').then(again)),
+      );
+    return [
+      section(
+        'Members',
+        null,
+        h(
+          'ul',
+          { id: 'members' },
+          all.members.map((member) => memberRow(member, again)),
+        ),
+      ),
+      visit.may('manage') &&
+        all.banned.length > 0 &&
+        section('Banned', null, h('ul', { id: 'banned' }, all.banned.map(bannedRow))),
+    ];
+  });
+  const [isNew, key] = [changes(), () => [visit.state?.members, visit.room?.you]];
+  isNew(key());
+  watch(signal, () => isNew(key()) && visit.room && reload());
+  return h(
+    'div',
+    'view narrow',
+    h('h1', 'unseen', 'People'),
+    roomTabs('/people'),
+    live(signal, () => visit.room?.here, here),
+    members,
+  );
+}
+
+function here() {
+  const { total = 0, listeners = [] } = visit.room?.here ?? {};
+  const rows = listeners.map(({ user, device, state, bound_ns: boundNs }) => {
+    const label = stepLabel(state, boundNs);
+    const step = h('span', 'state', label.text);
+    step.dataset.state = label.state;
+    return h('li', 'row', avatar(user), lines(user, device), step);
+  });
+  return section(
+    `Here now · ${total}`,
+    null,
+    h('ul', { id: 'listeners' }, rows),
+    total > rows.length && h('p', 'quiet', `and ${counted(total - rows.length, 'other')}`),
+  );
+}
+
+/** @param {Person} person @param {string} change */
+const change = ({ id, name }, change) => command({ kind: 'member', ...(id ? { id } : { name }), change });
+
+/** @param {{person: Person, role: string}} member @param {() => unknown} reload */
+function memberRow({ person, role }, reload) {
+  const [{ name }, isYou, isOwner] = [person, visit.room?.isYou(person), visit.may('manage')];
+  /** @param {string} what @param {[title: string, about: string, verb: string]} [question] */
+  const apply = (what, question) => async () => {
+    if ((question && !(await confirm(...question))) || !(await change(person, what))) return;
+    reload();
+    checkWall();
+  };
+  /** @type {import('../../ui/overlays.js').MenuItem[]} */
+  const roles = ['dj', 'guest', 'listener'].map(
+    (other) => isOwner && other !== role && ['artist', `Make ${ROLES[other]}`, apply(other)],
+  );
+  const ban =
+    'This also ends the link that they came by, which may be the one that everybody shares. Members stay, and Invite gives you a new link.';
+  const open = (/** @type {MouseEvent} */ event) =>
+    menu(event, name, [
+      ...roles,
+      isOwner && [
+        'people',
+        'Hand the room over',
+        apply('owner', [`Hand the room over to ${name}?`, 'You become a DJ.', 'Hand over']),
+      ],
+      [
+        'leave',
+        'Remove from the room',
+        apply('kick', [`Remove ${name}?`, 'They can come back with a valid link.', 'Remove']),
+      ],
+      isOwner && ['warning', 'Ban', apply('ban', [`Ban ${name}?`, ban, 'Ban'])],
+    ]);
+  const mayChange = !isYou && (isOwner || (visit.may('kick') && ['guest', 'listener'].includes(role)));
+  return h(
+    'li',
+    'row',
+    avatar(name),
+    lines(name, ROLES[role], isYou && 'you'),
+    mayChange && iconButton('more', `Manage ${name}`, open),
+  );
+}

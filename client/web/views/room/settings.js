@@ -1,0 +1,169 @@
+// A room's name, rules and links, and the ways out of it.
+
+import { go } from '../../state/address.js';
+import { hasAccount, rpc } from '../../state/app.js';
+import { command } from '../../state/commands.js';
+import { visit } from '../../state/visit.js';
+import { button, h, lines, live, section } from '../../ui/dom.js';
+import { ROLES } from '../../ui/format.js';
+import { ask, field, select, setting, toggle } from '../../ui/forms.js';
+import { attempt, confirm } from '../../ui/overlays.js';
+import { later } from '../../ui/states.js';
+import { inviteList } from './invite.js';
+import { roomTabs } from './status.js';
+
+const GUESTS_MAY = {
+  'guests-add': 'Add songs',
+  'guests-add-next': 'Put a song next',
+  'guests-skip': 'Skip songs',
+  'guests-pause': 'Pause and play',
+  'guests-seek': 'Seek',
+  'guests-move': 'Reorder the queue',
+  'guests-remove': 'Remove other people’s songs',
+};
+
+/** @param {import('../../types.js').Context} context */
+export function settingsView({ signal }) {
+  const rename = () =>
+    ask(
+      'Rename the room',
+      'Rename',
+      [field('Name', 'name', { value: visit.state?.name, maxLength: 100 })],
+      ({ name }) => visit.room?.send({ kind: 'rename', name }),
+    );
+  const searches = later(async () => {
+    const change = (/** @type {boolean} */ isOn) =>
+      attempt(() => rpc('Library/ChangeRoom', { room: visit.code, guests_search: isOn }));
+    return toggle(
+      'Search the library',
+      'guests-search',
+      (await rpc('Library/ShowRoom', { room: visit.code })).guests_search,
+      change,
+    );
+  });
+  const links = visit.may('invite') && section('Your links', null, inviteList(visit.code));
+  const parts = live(
+    signal,
+    () => [visit.state?.name, visit.state?.settings, visit.room?.you],
+    () => [
+      h(
+        'div',
+        'row',
+        lines(visit.state?.name, `Code ${visit.code}`),
+        visit.may('manage') && button('Rename', rename, { id: 'rename-room' }),
+      ),
+      h('fieldset', { disabled: !visit.may('manage') }, rules(searches)),
+      links,
+      h('div', 'actions', exits()),
+    ],
+  );
+  return h('div', 'view narrow', h('h1', 'unseen', 'Room settings'), roomTabs('/settings'), parts);
+}
+
+/** @param {HTMLElement} searches */
+function rules(searches) {
+  const values = visit.state?.settings ?? {};
+  /** @param {string} name @param {string} value */
+  const set = (name, value) => command({ kind: 'configure', setting: name, value });
+  /** @param {string} name @param {string} label */
+  const flag = (name, label) =>
+    toggle(label, `setting-${name}`, values[name] === 'on', (isOn) => set(name, isOn ? 'on' : 'off'));
+  /** @param {string} name @param {string} label @param {Record<string, string>} options */
+  const choice = (name, label, options) => {
+    const control = select({ ...options, [values[name]]: options[values[name]] ?? values[name] }, values[name], {
+      id: `setting-${name}`,
+    });
+    control.onchange = async () => {
+      if (!(await set(name, control.value))) control.value = values[name];
+    };
+    return setting(label, control);
+  };
+  return [
+    section(
+      'Guests may',
+      null,
+      h(
+        'div',
+        'group',
+        searches,
+        Object.entries(GUESTS_MAY).map(([name, label]) => flag(name, label)),
+      ),
+    ),
+    section(
+      'Queue',
+      null,
+      h(
+        'div',
+        'group',
+        flag('fair-turns', 'People take turns'),
+        flag('listeners-vote', 'Listeners vote to skip'),
+        choice('waiting', 'Waiting songs per guest', {
+          1: '1',
+          2: '2',
+          3: '3',
+          5: '5',
+          10: '10',
+          25: '25',
+          any: 'No limit',
+        }),
+      ),
+    ),
+    section(
+      'Access',
+      null,
+      h(
+        'div',
+        'group',
+        choice('access', 'Who can enter', {
+          private: 'Invited people',
+          open: 'Anyone with the code',
+          listed: 'Anyone on this server',
+        }),
+        choice('visitors', 'Role without an invite', { listener: ROLES.listener, guest: ROLES.guest, dj: ROLES.dj }),
+        choice('invite', 'Lowest role that may invite', ROLES),
+        hasAccount() && flag('personal', 'Personal room, which never expires'),
+      ),
+    ),
+  ];
+}
+
+function exits() {
+  const leave = () => {
+    visit.leave();
+    go('/');
+  };
+  /** @param {[title: string, about: string, verb: string]} question @param {import('../../api.js').Command} request */
+  const end = (question, request) => async () => {
+    const { room } = visit;
+    if (!room || !(await confirm(...question))) return;
+    visit.endsQuietly = true;
+    // The socket may end before the answer arrives.
+    const hasEnded = await attempt(() =>
+      room.send(request).catch((failure) => room.failure ?? Promise.reject(failure)),
+    );
+    visit.endsQuietly = false;
+    if (hasEnded) leave();
+  };
+  const id = visit.room?.you?.person.id;
+  return [
+    button('Leave for now', leave, { id: 'leave', glyph: 'leave' }),
+    visit.may('manage')
+      ? button(
+          'Close the room',
+          end(['Close the room?', 'Its queue and its links are deleted for everybody.', 'Close the room'], {
+            kind: 'close',
+          }),
+          { id: 'close-room', className: 'danger' },
+        )
+      : id &&
+        button(
+          'Leave for good',
+          end(['Leave for good?', 'You may need a new link to come back.', 'Leave'], {
+            kind: 'member',
+            id,
+            change: 'kick',
+          }),
+          { className: 'danger' },
+        ),
+  ];
+}

@@ -1,0 +1,61 @@
+// What everybody is told about the room: who paused or skipped, the votes, and how well a device is in step.
+
+import { player } from '../../state/app.js';
+import { visit } from '../../state/visit.js';
+import { sound } from '../../texts.js';
+import { chips, h } from '../../ui/dom.js';
+import { capital } from '../../ui/format.js';
+
+/** From about this offset on, two speakers in one room are heard as doubled beats. */
+const AUDIBLE_NS = 20e6;
+const NEWS_NS = 15e9;
+
+/** Messages that stay above every view. */
+export const notices = h('div', { id: 'notices' });
+
+/** A bound in milliseconds, rounded up. @param {number} ns */
+export const boundMs = (ns) => (ns < 5e6 ? Math.ceil(ns / 1e5) / 10 : Math.ceil(ns / 1e6));
+
+/** The text for a device's state, and the state that colours it. @param {string} state @param {number | null} boundNs */
+export function stepLabel(state, boundNs) {
+  if (state !== 'playing' || !boundNs)
+    return { state, text: Object.hasOwn(sound.states, state) ? sound.states[state] : state };
+  const ms = boundMs(boundNs);
+  return boundNs > AUDIBLE_NS ? { state: 'out-of-step', text: sound.outOfStep(ms) } : { state, text: sound.inStep(ms) };
+}
+
+export function activity() {
+  const { state } = visit;
+  if (!state) return '';
+  const { votes, last_action: last, stopped } = state;
+  const parts = [];
+  if (visit.current && !visit.isPlaying) {
+    const owner = state.members.find(({ role }) => role === 'owner')?.person.name ?? 'a DJ';
+    if (stopped?.what === 'paused') parts.push(`Paused by ${visit.nameOf(stopped.by)}`);
+    else parts.push(visit.may('pause') ? 'Press play to start the music' : `Waiting for ${owner} to press play`);
+  }
+  if (votes.by.length > 0) {
+    const names = votes.by
+      .slice(0, 3)
+      .map((person) => visit.nameOf(person))
+      .join(', ');
+    parts.push(`${votes.by.length} of ${votes.needed} votes to skip: ${names}${votes.by.length > 3 ? ', …' : ''}`);
+  } else if (last && (player.nowNs() ?? Infinity) - last.at_ns < NEWS_NS) {
+    if (last.what === 'voted') parts.push('Skipped by vote');
+    const verb = { skipped: 'skipped', went_back: 'turned back', cleared: 'queue cleared' }[last.what];
+    if (verb && last.by.name) parts.push(`${capital(verb)} by ${visit.nameOf(last.by)}`);
+  }
+  return parts.join(' · ');
+}
+
+/** Links between the views of the room. @param {string} part */
+export function roomTabs(part) {
+  const base = `/j/${visit.code}`;
+  const labels = {
+    [base]: 'Queue',
+    [`${base}/played`]: 'Played',
+    [`${base}/people`]: 'People',
+    [`${base}/settings`]: 'Settings',
+  };
+  return chips(labels, base + part);
+}

@@ -1,0 +1,142 @@
+// A read-only view for a TV: the song, what follows, who is here, and a guest link.
+
+import { linkSecret, roomCode } from '../../state/address.js';
+import { changes, nodes, player } from '../../state/app.js';
+import { asRow } from '../../state/catalog.js';
+import { preview, publicLink, wallKey, wallSecret } from '../../state/links.js';
+import { visit } from '../../state/visit.js';
+import { cover } from '../../ui/cover.js';
+import { avatar, button, fill, h, lines, live } from '../../ui/dom.js';
+import { qrCode } from '../../ui/share.js';
+import { timeline } from '../player/timeline.js';
+import { activity } from './status.js';
+
+const CHECK_LINK_MS = 3_000;
+
+/** @param {import('../../types.js').Context} context */
+export async function wallView({ signal, id }) {
+  const secret = linkSecret();
+  // A member needs no invite, so if this fails the room still decides.
+  if (secret && nodes.person) await nodes.post('/web/accept', { invite: secret }).catch(() => {});
+  else if (secret && nodes.needsLogin) await nodes.enter('Wall screen', secret);
+  await visit.open(roomCode(id), { isWall: true });
+  const root = h('div', { id: 'wall', className: 'bare' });
+  if (signal.aborted) return root;
+  const text = (/** @type {() => string | undefined | null} */ read, /** @type {HTMLElement} */ element) =>
+    live(signal, read, read, element);
+  const row = () => (visit.current ? asRow(visit.current) : { type: 'song', id: '', title: '' });
+  const next = () => visit.entries.slice(1, 4);
+  const names = () => [...new Set(visit.room?.here.listeners.map(({ user }) => user))].slice(0, 8);
+  const isSilent = () => ['remote', 'blocked'].includes(player.state);
+  fill(
+    root,
+    h(
+      'div',
+      'top',
+      text(() => visit.state?.name, h('h1', { dir: 'auto' })),
+      live(signal, isSilent, () =>
+        button(
+          isSilent() ? 'Play sound here' : 'Stop sound here',
+          () => (isSilent() ? player.listen() : player.stopListening()),
+          { className: 'plain' },
+        ),
+      ),
+      live(signal, names, () => names().map(avatar), h('div', 'faces')),
+      text(() => `${visit.room?.here.total ?? 0} here`, h('span', '')),
+    ),
+    live(
+      signal,
+      () => row().id,
+      () => cover(row(), 'large', root),
+      h('div', 'art'),
+    ),
+    h(
+      'div',
+      'song',
+      text(activity, h('p', { className: 'news', role: 'status' })),
+      text(() => visit.current?.title ?? 'Nothing is playing', h('h2', { id: 'title', dir: 'auto' })),
+      text(() => visit.current?.artist, h('p', { className: 'by', dir: 'auto' })),
+      text(
+        () =>
+          visit.current && [`added by ${visit.current.added_by.name}`, visit.current.note].filter(Boolean).join(' · '),
+        h('p', 'quiet'),
+      ),
+      timeline(signal),
+    ),
+    live(
+      signal,
+      next,
+      () =>
+        next().length > 0 && [
+          h('h2', 'eyebrow', 'Up next'),
+          h(
+            'ul',
+            '',
+            next().map((entry) =>
+              h('li', '', cover(asRow(entry), 'medium'), lines(entry.title, entry.artist, entry.added_by.name)),
+            ),
+          ),
+        ],
+      h('div', 'next'),
+    ),
+    guestLink(signal, secret),
+    stayAwake(signal),
+  );
+  return root;
+}
+
+/** The fragment of the link to show, or null. It never carries more than a guest's rights. @param {string} secret */
+async function guestFragment(secret) {
+  const key = location.hash.match(/&wall=([0-9a-f]{64})/)?.[1];
+  if (!key && secret && ['guest', 'listener'].includes((await preview(secret)).invite?.role ?? '')) return `#${secret}`;
+  const shared = key ?? wallKey();
+  if (shared) return wallSecret(shared).then((found) => found && `#${found}`);
+  return nodes.needsLogin || visit.state?.settings.access === 'private' ? null : '';
+}
+
+/** @param {AbortSignal} signal @param {string} secret */
+function guestLink(signal, secret) {
+  const figure = h('figure', { id: 'wall-invite' });
+  let isNew = changes();
+  const check = async () => {
+    if (signal.aborted) return;
+    try {
+      const fragment = await guestFragment(secret);
+      const url = fragment !== null && (await publicLink(`/j/${visit.code}${fragment}`));
+      const caption = url ? 'Scan to join' : 'The guest link has ended. The host can replace it in Jam.';
+      if (isNew(url)) fill(figure, url && (await qrCode(url)), h('figcaption', '', caption));
+    } catch {
+      // The wall already shows connection trouble.
+      isNew = changes();
+    }
+    setTimeout(check, CHECK_LINK_MS);
+  };
+  check();
+  return figure;
+}
+
+/** Plain HTTP has no wake lock, but browsers keep the screen on for a large video that plays. @param {AbortSignal} signal */
+function stayAwake(signal) {
+  if (navigator.wakeLock) {
+    // The lock ends whenever the page is hidden, and a battery saver may refuse it.
+    const lock = () =>
+      navigator.wakeLock.request('screen').then(
+        (held) => signal.addEventListener('abort', () => held.release()),
+        () => {},
+      );
+    document.addEventListener('visibilitychange', lock, { signal });
+    lock();
+    return null;
+  }
+  const canvas = h('canvas', { width: 16, height: 9 });
+  const pen = canvas.getContext('2d');
+  const timer = setInterval(() => pen?.fillRect(0, 0, 16, 9), 1_000);
+  signal.addEventListener('abort', () => clearInterval(timer));
+  return h('video', {
+    srcObject: canvas.captureStream?.(),
+    muted: true,
+    autoplay: true,
+    playsInline: true,
+    ariaHidden: 'true',
+  });
+}

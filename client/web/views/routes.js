@@ -1,0 +1,124 @@
+// Shows the view that the address names, and tears down the previous one.
+
+import { BASE } from '../net/base.js';
+import { PlayReporter } from '../net/plays.js';
+import { currentPath, go, roomCode } from '../state/address.js';
+import { changed, events, hasAccount, isAdmitted, nodes, player, userName } from '../state/app.js';
+import { resumeRoom } from '../state/rooms.js';
+import { visit } from '../state/visit.js';
+import { fill, link } from '../ui/dom.js';
+import { empty, failed, loading } from '../ui/states.js';
+import { lazy, loadAll } from './lazy.js';
+import { searchView } from './library/search.js';
+import { endedView, entryView } from './room/entry.js';
+
+/** @import {View} from '../types.js' */
+
+/** The previous view stays this long, so that a quick one does not flash. */
+const LOADING_AFTER_MS = 150;
+
+const item = async () => (await lazy.item()).itemView;
+/** By the first segment of the path; cluster/src/api/app_paths.rs has the same list. @type {Map<string, () => Promise<View>>} */
+const VIEWS = new Map(
+  Object.entries({
+    '': async () => (await lazy.home()).homeView,
+    search: async () => searchView,
+    library: async () => (await lazy.browse()).browseView,
+    album: item,
+    artist: item,
+    genre: item,
+    song: item,
+    playlist: async () => (await lazy.playlist()).playlistView,
+    history: async () => (await lazy.stats()).historyView,
+    stats: async () => (await lazy.stats()).statsView,
+    account: async () => (await lazy.account()).accountView,
+    server: async () => (await lazy.server()).serverView,
+    'j/': async () => (await lazy.queue()).queueView,
+    'j/played': async () => (await lazy.queue()).playedView,
+    'j/people': async () => (await lazy.people()).peopleView,
+    'j/settings': async () => (await lazy.settings()).settingsView,
+  }),
+);
+
+const notFound = () =>
+  empty('search', 'There is no such page', 'The link may be incomplete.', link('/', 'button primary', 'Home'));
+
+/** @type {Promise<void> | null} */
+let resumed = null;
+
+/** @param {string} section @param {string} id @param {string} part @returns {Promise<View>} */
+async function choose(section, id, part) {
+  if (visit.isWall) visit.leave();
+  if (visit.ended) return endedView;
+  if (hasAccount()) (await import('../state/speakers.js')).startSpeaker();
+  if (section === 'j' && id) {
+    if (part.startsWith('screen')) return (await lazy.wall()).wallView;
+    if (roomCode(id) !== visit.code || location.hash) return entryView;
+    await visit.ready;
+    return (await VIEWS.get(`j/${part}`)?.()) ?? notFound;
+  }
+  if (section === 'register' || section === 'reset') return (await lazy.login()).registerView;
+  if (section === 'login' || !isAdmitted()) return (await lazy.login()).loginView;
+  resumed ??= visit.room ? Promise.resolve() : resumeRoom();
+  const [view] = await Promise.all([VIEWS.get(section)?.(), resumed]);
+  return view ?? notFound;
+}
+
+/** @param {HTMLElement} outlet */
+export function startRoutes(outlet) {
+  /** By history entry. @type {Map<number, number>} */
+  const scrolls = new Map();
+  let [life, key] = [new AbortController(), 0];
+  const show = async () => {
+    scrolls.set(key, outlet.scrollTop);
+    if (!history.state) history.replaceState({ key: Math.random() }, '');
+    life.abort();
+    [life, key] = [new AbortController(), history.state.key];
+    for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+    const [{ signal }, [, section, id = '', part = '']] = [life, currentPath().split('/')];
+    const slow = setTimeout(() => signal.aborted || fill(outlet, loading()), LOADING_AFTER_MS);
+    changed();
+    const element = await choose(section, id, part)
+      .then((view) =>
+        signal.aborted
+          ? null
+          : view({ signal, id: decodeURIComponent(id), query: new URLSearchParams(location.search) }),
+      )
+      .catch((failure) => failed(failure, show));
+    clearTimeout(slow);
+    if (signal.aborted || !element) return;
+    document.body.classList.toggle('framed', !element.classList.contains('bare'));
+    outlet.replaceChildren(element);
+    for (const list of outlet.querySelectorAll('.virtual')) list.dispatchEvent(new Event('attached'));
+    outlet.scrollTop = scrolls.get(key) ?? 0;
+    /** @type {HTMLElement} */ (outlet.querySelector('[autofocus]') ?? outlet).focus({ preventScroll: true });
+    changed();
+  };
+  for (const type of ['navigate', 'ended']) events.addEventListener(type, show);
+  // The full-screen player shares its entry's key with the view below it.
+  addEventListener('popstate', () => (history.state?.key === key ? changed() : show()));
+  document.addEventListener('click', followLink);
+  startBackgroundWork();
+  show();
+}
+
+/** @param {MouseEvent} event */
+function followLink(event) {
+  const anchor = /** @type {Element} */ (event.target).closest('a');
+  if (!anchor || anchor.target || event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  event.preventDefault();
+  go(anchor.pathname.slice(BASE.length) + anchor.search + anchor.hash);
+}
+
+function startBackgroundWork() {
+  const plays = new PlayReporter(nodes, player, () => (nodes.person ? '' : userName()));
+  events.addEventListener('room', () => plays.enter(visit.code || null));
+  const load = () => {
+    if (!document.body.classList.contains('framed') || player.state === 'joining') return;
+    events.removeEventListener('tick', load);
+    lazy.shortcuts().then(({ startShortcuts }) => startShortcuts());
+    lazy.invite().then(({ watchWall }) => watchWall());
+    loadAll();
+  };
+  events.addEventListener('tick', load);
+}

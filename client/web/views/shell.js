@@ -1,0 +1,168 @@
+// The frame around every view: navigation, the room's header, notices, the queue panel and the player.
+
+import { keep, recall } from '../kept.js';
+import { currentPath } from '../state/address.js';
+import { changed, events, isAdmitted, isGuest, nodes, player, rpc, userName, watch } from '../state/app.js';
+import { sound } from '../state/sound.js';
+import { visit } from '../state/visit.js';
+import { links } from '../texts.js';
+import { cover } from '../ui/cover.js';
+import { avatar, button, fill, h, iconButton, lines, link, live, write } from '../ui/dom.js';
+import { icon } from '../ui/icons.js';
+import { attempt, toasts } from '../ui/overlays.js';
+import { later } from '../ui/states.js';
+import { lazy } from './lazy.js';
+import { isExpanded, playerBar } from './player/player.js';
+import { activity, notices, stepLabel } from './room/status.js';
+
+const wide = matchMedia('(min-width: 1180px)');
+wide.onchange = changed;
+
+export function shell() {
+  const outlet = h('main', { id: 'view', className: 'scroller', tabIndex: -1 });
+  const parts = [navigation(), h('div', { id: 'center' }, header(), outlet), queuePanel()];
+  watch(undefined, () => {
+    for (const part of parts) part.inert = isExpanded();
+  });
+  takeDrops();
+  return { root: h('div', { id: 'app' }, parts, playerBar(), toasts), outlet };
+}
+
+function navigation() {
+  /** @param {import('../ui/dom.js').IconName} glyph @param {string} label @param {string} path */
+  const tab = (glyph, label, path, className = '') => {
+    const isCurrent = currentPath() === path || (path === '/library' && currentPath().startsWith(path));
+    const more = { id: `tab-${glyph}`, ariaCurrent: isCurrent ? 'page' : null };
+    return Object.assign(link(path, `tab ${className}`, icon(glyph), label), more);
+  };
+  const tabs = live(
+    undefined,
+    () => [currentPath(), visit.code, visit.isJam, nodes.person],
+    () => [
+      (!isGuest() || !visit.code) && tab('home', 'Home', '/'),
+      tab('search', 'Search', '/search'),
+      tab('library', 'Library', '/library'),
+      visit.code && tab('queue', 'Queue', `/j/${visit.code}`),
+      visit.isJam && tab('people', 'People', `/j/${visit.code}/people`),
+      !isGuest() && tab('heart', 'Liked songs', '/playlist/likes', 'desktop apart'),
+      !isGuest() && tab('history', 'History', '/history', 'desktop'),
+      !isGuest() && tab('stats', 'Statistics', '/stats', 'desktop'),
+      nodes.person?.kind === 'operator' && tab('server', 'Server', '/server', 'desktop'),
+    ],
+  );
+  return h(
+    'nav',
+    { ariaLabel: 'Main' },
+    link('/', 'brand desktop', h('span', 'logo', icon('jam')), 'Jam'),
+    tabs,
+    playlists(),
+  );
+}
+
+function playlists() {
+  const list = h('div', 'shortlist desktop');
+  const load = async () => {
+    if (!isAdmitted() || isGuest()) return;
+    // The library's view of playlists reports errors.
+    /** @type {{playlists: import('../types.js').Playlist[]} | null} */
+    const found = await rpc('Playlists/List').catch(() => null);
+    if (found)
+      fill(
+        list,
+        found.playlists.map(({ row }) => link(`/playlist/${row.id}`, 'row', cover(row), lines(row.title, row.artist))),
+      );
+  };
+  events.addEventListener('playlists', load);
+  return live(
+    undefined,
+    () => nodes.person?.id,
+    () => {
+      load();
+      return list;
+    },
+  );
+}
+
+function header() {
+  const name = h('b', { id: 'room-name', dir: 'auto' });
+  const step = button('', () => attempt(async () => (await lazy.devices()).openDevices()), {
+    id: 'step',
+    className: 'state',
+  });
+  const invite = () => attempt(async () => (await lazy.invite()).openInvite());
+  const actions = live(
+    undefined,
+    () => [visit.may('invite'), visit.isJam, userName()],
+    () => [
+      visit.may('invite') &&
+        button(visit.isJam ? 'Invite' : 'Start a jam', invite, { id: 'open-invite', glyph: 'people' }),
+      Object.assign(link('/account', 'me', avatar(userName())), { id: 'open-account', ariaLabel: 'Your account' }),
+    ],
+  );
+  const trouble = h('p', { id: 'trouble', className: 'notice problem', role: 'status' });
+  const news = h('p', { id: 'activity', className: 'notice', role: 'status' });
+  const listen = button('Tap to hear the music', () => sound.listen(), {
+    id: 'listen',
+    className: 'primary notice',
+    glyph: 'sound',
+  });
+  watch(undefined, () => {
+    const label = stepLabel(sound.state, sound.state === 'playing' ? player.boundNs() : null);
+    write(name, visit.state?.name ?? '');
+    write(step, sound.elsewhere ? `Sound on ${sound.elsewhere.name}` : label.text);
+    [step.dataset.state, step.hidden] = [label.state, !visit.state];
+    write(trouble, nodes.proxyProblem || (links[visit.trouble] ?? ''));
+    write(news, visit.isJam ? activity() : '');
+    const wasListening =
+      player.state === 'remote' && !!recall('listens') && !sound.elsewhere && visit.isPlaying && !!visit.current;
+    listen.hidden =
+      !visit.state || !(wasListening || sound.state === 'blocked' || sound.isInterrupted || sound.speaker?.needsTap);
+  });
+  notices.append(trouble, news, listen);
+  const back = iconButton('left', 'Back', () => history.back());
+  watch(undefined, () => {
+    back.hidden = !/^\/(album|artist|genre|song|playlist)\//.test(currentPath());
+  });
+  return h('header', '', h('div', 'bar', back, h('div', 'lines', name, step), actions), notices);
+}
+
+function queuePanel() {
+  const panel = h('aside', { id: 'panel', className: 'scroller', ariaLabel: 'Queue' });
+  const isShown = () =>
+    wide.matches && !!visit.state && !visit.isWall && recall('panel') !== 'off' && currentPath() !== `/j/${visit.code}`;
+  events.addEventListener('panel', () => {
+    if (wide.matches) keep('panel', recall('panel') === 'off' ? 'on' : 'off');
+    else document.getElementById('tab-queue')?.click();
+    changed();
+  });
+  let life = new AbortController();
+  return live(
+    undefined,
+    () => isShown() && visit.code,
+    () => {
+      life.abort();
+      life = new AbortController();
+      const { signal } = life;
+      panel.hidden = !isShown();
+      return isShown() && later(async () => (await lazy.queue()).queue(signal));
+    },
+    panel,
+  );
+}
+
+function takeDrops() {
+  /** @param {DragEvent} event */
+  const follow = (event) => {
+    if (!event.dataTransfer?.types.includes('Files')) return;
+    event.preventDefault();
+    document.body.classList.toggle('dropping', event.type === 'dragover');
+    if (event.type !== 'drop') return;
+    // The items are gone once this handler returns.
+    const dropped = [...event.dataTransfer.items].flatMap((item) => {
+      const entry = item.webkitGetAsEntry();
+      return (entry?.isDirectory ? entry : item.getAsFile()) ?? [];
+    });
+    attempt(async () => (await lazy.uploads()).uploadAll(dropped, currentPath().startsWith('/library') && !isGuest()));
+  };
+  document.ondragover = document.ondragleave = document.ondrop = follow;
+}
