@@ -16,6 +16,7 @@ pub mod http;
 mod inspect;
 pub(crate) mod large;
 mod level;
+pub(crate) mod library;
 mod lost;
 mod members;
 pub(crate) mod origin;

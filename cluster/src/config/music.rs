@@ -57,6 +57,16 @@ impl MusicFlags {
     }
 }
 
+/// With the defaults of the flags.
+pub(super) fn folder(name: &str, path: std::path::PathBuf) -> MusicFolder {
+    MusicFolder {
+        name: name.to_owned(),
+        path,
+        scan_every: Duration::from_secs(3600),
+        items_max: ITEMS_MAX,
+    }
+}
+
 /// A `=` after a `/` is part of the path.
 fn parse(value: OsString) -> Result<MusicFolder, String> {
     let bytes = value.as_bytes();

@@ -55,6 +55,14 @@ impl Exceptions {
     }
 }
 
+impl Startup {
+    /// Adds a music folder, as `--music NAME=PATH` does. It is scanned every hour.
+    pub fn with_music(mut self, name: &str, path: std::path::PathBuf) -> Self {
+        self.music.push(super::music::folder(name, path));
+        self
+    }
+}
+
 impl From<Config> for Startup {
     fn from(config: Config) -> Self {
         Self { config, exceptions: Exceptions::default(), music: Vec::new() }

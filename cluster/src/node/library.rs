@@ -1,16 +1,23 @@
 //! Wires the library's services, each for gRPC and for the page, and starts their tasks.
 
 use std::io;
+use std::sync::Arc;
 
 use axum::Router;
+use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::catalog_server::{Catalog, CatalogServer};
+use jam_proto::wire::v1::library_server::{Library, LibraryServer};
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
 use super::joined::Joined;
+use crate::api::library::LibraryService;
+use crate::library::budget::KeepBudget;
 use crate::library::catalog::CatalogService;
 use crate::library::changes::Changes;
+use crate::library::queueing::Queueing;
+use crate::library::refill::RefillCursors;
 use crate::web::json::JsonRoutes;
 
 /// The routes that the services add to.
@@ -21,6 +28,20 @@ pub(super) struct LibraryRoutes {
 }
 
 impl LibraryRoutes {
+    fn add_library(&mut self, library: Arc<LibraryService>) {
+        let json = JsonRoutes::new("Library", &library)
+            .with("Queue", |s, r| s.queue(r))
+            .with("ShowRoom", |s, r| s.show_room(r))
+            .with("ChangeRoom", |s, r| s.change_room(r))
+            .with("Keep", |s, r| s.keep(r))
+            .with("Remove", |s, r| s.remove(r))
+            .with("Configure", |s, r| s.configure(r));
+        self.http.push(json.router);
+        self.grpc.add_service(
+            LibraryServer::from_arc(library).max_decoding_message_size(REQUEST_BYTES_MAX),
+        );
+    }
+
     fn add_catalog(&mut self, changes: &Changes, tasks: &mut JoinSet<()>) {
         let catalog = CatalogService::new(changes.clone());
         tasks.spawn(catalog.clone().follow());
@@ -49,8 +70,13 @@ impl Parts {
         let mut routes = LibraryRoutes::default();
         routes.add_catalog(&changes, tasks);
         routes.http.push(self.open_playlists(joined, &changes, &mut routes.grpc));
-        self.open_sources(&changes, &joined.blobs, (&mut routes.grpc, &mut routes.http), tasks);
+        let sources =
+            self.open_sources(&changes, &joined.blobs, (&mut routes.grpc, &mut routes.http), tasks);
         routes.http.extend(self.open_listening(&changes, &mut routes.grpc, tasks));
+        let queueing = Queueing { changes, sources };
+        tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));
+        tasks.spawn(self.leader(joined.group).repeat(KeepBudget::new(queueing.clone())));
+        routes.add_library(Arc::new(LibraryService { queueing, blobs: joined.blobs.clone() }));
         Ok(routes)
     }
 }

@@ -7,6 +7,7 @@ mod backups;
 mod browsers;
 mod clock_files;
 mod cluster;
+mod copies;
 mod cut_off;
 mod disks;
 mod doors;

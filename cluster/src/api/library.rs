@@ -1,0 +1,222 @@
+//! The `Library` service: queueing from the catalog, sharing and removing uploads, and settings.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use jam_proto::command::Rejection;
+use jam_proto::ids::{RoomCode, TrackId};
+use jam_proto::library::{Cursor, GroupKind, ItemId, Selection, Viewer};
+use jam_proto::people::Denial;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1 as log;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::v1::library_server::Library;
+use jam_proto::wire::v1::{
+    ChangeRoomRequest, ConfigureLibraryReply, ConfigureLibraryRequest, KeepRequest, QueueReply,
+    QueueRequest, RemoveItemsReply, RemoveItemsRequest, RoomCursor, RoomLibrary, Row,
+    ShowRoomRequest,
+};
+use tonic::{Request, Response, Status};
+
+use crate::error::api_error::ApiError;
+use crate::library::changes::{Changes, operation, viewer};
+use crate::library::queueing::{Queueing, parse_id};
+use crate::library::{details, rows};
+use crate::people::{Requester, names};
+use crate::songs::blobs::Blobs;
+
+/// Songs that one request removes. Their ids fit into one operation.
+const REMOVED_MAX: usize = 10_000;
+
+pub(crate) struct LibraryService {
+    pub queueing: Queueing,
+    pub blobs: Arc<Blobs>,
+}
+
+#[tonic::async_trait]
+impl Library for LibraryService {
+    async fn queue(&self, request: Request<QueueRequest>) -> Result<Response<QueueReply>, Status> {
+        let who = Requester::of(request.extensions());
+        Ok(Response::new(self.queueing.queue(&who, request.into_inner()).await?))
+    }
+
+    async fn show_room(
+        &self,
+        request: Request<ShowRoomRequest>,
+    ) -> Result<Response<RoomLibrary>, Status> {
+        let code = RoomCode::parse(&request.get_ref().room).map_err(ApiError::from)?;
+        Requester::of(request.extensions()).expect_enter(&code).await?;
+        let state = self.changes().read().await;
+        Ok(Response::new(self.room_library(&state, &code)?))
+    }
+
+    async fn change_room(
+        &self,
+        request: Request<ChangeRoomRequest>,
+    ) -> Result<Response<RoomLibrary>, Status> {
+        let who = Requester::of(request.extensions());
+        let ChangeRoomRequest { room, user, guests_search, stop_cursor } = request.into_inner();
+        let (code, changes) = (RoomCode::parse(&room).map_err(ApiError::from)?, self.changes());
+        let change = Kind::ChangeRoom(log::ChangeRoomLibrary { room, guests_search, stop_cursor });
+        changes.commit(operation(Some(changes.caller(&who, &user, "")?), change)).await?;
+        Ok(Response::new(self.room_library(&changes.group.read(Shard::clone), &code)?))
+    }
+
+    async fn keep(&self, request: Request<KeepRequest>) -> Result<Response<Row>, Status> {
+        let who = Requester::of(request.extensions());
+        Ok(Response::new(self.keep_upload(&who, request.into_inner()).await?))
+    }
+
+    async fn remove(
+        &self,
+        request: Request<RemoveItemsRequest>,
+    ) -> Result<Response<RemoveItemsReply>, Status> {
+        let (who, changes) = (Requester::of(request.extensions()), self.changes());
+        let RemoveItemsRequest { ids, user, request } = request.into_inner();
+        let (caller, state) = (changes.caller(&who, &user, &request)?, changes.current().await?);
+        let answer = match state.answer_to(&caller) {
+            Some(first) => first,
+            None => {
+                let items = items_to_remove(&state, &viewer(&state, &who, "")?, &ids)?;
+                changes
+                    .commit(operation(Some(caller), Kind::RemoveItems(log::RemoveItems { items })))
+                    .await?
+            }
+        };
+        Ok(Response::new(RemoveItemsReply { removed: answer.value as u32 }))
+    }
+
+    async fn configure(
+        &self,
+        request: Request<ConfigureLibraryRequest>,
+    ) -> Result<Response<ConfigureLibraryReply>, Status> {
+        let (who, changes) = (Requester::of(request.extensions()), self.changes());
+        let (caller, state) = (changes.caller(&who, "", "")?, changes.current().await?);
+        // Before any name is looked up, so that a refusal tells nothing about sources or accounts.
+        if !who.operates(&state) {
+            return Err(ApiError::from(Denial::NeedsOperator).into());
+        }
+        let change = Kind::Configure(configuration(&state, request.into_inner())?);
+        let record = changes.people.record(who.actor(), "configure library");
+        let committed = changes.commit(operation(Some(caller), change)).await;
+        let code = committed.as_ref().err().map(ApiError::code);
+        changes.people.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
+        Ok(committed.map(|_| Response::new(ConfigureLibraryReply {}))?)
+    }
+}
+
+impl LibraryService {
+    fn changes(&self) -> &Changes {
+        &self.queueing.changes
+    }
+
+    fn room_library(&self, state: &Shard, code: &RoomCode) -> Result<RoomLibrary, ApiError> {
+        let room = state.room(code).ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
+        let Some(library) = state.library().room(code) else { return Ok(RoomLibrary::default()) };
+        let now = self.changes().clock.now();
+        let shown = |cursor: &Cursor| {
+            let entries: Vec<_> = cursor.queued(room, now).map(|(entry, _)| entry.0).collect();
+            (!cursor.has_ended || !entries.is_empty()).then(|| RoomCursor {
+                cursor: cursor.id.0,
+                id: match Selection::parse(&cursor.plan.selection) {
+                    // The id of a playlist is also its link.
+                    Some(Selection::Playlist(_)) => String::new(),
+                    _ => cursor.plan.selection.clone(),
+                },
+                title: cursor.plan.title.clone(),
+                shuffle: cursor.plan.seed != 0,
+                background: cursor.plan.background,
+                by: cursor.by.to_string(),
+                entries,
+            })
+        };
+        Ok(RoomLibrary {
+            guests_search: library.guests_search,
+            cursors: library.cursors.iter().filter_map(shown).collect(),
+        })
+    }
+
+    async fn keep_upload(&self, who: &Requester, request: KeepRequest) -> Result<Row, ApiError> {
+        let (changes, KeepRequest { track, folder, user }) = (self.changes(), request);
+        let id = TrackId::from_wire(&hex::decode(track).unwrap_or_default())?;
+        let (caller, state) = (changes.caller(who, &user, "")?, changes.current().await?);
+        who.expect_hear(id).await?;
+        let track = state.track(&id).cloned().ok_or(Denial::TrackGone)?;
+        let absent =
+            || ApiError::Unavailable("this node does not have the song yet; try again".to_owned());
+        let file = self.blobs.file(&id.into()).await.ok_or_else(absent)?;
+        let details =
+            Some(changes.compute(move || details::of_upload(file, &track, &folder)).await?);
+        let keep =
+            log::KeepUpload { track: id.to_wire(), details, now_unix: changes.people.now_unix() };
+        let item = ItemId(
+            changes.commit(operation(Some(caller), Kind::KeepUpload(keep))).await?.value as u32,
+        );
+        changes
+            .group
+            .read(|state| Some(rows::song(state, state.library().item(item)?)))
+            .ok_or(ApiError::Unknown)
+    }
+}
+
+fn items_to_remove(state: &Shard, viewer: &Viewer, ids: &[String]) -> Result<Vec<u32>, ApiError> {
+    let mut items = BTreeSet::new();
+    for id in ids.iter().collect::<BTreeSet<_>>() {
+        let named: Vec<_> = match parse_id(id)? {
+            Selection::Song(song) => state.library().item(song).into_iter().collect(),
+            Selection::Group(album) if album.kind == GroupKind::Album => {
+                state.library().items_in(album).collect()
+            }
+            _ => {
+                return Err(ApiError::Invalid(
+                    "only songs and albums of the library can be removed".to_owned(),
+                ));
+            }
+        };
+        let mut seen = named.into_iter().filter(|item| viewer.sees(item)).peekable();
+        seen.peek().ok_or_else(|| Rejection::item_unknown(id))?;
+        items.extend(seen.map(|item| item.id.0));
+        if items.len() > REMOVED_MAX {
+            return Err(ApiError::Limit(format!(
+                "one request removes {REMOVED_MAX} songs at most; name fewer"
+            )));
+        }
+    }
+    Ok(items.into_iter().collect())
+}
+
+fn configuration(
+    state: &Shard,
+    request: ConfigureLibraryRequest,
+) -> Result<log::ConfigureLibrary, ApiError> {
+    let ConfigureLibraryRequest {
+        copy_budget_bytes,
+        source,
+        copy_all,
+        restricted,
+        accounts,
+        restore,
+        forget,
+    } = request;
+    let source = match state.library().source_named(&source) {
+        Some((id, _)) => id.0,
+        None if source.is_empty() && copy_all.or(restricted).is_none() && !restore && !forget => 0,
+        None => {
+            return Err(ApiError::Invalid(
+                "there is no such source; `jam library status` lists them".to_owned(),
+            ));
+        }
+    };
+    let account = |name: &String| Some(state.people().named(&names::fold(name))?.id.to_wire());
+    let accounts =
+        accounts.iter().map(account).collect::<Option<_>>().ok_or(Denial::PersonUnknown)?;
+    Ok(log::ConfigureLibrary {
+        copy_budget_bytes,
+        source,
+        copy_all,
+        restricted,
+        accounts,
+        restore,
+        forget,
+    })
+}
