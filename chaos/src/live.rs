@@ -27,6 +27,7 @@ pub mod links;
 pub mod listener_process;
 pub mod machine;
 pub mod managed_node;
+mod music_folder;
 pub mod perform;
 pub mod proxy_mesh;
 mod ring;

@@ -18,6 +18,7 @@
 //! | nodes come back | [`mod@standing`] |
 //! | every place votes again | [`mod@voting`] |
 //! | songs that are kept can be fetched | [`mod@songs`] |
+//! | no item is lost, and no refill is doubled | `library` |
 //! | each edit of a playlist is applied once | `playlists` |
 //! | a restored cluster has what was acknowledged before its backup | [`mod@backups`] |
 //! | who runs as a node without a right to ends by itself | [`mod@impostors`] |
@@ -33,6 +34,7 @@ pub mod backups;
 pub mod freshness;
 pub mod hearing;
 pub mod impostors;
+pub(crate) mod library;
 pub mod linearizable;
 mod listening;
 pub mod logins;

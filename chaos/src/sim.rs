@@ -31,6 +31,7 @@ pub mod hosts;
 mod links;
 mod log;
 pub mod machine;
+mod music_folder;
 mod net;
 mod network_card;
 pub mod node;

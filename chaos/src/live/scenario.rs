@@ -23,6 +23,7 @@ const OWN: &[(&str, &str)] = &[
     ("everything", include_str!("../../scenarios/everything.toml")),
     ("hostile", include_str!("../../scenarios/hostile.toml")),
     ("leader-loss", include_str!("../../scenarios/leader-loss.toml")),
+    ("library", include_str!("../../scenarios/library.toml")),
     ("lost-replacement", include_str!("../../scenarios/lost-replacement.toml")),
     ("majorities", include_str!("../../scenarios/majorities.toml")),
     ("members", include_str!("../../scenarios/members.toml")),

@@ -19,6 +19,7 @@ use super::impostor::Impostors;
 use super::listener_process::ListenerProcess;
 use super::machine::journal::Journal;
 use super::managed_node::{ManagedNode, NodeOptions};
+use super::music_folder;
 use super::proxy_mesh::{Dialler, ProxyMesh};
 use super::scenario::Load;
 use super::schedule::Schedule;
@@ -32,7 +33,7 @@ use crate::sound::alignment;
 use crate::sound::coded_pcm;
 use crate::workload::{
     Client, Host, InProcessListener, Member, Orders, Party, Song, TrueClock, Watcher,
-    WorkloadContext, operate,
+    WorkloadContext, collector, operate,
 };
 
 /// Clients rest for so long at the end: what they asked for last is answered, ns.
@@ -118,6 +119,10 @@ pub async fn populate(
             crowd.spawn(guest.listen(world.clone()));
         }
     }
+    if let Some(folder) = music_folder::path(&schedule.scenario, dir) {
+        let world = mesh.connect_here("collector").await?;
+        crowd.spawn(collector::run(world, context.clone(), music_folder::mount(folder)));
+    }
     let mut backups = JoinSet::new();
     if load.backups {
         let detours = mesh.connect(&Dialler::Client("backups".to_owned())).await?;
@@ -184,6 +189,12 @@ async fn start_nodes(
         let detours = mesh.connect(&Dialler::Node(place)).await?;
         let mut flags = node_flags(schedule, place, mesh, detours);
         flags.extend(tls.into_iter().flat_map(|tls| tls.node_flags(place)));
+        let music = music_folder::path(&schedule.scenario, dir);
+        flags.extend(
+            music
+                .into_iter()
+                .flat_map(|it| ["--music".to_owned(), format!("tunes={}", it.display())]),
+        );
         let mut managed = ManagedNode::new(place, flags, &options)?;
         managed.older = schedule.scenario.cluster.older.clone();
         managed.start()?;

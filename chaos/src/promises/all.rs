@@ -8,8 +8,8 @@ use super::replay::Replay;
 use super::sometimes::Counters;
 use super::verdict::Verdict;
 use super::{
-    acknowledged, agreement, backups, freshness, hearing, impostors, linearizable, logins, order,
-    playlists, progress, rules, shared_time, songs, standing, streams, voting,
+    acknowledged, agreement, backups, freshness, hearing, impostors, library, linearizable, logins,
+    order, playlists, progress, rules, shared_time, songs, standing, streams, voting,
 };
 use crate::history::History;
 
@@ -86,6 +86,9 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     }
     if logins::is_told(history) {
         promises.push(Judgement { promise: "logins", verdict: logins::judge(history) });
+    }
+    if library::is_told(history) {
+        promises.push(Judgement { promise: "library", verdict: library::judge(history, &replay) });
     }
     if playlists::is_told(history) {
         promises.push(Judgement { promise: "playlists", verdict: playlists::judge(history) });

@@ -64,6 +64,13 @@ impl Disk {
         self.replace(path, bytes);
     }
 
+    /// Removes a file, durably, as an operator would.
+    pub(super) fn uninstall_file(&self, path: &Path) {
+        let mut state = self.state();
+        state.names.remove(path);
+        state.names.sync(path.parent().unwrap_or(path));
+    }
+
     /// The power goes at the `k`th change or sync from now, counted from 1: that one is left half done, and all that
     /// follow fail. The cut itself is [`Machine::cut_power`](super::Machine::cut_power), once the step is over.
     pub fn light_fuse(&self, k: u64) {

@@ -20,6 +20,7 @@ use jam_world::Clock;
 
 use super::Pace;
 use super::machine::Machine;
+use super::music_folder;
 use super::plan::{Plan, node_name};
 use crate::harness::certificates::{CLUSTER, Certificates, Flaw};
 use crate::history::recorder::HistoryRecorder;
@@ -58,6 +59,7 @@ pub struct SimNode {
     orders: Orders,
     timing: Timing,
     seed: u64,
+    has_music: bool,
     /// Of the cluster.
     nodes: u64,
     /// The highest feature level that its next process allows.
@@ -94,6 +96,7 @@ impl SimNode {
             orders,
             timing: timing(plan),
             seed: plan.seed,
+            has_music: music_folder::is_wanted(plan),
             nodes: plan.nodes,
             level_max: Arc::new(AtomicU32::new(plan.level.unwrap_or(FeatureLevel::CURRENT.0))),
             certificates,
@@ -150,10 +153,11 @@ impl SimNode {
     pub async fn run(self) {
         self.life.fetch_add(1, Ordering::Relaxed);
         let eyes = Eyes { sim_node: self.clone(), life: self.life() };
-        let ended = jam_cluster::node::run(
-            self.config(),
+        let ended = jam_cluster::node::run_with_reload(
+            music_folder::startup(self.config(), self.has_music),
             self.machine.world(),
             eyes.observer(),
+            None,
             None,
             Box::pin(std::future::pending()),
         )

@@ -1,6 +1,7 @@
 //! A run: nodes, clients and watchers in one process, and a director who breaks them as planned.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -13,6 +14,7 @@ use super::backups::{Backups, SPARE};
 use super::director::Director;
 use super::hosts::SimHosts;
 use super::machine::Machine;
+use super::music_folder;
 use super::node::{SimNode, address, timing};
 use super::plan::{
     CLIENTS, DESKS, LISTENERS, OFFICE, Plan, WATCH, WATCHERS, desk_name, listener_name, node_name,
@@ -26,7 +28,7 @@ use crate::history::{History, Phase, What};
 use crate::sound::coded_pcm;
 use crate::workload::{
     Client, Host, InProcessListener, Member, Orders, Party, Song, Watcher, WorkloadContext,
-    editors, listening, operate,
+    collector, editors, listening, operate,
 };
 
 const HOST: &str = "host";
@@ -103,7 +105,10 @@ fn populate(
         let empty = SimNode::new(place, machine, recorder, orders, plan, certificates.clone());
         Ok((place, empty?))
     };
-    let sim_nodes = (1..=plan.nodes).map(sim_node).collect::<anyhow::Result<_>>()?;
+    let sim_nodes: BTreeMap<_, _> =
+        (1..=plan.nodes).map(sim_node).collect::<anyhow::Result<_>>()?;
+    let machines = sim_nodes.values().map(|node| node.machine().clone()).collect();
+    let mount = music_folder::is_wanted(plan).then(|| music_folder::mount(machines));
     let desks: Vec<_> = (1..=DESKS).map(|number| wire(&desk_name(number))).collect();
     let watch = wire(WATCH);
     let guests: Vec<_> = (1..=LISTENERS).map(|number| wire(&listener_name(number))).collect();
@@ -147,6 +152,9 @@ fn populate(
     let world = office.world();
     sim_hosts.start(OFFICE, async move {
         let addresses = context.addresses.clone();
+        if let Some(mount) = mount {
+            tokio::spawn(collector::run(world.clone(), context.clone(), mount));
+        }
         if context.people {
             tokio::spawn(Member::new(&world, context.clone()).run());
             tokio::spawn(Party::new(&world, context.clone()).run());

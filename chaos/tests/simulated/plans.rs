@@ -30,6 +30,8 @@ fn lost_replacement() {
 fn playlist_editors() {
     let said = holds("playlist-editors.json");
     assert!(said.contains("playlist edited") && said.contains("leader changed"), "{said}");
+    // The same run has a music folder that rooms shuffle.
+    assert!(said.contains("music folder offline"), "{said}");
 }
 
 /// Each disk fills up, each fails, and then all are full at once. No node is killed, and none ends.

@@ -1,0 +1,125 @@
+//! No item is lost and no refill is doubled: a song keeps its id through moves and outages, and each shuffle queues it exactly once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jam_proto::wire::v1::event::Kind;
+use serde::{Deserialize, Serialize};
+
+use super::replay::Replay;
+use super::verdict::{Findings, Verdict};
+use crate::history::History;
+
+pub(crate) const TOPIC: &str = "library";
+/// A counter. A scenario that wants it gets a music folder.
+pub(crate) const SOURCE_OFFLINE: &str = "music folder offline";
+
+/// What the collector records. Each song has a title of its own.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Step {
+    /// Titles and ids.
+    Listed {
+        songs: Vec<(String, String)>,
+    },
+    Shuffled {
+        room: String,
+    },
+    /// What the folder has held since all was healed.
+    Ended {
+        titles: BTreeSet<String>,
+    },
+}
+
+pub(crate) fn is_told(history: &History) -> bool {
+    history.notes::<Step>(TOPIC).next().is_some()
+}
+
+pub(crate) fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
+    let queued_in = |room: &str| {
+        let events = replay.room(room).into_iter().flat_map(|room| room.events.values());
+        let titles = events.filter_map(|(event, _)| match &event.kind {
+            Some(Kind::Enqueued(queued)) => Some(queued.entry.as_ref()?.title.clone()),
+            _ => None,
+        });
+        replay.open().is_none().then(|| titles.collect())
+    };
+    check(history.notes(TOPIC), queued_in)
+}
+
+/// `queued_in` gives the title of each entry that a room ever had; `None` if the log is not known to its end.
+fn check(
+    steps: impl Iterator<Item = (usize, Step)>,
+    queued_in: impl Fn(&str) -> Option<Vec<String>>,
+) -> Verdict {
+    let mut found = Findings::default();
+    let (mut ids, mut listed, mut rooms) = (BTreeMap::new(), BTreeSet::new(), Vec::new());
+    for (index, step) in steps {
+        match step {
+            Step::Shuffled { room } => rooms.push((index, room)),
+            Step::Listed { songs } => {
+                listed = songs.iter().map(|(title, _)| title.clone()).collect();
+                for (title, id) in songs {
+                    if let Some((then, old)) =
+                        ids.insert(title.clone(), (index, id.clone())).filter(|(_, old)| *old != id)
+                    {
+                        found.broken(
+                            format!("{title} had the id {old}, and then {id}"),
+                            [then, index],
+                        );
+                    }
+                }
+            }
+            Step::Ended { titles } => {
+                for lost in titles.difference(&listed) {
+                    found
+                        .broken(format!("{lost} is in the folder and not in the catalog"), [index]);
+                }
+                for (shuffled, room, queued) in
+                    rooms.iter().filter_map(|(at, room)| Some((at, room, queued_in(room)?)))
+                {
+                    found.judged();
+                    let counts = titles
+                        .iter()
+                        .map(|title| (title, queued.iter().filter(|it| *it == title).count()));
+                    for (title, times) in counts.filter(|(_, times)| *times != 1) {
+                        found.broken(
+                            format!("the shuffle in {room} queued {title} {times} times"),
+                            [*shuffled, index],
+                        );
+                    }
+                }
+            }
+        }
+    }
+    found.verdict("no shuffle could be followed to its end")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn verdict(last_listing: &[(&str, &str)], queued: &[&str]) -> Verdict {
+        let listed = |songs: &[(&str, &str)]| Step::Listed {
+            songs: songs.iter().map(|&(title, id)| (title.into(), id.into())).collect(),
+        };
+        let ended = Step::Ended { titles: ["a".into(), "b".into()].into() };
+        let steps = [
+            listed(&[("a", "1")]),
+            Step::Shuffled { room: "R".into() },
+            listed(last_listing),
+            ended,
+        ];
+        check(steps.into_iter().enumerate(), |_| {
+            Some(queued.iter().map(|&title| title.into()).collect())
+        })
+    }
+
+    #[test]
+    fn lost_items_and_doubled_refills_are_found() {
+        let both = [("a", "1"), ("b", "2")];
+        verdict(&both, &["b", "a"]).assert_held();
+        verdict(&both, &["b", "a", "a"]).assert_broken("queued a 2 times");
+        verdict(&both, &["a"]).assert_broken("queued b 0 times");
+        verdict(&both[1..], &["a", "b"]).assert_broken("a is in the folder");
+        verdict(&[("a", "3"), ("b", "2")], &["a", "b"]).assert_broken("had the id 1");
+    }
+}
