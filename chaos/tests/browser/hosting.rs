@@ -170,7 +170,7 @@ fn set_port(number: u8, words: &[&str]) -> Result<()> {
 fn command(program: &str, home: &Path) -> Command {
     let mut command = Command::new(program);
     command.env_clear().env("HOME", home).env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
-    // A page on plain HTTP plays PCM, so it needs no renditions.
+    // Without renditions, the page falls back to PCM.
     command.envs([("USER", "ann"), ("JAM_DEADLINE", "30"), ("JAM_RENDITIONS", "none")]);
     command.current_dir(home);
     command

@@ -1,5 +1,6 @@
-// Decodes Opus segments by WebCodecs, which browsers have on secure origins only.
+// Decodes Opus segments by WebCodecs, which browsers have on secure origins only, or else as Ogg files.
 
+import { decodeAsOgg, decodesOggExactly } from './ogg-decoder.js';
 import { joined, mergedPacket, packetsOf } from './packets.js';
 import { Scratch } from './scratch.js';
 
@@ -17,13 +18,17 @@ const TRIALS = {
   joined: { bytes: Uint8Array.of(1, 38, 0x80, 0x2d, ...mergedPacket(Array(6).fill(Uint8Array.of(0xfc, 0xff, 0xfe)))), frames: 5_760 },
 };
 const TRIAL_TIMEOUT_MS = 2_000;
+const HAS_WEB_CODECS = typeof AudioDecoder === 'function';
 
 /** The browser takes as long to pass a packet around as to decode it. So it gets them joined, once it has shown that it can. */
 let takesJoined = false;
 
 /** Whether this browser decodes a known packet rightly. Some say that they can, and stay silent. */
 export async function decodesOpus() {
-  if (typeof AudioDecoder !== 'function' || !(await passes(TRIALS.single))) return false;
+  if (!HAS_WEB_CODECS) {
+    return Promise.race([decodesOggExactly(), new Promise((resolve) => setTimeout(resolve, TRIAL_TIMEOUT_MS, false))]);
+  }
+  if (!(await passes(TRIALS.single))) return false;
   passes(TRIALS.joined).then((hasPassed) => (takesJoined = hasPassed));
   return true;
 }
@@ -57,13 +62,24 @@ export class Decoding {
     this.until = this.first;
     const end = packets[packets.length - 1].end;
     this.channels = memory.take(end - this.first);
-    this.#decode(packets, end, tell).then(
+    (HAS_WEB_CODECS ? this.#decode(packets, end, tell) : this.#decodeAsOgg(packets, tell)).then(
       () => {
         this.spare = memory;
         tell(this.until === end);
       },
       () => tell(false),
     );
+  }
+
+  /** A file comes out whole, so the first sound gets a short one. @param {Packet[]} packets @param {(succeeds: boolean) => void} tell */
+  async #decodeAsOgg(packets, tell) {
+    const head = packets.filter((packet) => packet.first < this.from + 2 * FIRST_FRAMES);
+    for (const part of head.length < packets.length ? [head, packets] : [packets]) {
+      const decoded = await decodeAsOgg(part);
+      for (const [n, channel] of this.channels.entries()) channel.set(decoded[n]);
+      this.until = this.first + decoded[0].length;
+      if (part !== packets) tell(true);
+    }
   }
 
   /** @param {Packet[]} packets @param {number} end @param {(succeeds: boolean) => void} tell */

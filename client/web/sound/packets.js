@@ -51,7 +51,11 @@ export function joined(packets) {
 export function mergedPacket(packets) {
   const frames = packets.map((packet) => packet.subarray(1));
   const lengths = frames.slice(0, -1).flatMap(({ length }) => (length < LONG ? [length] : [LONG + (length & 3), (length - LONG) >> 2]));
-  const parts = [[packets[0][0] | CODE, VBR | frames.length, ...lengths], ...frames];
+  return concatenated([[packets[0][0] | CODE, VBR | frames.length, ...lengths], ...frames]);
+}
+
+/** @param {ArrayLike<number>[]} parts */
+export function concatenated(parts) {
   const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;
   for (const part of parts) {
