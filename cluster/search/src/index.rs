@@ -128,7 +128,7 @@ impl Index {
             for reading in readings {
                 for posting in reading.postings.iter() {
                     if let Some(number) = candidates.number_of(posting.slot()) {
-                        scores[number].offer(reading, posting.mask());
+                        scores[number].offer(reading, posting.mask(), word.order_cost);
                     }
                 }
             }

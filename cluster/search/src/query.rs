@@ -8,7 +8,7 @@ use levenshtein_automata::{DFA, LevenshteinAutomatonBuilder};
 use crate::dictionary::Dictionary;
 use crate::fold::{is_letter, plain};
 use crate::rank::{Reading, cost};
-use crate::words::Words;
+use crate::words::{Words, is_unspaced};
 
 /// Further words are ignored.
 const WORDS_MAX: usize = 24;
@@ -32,6 +32,8 @@ pub(crate) struct Word {
     text: String,
     /// A document matches without it too.
     pub is_optional: bool,
+    /// If it does not follow the word before it.
+    pub order_cost: u16,
     one_edit: Option<DFA>,
     two_edits: Option<DFA>,
     /// It may have a typo and be incomplete as well.
@@ -62,9 +64,11 @@ impl Query {
                 (fits && text.contains(char::is_alphabetic))
                     .then(|| AUTOMATA[edits - 1].build_dfa(text))
             };
+            let is_run = at > 0 && words[at - 1..=at].iter().all(|it| it.starts_with(is_unspaced));
             Word {
                 text: (*text).to_owned(),
                 is_optional: has_others && is_filler(text),
+                order_cost: if is_run { cost::BROKEN_RUN } else { cost::OUT_OF_ORDER },
                 one_edit: automaton(1),
                 two_edits: automaton(2),
                 is_fuzzy_prefix: at + 1 == words.len() && letters > letters_min,

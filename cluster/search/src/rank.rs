@@ -26,6 +26,8 @@ pub(crate) mod cost {
     pub const IN_ARTIST: u16 = 2;
     /// A word that does not follow the one typed before it.
     pub const OUT_OF_ORDER: u16 = 6;
+    /// The same between characters of a script without spaces, where that makes another word.
+    pub const BROKEN_RUN: u16 = 95;
     /// The title has words that were not typed: any, the first, and all of them.
     pub const PARTIAL_TITLE: u16 = 24;
     pub const LATE_IN_TITLE: u16 = 24;
@@ -73,7 +75,7 @@ impl Score {
 
     /// Considers an occurrence of the current word.
     #[inline]
-    pub fn offer(&mut self, reading: &Reading, at: u32) {
+    pub fn offer(&mut self, reading: &Reading, at: u32, order_cost: u16) {
         let field = match at {
             _ if at & Field::ALBUM.mask() != 0 => cost::IN_ALBUM,
             _ if at & Field::ARTIST.mask() != 0 => cost::IN_ARTIST,
@@ -85,7 +87,7 @@ impl Score {
             true if is_used => 0,
             true => cost::SPACING,
             false if is_used && at & Field::SHARED == 0 => cost::REPEATED,
-            false if at & self.previous.rotate_left(1) == 0 => cost::OUT_OF_ORDER,
+            false if at & self.previous.rotate_left(1) == 0 => order_cost,
             false => 0,
         };
         self.current |= at;

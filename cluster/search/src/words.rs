@@ -65,7 +65,7 @@ fn join(chunk: &str) -> String {
 }
 
 /// In these scripts spaces do not delimit words, so each character is one. Ranking prefers them adjacent and in order.
-fn is_unspaced(c: char) -> bool {
+pub(crate) fn is_unspaced(c: char) -> bool {
     matches!(c,
         // Thai, Lao, Myanmar and Khmer.
         '\u{e00}'..='\u{eff}' | '\u{1000}'..='\u{109f}' | '\u{1780}'..='\u{17ff}'
