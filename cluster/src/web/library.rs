@@ -1,6 +1,5 @@
 //! What a page finds in the cluster, and brings to it: rooms, songs by their words, and uploads.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -23,12 +22,11 @@ use super::view::EntryView;
 use crate::api::origin;
 use crate::error::api_error::ApiError;
 use crate::error::http_error::HttpError;
+use crate::library::catalog::extras::known_to;
 use crate::people::Requester;
 
 const ROOMS_LISTED_MAX: usize = 100;
 const SONGS_FOUND_MAX: usize = 30;
-/// A search ends after so many entries and uploads, so that it takes a bounded time.
-const SONGS_SEARCHED_MAX: usize = 50_000;
 const WORDS_MAX: usize = 8;
 
 #[derive(Deserialize)]
@@ -74,7 +72,7 @@ pub async fn search(
     who.expect_enter(&room).await?;
     look(&web, &who, move |shard, person| {
         let words = jam_search::fold(&words);
-        let found = known_to(shard, person, &room).filter_map(|id| {
+        let found = known_to(shard, person, Some(&room)).filter_map(|id| {
             let track = shard.track(&id)?;
             let text = jam_search::fold(&format!("{} {} {}", track.title, track.artist, track.album));
             let length_ms = Flicks::from_frames(track.frames, track.sample_rate).as_nanos() / 1_000_000;
@@ -87,26 +85,6 @@ pub async fn search(
         json!({"songs": songs, "more": found.next().is_some()})
     })
     .await
-}
-
-/// The tracks of a room, a person's uploads, and the tracks of their other rooms. They may hear those of every open room too, but
-/// only once they know its code.
-fn known_to<'a>(
-    shard: &'a Shard,
-    person: Option<PersonId>,
-    room: &RoomCode,
-) -> impl Iterator<Item = TrackId> + use<'a> {
-    let here =
-        shard.room(room).filter(|_| shard.may_enter(person, room).is_ok()).map(AsRef::as_ref);
-    let rooms = here.into_iter().chain(shard.rooms_shown_to(person).map(|(_, room)| room));
-    let queued = rooms.flat_map(|room| {
-        let played = room.history().rev().map(|entry| entry.track);
-        played.chain(room.queue_at(room.last_effective()).into_iter().map(|entry| entry.track))
-    });
-    let uploads =
-        person.and_then(|id| shard.people().get(id)).into_iter().flat_map(|it| it.uploads.iter());
-    let mut seen = BTreeSet::new();
-    uploads.copied().chain(queued).take(SONGS_SEARCHED_MAX).filter(move |track| seen.insert(*track))
 }
 
 /// Looks through all rooms, where that holds up nothing else.
