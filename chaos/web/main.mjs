@@ -166,7 +166,7 @@ test('a trim is kept, and the room is sought by keys', async () => {
 test('a vote skips, the owner changes the rules, and a kick ends the visit', async () => {
   await sam.tap('#vote');
   await sam.says('#title', 'Lantern Street');
-  await ann.says('#activity', 'Skipped by vote');
+  await ann.says('#activity', 'skipped by vote');
   await ann.tap('#tab-queue');
   await ann.tap('.chips a[href$=settings]');
   await ann.tap('#setting-guests-skip');

@@ -101,6 +101,11 @@ impl LocalCluster {
 
     /// Starts a node (counted from 1) that is down.
     pub fn start_node(&mut self, node: usize) -> anyhow::Result<()> {
+        self.start_node_with(node, &[])
+    }
+
+    /// As [`Self::start_node`], with more flags for this node and this start only.
+    pub fn start_node_with(&mut self, node: usize, flags: &[&str]) -> anyhow::Result<()> {
         let own_ports = !self.peer_ports.is_empty();
         let peer_address = |node: usize| match own_ports {
             true => format!("127.0.0.1:{}", self.peer_ports[node - 1]),
@@ -111,6 +116,7 @@ impl LocalCluster {
         let origins: Vec<String> = self.nodes.ids().map(|node| self.url(node)).collect();
         let mut jamd = program(self.bin.join("jamd"));
         jamd.arg(self.nodes.peers_flag(peer_address))
+            .args(flags)
             .args(own_door.into_iter().flatten())
             .args(certificates.into_iter().flatten())
             .args(self.flags.iter().map(|flag| flag.replace("{origins}", &origins.join(","))));

@@ -24,6 +24,7 @@ const actions = {
   },
   preload: (script) => page.evaluateOnNewDocument(script),
   click: (id) => page.locator(`#${id}`).click(),
+  fill: (id, text) => page.locator(`#${id}`).fill(text),
   upload: async (id, path) => (await page.waitForSelector(`#${id}`)).uploadFile(path),
   hide: async () => (await browser.newPage()).bringToFront(),
   show: () => page.bringToFront(),

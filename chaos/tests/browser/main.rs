@@ -3,6 +3,7 @@
 mod chromium;
 mod driver;
 mod hosting;
+mod library;
 mod party;
 mod views;
 

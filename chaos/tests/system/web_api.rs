@@ -1,5 +1,6 @@
 //! The web API of real nodes, without a browser: what a page does, and what somebody else might try.
 
+mod app;
 mod doors;
 mod party;
 mod site;

@@ -5,7 +5,7 @@ import { failureOf, needsToken, UNANSWERED } from './failure.js';
 import { randomHex } from './random.js';
 
 /** @import {Nodes} from './nodes.js' */
-/** @typedef {{track: string, title: string, album: string, disc: number | null, number: number | null}} Uploaded */
+/** @typedef {{track: string, title: string, album: string, disc: number, number: number}} Uploaded 0: not tagged. */
 
 /** Below nginx's default limit of 1 MiB for a request. */
 const PIECE_BYTES = 1_000_000;

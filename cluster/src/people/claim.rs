@@ -56,7 +56,7 @@ pub fn state(disk: &dyn Disk, data: &Path, secret: InviteSecret) -> io::Result<S
 /// Says how to use a claim.
 pub fn advice(secret: InviteSecret) -> String {
     format!(
-        "To become the operator of this cluster, run within 24 hours:\n  jam register NAME --invite {}",
+        "To become the operator of this cluster, enter this code in its web page or run within 24 hours:\n  jam register NAME --invite {}",
         secret.reveal()
     )
 }

@@ -48,6 +48,6 @@ pub async fn piece(
     }
     Ok(respond(&json!({
         "held": held, "track": id.to_string(), "title": track.title, "album": track.album,
-        "disc": tags.disc_number, "number": tags.track_number,
+        "disc": tags.disc, "number": tags.number,
     })))
 }

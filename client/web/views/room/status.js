@@ -41,8 +41,8 @@ export function activity() {
       .join(', ');
     parts.push(`${votes.by.length} of ${votes.needed} votes to skip: ${names}${votes.by.length > 3 ? ', …' : ''}`);
   } else if (last && (player.nowNs() ?? Infinity) - last.at_ns < NEWS_NS) {
-    if (last.what === 'voted') parts.push('Skipped by vote');
-    const verb = { skipped: 'skipped', went_back: 'turned back', cleared: 'queue cleared' }[last.what];
+    if (last.what === 'voted') parts.push('Last song skipped by vote');
+    const verb = { skipped: 'last song skipped', went_back: 'turned back', cleared: 'queue cleared' }[last.what];
     if (verb && last.by.name) parts.push(`${capital(verb)} by ${visit.nameOf(last.by)}`);
   }
   return parts.join(' · ');

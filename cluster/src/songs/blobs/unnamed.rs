@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{Stream, stream};
-use jam_media::Tags;
+use jam_media::{Details, Limits, read_header};
 use jam_proto::ids::TrackId;
+use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::wire::v1::Track;
 use jam_world::{Cursor, Open};
 use tokio::time::timeout;
@@ -36,7 +37,7 @@ impl Blobs {
         self: &Arc<Self>,
         start: Received,
         data: impl Stream<Item = Result<Bytes, E>> + Unpin,
-    ) -> Result<(u64, Option<(Track, Tags)>), SongError> {
+    ) -> Result<(u64, Option<(Track, Details)>), SongError> {
         start.check()?;
         let lock = self.receive_piece(&start, data).await?;
         let held = lock.length();
@@ -46,9 +47,11 @@ impl Blobs {
         let disk = self.world.disk.clone();
         let identify = move || {
             let (file, mut hasher) = (disk.open(&lock.path(), Open::Read)?, blake3::Hasher::new());
-            hasher.update_reader(Cursor::new(file))?;
+            hasher.update_reader(Cursor::new(file.clone()))?;
+            let source = jam_media::source(Cursor::new(file), held);
             // The inspection that follows explains an unreadable file.
-            let tags = jam_media::tags(&lock.path()).unwrap_or_default();
+            let tags =
+                read_header(source, Limits { secs_max: SONG_SECS_MAX }).unwrap_or_default().details;
             Ok((lock, TrackId(hasher.finalize().into()), tags))
         };
         let (lock, id, tags) = self.heavy(identify).await?;

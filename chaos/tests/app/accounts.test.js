@@ -1,0 +1,111 @@
+// An account from its invitation to its deletion, on two devices, in Chromium.
+
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { launch } from './browsers.js';
+import { writeCollection } from './collection.js';
+import { PASSWORD, Server } from './server.js';
+import { Tab } from './tab.js';
+
+const server = new Server();
+let browser, ann, laptop, phone;
+
+before(async () => {
+  writeCollection(server.music, 2, 3, { secs: 400 });
+  await server.start();
+  server.claimAndScan();
+  browser = await launch('chromium');
+  [ann, laptop, phone] = await Promise.all(['desktop', 'desktop', 'phone'].map((size) => Tab.open(browser, size)));
+  await ann.logIn(server.url, 'Ann');
+});
+after(() => Promise.all([browser?.close(), server.remove()]));
+
+test('the link of `jam people invite` opens a form', async () => {
+  await laptop.logIn(server.jam('people', 'invite').link, 'Bea');
+  await laptop.tap('#open-account');
+  await laptop.tap('#privacy-listening_now');
+});
+
+test('a second device shows the same song, sets the volume of the first, and takes the sound', async () => {
+  await laptop.tap('#tab-library');
+  await laptop.tap('.card a', 'Amber Harbour');
+  await laptop.tap('#view .main', 'Northern Signals');
+  await laptop.says('#step', 'step ±');
+  await phone.logIn(server.url, 'Bea');
+  await phone.says('#title', 'Northern Signals');
+  await phone.tap('#step', 'Sound on');
+  await phone.tap('#speakers input');
+  await laptop.waitFor('half the volume', () => Math.abs(document.getElementById('volume').valueAsNumber - 50) < 5);
+  await phone.tap('#play-here');
+  await phone.tap('#close-dialog');
+  await phone.says('#step', 'step ±');
+  await laptop.says('#step', 'Sound on');
+});
+
+test('a play reaches the history, the statistics and friends', async () => {
+  await laptop.waitFor(
+    'a play',
+    async () =>
+      (await (await import('/web/app/state/app.js')).rpc('Plays/Recent')).total ||
+      new Promise((done) => setTimeout(done, 1_000)),
+  );
+  await laptop.tap('#tab-history');
+  await laptop.lists('#view', ['Northern Signals']);
+  await laptop.tap('#tab-stats');
+  await laptop.says('.ranking', 'The Night Ferries');
+  await laptop.says('.columns', '1');
+  await laptop.tap('#tab-home');
+  await laptop.says('#continue', 'Amber Harbour');
+  await ann.tap('#tab-home');
+  await ann.says('#friends', 'Northern Signals');
+});
+
+test('the export has devices, likes and plays', async () => {
+  await laptop.tap('#player .like');
+  await laptop.says('#player .like[aria-pressed=true]');
+  await laptop.tap('#open-account');
+  await laptop.run(() => {
+    const create = URL.createObjectURL;
+    URL.createObjectURL = (blob) => {
+      if (blob.type === 'application/json') window.saved = blob;
+      return create(blob);
+    };
+  });
+  await laptop.tap('#export');
+  const { devices, likes, plays } = JSON.parse(await laptop.waitFor('the file', () => window.saved.text()));
+  assert.deepEqual([devices.length, likes[0].title, plays[0].title], [2, 'Northern Signals', 'Northern Signals']);
+});
+
+test('a device is logged out from afar, and comes back with a changed password', async () => {
+  await laptop.tap('#devices button');
+  await phone.says('h1', 'You are logged out');
+  await laptop.tap('#change-password');
+  await laptop.fill('#old', PASSWORD);
+  await laptop.fill('#password', 'another horse\n');
+  await laptop.says('#toast', 'Password changed');
+  await phone.tap('.gate button', 'Log in');
+  await phone.fill('#name', 'Bea');
+  await phone.fill('#password', 'another horse\n');
+  await phone.says('#continue');
+});
+
+test('an operator resets the password, and the account deletes itself', async () => {
+  await ann.load(`${server.url}/server/people`);
+  await ann.choose('Manage Bea', 'Reset the password');
+  await ann.tap('#confirm');
+  await phone.load(await ann.takeLink());
+  await phone.says('#door-about', 'Bea');
+  await phone.fill('#password', 'a third horse\n');
+  await phone.tap('#open-account');
+  await phone.tap('#delete-account');
+  await phone.fill('#name', 'Bea\n');
+  await phone.says('h1', 'Welcome to Jam');
+  await ann.page.reload();
+  await ann.lists('#people', ['Ann']);
+});
+
+test('nothing went wrong meanwhile', () =>
+  assert.deepEqual(
+    [ann, laptop, phone].flatMap((tab) => tab.problems),
+    [],
+  ));

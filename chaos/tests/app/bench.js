@@ -1,0 +1,104 @@
+// `scripts/bench app`: what a guest loads and waits for, search while typing, and scrolling while the music plays.
+
+import { parseArgs } from 'node:util';
+import { launch } from './browsers.js';
+import { writeCollection } from './collection.js';
+import { Server } from './server.js';
+import { Tab } from './tab.js';
+
+const { values } = parseArgs({
+  options: { songs: { type: 'string', default: '100000' }, runs: { type: 'string', default: '5' } },
+});
+const quantile = (all, share) => all.toSorted((a, b) => a - b)[Math.floor(share * (all.length - 1))].toFixed(0);
+const spread = (all, unit) => `median ${quantile(all, 0.5)} ${unit}, worst ${quantile(all, 1)} ${unit}`;
+
+/** Runs in the page. Resolves when the player has sound for its output; `scripts/bench web` measures at a sound card. */
+async function firstSound() {
+  const { player } = await import('/web/app/state/app.js');
+  window.firstSound = new Promise((done) => addEventListener('submit', done)).then(async ({ timeStamp }) => {
+    while (player.state !== 'playing') await new Promise((done) => setTimeout(done, 5));
+    const loaded = performance.getEntries().filter((entry) => entry.transferSize && !entry.name.includes('/audio/'));
+    return { ms: performance.now() - timeStamp, kB: loaded.reduce((sum, entry) => sum + entry.transferSize, 0) / 1000 };
+  });
+}
+
+/** Runs in the page. From each input to the frame that shows its results. */
+async function typing(text) {
+  const [input, found, times] = [document.getElementById('search'), document.getElementById('found'), []];
+  for (let length = 1; length <= text.length; length += 1) {
+    await new Promise((done) => setTimeout(done, 150));
+    const startMs = performance.now();
+    input.value = text.slice(0, length);
+    input.dispatchEvent(new Event('input'));
+    while (found.ariaBusy) await new Promise(requestAnimationFrame);
+    times.push(performance.now() - startMs);
+  }
+  return times;
+}
+
+/** Runs in the page. Five seconds of a fast swipe, then five of dragging the scroll bar to the end. */
+async function scrolling() {
+  const { player } = await import('/web/app/state/app.js');
+  const [view, frames, before, startMs] = [document.getElementById('view'), [], player.report(), performance.now()];
+  for (let ms = 0; ms < 10_000; ) {
+    await new Promise(requestAnimationFrame);
+    frames.push(performance.now() - startMs - ms);
+    ms += frames.at(-1);
+    view.scrollTop = ms < 5_000 ? 3 * ms : view.scrollHeight * (ms / 5_000 - 1);
+  }
+  const { silences, underruns } = player.report();
+  return { frames, silences: silences - before.silences, underruns: underruns - before.underruns };
+}
+
+const server = new Server();
+const browser = await launch('chromium');
+try {
+  writeCollection(server.music, Math.ceil(values.songs / 10), 10, { covers: 300 });
+  await server.start();
+  server.claimAndScan();
+  for (const words of [
+    ['create', 'Bench'],
+    ['room', 'guests-search', 'on'],
+    ['add', 'docs/tunes/slow-tide.opus'],
+    ['repeat', 'one'],
+    ['play'],
+  ])
+    server.jam(...words);
+  const starts = [];
+  let guest;
+  for (let run = 0; run < values.runs; run += 1) {
+    await guest?.page.close();
+    guest = await Tab.open(browser, 'phone');
+    await guest.load(server.jam('invite').link);
+    await guest.run(firstSound);
+    await guest.tap('#come-in');
+    starts.push(await guest.run(() => window.firstSound));
+  }
+  console.log(
+    `tap to sound (aim 500 ms): ${spread(
+      starts.map(({ ms }) => ms),
+      'ms',
+    )}`,
+  );
+  console.log(
+    `loaded before it, without audio (aim 150 kB): ${spread(
+      starts.map(({ kB }) => kB),
+      'kB',
+    )}`,
+  );
+  await guest.says('#found li');
+  console.log(
+    `key to results in ${values.songs} songs (aim 50 ms): ${spread(await guest.run(typing, 'northren signals night ferries'), 'ms')}`,
+  );
+  await guest.tap('#tab-library');
+  await guest.tap('.chips a', 'Songs');
+  await guest.says('.song-row');
+  await guest.page.emulateCPUThrottling(4);
+  const { frames, silences, underruns } = await guest.run(scrolling);
+  await guest.says(`.song-row[aria-posinset="${10 * Math.ceil(values.songs / 10)}"]`);
+  console.log(
+    `scrolling at a quarter of the CPU (aim: no gap): ${silences} silences, ${underruns} underruns; frames: ${spread(frames, 'ms')}`,
+  );
+} finally {
+  await Promise.all([browser.close(), server.remove()]);
+}

@@ -1,0 +1,174 @@
+// A host and a guest, from an unclaimed server to a closed room, without a terminal. WEB_BROWSER is chromium, firefox or webkit.
+
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { launch } from './browsers.js';
+import { writeCollection, writeSong } from './collection.js';
+import { PASSWORD, Server } from './server.js';
+import { Tab } from './tab.js';
+
+const HOSTILE = '<img src=x onerror=alert(1)>';
+const name = process.env.WEB_BROWSER ?? 'chromium';
+const server = new Server();
+let browser, ann, sam, link, broken;
+
+/** Each step builds on the previous one. */
+const step = (title, run) =>
+  test(title, async () => {
+    assert.ok(!broken, 'an earlier step failed');
+    broken = true;
+    await run();
+    broken = false;
+  });
+
+before(async () => {
+  writeCollection(server.music, 4, 3, { secs: 400 });
+  writeSong(`${server.music}/odd/1.wav`, { title: HOSTILE, artist: HOSTILE, album: HOSTILE });
+  await server.start(process.env.BASE_PATH);
+  browser = await launch(name);
+  [ann, sam] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
+});
+after(() => Promise.all([browser?.close(), server.remove()]));
+
+step('the first account needs the claim, and sees the scan and the nodes', async () => {
+  await ann.load(`${server.url}/`);
+  await ann.fill('#claim', '0'.repeat(32));
+  await ann.fill('#name', 'Ann');
+  await ann.fill('#password', PASSWORD);
+  await ann.tap('#come-in');
+  await ann.says('[role=alert]', 'claim code is wrong');
+  await ann.audit('setup');
+  await ann.fill('#claim', server.claim);
+  await ann.tap('#come-in');
+  await ann.tap('#tab-server');
+  await ann.says('#view', '13 songs');
+  await ann.audit('server');
+  await ann.tap('.chips a', 'Nodes');
+  await ann.says('#nodes', 'Leader');
+});
+
+step('an album plays, and navigation keeps the page and its player', async () => {
+  await ann.run(() => Object.assign(window, { isSameDocument: true }) && null);
+  await ann.tap('#tab-library');
+  await ann.says('.card', HOSTILE);
+  await ann.waitFor(
+    'four covers',
+    () => [...document.querySelectorAll('.card img')].filter((it) => it.naturalWidth > 0).length === 4,
+  );
+  await ann.audit('albums');
+  await ann.tap('.card a', 'Amber Harbour');
+  await ann.tap('#play-all');
+  await ann.says('#title', 'Velvet Gardens');
+  await ann.lists('#queue', ['Northern Signals', 'Paper Rivers']);
+  await ann.audit('album');
+  await ann.tap('.hero a', 'The Night Ferries');
+  await ann.says('h1', 'The Night Ferries');
+  await ann.run(() => history.back());
+  await ann.says('h1', 'Amber Harbour');
+  assert.ok(await ann.run(() => window.isSameDocument));
+  // The other browsers have no sound without a sound server.
+  if (name === 'chromium') await ann.says('#step', 'step ±');
+});
+
+step('songs are liked, collected in a playlist and reordered', async () => {
+  await ann.choose('More about Paper Rivers', 'Like');
+  await ann.says('#view .like[aria-pressed=true]');
+  await ann.choose('More', 'Add to a playlist', '.hero');
+  await ann.tap('#new-playlist');
+  await ann.fill('#name', 'Sunday');
+  await ann.tap('#submit');
+  await ann.tap('nav a', 'Sunday');
+  await ann.point('#entries .grip', 'Paper Rivers');
+  await ann.run(() => document.querySelector('#entries li:last-child .grip').focus());
+  await ann.page.keyboard.press('ArrowUp');
+  await ann.lists('#entries', ['Velvet Gardens', 'Paper Rivers', 'Northern Signals']);
+  await ann.audit('playlist');
+  await ann.tap('#tab-heart');
+  await ann.lists('#entries', ['Paper Rivers']);
+});
+
+step('clearing the queue can be undone', async () => {
+  await ann.choose('More about the queue', 'Clear', '#panel');
+  await ann.lists('#queue', []);
+  await ann.tap('#undo');
+  await ann.lists('#queue', ['Northern Signals', 'Paper Rivers']);
+});
+
+step('one tap starts a jam, whose link names the room and the host', async () => {
+  await ann.tap('#open-invite', 'Start a jam');
+  await ann.says('#invite-state', '100 people');
+  await ann.audit('invite');
+  link = await ann.takeLink();
+  await sam.load(`${link.replace('#', '/#')}.`);
+  await sam.says('h1', 'Ann’s jam');
+  await sam.says('#door-about', 'Ann is hosting');
+  await sam.audit('entry');
+  await sam.fill('#name', 'Sam');
+  await sam.tap('#as-remote');
+  await sam.says('#found', 'How about these?');
+  await sam.says('#title', 'Velvet Gardens');
+  await sam.audit('suggestions');
+});
+
+step('a guest adds a misspelled song, is told when it plays, and is asked about a duplicate', async () => {
+  await sam.fill('#search', 'electirc wether');
+  await sam.says('#found .virtual li:first-child', 'Electric Weather');
+  await sam.waitFor(
+    'the last search',
+    () => location.search.endsWith('wether') && !document.querySelector('#found[aria-busy]'),
+  );
+  await sam.tap('#found .plus', 'Electric Weather');
+  await sam.says('#found li', 'Added · plays');
+  await ann.says('#queue', 'Electric Weather');
+  await sam.tap('#found .plus', 'Electric Weather');
+  await sam.says('dialog', 'Already in the queue');
+  await sam.audit('duplicate');
+  await sam.page.mouse.click(20, 100);
+  await sam.lacks('dialog');
+  await sam.tap('#tab-queue');
+  await sam.lists('#queue', ['Northern Signals', 'Paper Rivers', 'Electric Weather']);
+  await sam.audit('queue');
+});
+
+step('everybody sees who skipped and who paused, and Back closes the full player', async () => {
+  await ann.tap('#skip');
+  await sam.says('#activity', 'skipped by Ann');
+  await ann.page.keyboard.type(' ');
+  await sam.says('#activity', 'Paused by Ann');
+  await sam.tap('#expand');
+  await sam.says('#player.full', 'Northern Signals');
+  await sam.audit('player');
+  await sam.run(() => history.back());
+  await sam.says('#player.docked');
+});
+
+step('a ban warns about the link, tells the guest, and leads to a new link', async () => {
+  await ann.tap('#tab-people');
+  await ann.choose('Manage Sam', 'Ban');
+  await ann.says('dialog', 'ends the link');
+  await ann.tap('#confirm');
+  await sam.says('#door-about', 'You are banned');
+  await sam.says('.gate a', 'Home');
+  await ann.tap('#open-invite');
+  assert.notEqual(await ann.takeLink(), link);
+  await ann.audit('people');
+  await ann.tap('#banned button');
+  await ann.lacks('#banned');
+});
+
+step('a room is closed, and a new one starts with its first song', async () => {
+  await ann.tap('.chips a', 'Settings');
+  await ann.says('#invites', 'Guest link');
+  await ann.audit('settings');
+  await ann.tap('#close-room');
+  await ann.tap('#confirm');
+  await ann.tap('#new-room');
+  await ann.tap('#submit');
+  await ann.tap('#found .plus');
+  await ann.says('#found li', 'Added · plays now');
+  await ann.tap('#tab-home');
+  await ann.says('#rooms', 'Live');
+  await ann.audit('home');
+});
+
+test('nothing went wrong meanwhile', () => assert.deepEqual([...ann.problems, ...sam.problems], []));

@@ -1,0 +1,188 @@
+// The harder moments of a party, in Chromium: uploads, a long queue, the wall, and things that fail.
+
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { after, before, test } from 'node:test';
+import { launch } from './browsers.js';
+import { writeSong } from './collection.js';
+import { Server } from './server.js';
+import { Tab } from './tab.js';
+
+const server = new Server();
+let browser, ann, sam, room;
+
+before(async () => {
+  await server.start();
+  server.claimAndScan();
+  room = server.jam('create', 'Friday').room;
+  browser = await launch('chromium');
+  [ann, sam] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
+  await ann.logIn(server.url, 'Ann');
+  await ann.tap('#join-room');
+  await ann.fill('#code', `${room.toLowerCase().replaceAll('-', ' ')}\n`);
+  await ann.tap('#as-remote');
+  await sam.enter(server.jam('invite').link, 'Sam');
+});
+after(() => Promise.all([browser?.close(), server.remove()]));
+
+async function drop(tab, ...files) {
+  const session = await tab.page.createCDPSession();
+  for (const type of ['dragEnter', 'dragOver', 'drop']) {
+    await session.send('Input.dispatchDragEvent', {
+      type,
+      x: 300,
+      y: 300,
+      data: { items: [], files, dragOperationsMask: 1 },
+    });
+  }
+}
+
+test('a dropped folder is queued by track number, and a paused room says who can start it', async () => {
+  const long = 'A very long title that goes on and on '.repeat(6);
+  for (const [file, number, title] of [
+    ['a', 3, 'Don’t Stop'],
+    ['b', 1, long],
+    ['c', 2, 'Dvořák'],
+  ]) {
+    writeSong(`${server.dir}/album/${file}.wav`, { title, number, album: 'Album', artist: long });
+  }
+  writeFileSync(`${server.dir}/album/rip.log`, 'text');
+  await drop(sam, `${server.dir}/album`);
+  await ann.lists('#queue', ['Dvořák', 'Don’t Stop']);
+  await sam.says('#activity', 'Waiting for Ann to press play');
+  await sam.lacks('#uploads > *');
+  await sam.fill('#search', 'dvorak');
+  await sam.lists('#found', ['Dvořák']);
+});
+
+test('a reload asks first, and the upload then resumes', async () => {
+  const file = writeSong(`${server.dir}/large.wav`, { title: 'Large', secs: 220 });
+  const session = await sam.page.createCDPSession();
+  const stalled = new Promise((resolve) => session.once('Fetch.requestPaused', resolve));
+  await session.send('Fetch.enable', { patterns: [{ urlPattern: '*/web/uploads/*/3000000' }] });
+  await drop(sam, file);
+  await stalled;
+  await sam.says('#uploads', 'Uploading 1 of 1');
+  const [questions, offsets] = [[], []];
+  sam.page.once('dialog', (dialog) => questions.push(dialog.type()) && dialog.accept());
+  await sam.page.reload();
+  await sam.says('#room-name', 'Friday');
+  await session.send('Fetch.disable');
+  sam.page.on(
+    'request',
+    (request) => request.url().includes('/web/uploads/') && offsets.push(request.url().split('/').at(-1)),
+  );
+  await drop(sam, file);
+  await ann.says('#queue', 'Large');
+  assert.deepEqual([questions, offsets], [['beforeunload'], ['0', '3000000']]);
+});
+
+test('the end of a long queue can be reached, and a drag scrolls', async () => {
+  server.jam('add', ...Array(150).fill(writeSong(`${server.dir}/filler.wav`, { title: 'Filler', secs: 2 })));
+  await drop(sam, writeSong(`${server.dir}/last.wav`, { title: 'Last', secs: 2 }));
+  await sam.tap('#tab-queue');
+  await sam.says('h2', '154');
+  await sam.waitFor('the last song', () => {
+    document.getElementById('view').scrollTop = 1e6;
+    return document.getElementById('queue').textContent.includes('Last');
+  });
+  await sam.tap('#queue .remove', 'Last');
+  await ann.says('h2', '153');
+
+  const [x, y] = await ann.point('#queue .grip', 'Dvořák');
+  await ann.page.mouse.move(x, y);
+  await ann.page.mouse.down();
+  await ann.page.mouse.move(x, 890, { steps: 3 });
+  await ann.waitFor('the last row', () =>
+    document.querySelector('#queue [aria-posinset="153"]').style.translate.includes('-56'),
+  );
+  await ann.page.mouse.up();
+  await ann.says('#toast', 'Dvořák is number 153 now');
+});
+
+test('the wall fits, controls nothing, shows votes, and gets a new link by one tap', async () => {
+  await ann.tap('#open-invite');
+  await ann.says('#invite-role');
+  await ann.page.select('#invite-role', 'dj');
+  await ann.tap('#open-wall');
+  await ann.says('#open-screen');
+  const [wall, kim] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
+  await wall.page.evaluateOnNewDocument(() => {
+    const { request } = WakeLock.prototype;
+    WakeLock.prototype.request = function (type) {
+      window.locked = type;
+      return request.call(this, type);
+    };
+  });
+  await wall.load(await ann.takeLink());
+  const shown = () => wall.waitFor('a QR code', () => document.querySelector('#wall .qr').dataset.link);
+  const first = await shown();
+  const facts = () => [
+    window.locked,
+    document.getElementById('seek').disabled,
+    document.getElementById('wall').scrollHeight <= innerHeight,
+  ];
+  assert.deepEqual(await wall.run(facts), ['screen', true, true]);
+  await kim.enter(first, 'Kim', '#come-in');
+  await ann.tap('#step');
+  await ann.tap('#play-here');
+  await ann.tap('#close-dialog');
+  await ann.tap('#tab-people');
+  await ann.waitFor('two listeners', () => document.querySelectorAll('#listeners [data-state=paused]').length === 2);
+  await ann.says('#members li', 'Kim\nGuest');
+  await ann.says('#members li', 'Wall screen\nListener');
+  await sam.run(async () => (await import('/web/app/state/commands.js')).control('vote'));
+  await wall.says('.news', '1 of 2 votes to skip: Sam');
+  await ann.says('#activity', '1 of 2 votes to skip: Sam');
+
+  await ann.choose('Manage Kim', 'Ban');
+  await ann.tap('#confirm');
+  await wall.says('#wall-invite', 'has ended');
+  await ann.tap('#replace-wall-link');
+  assert.notEqual(await shown(), first);
+  await kim.load(first);
+  await kim.says('h1', 'This link has ended');
+  await Promise.all([wall.page.close(), kim.page.close()]);
+});
+
+test('a listener who drops a file is told why nothing happens', async () => {
+  server.jam('role', room, 'Sam', 'listener');
+  await sam.lacks('#open-add');
+  await drop(sam, `${server.dir}/last.wav`);
+  await sam.says('#toast', 'You may not add songs');
+});
+
+test('a module that fails to load leaves a retry that keeps the invite', async () => {
+  const lee = await Tab.open(browser, 'phone');
+  const session = await lee.page.createCDPSession();
+  await session.send('Network.enable');
+  await session.send('Network.setBlockedURLs', { urls: ['*/shell.js'] });
+  await lee.load(server.jam('invite').link);
+  await lee.says('#boot', 'has not loaded');
+  await session.send('Network.setBlockedURLs', { urls: [] });
+  await lee.tap('#retry');
+  await lee.says('h1', 'Friday');
+  const { errors, manifest } = await session.send('Page.getAppManifest');
+  assert.deepEqual([errors, manifest.startUrl], [[], `${server.url}/`]);
+  await lee.page.close();
+});
+
+test('without a server, a command is refused at once and a view offers a retry', async () => {
+  await server.kill();
+  await ann.says('#trouble', 'No connection');
+  await ann.tap('#skip');
+  await ann.says('#toast', 'nothing was changed');
+  await ann.tap('#tab-library');
+  await ann.says('#view', 'No server is responding');
+  await server.start();
+  await ann.lacks('#trouble:not(:empty)');
+  await ann.tap('#view button', 'Try again');
+  await ann.says('#view', 'No albums yet');
+});
+
+test('a folder that is dropped on the library stays there', async () => {
+  await drop(ann, `${server.dir}/album`);
+  await ann.says('#total', '1 album');
+});
+
+test('nothing went wrong meanwhile', () => assert.deepEqual([...ann.problems, ...sam.problems], []));

@@ -1,0 +1,98 @@
+// Screenshots of every view at both sizes, light and dark, with 300 albums. Arguments: a folder, and optionally a pattern of names.
+
+import assert from 'node:assert/strict';
+import { launch } from './browsers.js';
+import { writeCollection } from './collection.js';
+import { Server } from './server.js';
+import { SIZES, Tab } from './tab.js';
+
+const [folder, pattern = ''] = process.argv.slice(2);
+const server = new Server();
+const browser = await launch('chromium');
+
+async function shoot(tab, view) {
+  if (!view.match(pattern)) return;
+  for (const [size, viewport] of Object.entries(SIZES)) {
+    await tab.page.setViewport(viewport);
+    await tab.waitFor('the covers', async () => {
+      const count = () => document.images.length;
+      const before = count();
+      await new Promise((done) => setTimeout(done, 600));
+      return before === count();
+    });
+    for (const value of ['light', 'dark']) {
+      await tab.page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value }]);
+      await tab.audit(`${view}-${size}-${value}`);
+      await tab.page.screenshot({ path: `${folder}/${view}-${size}-${value}.png` });
+    }
+  }
+}
+
+const go = (tab, path) => tab.run(async (path) => (await import('/web/app/state/address.js')).go(path), path);
+const rpc = (tab, ...call) => tab.run(async (call) => (await import('/web/app/state/app.js')).rpc(...call), call);
+
+try {
+  writeCollection(server.music, 300, 8);
+  await server.start();
+  server.claimAndScan();
+  const [ann, sam] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
+  await ann.logIn(server.url, 'Ann');
+  const { rows: songs } = await rpc(ann, 'Catalog/List', { type: 'song', order: 'random', seed: 3 });
+  const [album] = (await rpc(ann, 'Catalog/Search', { words: 'Amber Harbour', type: 'album' })).rows;
+  let playlist;
+  for (const [at, name] of ['Kitchen dancing', 'Late trains', 'Slow Sunday'].entries()) {
+    ({ playlist } = await rpc(ann, 'Playlists/Create', { name, ids: songs.slice(10 * at + 10).map(({ id }) => id) }));
+  }
+  await ann.load(server.url);
+  await ann.tap('#new-room');
+  await ann.fill('#name', 'Friday night\n');
+  await ann.says('#search');
+  await go(ann, `/album/${album.id}`);
+  await ann.says('.hero');
+  await ann.tap('#view .plus');
+  await ann.tap('#open-invite');
+  await shoot(ann, 'invite');
+  const link = await ann.takeLink();
+  const room = link.match(/\/j\/([^#]+)/)[1];
+  await sam.load(link);
+  await shoot(sam, 'entry');
+  await sam.enter(link, 'Sam');
+  for (const [at, { id }] of songs.slice(0, 10).entries()) await rpc(at % 3 ? sam : ann, 'Library/Queue', { room, id });
+  server.jam('repeat', room, 'one');
+  server.jam('seek', room, '1:00');
+  await sam.tap('#found .plus');
+  await shoot(sam, 'guest');
+  const views = {
+    albums: '/library',
+    artists: '/library/artists',
+    songs: '/library/songs',
+    genres: '/library/genres',
+    playlists: '/library/playlists',
+    album: `/album/${album.id}`,
+    artist: `/artist/${album.artists[0].id}`,
+    playlist: `/playlist/${playlist.row.id}`,
+    likes: '/playlist/likes',
+    search: '/search?q=night',
+    queue: `/j/${room}`,
+    played: `/j/${room}/played`,
+    people: `/j/${room}/people`,
+    settings: `/j/${room}/settings`,
+    account: '/account',
+    server: '/server',
+    nodes: '/server/nodes',
+    accounts: '/server/people',
+    history: '/history',
+    stats: '/stats',
+    home: '/',
+    player: '/?player=1',
+    login: '/login',
+    wall: `/j/${room}/screen${new URL(link).hash}`,
+  };
+  for (const [view, path] of Object.entries(views).filter(([view]) => view.match(pattern))) {
+    await go(ann, path);
+    await shoot(ann, view);
+  }
+  assert.deepEqual([...ann.problems, ...sam.problems], []);
+} finally {
+  await Promise.all([browser.close(), server.remove()]);
+}

@@ -1,0 +1,99 @@
+// One real node on loopback that requires logins. JAM_BIN names the folder with the programs.
+
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { setTimeout } from 'node:timers/promises';
+
+export const PASSWORD = 'correct horse';
+const TIMEOUT_MS = Number(process.env.WAIT_SECS ?? 90) * 1000;
+const programs = process.env.JAM_BIN ?? 'target/debug';
+
+/** Polls until `check` gives something. */
+export async function until(what, check, timeoutMs = TIMEOUT_MS) {
+  for (const endMs = Date.now() + timeoutMs; Date.now() < endMs; await setTimeout(40)) {
+    const found = await check();
+    if (found) return found;
+  }
+  throw new Error(`timed out waiting for ${what}`);
+}
+
+export async function freePort() {
+  const probe = createServer().listen(0, '127.0.0.1');
+  await once(probe, 'listening');
+  const { port } = probe.address();
+  await once(probe.close(), 'close');
+  return port;
+}
+
+export class Server {
+  dir = mkdtempSync(`${tmpdir()}/jam-app-`);
+  music = `${this.dir}/Music`;
+
+  /** `base` is the path of its public URL. */
+  async start(base = '') {
+    this.address ??= `127.0.0.1:${await freePort()}`;
+    this.url = `http://${this.address}${base}`;
+    mkdirSync(this.music, { recursive: true });
+    writeFileSync(`${this.dir}/peers`, 'a-token-that-only-nodes-know');
+    const flags = {
+      id: 1,
+      data: `${this.dir}/data`,
+      listen: this.address,
+      peers: `1=${this.address}`,
+      music: this.music,
+      renditions: 'none',
+      'peer-token-file': `${this.dir}/peers`,
+      'election-ms': '400..700',
+      ...(base && { 'public-url': this.url }),
+    };
+    const log = openSync(`${this.dir}/log`, 'a');
+    this.process = spawn(
+      `${programs}/jamd`,
+      ['--require-login', ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)],
+      { stdio: ['ignore', log, log] },
+    );
+    this.exited = once(this.process, 'exit');
+    const claim = `${this.dir}/data/claim`;
+    this.claim ??= await until('the claim', () => {
+      if (this.process.exitCode !== null) throw new Error(readFileSync(`${this.dir}/log`, 'utf8'));
+      return existsSync(claim) && readFileSync(claim, 'utf8').trim();
+    });
+  }
+
+  /** Runs `jam`, and returns its last line. */
+  jam(...words) {
+    const env = {
+      JAM_SERVERS: this.address,
+      JAM_STATE_DIR: `${this.dir}/state`,
+      JAM_CACHE_DIR: `${this.dir}/cache`,
+      HOME: this.dir,
+      USER: 'ann',
+    };
+    const output = execFileSync(`${programs}/jam`, ['--json', ...words], {
+      env,
+      input: PASSWORD,
+      encoding: 'utf8',
+      stdio: 'pipe',
+    });
+    return JSON.parse(output.trim().split('\n').at(-1) || '{}');
+  }
+
+  /** Makes Ann the operator, and waits for the scan. */
+  claimAndScan() {
+    this.jam('register', 'Ann', '--invite', this.claim);
+    this.jam('library', 'scan', '--wait');
+  }
+
+  async kill() {
+    this.process?.kill('SIGKILL');
+    await this.exited;
+  }
+
+  async remove() {
+    await this.kill();
+    rmSync(this.dir, { recursive: true, force: true });
+  }
+}
