@@ -65,6 +65,19 @@ function visit(answer) {
   return { room: new Room(nodes, {}, () => {}), sockets, requests };
 }
 
+test('the link stays stale while the page tries other nodes', async () => {
+  ALIVE.stale_ms = 5_000;
+  const { room, sockets } = visit(() => [WELCOME]);
+  await advance(2_000);
+  const links = new Set([room.link]);
+  room.addEventListener('change', () => links.add(room.link));
+  await advance(MINUTE_MS);
+  ALIVE.stale_ms = null;
+  assert.deepEqual([[...links], sockets.length > 5], [['stale'], true]);
+  await advance(5_000);
+  assert.equal(room.link, 'live');
+});
+
 function assertWithin(count, least, most) {
   assert.ok(least <= count && count <= most, `${count} attempts, not ${least} to ${most}`);
 }
