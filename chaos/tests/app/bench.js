@@ -9,7 +9,7 @@ import { Tab } from './tab.js';
 const { values } = parseArgs({
   options: { songs: { type: 'string', default: '100000' }, runs: { type: 'string', default: '5' } },
 });
-const quantile = (all, share) => all.toSorted((a, b) => a - b)[Math.floor(share * (all.length - 1))].toFixed(0);
+const quantile = (all, share) => [...all].sort((a, b) => a - b)[Math.floor(share * (all.length - 1))].toFixed(0);
 const spread = (all, unit) => `median ${quantile(all, 0.5)} ${unit}, worst ${quantile(all, 1)} ${unit}`;
 
 /** Runs in the page. Resolves when the player has sound for its output; `scripts/bench web` measures at a sound card. */

@@ -2,7 +2,7 @@
 
 import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { crc32, deflateSync } from 'node:zlib';
+import { deflateSync, gzipSync } from 'node:zlib';
 
 const RATE = 8_000;
 const COVER_SIDE = 400;
@@ -31,6 +31,8 @@ const ARTISTS = [
 ];
 const GENRES = ['Indie', 'Soul', 'Electronic', 'Classical', 'Ambient', 'Jazz', 'Folk', 'Funk'];
 
+/** From gzip's trailer, since Node.js 18 has no `zlib.crc32`. */
+const crc32 = (data) => gzipSync(data, { level: 0 }).subarray(-8).readUInt32LE();
 const name = (n) => `${FIRST[n % FIRST.length]} ${SECOND[n % SECOND.length]}`;
 const words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
 const chunk = (id, data) => Buffer.concat([Buffer.from(id), words(data.length), data, Buffer.alloc(data.length % 2)]);

@@ -64,14 +64,15 @@ fn two_phones_hear_what_jam_join_hears() -> Result<()> {
     secure.wait_for_text("listeners", "Pat")?;
     ann.play_on(4.0)?;
     assert_eq!((fetched(&secure, "/320/")?, fetched(&secure, "/pcm")?), (true, false));
-    assert_eq!((plain.run("isSecureContext")?, fetched(&plain, "/pcm")?), (false.into(), true));
+    assert_eq!((plain.run("isSecureContext")?, fetched(&plain, "/320/")?), (false.into(), true));
+    assert!(!fetched(&plain, "/pcm")?);
 
     secure.hide(|| lose_nodes(&mut party, &mut ann, [leader, own]))?;
     command(&mut party, &mut ann, &secure, &plain)?;
     let ended_ns = monotonic_ns();
     ann.play_on(0.5)?;
 
-    let (pages, wav) = ([("Opus", secure.close()?), ("PCM", plain.close()?)], ann.wav.clone());
+    let (pages, wav) = ([("WebCodecs", secure.close()?), ("Ogg", plain.close()?)], ann.wav.clone());
     ann.leave()?;
     let (stalls, reference) = (stalls.stop(), party.reference()?);
     drop(party);

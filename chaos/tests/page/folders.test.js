@@ -1,9 +1,11 @@
 // Which dropped files are songs, and in which order they are queued.
 
 import assert from 'node:assert/strict';
+import { File } from 'node:buffer';
 import { test } from 'node:test';
 import { AlbumOrder, findSongs } from '../../../client/web/state/folders.js';
 
+globalThis.File = File;
 const file = (path) => Object.assign(new File([], path.split('/').at(-1)), { webkitRelativePath: path });
 
 test('folders give their songs in natural order, and discs share an album', async () => {
@@ -25,7 +27,9 @@ test('every order of arrival gives album order, and the first track does not wai
     [2, 2],
   ].map(([disc, number]) => ({ album: 'A', disc, number }));
   const orders = (rest) =>
-    rest.length === 0 ? [[]] : rest.flatMap((song, at) => orders(rest.toSpliced(at, 1)).map((tail) => [song, ...tail]));
+    rest.length === 0
+      ? [[]]
+      : rest.flatMap((song) => orders(rest.filter((other) => other !== song)).map((tail) => [song, ...tail]));
   for (const arrivals of orders(album)) {
     const order = new AlbumOrder();
     const early = arrivals.flatMap((song) => order.push(song));

@@ -10,7 +10,9 @@ let flaw;
 globalThis.OfflineAudioContext = class {
   async decodeAudioData(file) {
     const flags = '-v error -c:a libopus -f ogg -i - -f f32le -'.split(' ');
-    const samples = flaw(new Float32Array(Uint8Array.from(execFileSync('ffmpeg', flags, { input: Buffer.from(file) })).buffer));
+    const samples = flaw(
+      new Float32Array(Uint8Array.from(execFileSync('ffmpeg', flags, { input: Buffer.from(file) })).buffer),
+    );
     return { length: samples.length / 2, getChannelData: (channel) => samples.filter((_, n) => n % 2 === channel) };
   }
 };

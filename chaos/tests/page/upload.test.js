@@ -1,6 +1,7 @@
 // The page's uploads while some nodes have no space.
 
 import assert from 'node:assert/strict';
+import { File } from 'node:buffer';
 import { test } from 'node:test';
 import { Nodes } from '../../../client/web/net/nodes.js';
 import { upload } from '../../../client/web/net/upload.js';
