@@ -29,7 +29,8 @@ let context;
 export async function decodeAsOgg(packets) {
   context ??= new OfflineAudioContext(2, 1, RATE);
   const sound = await context.decodeAudioData(oggFile(packets));
-  if (sound.length !== packets[packets.length - 1].end - packets[0].first) throw new Error('the browser changed the length');
+  if (sound.length !== packets[packets.length - 1].end - packets[0].first)
+    throw new Error('the browser changed the length');
   return [sound.getChannelData(0), sound.getChannelData(1)];
 }
 
@@ -42,5 +43,7 @@ export async function decodesOggExactly() {
   }));
   const channels = await decodeAsOgg(packets).catch(() => null);
   if (!channels) return false;
-  return TRIAL_SAMPLES.every(([frame, ...wanted]) => wanted.every((sample, n) => Math.abs(channels[n][frame] - sample) < TOLERANCE));
+  return TRIAL_SAMPLES.every(([frame, ...wanted]) =>
+    wanted.every((sample, n) => Math.abs(channels[n][frame] - sample) < TOLERANCE),
+  );
 }

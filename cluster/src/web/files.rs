@@ -21,7 +21,7 @@ struct File {
 }
 
 /// Names and contents, as the build script found them.
-static SOURCES: &[(&str, &[u8])] = include!("files.in");
+static SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/web_files.rs"));
 const DOCUMENT: &str = "index.html";
 /// The most folders in the path of a view.
 const DEPTH_MAX: usize = 4;
