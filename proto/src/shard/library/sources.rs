@@ -25,10 +25,14 @@ impl Shard {
                 return Err(Denial::Full("sources", SOURCES_MAX).into());
             }
             None => {
+                // A folder that was not recognised as `NAME` becomes `NAME@NODE`, and may hold the same songs.
+                let namesake =
+                    set.name.split_once('@').and_then(|(name, _)| self.library.source_named(name));
+                let accounts = namesake.and_then(|(_, source)| source.accounts.clone());
                 self.library.last_source += 1;
                 (
                     SourceId(self.library.last_source),
-                    Source { name: set.name.clone(), ..Source::default() },
+                    Source { name: set.name.clone(), accounts, ..Source::default() },
                 )
             }
         };

@@ -217,6 +217,11 @@ fn guests_see_what_the_owner_sees_and_fetch_only_what_is_queued() {
     assert_eq!(catalog.ask(BOB, Kind::QueueItem(by_hash)), Err(ErrorCode::TrackGone));
     catalog.does(OPERATOR, restrict(&[BOB]));
     assert_eq!(seen(&catalog), [8, 8, 8]);
+    catalog.does(
+        NODE,
+        Kind::SetSource(log::SetSource { name: "music@2".into(), node: 2, ..Default::default() }),
+    );
+    assert!(catalog.0.shard.library().sources().all(|(_, source)| source.accounts.is_some()));
 }
 
 #[test]
