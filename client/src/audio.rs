@@ -31,6 +31,7 @@ use jam_proto::room::Room;
 use jam_proto::sync::SharedMap;
 use jam_world::Clock;
 
+#[cfg_attr(not(target_os = "linux"), path = "audio/no_alsa.rs")]
 mod alsa;
 pub mod clocks;
 pub(crate) mod cpal_device;

@@ -77,6 +77,9 @@ stage_changed() {
 
 stage_ignored() {
     install hyperrogue-music snapclient snapserver
+    PATH=$PATH:$target/tools/traefik/bin
+    command -v traefik >/dev/null || micromamba create -qy -p "$target/tools/traefik" -c conda-forge traefik=3.7 ||
+        die "install Traefik 3, or micromamba"
     export SONGS=${SONGS:-/usr/share/hyperrogue/music}
     # `ingest_one` is the child process of the other tests in its module.
     tests --profile ignored --run-ignored only -E 'not test(=hostile::ingest_one)'
@@ -97,5 +100,6 @@ stage_all_scenarios() {
 stage_monitoring() { JAM_BIN=$bin scripts/monitoring; }
 stage_package() { JAM_BIN=$bin scripts/package; }
 stage_install() { JAM_BIN=$bin scripts/test.d/install; }
+stage_cross() { scripts/cross macos; scripts/cross aarch64; }
 stage_planted() { scripts/planted; scripts/planted --real; }
 stage_fuzz() { scripts/fuzz 10; }

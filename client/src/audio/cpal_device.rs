@@ -64,7 +64,7 @@ fn is_silent(id: &cpal::DeviceId) -> bool {
 
 /// Whether it is a sound server's sink, reached without ALSA.
 pub(super) fn is_server(device: &cpal::Device) -> bool {
-    device.id().is_ok_and(|id| !is_alsa(id.host()))
+    device.id().is_ok_and(|id| pulse::is_host(id.host()))
 }
 
 fn is_alsa(host: cpal::HostId) -> bool {
@@ -121,16 +121,16 @@ impl CpalDevice {
     }
 }
 
-/// The host with this name, or else the one in the id of `output`, or else ALSA.
+/// The host with this name, or else the one in the id of `output`, or else the system's.
 pub(crate) fn open_host(
     name: Option<&str>,
     output: Option<&str>,
 ) -> Result<Arc<cpal::Host>, AudioError> {
     let hosts = cpal::ALL_HOSTS;
     let is_sink = output.is_some_and(|id| id.starts_with("pulseaudio:"));
-    let name = name.unwrap_or(if is_sink { "pulseaudio" } else { "alsa" });
+    let name = name.unwrap_or(if is_sink { "pulseaudio" } else { jam_world::system::AUDIO_HOST });
     match hosts.iter().find(|host| host.name().eq_ignore_ascii_case(name)) {
-        Some(cpal::HostId::PulseAudio) => pulse::host().map_err(AudioError::Devices),
+        Some(host) if pulse::is_host(*host) => pulse::host(*host).map_err(AudioError::Devices),
         Some(host) => cpal::host_from_id(*host).map(Arc::new).map_err(AudioError::Devices),
         None => Err(AudioError::NoHost {
             name: name.to_owned(),

@@ -16,13 +16,18 @@ use super::{AudioError, alsa};
 /// The client library keeps the thread and socket of a dropped connection, and servers limit connections.
 static CONNECTION: Mutex<Option<Arc<cpal::Host>>> = Mutex::new(None);
 
+/// Compares by name, because cpal's enum has only the hosts of the target system.
+pub(super) fn is_host(id: cpal::HostId) -> bool {
+    id.name().eq_ignore_ascii_case("pulseaudio")
+}
+
 /// The process's connection to the server, renewed if it is broken.
-pub(super) fn host() -> Result<Arc<cpal::Host>, cpal::Error> {
+pub(super) fn host(id: cpal::HostId) -> Result<Arc<cpal::Host>, cpal::Error> {
     let mut connection = CONNECTION.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(host) = connection.as_ref().filter(|host| host.devices().is_ok()) {
         return Ok(host.clone());
     }
-    let host = cpal::host_from_id(cpal::HostId::PulseAudio).map_err(|error| {
+    let host = cpal::host_from_id(id).map_err(|error| {
         // Unlike libpulse, the client library neither creates a cookie nor looks in XDG_CONFIG_HOME.
         let advice = "check that `pactl info` works, and set PULSE_COOKIE if the cookie is not ~/.config/pulse/cookie";
         cpal::Error::with_message(error.kind(), format!("{error}; {advice}"))
@@ -37,7 +42,7 @@ pub(super) fn is_plugin(output: &cpal::Device) -> bool {
 }
 
 fn plugin_settings(output: &cpal::Device) -> Option<BTreeMap<String, String>> {
-    let id = output.id().ok().filter(|id| id.host() == cpal::HostId::Alsa)?;
+    let id = output.id().ok().filter(|id| id.host().name().eq_ignore_ascii_case("alsa"))?;
     let settings = alsa::settings_of(id.id());
     (settings.get("type")? == "pulse").then_some(settings)
 }
@@ -61,7 +66,8 @@ pub(super) fn sink_behind(output: &cpal::Device) -> Result<Option<cpal::Device>,
     }
     // Debian's definition has `$DEVICE`, an argument that is empty by default.
     let named = settings.remove("device").filter(|name| !name.starts_with('$'));
-    let Ok(host) = host() else { return Ok(None) };
+    let id = cpal::ALL_HOSTS.iter().copied().find(|id| is_host(*id));
+    let Some(Ok(host)) = id.map(host) else { return Ok(None) };
     match named.or_else(|| env::var("PULSE_SINK").ok()) {
         // The plugin gets what is not a sink's name, such as an index.
         Some(name) => {

@@ -1,9 +1,9 @@
 //! The signals that end a listener.
 
-use std::fs;
 use std::io;
 use std::task::Poll;
 
+use jam_world::system::is_signal_ignored;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// Interrupt, termination and hang-up, save those that this process was started to ignore: by `nohup`, or by a shell that
@@ -16,9 +16,8 @@ impl EndSignals {
     /// # Errors
     /// If the system refuses.
     pub fn listen() -> io::Result<Self> {
-        let ignored = ignored(&fs::read_to_string("/proc/self/status").unwrap_or_default());
         let ends = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
-        let ends = ends.into_iter().filter(|kind| !is_in(ignored, *kind));
+        let ends = ends.into_iter().filter(|kind| !is_signal_ignored(kind.as_raw_value()));
         ends.map(signal).collect::<io::Result<_>>().map(Self)
     }
 
@@ -29,29 +28,5 @@ impl EndSignals {
             if came { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
-    }
-}
-
-/// The set of ignored signals, from what Linux says of a process (proc_pid_status(5)); where that can't be read, none.
-fn ignored(status: &str) -> u64 {
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).unwrap_or(0)
-}
-
-fn is_in(set: u64, kind: SignalKind) -> bool {
-    set >> (kind.as_raw_value() - 1) & 1 == 1
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_nohup_and_shells_have_ignored_is_found() {
-        let status = "Name:\tjam\nSigBlk:\t0000000000000000\nSigIgn:\t0000000000000003\nSigCgt:\t0000000180004002\n";
-        let set = ignored(status);
-        assert!(is_in(set, SignalKind::hangup()) && is_in(set, SignalKind::interrupt()));
-        assert!(!is_in(set, SignalKind::terminate()));
-        assert_eq!(ignored(""), 0);
     }
 }

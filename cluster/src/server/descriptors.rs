@@ -15,9 +15,10 @@ const RESERVED: u64 = 16_384;
 /// newcomers would hold up the thread that serves everybody.
 pub fn reserve_descriptors() {
     let maximum = getrlimit(Resource::Nofile).maximum;
+    let current = maximum.into_iter().chain(jam_world::system::OPEN_FILES_MAX).min();
     // If either fails the node works all the same, and says so when it can't accept a connection.
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
-    let highest = maximum.map_or(RESERVED, |most| most.min(RESERVED)) as i32 - 1;
+    let _ = setrlimit(Resource::Nofile, Rlimit { current, maximum });
+    let highest = current.map_or(RESERVED, |most| most.min(RESERVED)) as i32 - 1;
     let _ = fcntl_dupfd_cloexec(stderr(), highest);
 }
 

@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 use std::time::SystemTime;
 
-use rustix::time::{ClockId, Timespec, clock_gettime};
+use crate::system;
 
 /// The clocks of one machine.
 pub trait Clock: Debug + Send + Sync {
@@ -29,25 +29,25 @@ pub trait Clock: Debug + Send + Sync {
     fn boot_id(&self) -> String;
 }
 
-/// Linux's.
+/// The operating system's.
 #[derive(Debug)]
 pub(crate) struct SystemClock;
 
 impl Clock for SystemClock {
     fn raw_ns(&self) -> i64 {
-        nanos(clock_gettime(ClockId::MonotonicRaw))
+        system::now_ns(system::RAW_CLOCK)
     }
 
     fn mono_ns(&self) -> i64 {
-        nanos(clock_gettime(ClockId::Monotonic))
+        system::now_ns(system::AUDIO_CLOCK)
     }
 
     fn boottime_ns(&self) -> i64 {
-        nanos(clock_gettime(ClockId::Boottime))
+        system::now_ns(system::BOOT_CLOCK)
     }
 
     fn processor_ns(&self) -> i64 {
-        nanos(clock_gettime(ClockId::ThreadCPUTime))
+        system::now_ns(system::THREAD_CLOCK)
     }
 
     fn wall(&self) -> SystemTime {
@@ -55,12 +55,6 @@ impl Clock for SystemClock {
     }
 
     fn boot_id(&self) -> String {
-        std::fs::read_to_string("/proc/sys/kernel/random/boot_id")
-            .map(|id| id.trim().to_owned())
-            .unwrap_or_default()
+        system::boot_id().unwrap_or_default()
     }
-}
-
-fn nanos(time: Timespec) -> i64 {
-    time.tv_sec * 1_000_000_000 + time.tv_nsec
 }

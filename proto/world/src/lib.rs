@@ -10,6 +10,7 @@ mod clock;
 mod disk;
 mod log_lines;
 mod net;
+pub mod system;
 mod work;
 
 use std::io;

@@ -71,10 +71,6 @@ pub trait Pacer: Debug + Send + Sync {
     fn wake(&self);
 }
 
-/// A tenth of the weight of all else: on a machine that is busy with other things, the lowest priority would get next to
-/// nothing, and somebody waits for the song.
-const HEAVY_NICE: i32 = 10;
-
 /// The operating system's. Needs tokio's runtime.
 #[derive(Debug)]
 pub(crate) struct Threads;
@@ -90,9 +86,7 @@ impl Work for Threads {
         // A thread of its own: one whose priority was lowered can't raise it again.
         let thread = std::thread::Builder::new().name("jam-heavy".to_owned());
         let started = thread.spawn(move || {
-            // On Linux a process id names one thread here, and none names the caller. Where it is not allowed the
-            // work is done all the same.
-            let _ = rustix::process::setpriority_process(None, HEAVY_NICE);
+            crate::system::lower_thread_priority();
             work();
             drop(done);
         });

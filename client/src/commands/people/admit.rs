@@ -200,6 +200,5 @@ fn first_token(disk: &dyn Disk, pending: &Path) -> io::Result<RefreshToken> {
 }
 
 fn machine_name() -> String {
-    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    name.split_whitespace().next().unwrap_or("a computer").to_owned()
+    jam_world::system::host_name().unwrap_or_else(|| "a computer".to_owned())
 }

@@ -7,20 +7,13 @@ use std::path::Path;
 
 use jam_cluster::disk::identity::RAFT;
 
-/// What `statfs` calls them (`linux/magic.h`).
-const NETWORK_FILE_SYSTEMS: [(u32, &str); 4] =
-    [(0x6969, "NFS"), (0x517B, "SMB"), (0xFF53_4D42, "SMB"), (0xFE53_4D42, "SMB")];
-
 /// An error is the sentence for it.
 pub fn refuse(data: &Path) -> Result<(), String> {
     // A folder that is not there yet will be where the one above it is.
     let Ok(raft) = std::path::absolute(data.join(RAFT)) else { return Ok(()) };
-    let Some(found) = raft.ancestors().find_map(|path| rustix::fs::statfs(path).ok()) else {
-        return Ok(());
-    };
-    match NETWORK_FILE_SYSTEMS.iter().find(|(magic, _)| *magic == found.f_type as u32) {
+    match jam_world::system::network_file_system(&raft) {
         None => Ok(()),
-        Some((_, name)) => Err(format!(
+        Some(name) => Err(format!(
             "the data folder {} is on {name}, where a node can't rely on locks and on fsync; put --data on a disk of this machine. \
              For a copy of the songs there, use --songs-store",
             data.display()

@@ -1,0 +1,15 @@
+//! Replaces `alsa.rs` on systems without ALSA, where nothing prints and no output has an ALSA definition.
+
+use std::collections::BTreeMap;
+
+pub(crate) fn without_its_prints<T>(work: impl FnOnce() -> T) -> T {
+    work()
+}
+
+pub(super) fn is_silent(_pcm: &str) -> bool {
+    false
+}
+
+pub(super) fn settings_of(_pcm: &str) -> BTreeMap<String, String> {
+    BTreeMap::new()
+}

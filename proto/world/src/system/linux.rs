@@ -1,0 +1,103 @@
+//! Linux.
+
+use std::fs::read_to_string;
+use std::path::Path;
+
+use rustix::process::{Signal, set_parent_process_death_signal, setpriority_process};
+use rustix::time::{ClockId, clock_gettime};
+use thread_priority::{
+    RealtimeThreadSchedulePolicy, ThreadPriority, ThreadSchedulePolicy,
+    set_thread_priority_and_policy, unix::thread_native_id,
+};
+
+/// cpal's name for the default audio backend.
+pub const AUDIO_HOST: &str = "alsa";
+/// The highest soft limit of open files that the system accepts, whatever the hard limit is.
+pub const OPEN_FILES_MAX: Option<u64> = None;
+
+/// For an audio thread that may not run in real time.
+const RAISED_NICE: i32 = -11;
+const LOWERED_NICE: i32 = 10;
+/// The types that `statfs` reports (`linux/magic.h`).
+const NETWORK_FILE_SYSTEMS: [(u32, &str); 4] =
+    [(0x6969, "NFS"), (0x517B, "SMB"), (0xFF53_4D42, "SMB"), (0xFE53_4D42, "SMB")];
+
+pub(crate) const RAW_CLOCK: ClockId = ClockId::MonotonicRaw;
+pub(crate) const AUDIO_CLOCK: ClockId = ClockId::Monotonic;
+pub(crate) const BOOT_CLOCK: ClockId = ClockId::Boottime;
+pub(crate) const THREAD_CLOCK: ClockId = ClockId::ThreadCPUTime;
+
+pub(crate) fn now_ns(clock: ClockId) -> i64 {
+    let time = clock_gettime(clock);
+    time.tv_sec * 1_000_000_000 + time.tv_nsec
+}
+
+/// Identifies this boot of this machine.
+pub fn boot_id() -> Option<String> {
+    first_word("/proc/sys/kernel/random/boot_id")
+}
+
+/// The machine's name.
+pub fn host_name() -> Option<String> {
+    first_word("/proc/sys/kernel/hostname")
+}
+
+fn first_word(path: &str) -> Option<String> {
+    read_to_string(path).ok()?.split_whitespace().next().map(str::to_owned)
+}
+
+/// Lowers the calling thread's priority for the rest of its life, if the system allows it.
+pub fn lower_thread_priority() {
+    // On Linux this call affects only the calling thread.
+    let _ = setpriority_process(None, LOWERED_NICE);
+}
+
+/// Gives the calling thread the lowest real-time priority, or else a low nice value.
+///
+/// # Errors
+/// Neither is allowed.
+pub fn raise_thread_priority() -> rustix::io::Result<()> {
+    let round_robin = ThreadSchedulePolicy::Realtime(RealtimeThreadSchedulePolicy::RoundRobin);
+    set_thread_priority_and_policy(thread_native_id(), ThreadPriority::Min, round_robin)
+        .or_else(|_| setpriority_process(None, RAISED_NICE))
+}
+
+/// Whether this process ignores the signal with this number, as after `nohup`.
+pub fn is_signal_ignored(signal: i32) -> bool {
+    lists_as_ignored(&read_to_string("/proc/self/status").unwrap_or_default(), signal)
+}
+
+/// `status` has the format of proc_pid_status(5).
+fn lists_as_ignored(status: &str, signal: i32) -> bool {
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).unwrap_or(0);
+    (1..=64).contains(&signal) && mask >> (signal - 1) & 1 == 1
+}
+
+/// Has this process receive SIGTERM when the thread that started it exits.
+///
+/// # Errors
+/// The system refuses.
+pub fn end_with_parent() -> std::io::Result<()> {
+    Ok(set_parent_process_death_signal(Some(Signal::TERM))?)
+}
+
+/// The name of the network file system that holds `path`, or its nearest existing ancestor.
+pub fn network_file_system(path: &Path) -> Option<&'static str> {
+    let found = path.ancestors().find_map(|path| rustix::fs::statfs(path).ok())?;
+    let known = NETWORK_FILE_SYSTEMS.iter().find(|(magic, _)| *magic == found.f_type as u32);
+    known.map(|(_, name)| *name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_nohup_and_shells_have_ignored_is_found() {
+        let status = "Name:\tjam\nSigBlk:\t0000000000000000\nSigIgn:\t0000000000000003\nSigCgt:\t0000000180004002\n";
+        let ignored = |status| Vec::from_iter((0..70).filter(|it| lists_as_ignored(status, *it)));
+        assert_eq!(ignored(status), [Signal::HUP.as_raw(), Signal::INT.as_raw()]);
+        assert!(ignored("").is_empty());
+    }
+}
