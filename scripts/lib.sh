@@ -29,7 +29,7 @@ commit() {
 # Debian packages that building needs, and those that the tests need besides.
 build_packages=(gcc pkg-config libasound2-dev libopus-dev)
 test_packages=(
-    chromium curl dbus-bin dbus-daemon e2fsprogs ffmpeg git iproute2 lame libasound2-plugins libfaketime mount nginx-light
+    caddy chromium curl dbus-bin dbus-daemon e2fsprogs ffmpeg git iproute2 lame libasound2-plugins libfaketime mount nginx-light pebble
     pipewire pipewire-pulse pulseaudio pulseaudio-utils python3 shellcheck strace tcpdump wireplumber
 )
 

@@ -58,6 +58,9 @@ fn for_join() -> Commands {
 pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), Failure> {
     match verb {
         AnyVerb::Host(args) => Box::pin(host::run(typed, args)).await,
+        AnyVerb::Machines(verb) => {
+            cluster::invite::run(&typed.logged_in(), verb.lifetime(), output).await
+        }
         AnyVerb::Core(verb) => run(typed, verb, output).await,
         AnyVerb::AddItems(args) => library::room::add(&typed.logged_in(), &args, output).await,
         AnyVerb::Collection(verb) => {

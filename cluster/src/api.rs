@@ -11,6 +11,7 @@ pub(crate) mod clocks;
 pub(crate) mod cluster;
 pub(crate) mod commands;
 pub(crate) mod encodings;
+pub(crate) mod enrollment;
 pub(crate) mod forward;
 pub mod http;
 mod inspect;

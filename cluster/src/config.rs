@@ -3,11 +3,15 @@
 mod access;
 mod backups;
 pub(crate) mod certificates;
+pub(crate) mod domain;
 mod exposure;
 mod file;
 mod help;
+mod join_token;
 pub(crate) mod legacy;
+pub(crate) mod managed;
 mod music;
+pub(crate) mod node_file;
 pub(crate) mod origins;
 mod startup;
 mod tls;
@@ -29,7 +33,9 @@ use access::Door;
 pub use access::{Access, AccessFlags};
 pub use backups::{BackupFlags, BackupSchedule};
 pub use file::FileFlags;
+pub use join_token::JoinToken;
 pub use legacy::refuse_legacy_mode;
+pub use managed::implied_flags;
 pub(crate) use startup::Exceptions;
 use startup::Waivers;
 pub use startup::{CommandLine, Startup};
@@ -150,6 +156,10 @@ pub struct Args {
 }
 
 const EXAMPLE: &str = "\
+Example, a cluster on a private network that grows by the tokens of `jam cluster invite`:
+  jamd --found --insecure-listen
+  jamd --join TOKEN
+
 Example, three nodes on one machine (start each in a terminal of its own, with its own --id, --data and --listen):
   jamd --id 1 --data ./n1 --listen 127.0.0.1:7701 --peers 1=127.0.0.1:7701,2=127.0.0.1:7702,3=127.0.0.1:7703
 

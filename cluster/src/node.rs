@@ -3,11 +3,14 @@
 //! It opens the data folder and its clock, serves its peers (that is how a cluster forms), joins
 //! or founds the cluster, and then serves everybody.
 
+mod acme;
 mod applied;
+mod enroll;
 mod folder;
 mod joined;
 mod library;
 mod listening;
+mod managed;
 pub mod observer;
 mod parts;
 mod playlists;
@@ -29,6 +32,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 
+use self::managed::ManagedNode;
 use self::parts::Parts;
 use crate::config::certificates::Certificates;
 use crate::config::{Config, Startup};
@@ -79,31 +83,54 @@ pub fn run_with_reload(
     advised.boxed()
 }
 
+/// Obtains the id and the certificates that the flags leave to the node.
+async fn set_up(
+    world: &World,
+    startup: &mut Startup,
+) -> anyhow::Result<(Option<ManagedNode>, Arc<Certificates>)> {
+    let managed = match startup.managed.clone() {
+        Some(settings) => Some(ManagedNode::prepare(world, settings, &mut startup.config).await?),
+        None => None,
+    };
+    startup.domain.iter().try_for_each(|domain| acme::ensure_certificate(world, domain))?;
+    let certificates = Certificates::open(world, &startup.config)?;
+    managed.iter().try_for_each(|node| node.accept_enrollments(&certificates))?;
+    Ok((managed, Arc::new(certificates)))
+}
+
 async fn run_until(
-    startup: Startup,
+    mut startup: Startup,
     world: World,
     observer: NodeObserver,
     lost_lines: Option<LostLines>,
     hangups: Option<Signal>,
     mut stop: BoxFuture<'static, ()>,
 ) -> anyhow::Result<()> {
+    let (managed, certificates) = set_up(&world, &mut startup).await?;
     let Startup { config, exceptions, .. } = &startup;
     let credential = credential(config)?;
-    let certificates = Arc::new(Certificates::open(&world, config)?);
     let _reloading = hangups.map(|it| certificates.clone().reload_on(it, world.clone()));
     // All connections of a node go to other nodes.
     let world = certificates.apply_to(world);
-    let (local, clock_saver) = tokio::select! {
+    let (mut local, clock_saver) = tokio::select! {
         biased;
         opened = folder::open(&world, group_config(config, credential.clone()), exceptions.legacy) => opened?,
         () = &mut stop => return Ok(()),
     };
+    local.keeps_voters_odd = managed.is_some();
+    let (advertised, local) = (local.advertised.clone(), Arc::new(local));
     let (stopping, stops) = watch::channel(false);
     let served = Served::default();
     let lines = Arc::<Lines>::default();
     let mut doors =
         Doors::open(&world, &startup, &local, &served, &lines, &certificates, &stops).await?;
     log_start(config);
+    let _acme = JoinSet::from_iter(
+        startup
+            .domain
+            .clone()
+            .map(|it| acme::keep_certified(world.clone(), it, certificates.clone())),
+    );
 
     let mut parts = Parts::new(config, credential, world, observer, clock_saver, lines, stops);
     (parts.lost_lines, parts.certificates) = (lost_lines, certificates);
@@ -120,6 +147,10 @@ async fn run_until(
     // An empty folder may also take the place of a lost one.
     parts.is_founder &= node == config.place;
     let mut tasks = JoinSet::new();
+    if let Some(node) = managed {
+        parts.setup = node.setup.clone();
+        tasks.spawn(node.run(group.clone(), parts.certificates.clone(), advertised));
+    }
     let mirror = tokio::select! {
         claimed = parts.mirror(&group) => claimed?,
         () = &mut stop => return Ok(()),

@@ -10,6 +10,7 @@ mod housekeeping;
 mod limits;
 pub mod names;
 mod passwords;
+mod renewal;
 mod requester;
 pub(crate) mod ticket;
 pub mod tokens;

@@ -24,6 +24,7 @@ mod uploads;
 mod view;
 mod wall;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Router;
@@ -49,6 +50,8 @@ pub(crate) struct Settings {
     pub origins: WebOrigins,
     /// Nobody comes in by a name alone.
     pub needs_login: bool,
+    /// Machines may join while a page is open.
+    pub grows: bool,
 }
 
 /// All that serves pages.
@@ -117,7 +120,28 @@ impl Web {
     }
 
     /// Where browsers reach the nodes.
-    fn origins(&self) -> Vec<String> {
-        self.settings.origins.of(&self.rooms.group.status().members)
+    fn node_urls(&self) -> Vec<String> {
+        self.settings.origins.urls_of(&self.rooms.group.status().members)
     }
+
+    /// The origins that a page may connect to. Its policy is fixed when it loads, so on a cluster that grows they include those of
+    /// nodes that may join: a member's port on any host, and any port on a member's host.
+    fn origins(&self) -> Vec<String> {
+        let mut origins = self.settings.origins.of(&self.rooms.group.status().members);
+        if self.settings.grows && self.settings.origins.named.is_empty() {
+            let patterns: BTreeSet<_> =
+                origins.iter().filter_map(|it| neighbours(it)).flatten().collect();
+            origins.extend(patterns);
+        }
+        origins
+    }
+}
+
+fn neighbours(origin: &str) -> Option<[String; 2]> {
+    let uri: http::Uri = origin.parse().ok()?;
+    let (scheme, port) = (uri.scheme_str()?, uri.port_u16().map(|port| format!(":{port}")));
+    Some([
+        format!("{scheme}://*{}", port.unwrap_or_default()),
+        format!("{scheme}://{}:*", uri.host()?),
+    ])
 }

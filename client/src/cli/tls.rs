@@ -54,14 +54,20 @@ impl FromStr for Servers {
 
 impl Server {
     fn parse(text: &str) -> Result<Self, NotAnAddress> {
-        match text.split_once("://") {
+        let (scheme, usual_port, rest) = match text.split_once("://") {
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("https") => {
-                let address = Address::parse(rest.strip_suffix('/').unwrap_or(rest))?;
-                Ok(Self { address, scheme: Scheme::Https })
+                (Scheme::Https, 443, rest)
             }
-            Some(_) => Ok(Self { address: Address::parse(text)?, scheme: Scheme::Http }),
-            None => Ok(Self { address: Address::parse(text)?, scheme: Scheme::None }),
-        }
+            Some((scheme, rest)) if scheme.eq_ignore_ascii_case("http") => (Scheme::Http, 80, rest),
+            _ => return Ok(Self { address: Address::parse(text)?, scheme: Scheme::None }),
+        };
+        // A path is that of the web page. gRPC is always served at the root.
+        let authority = rest.split('/').next().unwrap_or(rest);
+        let address = match authority.contains(':') && !authority.ends_with(']') {
+            true => Address::parse(authority)?,
+            false => Address::parse(&format!("{authority}:{usual_port}"))?,
+        };
+        Ok(Self { address, scheme })
     }
 }
 
@@ -141,7 +147,17 @@ mod tests {
             assert_eq!(none.is_wanted(&servers(text)).ok(), without, "{text}");
             assert_eq!(some.is_wanted(&servers(text)).ok(), with, "{text}");
         }
-        assert!("https://a".parse::<Servers>().is_err() && "ftp://a:1".parse::<Servers>().is_err());
+        for wrong in ["a", "ftp://a:1", "https://", "https://a:", "https://::1", "https://ann@a"] {
+            assert!(wrong.parse::<Servers>().is_err(), "{wrong}");
+        }
+        for (url, address) in [
+            ("https://a", "a:443"),
+            ("https://[::1]/", "[::1]:443"),
+            ("http://a/jam", "a:80"),
+            ("https://a:1/jam/", "a:1"),
+        ] {
+            assert_eq!(Server::parse(url).expect(url).address.to_string(), address);
+        }
     }
 
     #[test]

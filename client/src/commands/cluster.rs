@@ -3,6 +3,7 @@
 mod backup;
 mod check;
 mod download;
+pub(super) mod invite;
 mod level;
 mod members;
 mod recover;

@@ -1,7 +1,8 @@
 // The way to the cluster over HTTP: which node is asked, with which token, and what happens when it fails.
 
 import { keep, recall } from '../kept.js';
-import { UNANSWERED, failureOf, needsToken } from './failure.js';
+import { BASE } from './base.js';
+import { PROXY_LOGIN, UNANSWERED, failureOf, needsToken } from './failure.js';
 import { randomHex } from './random.js';
 
 /** @import {Failure, Person} from '../api.js' */
@@ -13,28 +14,46 @@ const POST_TIMEOUT_MS = 12_000;
 const POST_TRIES = 4;
 const RETRY_MS = 300;
 const RENEW_RETRY_MS = 5_000;
+const NO_WEBSOCKETS = 'A proxy in front of the server blocks WebSockets. Ask the host to let it pass the Upgrade and Connection headers.';
 
 export class Nodes {
+  /** The URL of the node that served the page. */
+  #home = location.origin + BASE;
+  /** Gets tokens from nodes that the cookie does not reach. In memory only. */
+  #renewal = '';
   /** All that are known, the page's own first. */
-  #origins = [location.origin];
+  #origins = [this.#home];
   #timer = 0;
   /** By invite. @type {Record<string, string>} */
   #attempts = {};
   /** @type {Promise<void> | null} */
   #renewing = null;
   /** The one that is asked. */
-  origin = location.origin;
+  origin = this.#home;
   /** In memory only. The refresh token is in a cookie that no script can read. */
   token = '';
   /** Null without a login. @type {Person | null} */
   person = null;
   needsLogin = true;
-  /** Nodes refuse the token, and no new one has come. Only the page's own host has the cookie for that. */
+  /** Nodes refuse the token, and no new one has come. */
   isExpired = false;
+  /** A sentence about a proxy that keeps the page from working, or empty. */
+  proxyProblem = '';
 
   /** @param {string[]} origins */
   learn(origins) {
-    this.#origins = [...new Set([location.origin, ...origins])];
+    this.#origins = [...new Set([this.#home, ...origins])];
+    if (this.proxyProblem === NO_WEBSOCKETS) this.proxyProblem = '';
+  }
+
+  /**
+   * Browsers do not say why a WebSocket fails. If plain HTTP reaches the node meanwhile, a proxy is the cause.
+   * @param {string} origin
+   * @param {() => boolean} isStillFailing
+   */
+  async checkWebSockets(origin, isStillFailing) {
+    const answer = await receive(`${origin}/web/room`, {}, SILENCE_TIMEOUT_MS).catch(() => null);
+    if (answer?.status === 426 && isStillFailing()) this.proxyProblem = NO_WEBSOCKETS;
   }
 
   /** Goes on to the next node, unless that has happened since `origin` was asked. @param {string} origin */
@@ -45,8 +64,19 @@ export class Nodes {
   /** Takes up the login that this browser has, if it has one. */
   renew() {
     if (!recall('salt')) keep('salt', randomHex(32));
-    this.#renewing ??= this.#session({ action: 'resume', salt: recall('salt') }).finally(() => (this.#renewing = null));
+    this.#renewing ??= this.#renewAnywhere().finally(() => (this.#renewing = null));
     return this.#renewing;
+  }
+
+  /** Only the cookie extends the login. But a lost host may take long to time out, so the node in use is asked first. */
+  async #renewAnywhere() {
+    const byCookie = () => this.#session({ action: 'resume', salt: recall('salt') });
+    const byCredential = () => this.#session({ action: 'renew', renewal: this.#renewal }, this.origin);
+    if (!this.#renewal) return byCookie();
+    const [first, second] = this.origin === this.#home ? [byCookie, byCredential] : [byCredential, byCookie];
+    const old = this.token;
+    await first().catch(() => null);
+    if (this.token === old) await second();
   }
 
   /** Comes in as a guest. @param {string} name @param {string} invite */
@@ -69,9 +99,9 @@ export class Nodes {
 
   /** A guest is forgotten then. */
   async logOut() {
-    await this.post('/web/logout', {}, location.origin);
+    await this.post('/web/logout', {}, this.#home);
     clearTimeout(this.#timer);
-    [this.token, this.person] = ['', null];
+    [this.token, this.person, this.#renewal] = ['', null, ''];
     keep('name', '');
   }
 
@@ -119,14 +149,15 @@ export class Nodes {
   }
 
   /** The cookie is of the page's own host, so that is asked first. @param {object} request */
-  async #session(request) {
+  async #session(request, origin = this.#home) {
     clearTimeout(this.#timer);
     let renewMs = RENEW_RETRY_MS;
     try {
-      const { login, needs_login: needsLogin } = await this.post('/web/session', request, location.origin);
+      const { login, needs_login: needsLogin } = await this.post('/web/session', request, origin);
       this.needsLogin = needsLogin;
       if (!login) return;
       [this.token, this.person, this.isExpired] = [login.access_token, login.person, false];
+      this.#renewal = login.renewal ?? '';
       renewMs = Math.max(1_000, login.lifetime_secs * 500);
     } finally {
       if (this.token) this.#timer = setTimeout(() => this.renew().catch(() => {}), renewMs);
@@ -137,10 +168,13 @@ export class Nodes {
   async #ask(origin, path, request, timeoutMs) {
     const headers = { ...this.headers(), ...(request.body ? { 'content-type': 'application/json' } : {}) };
     const answer = await receive(origin + path, { ...request, headers }, timeoutMs).catch(() => null);
+    const proxyLogin = `${PROXY_LOGIN.message}.`;
+    if (answer?.status === 200 && this.token && this.proxyProblem === proxyLogin) this.proxyProblem = '';
     if (answer?.status === 200) return answer;
     const failure = answer
       ? failureOf(answer.status, (name) => answer.headers.get(name), new TextDecoder().decode(answer.bytes))
       : UNANSWERED;
+    if (failure === PROXY_LOGIN) this.proxyProblem = proxyLogin;
     // The renewal must not wait for itself.
     if (path !== '/web/session' || !needsToken(failure)) await this.recover(origin, failure);
     throw failure;

@@ -11,6 +11,8 @@ const SILENCE_TIMEOUT_MS = 3_500;
 const REDIAL_MS = { first: 50, max: 2_000 };
 /** Only a connection that has worked this long resets the wait. A node may accept the page and reject its next message. */
 const STABLE_MS = 5_000;
+/** After so many connections without a message, a proxy may be the cause. */
+const CLOSES_SUSPICIOUS = 3;
 
 /**
  * @typedef {object} Handlers
@@ -27,6 +29,8 @@ export class Socket {
   #isClosed = false;
   #waitMs = REDIAL_MS.first;
   #dialledMs = 0;
+  /** Connections that have closed since the last message. */
+  #closes = 0;
   #nodes;
   #path;
   #hello;
@@ -89,7 +93,11 @@ export class Socket {
     }
     const socket = this.#socket;
     socket.onopen = () => socket.send(JSON.stringify({ type: 'hello', version: VERSION, token: this.#nodes.token, ...this.#hello }));
-    socket.onclose = () => this.redial();
+    socket.onclose = () => {
+      this.#closes += 1;
+      if (this.#closes >= CLOSES_SUSPICIOUS) this.#nodes.checkWebSockets(this.#origin, () => this.#closes > 0);
+      this.redial();
+    };
     socket.onmessage = ({ data }) => this.#take(performance.now() * 1e6, data);
     this.#expectMore();
   }
@@ -97,11 +105,12 @@ export class Socket {
   /** @param {number} cameNs @param {string} text */
   #take(cameNs, text) {
     const message = JSON.parse(text);
+    this.#closes = 0;
+    if (message.origins) this.#nodes.learn(message.origins);
     if (message.type === 'bye') return void this.redial(message.error);
     this.#expectMore();
     if (message.type === 'welcome') {
       this.isOpen = true;
-      this.#nodes.learn(message.origins);
     } else if (performance.now() - this.#dialledMs >= STABLE_MS) {
       this.#waitMs = REDIAL_MS.first;
     }

@@ -1,5 +1,6 @@
 //! Who may come in. One layer in front of all that a node serves, and pure functions that judge.
 
+mod base_path;
 mod client;
 mod entrance;
 mod exposure;
@@ -17,6 +18,7 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use jam_link::TOKEN_TAKEN_HEADER;
 use jam_proto::people::Denial;
 use jam_proto::people::rights::Principal;
+use jam_proto::shard::VACANT;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
@@ -178,12 +180,23 @@ impl Admission {
             {
                 Err(ApiError::Forbidden(legacy::ADVICE.to_owned()))
             }
+            Ok(Who::Node) if self.is_removed(caller, path) => Err(ApiError::Unavailable(
+                "the calling node was removed from the cluster".to_owned(),
+            )),
             judged => {
                 let who = judged?;
                 self.people.get().into_iter().for_each(|people| pass.charge(people, &caller.tasks));
                 Ok((who, pass))
             }
         }
+    }
+
+    /// Raft's service checks its callers itself, and is how a node learns of its removal.
+    fn is_removed(&self, caller: &Caller, path: &str) -> bool {
+        let (Some(people), Some(node)) = (self.people.get(), &caller.node) else { return false };
+        self.exceptions.refuses_removed
+            && !path.starts_with(access_log::RAFT_PATHS)
+            && people.group.read(|shard| shard.replacement(node.place)) == Some(VACANT)
     }
 
     /// An open node trusts the programs on its machine, but not the clients of a proxy there.
@@ -232,11 +245,17 @@ async fn check_origin<F: Future<Output = Response>>(
     caller: Caller,
     next: impl FnOnce(Request) -> F,
 ) -> Response {
+    let redirect = base_path::strip(&mut request, &admission.web_origins);
     admission.mark_if_proxied(&mut request);
     let verdict = origins::check(&request, &admission.host_names, || admission.origins());
     let origin = request.headers().get(header::ORIGIN).filter(|_| verdict.is_ok()).cloned();
     let is_web = origins::is_for_pages(request.uri().path());
     let mut response = check(admission, verdict, request, caller, next).await;
+    if let Some(redirect) = redirect
+        && response.status().is_success()
+    {
+        return redirect;
+    }
     if is_web {
         origins::share(response.headers_mut(), origin);
     }

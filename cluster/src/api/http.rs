@@ -11,6 +11,7 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use http::{HeaderMap, StatusCode, header};
+use jam_proto::error_code::{ErrorCode, METADATA_KEY};
 use jam_proto::place;
 use jam_world::LostLines;
 use tokio::sync::watch;
@@ -152,6 +153,14 @@ fn answer(status: StatusCode, text: String) -> Response {
     let mut response = Response::new(Body::from(text));
     *response.status_mut() = status;
     insert(&mut response, header::CONTENT_TYPE, "text/plain; charset=utf-8");
+    if status.is_client_error() {
+        // A page takes an error without a code for a proxy's, and tries another node.
+        insert(
+            &mut response,
+            header::HeaderName::from_static(METADATA_KEY),
+            ErrorCode::Invalid.as_str(),
+        );
+    }
     response
 }
 

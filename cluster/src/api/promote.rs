@@ -43,7 +43,7 @@ impl ClusterService {
         let mut statuses = self.group.status_changes();
         let Ok(Ok(now)) = timeout(VOTE_TIMEOUT, statuses.wait_for(votes)).await else {
             return Err(ApiError::Unavailable(format!(
-                "node {place} lacks nothing, and is about to vote"
+                "node {place} lacks nothing, and is about to vote; if it joined by a token, it waits until that leaves an odd number of voters"
             )));
         };
         let voters = now.members.iter().filter(|member| member.voter).map(|member| member.place);

@@ -86,6 +86,7 @@ impl Reporter {
             clock_error_ns: Some(self.clock.error_bound_ns())
                 .filter(|bound| has_time && *bound < i64::MAX),
             certificate_expires_secs: self.certificates.first_end_secs(),
+            certificates_are_fresh: self.certificates.are_fresh(),
             round_trip_ns: None,
             stall: self.group.stall(),
             is_legacy: self.is_legacy,

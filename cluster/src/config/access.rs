@@ -36,11 +36,11 @@ pub struct AccessFlags {
     #[arg(long)]
     pub peer_token_optional: bool,
     /// A URL at which people reach this node, besides its addresses; may be given several times
-    #[arg(long, value_name = "URL", value_delimiter = ',', value_parser = public_url)]
+    #[arg(long, value_name = "URL", value_delimiter = ',', value_parser = page_url)]
     pub public_url: Vec<Uri>,
     /// The browser-facing URLs of all nodes: a page fails over to the next one when it loses its node [default: --public-url, or else
     /// the addresses that the nodes advertise]
-    #[arg(long, value_name = "URL,…", value_delimiter = ',', value_parser = public_url)]
+    #[arg(long, value_name = "URL,…", value_delimiter = ',', value_parser = page_url)]
     pub web_origins: Vec<Uri>,
     /// Proxies in front of this node, as addresses or networks: they are trusted to report the client's address (X-Forwarded-For, or
     /// the PROXY protocol, version 2)
@@ -146,7 +146,10 @@ impl AccessFlags {
             peer_tokens,
             peer_token_optional: self.peer_token_optional,
             host_names: HostNames::of(names.into_iter().chain(public)),
-            web_origins: WebOrigins { named: named().map(origin).collect(), is_tls: false },
+            web_origins: WebOrigins {
+                named: named().map(|url| origin(url) + url.path().trim_end_matches('/')).collect(),
+                is_tls: false,
+            },
             proxies: self.trusted_proxies.clone(),
             strangers_per_address: self.strangers_per_address,
             tls: TlsFiles::default(),
@@ -235,6 +238,27 @@ fn public_url(text: &str) -> Result<Uri, String> {
         web.contains(&url.scheme()) && url.host().is_some_and(|host| !host.is_empty())
     });
     url.ok_or_else(|| format!("'{text}' must look like http://jam.example.net:7701"))
+}
+
+/// The node removes the path from requests, so it must not be one of the node's own. It also becomes part of a cookie.
+fn page_url(text: &str) -> Result<Uri, String> {
+    let url = public_url(text)?;
+    let parts = Vec::from_iter(url.path().trim_end_matches('/').split('/').skip(1));
+    let is_plain = |part: &&str| {
+        !matches!(*part, "" | "." | "..")
+            && part.bytes().all(|it| it.is_ascii_alphanumeric() || b"-._~%".contains(&it))
+    };
+    let is_taken = |first: &&str| {
+        matches!(*first, "web" | "audio" | "j" | "metrics" | "livez" | "readyz")
+            || first.starts_with("jam.")
+    };
+    if parts.first().is_some_and(is_taken) || !parts.iter().all(is_plain) {
+        return Err(format!(
+            "a node can't be served under {}; choose a path such as /jam",
+            url.path()
+        ));
+    }
+    Ok(url)
 }
 
 /// As a browser writes it: in lower case, without a path or the scheme's usual port.

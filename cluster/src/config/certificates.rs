@@ -20,7 +20,7 @@ use tokio::time::sleep;
 
 use crate::config::{Config, NodeTlsFiles};
 use crate::metrics::Page;
-use files::{Ends, Files};
+use files::{Ends, Files, Validity};
 
 /// Between two looks at the files.
 const LOOK_EVERY: Duration = Duration::from_secs(10);
@@ -117,7 +117,7 @@ impl Certificates {
         }])
     }
 
-    async fn reload(self: &Arc<Self>, world: &World) {
+    pub(crate) async fn reload(self: &Arc<Self>, world: &World) {
         let (certificates, machine) = (self.clone(), world.clone());
         if let Err(error) = world.blocking(move || certificates.look(&machine)).await {
             tracing::warn!(%error, "could not check the certificates");
@@ -145,10 +145,15 @@ impl Certificates {
 
     /// Seconds until the first of them ends; `None`: there are none.
     pub fn first_end_secs(&self) -> Option<i64> {
-        self.left().map(|(_, secs)| secs).min()
+        self.left().map(|it| it.left_secs).min()
     }
 
-    fn left(&self) -> impl Iterator<Item = (&'static str, i64)> {
+    /// Whether none of them is near its end.
+    pub(crate) fn are_fresh(&self) -> bool {
+        !self.left().any(|it| it.ends_soon())
+    }
+
+    fn left(&self) -> impl Iterator<Item = Validity> {
         let doors = [
             self.clients.as_ref().map(|door| &door.files),
             self.nodes.as_ref().map(|door| &door.files),
@@ -161,9 +166,15 @@ impl Certificates {
         let help = "Seconds until a certificate of this node ends; negative: since then.";
         let left = GaugeVec::new(Opts::new("jam_tls_certificate_expires_seconds", help), &["kind"]);
         let left = left.expect("the name and the label are valid");
-        for (kind, secs) in self.left() {
-            left.with_label_values(&[kind]).set(secs as f64);
+        let help = "Seconds from the start to the end of a certificate of this node.";
+        let lifetime =
+            GaugeVec::new(Opts::new("jam_tls_certificate_lifetime_seconds", help), &["kind"]);
+        let lifetime = lifetime.expect("the name and the label are valid");
+        for Validity { kind, left_secs, lifetime_secs } in self.left() {
+            left.with_label_values(&[kind]).set(left_secs as f64);
+            lifetime.with_label_values(&[kind]).set(lifetime_secs as f64);
         }
+        page.add(&lifetime);
         page.add(&left);
     }
 }
@@ -171,7 +182,7 @@ impl Certificates {
 /// From the texts of the certificate and its key.
 fn for_clients(world: &World, texts: &[Vec<u8>]) -> anyhow::Result<(ServerConfig, Ends)> {
     let pair = Pair::parse(&texts[0], &texts[1], world.clock.wall())?;
-    let ends = vec![("client", pair.contents.expires_unix)];
+    let ends = vec![("client", pair.contents.clone())];
     Ok((server_config(&pair, world.clock.clone())?, ends))
 }
 
@@ -188,9 +199,9 @@ fn for_nodes(
         return Err(anyhow!("the certificate is for {name}, and this node is --id {place}"));
     }
     let authorities = certificates(&texts[2]).context("the file with the CA")?;
-    let mut ends = vec![("node", pair.contents.expires_unix)];
+    let mut ends = vec![("node", pair.contents.clone())];
     let known = authorities.iter().filter_map(|authority| Contents::parse(authority));
-    ends.extend(known.map(|authority| ("node_ca", authority.expires_unix)).min());
+    ends.extend(known.min_by_key(|it| it.expires_unix).map(|it| ("node_ca", it)));
     let identity = NodeIdentity { pair, authorities, cluster: flags.cluster.clone() };
     let configs = identity.configs(world.clock.clone()).context(
         "other nodes would refuse the certificate; it must be signed by a CA in --peer-ca",

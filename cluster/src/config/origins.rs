@@ -44,7 +44,7 @@ impl HostNames {
 /// Where browsers reach the nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WebOrigins {
-    /// As the flags name them: `SCHEME://HOST[:PORT]`. Empty: the addresses that the members advertise.
+    /// As the flags name them: `SCHEME://HOST[:PORT][/PATH]`. Empty: the addresses that the members advertise.
     pub named: Vec<String>,
     /// Whether those speak TLS.
     pub is_tls: bool,
@@ -53,6 +53,22 @@ pub struct WebOrigins {
 impl WebOrigins {
     /// Of a cluster with these members.
     pub fn of(&self, members: &[Member]) -> Vec<String> {
+        self.urls_of(members).iter().map(|url| split_path(url).0.to_owned()).collect()
+    }
+
+    /// The paths that nodes are served under.
+    pub(crate) fn base_paths(&self) -> impl Iterator<Item = &str> {
+        self.named.iter().map(|url| split_path(url).1).filter(|path| !path.is_empty())
+    }
+
+    /// The path that a page of this origin is served under. Empty for the root.
+    pub(crate) fn base_path_at(&self, origin: &str) -> &str {
+        let found = self.named.iter().map(|url| split_path(url)).find(|(it, _)| *it == origin);
+        found.map_or("", |(_, path)| path)
+    }
+
+    /// As [`Self::of`], with their paths.
+    pub(crate) fn urls_of(&self, members: &[Member]) -> Vec<String> {
         let (scheme, usual_port) = if self.is_tls { ("https", ":443") } else { ("http", ":80") };
         let advertised = members.iter().map(|member| {
             let address = member.addresses.clients.to_ascii_lowercase();
@@ -60,6 +76,10 @@ impl WebOrigins {
         });
         if self.named.is_empty() { advertised.collect() } else { self.named.clone() }
     }
+}
+
+fn split_path(url: &str) -> (&str, &str) {
+    url.split_at(url.match_indices('/').nth(2).map_or(url.len(), |(at, _)| at))
 }
 
 /// Whether the cluster's page may ask for a path.

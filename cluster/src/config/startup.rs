@@ -3,7 +3,9 @@
 use clap::Parser;
 use jam_world::Disk;
 
+use super::domain::{Domain, DomainFlags};
 use super::legacy::{self, LegacyMode};
+use super::managed::{Managed, ManagedFlags};
 use super::music::MusicFlags;
 use super::values::resolve;
 use super::{Args, Config, ConfigError};
@@ -19,6 +21,10 @@ pub struct CommandLine {
     /// The flags that make up a [`Config`].
     #[command(flatten)]
     pub args: Args,
+    #[command(flatten)]
+    managed: ManagedFlags,
+    #[command(flatten)]
+    acme: DomainFlags,
     /// Serve a loopback node without credentials even with a public --public-url or through a proxy; the proxy must then control access
     #[arg(long, help_heading = "Access options")]
     pub open_access: bool,
@@ -37,6 +43,8 @@ pub struct CommandLine {
 pub struct Startup {
     /// The node's configuration.
     pub config: Config,
+    pub(crate) managed: Option<Managed>,
+    pub(crate) domain: Option<Domain>,
     pub(crate) exceptions: Exceptions,
     pub(crate) music: Vec<MusicFolder>,
 }
@@ -47,6 +55,8 @@ pub(crate) struct Exceptions {
     /// Signs of a proxy don't make credentials necessary.
     pub open_access: bool,
     pub legacy: LegacyMode,
+    /// The certificates of removed nodes are refused, because their ids are never reused.
+    pub refuses_removed: bool,
 }
 
 impl Exceptions {
@@ -61,19 +71,35 @@ impl Startup {
         self.music.push(super::music::folder(name, path));
         self
     }
+
+    /// The configuration without the certificates that the node obtains itself, which may not exist before it has run.
+    pub fn given_config(&self) -> Config {
+        let mut config = self.config.clone();
+        config.access.tls.clients.take_if(|_| self.domain.is_some());
+        config.access.tls.nodes.take_if(|_| self.managed.is_some());
+        config
+    }
 }
 
 impl From<Config> for Startup {
     fn from(config: Config) -> Self {
-        Self { config, exceptions: Exceptions::default(), music: Vec::new() }
+        Self {
+            config,
+            managed: None,
+            domain: None,
+            exceptions: Exceptions::default(),
+            music: Vec::new(),
+        }
     }
 }
 
 impl CommandLine {
     /// Validates the flags against each other and against the data folder. Changes nothing.
     pub fn check(self, disk: &dyn Disk) -> Result<Startup, ConfigError> {
-        let Self { mut args, mdns, exit_with_stdin: _, open_access, music } = self;
+        let Self { mut args, managed, acme, mdns, exit_with_stdin: _, open_access, music } = self;
         let music = music.check().map_err(ConfigError::Usage)?;
+        let domain = acme.apply(&mut args);
+        let managed = managed.apply(&mut args, disk)?;
         let has_peer_credentials =
             args.access.peer_token_file.is_some() || args.tls.peer_cert.is_some();
         let is_old = is_old_command_line(&args)?;
@@ -81,7 +107,7 @@ impl CommandLine {
         let legacy = legacy.map_err(|error| {
             ConfigError::File(format!("can't use the data folder {}: {error}", args.data.display()))
         })?;
-        let exceptions = Exceptions { open_access, legacy };
+        let exceptions = Exceptions { open_access, legacy, refuses_removed: managed.is_some() };
         let is_exempt = is_old && exceptions.is_legacy();
         args.tls.insecure_listen |= is_exempt;
         let mut config = args.check_with(Waivers { open_access, peer_token: is_exempt })?;
@@ -98,7 +124,7 @@ impl CommandLine {
                     .to_owned(),
             ));
         }
-        Ok(Startup { config, exceptions, music })
+        Ok(Startup { config, managed, domain, exceptions, music })
     }
 }
 

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 
 /// The file that says whose data folder it is.
 pub const FILE: &str = "identity.json";
-const LOCK: &str = "lock";
+pub(crate) const LOCK: &str = "lock";
 /// The folder of the Raft store, within the data folder.
 pub const RAFT: &str = "raft";
 /// Of the whole data folder: whoever changes the format of any file in it raises this number.

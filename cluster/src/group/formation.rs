@@ -25,6 +25,7 @@ use futures_util::future::{BoxFuture, join_all};
 use jam_proto::wire::peer::v1::peer_server::PeerServer;
 use jam_proto::wire::peer::v1::{HelloReply, HelloRequest, Stage as WireStage};
 use jam_world::World;
+use tokio::sync::watch;
 use tonic::Status;
 
 use crate::disk::identity::{Folder, FolderError, Id, Identity, Stage, Step};
@@ -32,6 +33,7 @@ use crate::disk::wait::DiskWait;
 use crate::group::shard::{Group, Stamper, raise_when_allowed};
 use crate::group::unique::evidence::Unfit;
 use crate::group::unique::{Asker, Unique};
+use crate::raft::addresses::Addresses;
 pub use crate::raft::config::GroupConfig;
 use crate::raft::handle::Handle;
 use crate::raft::incoming_snapshot::IncomingSnapshots;
@@ -117,6 +119,10 @@ pub struct Local {
     has_seed: bool,
     /// Whether the start waits for the disk.
     pub(crate) disk_wait: DiskWait,
+    /// What this node advertises. It tells the leader of each change.
+    pub(crate) advertised: watch::Sender<Addresses>,
+    /// As a new node, it stays a learner rather than make the number of voters even.
+    pub(crate) keeps_voters_odd: bool,
 }
 
 impl Local {
@@ -130,7 +136,19 @@ impl Local {
         let folder = Arc::new(Folder::open(world, &config.data, config.place)?);
         let (running, unique) = (Arc::default(), Arc::new(Unique::begin()));
         let (world, disk_wait) = (world.clone(), DiskWait::default());
-        Ok(Self { world, config, folder, links, running, unique, has_seed, disk_wait })
+        let advertised = watch::Sender::new(config.addresses.clone());
+        Ok(Self {
+            world,
+            config,
+            folder,
+            links,
+            running,
+            unique,
+            has_seed,
+            disk_wait,
+            advertised,
+            keeps_voters_odd: false,
+        })
     }
 
     /// Whether this node founds the cluster, if there is none yet.
@@ -182,11 +200,12 @@ impl Local {
         tokio::spawn(raise_when_allowed(group.clone()));
         tokio::spawn(finish_changes(Arc::downgrade(&handle)));
         tokio::spawn(asker.keep_asking(Arc::downgrade(&handle)));
-        moved::follow(&self.config, &own, &self.links, &handle);
+        moved::follow(&self.config, &own, &self.links, &handle, self.advertised.subscribe());
         if own.node != Some(own.place) {
             let (config, links, group) = (self.config.clone(), self.links.clone(), group.clone());
+            let joining = join::join(config, own, links, group, holds_songs, self.keeps_voters_odd);
             tokio::spawn(async move {
-                if let Some(reason) = join::join(config, own, links, group, holds_songs).await {
+                if let Some(reason) = joining.await {
                     tracing::error!(reason, "this node is stopping");
                     handle.give_up(reason).await;
                 }

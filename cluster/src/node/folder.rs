@@ -1,7 +1,6 @@
 //! The first look at the data folder, before any port is open.
 
 use std::future::ready;
-use std::sync::Arc;
 
 use anyhow::Context;
 use jam_world::World;
@@ -18,7 +17,7 @@ pub async fn open(
     world: &World,
     config: GroupConfig,
     legacy: LegacyMode,
-) -> anyhow::Result<(Arc<Local>, ClockSaver)> {
+) -> anyhow::Result<(Local, ClockSaver)> {
     let (wait, data) = (DiskWait::default(), config.data.as_path());
     let room = wait.persevere(world, data, |_| ready(make_room_to_start(world, data))).await;
     room.with_context(|| format!("can't check the free space in {}", data.display()))?;
@@ -30,5 +29,5 @@ pub async fn open(
     let songs = wait.persevere(world, data, open_songs).await;
     songs.with_context(|| format!("can't open the songs in {}", data.display()))?;
     let clock = wait.persevere(world, data, |_| ready(ClockSaver::open(world, data))).await;
-    Ok((Arc::new(local), clock.context("can't read the saved clock")?))
+    Ok((local, clock.context("can't read the saved clock")?))
 }

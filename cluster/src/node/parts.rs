@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use super::applied::Applied;
 use super::joined::Joined;
 use super::stamps::LeaderStamps;
+use crate::api::enrollment::Setup;
 use crate::config::certificates::Certificates;
 use crate::config::origins::WebOrigins;
 use crate::config::{BackupSchedule, Config};
@@ -80,6 +81,7 @@ pub(super) struct Parts {
     pub web_origins: WebOrigins,
     pub songs_store: Option<StoreUrl>,
     pub backups: Option<BackupSchedule>,
+    pub setup: Setup,
     pub certificates: Arc<Certificates>,
     pub people: people::Settings,
     /// This process founds the cluster.
@@ -134,6 +136,7 @@ impl Parts {
             web_origins: config.access.web_origins.clone(),
             songs_store: config.songs_store.clone(),
             backups: config.backups.clone(),
+            setup: Setup::Manual,
             certificates: Arc::default(),
             people: config.access.people.clone(),
             is_founder: false,

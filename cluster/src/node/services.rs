@@ -6,11 +6,13 @@ use std::sync::Arc;
 use axum::middleware::map_response;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::clocks_server::ClocksServer;
+use jam_proto::wire::peer::v1::enrollment_server::EnrollmentServer;
 use jam_proto::wire::peer::v1::forward_server::ForwardServer;
 use jam_proto::wire::v1::accounts_server::AccountsServer;
 use jam_proto::wire::v1::auth_server::AuthServer;
 use jam_proto::wire::v1::cluster_server::ClusterServer;
 use jam_proto::wire::v1::commands_server::CommandsServer;
+use jam_proto::wire::v1::machines_server::MachinesServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
 use jam_proto::wire::v1::time_server::TimeServer;
 use tokio::runtime::Handle;
@@ -23,6 +25,7 @@ use crate::api::auth::{self, AuthService};
 use crate::api::clocks::ClocksService;
 use crate::api::cluster::ClusterService;
 use crate::api::commands::CommandsService;
+use crate::api::enrollment::{self, EnrollmentService, Setup};
 use crate::api::forward::ForwardService;
 use crate::api::http::{Pages, router, unknown_path};
 use crate::api::large::AnswerEncoder;
@@ -64,13 +67,15 @@ impl Parts {
             cluster_id: cluster_id.clone(),
         };
         self.schedule_backups(&cluster, tasks)?;
+        let (machines, enrollment) = self.enrollment(&cluster);
         let accounts =
             AccountsService { directory: people.clone(), encoder: rooms.encoder.clone() };
         let auth = AuthServer::new(AuthService(people.clone()));
         let limit = REQUEST_BYTES_MAX;
         let time = self.time(joined, receipts);
         let (origins, needs_login) = (self.web_origins.clone(), self.needs_login);
-        let settings = web::Settings { origins, needs_login };
+        let settings =
+            web::Settings { origins, needs_login, grows: !matches!(self.setup, Setup::Manual) };
         let web = Web::new(settings, rooms.clone(), time.clone(), people.clone(), blobs.clone());
         tasks.spawn(web.clone().relay());
         let time = TimeServer::new(time).max_decoding_message_size(limit);
@@ -88,6 +93,8 @@ impl Parts {
                 AccountsServer::new(accounts).max_decoding_message_size(auth::REQUEST_BYTES_MAX),
             )
             .add_service(ClusterServer::new(cluster.clone()).max_decoding_message_size(limit))
+            .add_service(machines)
+            .add_service(enrollment)
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))
             .add_service(ForwardServer::new(forward))
             .add_service(blobs::peer_service(blobs.clone()))
@@ -102,6 +109,21 @@ impl Parts {
             .merge(web::nodes::router(cluster))
             .fallback(unknown_path);
         Ok(Services { router, pages })
+    }
+
+    fn enrollment(
+        &self,
+        cluster: &ClusterService,
+    ) -> (MachinesServer<EnrollmentService>, EnrollmentServer<EnrollmentService>) {
+        let origins = &self.web_origins;
+        let is_https = origins.is_tls || origins.named.iter().any(|it| it.starts_with("https:"));
+        let service =
+            EnrollmentService { cluster: cluster.clone(), setup: self.setup.clone(), is_https };
+        let limit = enrollment::REQUEST_BYTES_MAX;
+        (
+            MachinesServer::new(service.clone()).max_decoding_message_size(limit),
+            EnrollmentServer::new(service).max_decoding_message_size(limit),
+        )
     }
 
     fn schedule_backups(&self, source: &ClusterService, tasks: &mut JoinSet<()>) -> io::Result<()> {

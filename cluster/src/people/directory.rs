@@ -25,7 +25,8 @@ use super::audit::{Audit, Record};
 use super::files;
 use super::limits::Limits;
 use super::passwords::Passwords;
-use super::tokens::{Grant, Payload, SigningKey, TokenError, Verified, Verifier};
+use super::tokens::{Grant, Payload, SigningKey, TokenError, Verified, Verifier, renewal_audience};
+use crate::disk::identity::Id;
 use crate::error::api_error::ApiError;
 use crate::group::forward::Forwarder;
 use crate::group::shard::Group;
@@ -61,6 +62,7 @@ pub struct Directory {
     forwarder: Forwarder,
     clock: Arc<NodeClock>,
     verifier: Verifier,
+    pub(super) renewals: Verifier,
     key: OnceCell<SigningKey>,
     admin_token: OnceLock<blake3::Hash>,
     failures: IntCounterVec,
@@ -78,6 +80,7 @@ impl Directory {
         let limits = Limits::default();
         Self {
             verifier: Verifier::new(group.cluster_id()),
+            renewals: Verifier::new(renewal_audience(group.cluster_id())),
             group,
             settings,
             passwords: Passwords::new(world, limits.counter("hashing")),
@@ -256,6 +259,13 @@ impl Directory {
 
     /// What signs tokens: a grant, and when it expires. The first call makes this node's key and publishes it.
     pub async fn signer(&self) -> Result<impl Fn(Grant, i64) -> String, ApiError> {
+        self.signer_for(self.group.cluster_id()).await
+    }
+
+    pub(super) async fn signer_for(
+        &self,
+        aud: Id,
+    ) -> Result<impl Fn(Grant, i64) -> String, ApiError> {
         let load = async || {
             let read = |disk: &dyn Disk, data: &Path| {
                 files::secret(disk, &data.join(files::SIGNING_KEY), "")
@@ -265,7 +275,7 @@ impl Directory {
         let key = self.key.get_or_try_init(load).await.map_err(|error| {
             ApiError::Unavailable(format!("this node can't use its signing key: {error}"))
         })?;
-        let (aud, node) = (self.group.cluster_id(), self.group.status().id);
+        let node = self.group.status().id;
         let is_published = || self.group.read(|shard| shard.key_of(node)) == Some(key.public);
         if !is_published() {
             let key = key.public.to_wire();

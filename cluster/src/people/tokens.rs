@@ -95,6 +95,12 @@ impl Payload {
     }
 }
 
+/// The `aud` of a cluster's renewal credentials.
+pub(super) fn renewal_audience(cluster: Id) -> Id {
+    let key = blake3::derive_key("jam 2026-12-27 renewal audience", &cluster.0);
+    Id(std::array::from_fn(|index| key[index]))
+}
+
 /// A node's private key.
 pub struct SigningKey {
     key: EncodingKey,

@@ -2,8 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use crate::disk::identity::Id;
+
+/// A standby reports every second.
+const READY_FOR: Duration = Duration::from_secs(2);
 
 /// The admissions that this node, as the leader, has begun. They are in memory only: a leader that was started again, or
 /// is elected again, begins them anew, which asks the new node for more and never for less.
@@ -15,6 +21,8 @@ struct Admission {
     incarnation: Id,
     term: u64,
     index: u64,
+    /// When its last report showed that it has caught up.
+    ready_at: Option<Instant>,
 }
 
 impl Admissions {
@@ -24,12 +32,22 @@ impl Admissions {
     pub fn required(&self, node: u64, incarnation: Id, term: u64, last_index: u64) -> u64 {
         let mut begun = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         begun.retain(|_, admission| admission.term == term);
-        let fresh = Admission { incarnation, term, index: last_index };
+        let fresh = Admission { incarnation, term, index: last_index, ready_at: None };
         let admission = begun.entry(node).or_insert(fresh);
         if admission.incarnation != incarnation {
             *admission = fresh;
         }
+        admission.ready_at = None;
         admission.index
+    }
+
+    /// Notes that `node` has caught up, and returns the other nodes that have just reported the same.
+    pub(crate) fn ready_besides(&self, node: u64) -> Vec<u64> {
+        let mut begun = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        begun.entry(node).and_modify(|admission| admission.ready_at = Some(Instant::now()));
+        let ready =
+            begun.iter().filter(|(_, it)| it.ready_at.is_some_and(|at| at.elapsed() < READY_FOR));
+        ready.map(|(id, _)| *id).filter(|id| *id != node).collect()
     }
 }
 

@@ -223,8 +223,32 @@ impl Handle {
         if let Some(missing) = missing(&metrics, request, required) {
             return Ok(answer(&missing));
         }
-        self.swap_vote(request, &membership).await?;
+        if !request.keeps_voters_odd || membership.voter_ids().count().is_multiple_of(2) {
+            self.swap_vote(request, &membership).await?;
+        } else if !self.promote_pair(request.node, &metrics).await? {
+            return Ok(JoinReply {
+                is_standby: true,
+                ..answer("one more machine, so that the number of voters stays odd")
+            });
+        }
         Ok(JoinReply { voter: true, ..answer("") })
+    }
+
+    /// Promotes `node` together with another learner that has caught up. False: there is none.
+    async fn promote_pair(
+        self: &Arc<Self>,
+        node: u64,
+        metrics: &RaftMetrics<Types>,
+    ) -> Result<bool, Status> {
+        let ready = self.admissions.ready_besides(node);
+        let partner = self.status(metrics).members.into_iter().find(|it| {
+            let is_removed = self.state.read().shard.is_superseded(it.id);
+            ready.contains(&it.id) && !it.voter && it.alive == Some(true) && !is_removed
+        });
+        let Some(partner) = partner else { return Ok(false) };
+        self.change(ChangeMembers::AddVoterIds(BTreeSet::from([node, partner.id]))).await?;
+        tracing::info!(raft_ids = ?[node, partner.id], "two new nodes became voters");
+        Ok(true)
     }
 
     /// Whether the place is waiting for this very node, or has it: a node that `votes` is needed until a later one does.

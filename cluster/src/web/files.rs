@@ -66,11 +66,7 @@ pub async fn file(Path(name): Path<String>, headers: HeaderMap) -> Response {
 fn content_policy(origins: &[String]) -> String {
     let nodes: String = origins
         .iter()
-        .map(|origin| match origin.as_str() {
-            // A policy is fixed when the page loads, and machines may join later.
-            "*" => " http: https: ws: wss:".to_owned(),
-            _ => format!(" {origin} {}", origin.replacen("http", "ws", 1)),
-        })
+        .map(|origin| format!(" {origin} {}", origin.replacen("http", "ws", 1)))
         .collect();
     format!(
         "default-src 'self'; connect-src 'self'{nodes}; img-src 'self' blob:; media-src blob:; base-uri 'none'; \

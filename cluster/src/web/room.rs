@@ -45,6 +45,9 @@ struct Told {
 
 impl Conversation for Told {
     async fn hold(web: &Web, socket: &mut Socket, visitor: Visitor) -> Result<(), End> {
+        let (mut origins, mut members) =
+            (visitor.origins.clone(), web.rooms.group.status_changes());
+        members.mark_changed();
         let (mut told, mut feed) = (Self::default(), subscribe(web, &visitor).await?);
         feed.mark_changed();
         let mut alive = interval(ALIVE_EVERY);
@@ -67,7 +70,12 @@ impl Conversation for Told {
                 _ = alive.tick() => {
                     visitor.entered.who.expect_logged_in()?;
                     let stale_ms = web.rooms.group.contact().stale_ms();
-                    socket.send(encode(&json!({"type": "alive", "stale_ms": stale_ms}))).await?;
+                    let mut message = json!({"type": "alive", "stale_ms": stale_ms});
+                    if members.borrow_and_update().has_changed() && origins != web.node_urls() {
+                        origins = web.node_urls();
+                        message["origins"] = json!(origins);
+                    }
+                    socket.send(encode(&message)).await?;
                 }
                 message = socket.receive(), if answering.is_terminated() => {
                     let ask: Ask = parse(&message?)?;

@@ -17,7 +17,7 @@ use jam_proto::wire::v1::accounts_server::Accounts;
 use jam_proto::wire::v1::auth_server::Auth;
 use jam_proto::wire::v1::{Credentials, LogOutRequest, Login, RefreshRequest};
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Web;
 use super::messages::{call, parse, respond};
@@ -31,6 +31,9 @@ const DEVICE: &str = "browser";
 #[derive(Deserialize)]
 #[serde(tag = "action", rename_all = "snake_case")]
 enum Action {
+    Renew {
+        renewal: String,
+    },
     Resume {
         #[serde(with = "hex")]
         salt: [u8; 32],
@@ -84,6 +87,12 @@ pub async fn session(
         ..Credentials::default()
     };
     let (login, token) = match parse(&body)? {
+        Action::Renew { renewal } => {
+            let login = describe(auth.0.renew(&renewal).await?);
+            return Ok(respond(
+                &json!({"login": login, "needs_login": needs_login(&web, &extensions)}),
+            ));
+        }
         Action::Enter { name, invite, attempt } => {
             let token = first_token(attempt);
             let credentials = Credentials { invite, ..credentials(name, token) };
@@ -123,7 +132,8 @@ pub async fn session(
             }
         }
     };
-    Ok(answer(&web, &extensions, &headers, Some((login.into_inner(), token))))
+    let renewal = auth.0.renewal_for(login.get_ref()).await?;
+    Ok(answer(&web, &extensions, &headers, Some((describe((login.into_inner(), renewal)), token))))
 }
 
 /// Ends this browser's login. A guest is forgotten then.
@@ -162,7 +172,7 @@ fn answer(
     web: &Web,
     extensions: &Extensions,
     asked: &HeaderMap,
-    login: Option<(Login, RefreshToken)>,
+    login: Option<(Value, RefreshToken)>,
 ) -> Response {
     let (value, secs) = match &login {
         Some((_, token)) => (hex::encode(token.0), DEVICE_IDLE_SECS_MAX),
@@ -171,15 +181,25 @@ fn answer(
     // By the page's own word, which is also right behind a proxy.
     let is_https = asked.get(header::ORIGIN).is_some_and(|it| it.as_bytes().starts_with(b"https:"));
     let (name, secure) = (cookie_name(web), if is_https { "; Secure" } else { "" });
+    let origin = asked.get(header::ORIGIN).and_then(|it| it.to_str().ok());
+    let base = web.settings.origins.base_path_at(origin.unwrap_or_default());
     let cookie = format!(
-        "{name}={value}; Max-Age={secs}; Path=/web/session; HttpOnly; SameSite=Strict{secure}"
+        "{name}={value}; Max-Age={secs}; Path={base}/web/session; HttpOnly; SameSite=Strict{secure}"
     );
-    let login = login.map(|(Login { access_token, lifetime_secs, person, .. }, _)| {
-        let person =
-            person.map(|it| json!({"id": hex::encode(it.id), "name": it.name, "kind": it.kind}));
-        json!({"access_token": access_token, "lifetime_secs": lifetime_secs, "person": person})
-    });
-    let needs_login = web.settings.needs_login || extensions.get::<Proxied>().is_some();
-    let message = json!({"login": login, "needs_login": needs_login});
+    let login = login.map(|(login, _)| login);
+    let message = json!({"login": login, "needs_login": needs_login(web, extensions)});
     ([(header::SET_COOKIE, cookie)], respond(&message)).into_response()
+}
+
+fn needs_login(web: &Web, extensions: &Extensions) -> bool {
+    web.settings.needs_login || extensions.get::<Proxied>().is_some()
+}
+
+/// A login and its renewal credential, as a page gets them.
+fn describe(
+    (Login { access_token, lifetime_secs, person, .. }, renewal): (Login, String),
+) -> Value {
+    let person =
+        person.map(|it| json!({"id": hex::encode(it.id), "name": it.name, "kind": it.kind}));
+    json!({"access_token": access_token, "lifetime_secs": lifetime_secs, "person": person, "renewal": renewal})
 }

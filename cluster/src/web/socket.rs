@@ -65,6 +65,8 @@ pub struct Visitor {
     pub user: String,
     /// It understands the message `change`.
     pub takes_changes: bool,
+    /// The nodes that it was told of.
+    pub origins: Vec<String>,
 }
 
 impl Visitor {
@@ -171,11 +173,11 @@ impl Socket {
         }
         entered.who.expect_enter(&room).await?;
         extensions.insert(entered.who.clone());
-        let (node, origins) = (web.rooms.group.place(), web.origins());
+        let (node, origins) = (web.rooms.group.place(), web.node_urls());
         let welcome =
             json!({"type": "welcome", "version": VERSION, "node": node, "origins": origins});
         self.send(encode(&welcome)).await?;
-        Ok(Visitor { entered, extensions, room, user, takes_changes: changes })
+        Ok(Visitor { entered, extensions, room, user, takes_changes: changes, origins })
     }
 
     /// The next message. Nothing is lost if this is cancelled.

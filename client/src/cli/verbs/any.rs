@@ -1,5 +1,7 @@
 //! Every command of `jam`. [`Verb`] and its arguments are public and exhaustive, so further commands and flags are added here.
 
+use std::time::Duration;
+
 use clap::{ArgMatches, Command, FromArgMatches, Subcommand};
 
 use super::Verb;
@@ -20,6 +22,8 @@ pub(crate) enum AnyVerb {
     )]
     Host(HostArgs),
     #[command(skip)]
+    Machines(MachinesVerb),
+    #[command(skip)]
     AddItems(AddItems),
     #[command(flatten)]
     Catalog(CatalogVerb),
@@ -27,6 +31,25 @@ pub(crate) enum AnyVerb {
     Collection(CollectionVerb),
     #[command(flatten)]
     Listening(ListeningVerb),
+}
+
+// More commands of `jam cluster`. A doc comment would replace that command's description.
+#[derive(Subcommand, Debug)]
+pub(crate) enum MachinesVerb {
+    /// Print a token with which one more machine joins and gains full control
+    #[command(after_help = "Examples:\n  jam cluster invite\n  jam cluster invite --for 2h")]
+    Invite {
+        /// How long the token is valid, 24h at most
+        #[arg(long = "for", value_name = "TIME", default_value = "15m", value_parser = super::people::lifetime)]
+        lifetime: Duration,
+    },
+}
+
+impl MachinesVerb {
+    pub fn lifetime(&self) -> Duration {
+        let Self::Invite { lifetime } = self;
+        *lifetime
+    }
 }
 
 impl AnyVerb {
@@ -37,6 +60,7 @@ impl AnyVerb {
         let jam = Self::augment_subcommands(jam).about(about).long_about(None);
         jam.mut_subcommands(|command| match command.get_name() {
             "add" => AddItems::extend(command),
+            "cluster" => MachinesVerb::augment_subcommands(command),
             _ => command,
         })
     }
@@ -46,6 +70,11 @@ impl AnyVerb {
         match matches.subcommand() {
             Some(("add", add)) if AddItems::is_meant(add) => {
                 AddItems::read(add).map(Self::AddItems)
+            }
+            Some(("cluster", cluster))
+                if cluster.subcommand_name().is_some_and(MachinesVerb::has_subcommand) =>
+            {
+                MachinesVerb::from_arg_matches(cluster).map(Self::Machines)
             }
             Some((name, _)) if Verb::has_subcommand(name) => {
                 Verb::from_arg_matches(matches).map(Self::Core)
@@ -58,6 +87,7 @@ impl AnyVerb {
     pub fn changes_something(&self) -> bool {
         match self {
             Self::Host(_) => false,
+            Self::Machines(_) => true,
             Self::Core(verb) => verb.changes_something(),
             Self::AddItems(args) => !args.dry_run,
             Self::Collection(verb) => verb.changes_something(),

@@ -234,7 +234,7 @@ fn uses() -> impl TypedValueParser<Value = u32> {
     clap::value_parser!(u32).range(1..=i64::from(INVITE_USES_MAX))
 }
 
-fn lifetime(text: &str) -> Result<Duration, String> {
+pub(super) fn lifetime(text: &str) -> Result<Duration, String> {
     let span = time_span(text)?;
     match (1..=INVITE_SECS_MAX.into()).contains(&span.as_secs()) {
         true => Ok(span),

@@ -277,7 +277,7 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
         _ if !member.votes() => found.add(
             Kind::NodeLearns,
             "does not vote yet.",
-            "Wait: it votes once it has the log and all songs.",
+            "Wait: it votes once it has the log and all songs. Machines that joined by a token start voting in pairs.",
         ),
         _ => {}
     }
@@ -313,7 +313,7 @@ fn judge_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
     let renew = "Renew it (`jam cluster certs --renew`) and copy the files there. The node needs no restart.";
     match report.certificate_expires_secs {
         Some(..=0) => found.add(Kind::CertificateExpired, "has an expired certificate.", renew),
-        Some(left @ ..=CERTIFICATE_SOON_SECS) => {
+        Some(left @ ..=CERTIFICATE_SOON_SECS) if !report.certificates_are_fresh => {
             let what =
                 format!("has a certificate that expires in {}.", roughly(left.unsigned_abs()));
             found.add(Kind::CertificateExpires, what, renew);

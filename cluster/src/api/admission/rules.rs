@@ -18,6 +18,8 @@ const STATUS_PATH: &str = "/jam.v1.Cluster/Status";
 const AUTH_PATHS: &str = "/jam.v1.Auth/";
 /// Both clients and operators need it.
 const ACCOUNTS_PATHS: &str = "/jam.v1.Accounts/";
+/// The call by which a node gets a certificate. It checks the credential in its request itself.
+const ENROLL_PATH: &str = "/jam.peer.v1.Enrollment/Enroll";
 const METRICS_PATH: &str = "/metrics";
 
 const MISSING: &str = "a node accepts calls from other nodes only with a peer token: start the calling node with the \
@@ -117,6 +119,9 @@ pub struct Arrival<'a> {
 pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival<'_>) -> Result<Who, ApiError> {
     let is_nodes = arrival.is_forwarded || arrival.path.starts_with(PEER_PATHS);
     if serves == Serves::NODES {
+        if arrival.path == ENROLL_PATH && rule == PeerRule::Certificate {
+            return Ok(Who::Stranger);
+        }
         return judge_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
     }
     if is_nodes && !serves.nodes {
@@ -197,7 +202,7 @@ pub fn need(path: &str) -> Need {
         }
         Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
         Some(("Cluster", "Inspect")) => Need::Monitor,
-        Some(("Cluster", _)) => Need::Operate,
+        Some(("Cluster" | "Machines", _)) => Need::Operate,
         _ => Need::Write,
     }
 }

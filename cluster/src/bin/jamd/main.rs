@@ -80,7 +80,7 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
     let config = &startup.config;
     network_folder::refuse(&config.data).map_err(|sentence| (FAILURE, sentence))?;
     if only_checks {
-        node::check(config, &world).map_err(failed)?;
+        node::check(&startup.given_config(), &world).map_err(failed)?;
         println!("The settings of node {} are valid.", config.place);
         return Ok(());
     }

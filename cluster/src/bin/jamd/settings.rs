@@ -11,7 +11,7 @@ use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory};
 use jam_cli::{Program, variable};
-use jam_cluster::config::CommandLine;
+use jam_cluster::config::{CommandLine, implied_flags};
 use jam_world::World;
 use toml::{Table, Value};
 
@@ -38,6 +38,10 @@ pub fn read(program: &Program) -> Result<CommandLine, ExitCode> {
         line.extend(flags_in(&text_of(path).map_err(wrong)?, &lenient, &given).map_err(in_file)?);
     }
     if !given.get_flag("print_config") {
+        if let Ok(all) = lenient.try_get_matches_from(&line) {
+            let implied = implied_flags(&all, World::real().disk.as_ref()).map_err(wrong)?;
+            line.extend(implied.into_iter().map(OsString::from));
+        }
         return program.read_line(line);
     }
     let all = lenient.clone().try_get_matches_from(line);

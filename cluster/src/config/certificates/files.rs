@@ -5,16 +5,31 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::Context;
-use jam_certs::day;
+use jam_certs::{Contents, day};
 use jam_world::{Clock, World};
 use tokio::time::Instant;
 
 /// So long before its end the log begins to say that a certificate ends.
 const WARN_DAYS: i64 = 14;
+/// A short-lived certificate gets this part of its lifetime instead. ACME clients renew with a third left.
+const WARN_LIFETIME_DIVISOR: i64 = 4;
 const WARN_EVERY: Duration = Duration::from_secs(12 * 3600);
 
-/// When certificates end, in seconds since 1970, by their kinds.
-pub(super) type Ends = Vec<(&'static str, i64)>;
+/// The certificates in use, by their kinds.
+pub(super) type Ends = Vec<(&'static str, Contents)>;
+
+/// How long a certificate is valid.
+pub(super) struct Validity {
+    pub kind: &'static str,
+    pub left_secs: i64,
+    pub lifetime_secs: i64,
+}
+
+impl Validity {
+    pub(super) fn ends_soon(&self) -> bool {
+        self.left_secs <= (WARN_DAYS * 24 * 3600).min(self.lifetime_secs / WARN_LIFETIME_DIVISOR)
+    }
+}
 
 /// The files of one door.
 pub(super) struct Files {
@@ -58,7 +73,7 @@ impl Files {
 
     /// These certificates count from now on.
     pub(super) fn count(&self, ends: Ends) {
-        let until = ends.iter().map(|(_, end)| *end).min().map_or_else(String::new, day);
+        let until = ends.iter().map(|(_, it)| it.expires_unix).min().map_or_else(String::new, day);
         tracing::info!(door = self.door, until, "loaded a certificate");
         let state = &mut *self.state();
         (state.ends, state.warned) = (ends, None);
@@ -100,17 +115,18 @@ impl Files {
     }
 
     fn warn(&self) {
+        let first =
+            self.left().into_iter().filter(Validity::ends_soon).min_by_key(|it| it.left_secs);
+        let Some(Validity { kind, left_secs: left, .. }) = first else { return };
         let state = &mut *self.state();
-        let Some((kind, end)) = state.ends.iter().min_by_key(|(_, end)| *end) else { return };
-        let left = end - self.now_unix();
         let has_ended = left <= 0;
         let is_said =
             state.warned.is_some_and(|(at, ended)| ended == has_ended && at.elapsed() < WARN_EVERY);
-        if left > WARN_DAYS * 24 * 3600 || is_said {
+        if is_said {
             return;
         }
         state.warned = Some((Instant::now(), has_ended));
-        let (door, until) = (self.door, day(*end));
+        let (door, until) = (self.door, day(self.now_unix() + left));
         match has_ended {
             false => tracing::warn!(door, kind, until, "a certificate expires soon; renew it"),
             true => tracing::error!(
@@ -123,9 +139,14 @@ impl Files {
     }
 
     /// How many seconds each certificate still holds.
-    pub(super) fn left(&self) -> Ends {
+    pub(super) fn left(&self) -> Vec<Validity> {
         let now = self.now_unix();
-        self.state().ends.iter().map(|(kind, end)| (*kind, end - now)).collect()
+        let validity = |(kind, it): &(&'static str, Contents)| Validity {
+            kind,
+            left_secs: it.expires_unix - now,
+            lifetime_secs: it.expires_unix - it.begins_unix,
+        };
+        self.state().ends.iter().map(validity).collect()
     }
 
     fn now_unix(&self) -> i64 {

@@ -11,10 +11,14 @@ use tonic::{Code, Status};
 use super::{GroupConfig, HoldsSongs, Local, ROUND_EVERY};
 use crate::disk::identity::{Id, Identity};
 use crate::group::shard::{Group, GroupStatus};
+use crate::net::credential::LogLimit;
 use crate::raft::link::{RaftChannels, Traffic};
 
 /// For one step of joining: a change of the membership needs a majority.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(6);
+
+/// Between two reports of a learner that only waits for a further node, possibly for months.
+const STANDBY_EVERY: Duration = Duration::from_secs(1);
 
 /// What the leader said to a folder that is still empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,9 +77,10 @@ pub(super) async fn join(
     links: RaftChannels,
     group: Group,
     holds_songs: HoldsSongs,
+    keeps_voters_odd: bool,
 ) -> Option<String> {
     let mut addresses: Vec<String> = Vec::new();
-    let mut told = String::new();
+    let (mut told, failures) = (String::new(), LogLimit::default());
     loop {
         if group.is_stopped() {
             return None;
@@ -87,14 +92,24 @@ pub(super) async fn join(
         let Some(address) = addresses.pop() else {
             let others = config.peers.iter().filter(|(place, _)| **place != own.place);
             addresses.extend(others.map(|(_, address)| address.clone()));
+            if keeps_voters_odd {
+                // It may wait for so long that the others move.
+                let members = group.status().members.into_iter().filter(|member| member.voter);
+                addresses.extend(members.map(|member| member.addresses.peers));
+            }
             if addresses.is_empty() {
                 return None;
             }
             continue;
         };
         let request = request(&config, &own, holds_songs().await);
+        let request = JoinRequest { keeps_voters_odd, ..request };
+        let mut pause = ROUND_EVERY;
         match ask(&links, &address, request).await {
             Ok(reply) => {
+                if reply.is_standby {
+                    pause = STANDBY_EVERY;
+                }
                 if !reply.waiting_for.is_empty() {
                     if reply.waiting_for != told {
                         told = reply.waiting_for;
@@ -112,9 +127,12 @@ pub(super) async fn join(
             {
                 return Some(status.message().to_owned());
             }
-            Err(status) => tracing::warn!(address, reason = status.message(), "can't join yet"),
+            Err(status) if failures.allows(tokio::time::Instant::now()) => {
+                tracing::warn!(address, reason = status.message(), "can't join yet")
+            }
+            Err(_) => {}
         }
-        tokio::time::sleep(ROUND_EVERY).await;
+        tokio::time::sleep(pause).await;
     }
 }
 
@@ -135,6 +153,7 @@ fn request(config: &GroupConfig, own: &Identity, holds_songs_at: Option<u64>) ->
         holds_songs: holds_songs_at.is_some(),
         holds_at: holds_songs_at.unwrap_or(0),
         level: config.levels.known.0,
+        keeps_voters_odd: false,
     }
 }
 

@@ -5,11 +5,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use jam_proto::wire::peer::v1::{ReaddressReply, ReaddressRequest};
+use tokio::sync::watch;
 use tonic::Status;
 
 use super::GroupConfig;
 use super::seek::Seeker;
 use crate::disk::identity::Identity;
+use crate::raft::addresses::Addresses;
 use crate::raft::handle::Handle;
 use crate::raft::link::{RaftChannels, Traffic};
 
@@ -24,11 +26,12 @@ pub(super) fn follow(
     own: &Identity,
     links: &RaftChannels,
     raft: &Arc<Handle>,
+    advertised: watch::Receiver<Addresses>,
 ) {
     let (config, own, links) = (config.clone(), own.clone(), links.clone());
     let seeker = Seeker { config: config.clone(), own: own.clone(), links: links.clone() };
     tokio::spawn(seeker.run(Arc::downgrade(raft)));
-    tokio::spawn(Teller { config, own, links }.run(Arc::downgrade(raft)));
+    tokio::spawn(Teller { config, own, links }.run(Arc::downgrade(raft), advertised));
 }
 
 /// Tells the others where this node is.
@@ -39,9 +42,10 @@ struct Teller {
 }
 
 impl Teller {
-    async fn run(self, raft: Weak<Handle>) {
+    async fn run(mut self, raft: Weak<Handle>, advertised: watch::Receiver<Addresses>) {
         let mut last = String::new();
         while let Some(handle) = raft.upgrade() {
+            self.config.addresses = advertised.borrow().clone();
             let node = self.own.node.unwrap_or(0);
             if handle.node(node).is_some_and(|known| known.addresses != self.config.addresses)
                 && let Err(why) = self.tell(&handle).await

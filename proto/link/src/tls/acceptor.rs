@@ -3,12 +3,13 @@
 use std::io::{self, Cursor};
 use std::sync::Arc;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use jam_certs::{Contents, NodeName};
 use jam_world::Stream;
 use rustls::ServerConfig;
+use rustls::server::ClientHello;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, join, split};
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::LazyConfigAcceptor;
 
 use super::explain::explained;
 
@@ -26,6 +27,7 @@ const REQUEST_BYTES_MAX: usize = 4096;
 #[derive(Debug)]
 pub struct Acceptor {
     config: ArcSwap<ServerConfig>,
+    alternative: ArcSwapOption<ServerConfig>,
     allows_plaintext: bool,
 }
 
@@ -40,12 +42,29 @@ pub struct Accepted {
 impl Acceptor {
     /// `allows_plaintext`: whether connections without TLS come in too.
     pub fn new(config: ServerConfig, allows_plaintext: bool) -> Self {
-        Self { config: ArcSwap::from_pointee(config), allows_plaintext }
+        Self {
+            config: ArcSwap::from_pointee(config),
+            alternative: ArcSwapOption::empty(),
+            allows_plaintext,
+        }
     }
 
     /// Another certificate counts from now on.
     pub fn replace(&self, config: ServerConfig) {
         self.config.store(Arc::new(config));
+    }
+
+    /// Sets the configuration for clients that offer one of its ALPN protocols, such as an ACME challenge.
+    pub fn set_alternative(&self, config: Option<ServerConfig>) {
+        self.alternative.store(config.map(Arc::new));
+    }
+
+    fn config_for(&self, hello: &ClientHello<'_>) -> Arc<ServerConfig> {
+        let alternative = self.alternative.load_full().filter(|config| {
+            let mut offered = hello.alpn().into_iter().flatten();
+            offered.any(|protocol| config.alpn_protocols.iter().any(|it| it == protocol))
+        });
+        alternative.unwrap_or_else(|| self.config.load_full())
     }
 
     /// Shakes hands.
@@ -70,11 +89,11 @@ impl Acceptor {
                 "it sent plain HTTP to a TLS port",
             ));
         }
-        let mut replayed = Ok(0);
-        let accepting = TlsAcceptor::from(self.config.load_full())
-            .accept_with(stream, |tls| replayed = tls.read_tls(&mut &start[..]));
-        replayed?;
-        let stream = accepting.await.map_err(explained)?;
+        let mut reader = rustls::server::Acceptor::default();
+        reader.read_tls(&mut &start[..])?;
+        let started = LazyConfigAcceptor::new(reader, stream).await.map_err(explained)?;
+        let config = self.config_for(&started.client_hello());
+        let stream = started.into_stream(config).await.map_err(explained)?;
         // It was judged in the handshake: here it is only read.
         let shown = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let node = shown.and_then(|shown| NodeName::named_by(&Contents::parse(shown)?));

@@ -20,12 +20,23 @@ use crate::Address;
 pub struct Connector {
     config: ArcSwap<ClientConfig>,
     allows_plaintext: bool,
+    /// What certificates must name, instead of the host that is called.
+    name: Option<&'static str>,
 }
 
 impl Connector {
     /// `allows_plaintext`: whether a machine that speaks no TLS is spoken with all the same.
     pub fn new(config: ClientConfig, allows_plaintext: bool) -> Arc<Self> {
-        Arc::new(Self { config: ArcSwap::from_pointee(config), allows_plaintext })
+        Arc::new(Self { config: ArcSwap::from_pointee(config), allows_plaintext, name: None })
+    }
+
+    /// For a server whose certificate has this name, at whatever address it is called.
+    pub fn expecting(config: ClientConfig, name: &'static str) -> Arc<Self> {
+        Arc::new(Self {
+            config: ArcSwap::from_pointee(config),
+            allows_plaintext: false,
+            name: Some(name),
+        })
     }
 
     /// Another certificate, or another CA, counts from now on.
@@ -41,7 +52,8 @@ impl Connector {
 
     async fn secure(&self, address: &str, stream: Stream) -> io::Result<Option<Stream>> {
         let address = Address::parse(address).map_err(io::Error::other)?;
-        let name = ServerName::try_from(address.host().to_owned()).map_err(io::Error::other)?;
+        let name = ServerName::try_from(self.name.unwrap_or(address.host()).to_owned())
+            .map_err(io::Error::other)?;
         let connector = TlsConnector::from(self.config.load_full());
         match connector.connect(name, stream).await {
             Ok(stream) => Ok(Some(Box::new(stream))),

@@ -1,0 +1,42 @@
+//! `jam cluster invite`: a token with which another machine joins.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use jam_proto::wire::v1::InviteMachineRequest;
+use serde_json::json;
+
+use crate::cli::Options;
+use crate::error::Failure;
+use crate::print::output::Output;
+use crate::print::text;
+
+const WARNING: &str = "the machine that uses this token gains full control of the cluster, including all songs and accounts; \
+                       give it only to a machine that you trust";
+
+pub(crate) async fn run(
+    options: &Options,
+    lifetime: Duration,
+    output: Output,
+) -> Result<(), Failure> {
+    let request =
+        InviteMachineRequest { lifetime_secs: lifetime.as_secs().try_into().unwrap_or(u32::MAX) };
+    let mut cluster = options.find_for_operator().await?;
+    // A token whose reply is lost expires unused, so repeating is safe.
+    let reply = cluster
+        .ask("the join token", async |node, _| node.machines().invite(request).await)
+        .await?;
+    let token = text::clean(&reply.token);
+    // The brackets of an IPv6 address are a pattern to shells.
+    let word = shlex::try_quote(&token).unwrap_or_default();
+    let lasts = humantime::format_duration(lifetime);
+    output.show(
+        || json!({"token": token, "expires_unix": reply.expires_unix, "address": reply.address, "warning": WARNING}),
+        || format!("Run this on one other machine within {lasts}:\n\n  jam host --join {word}\n\nOn a server without speakers, write `jamd` instead of `jam host`."),
+    );
+    output.remark(WARNING);
+    if reply.address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback()) {
+        output.remark("the founder has only a loopback address, so other machines can't use this token; check its network and its --listen");
+    }
+    Ok(())
+}

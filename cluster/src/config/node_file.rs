@@ -1,0 +1,59 @@
+//! The folder `cluster` in the data folder of a node that was started with `--found` or `--join`. Backups do not include it.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+
+use jam_world::{Disk, make_lasting_folder, replace_secret};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+/// The founder's node id.
+pub const FOUNDER: u64 = 1;
+/// Holds a [`NodeFile`].
+pub const NODE: &str = "cluster/node.json";
+/// The node's certificate chain and key. One file, so that a renewal replaces both at once.
+pub const IDENTITY: &str = "cluster/identity.pem";
+pub const CA: &str = "cluster/ca.pem";
+/// Only the founder has it.
+pub const CA_KEY: &str = "cluster/ca-key.pem";
+
+/// What the node remembers instead of `--id` and `--peers`.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeFile {
+    /// `None` until the founder has answered.
+    pub id: Option<u64>,
+    pub ca_fingerprint: String,
+    /// Identifies this node to the founder, also after its certificate has expired.
+    #[serde(with = "hex")]
+    pub credential: [u8; 32],
+    /// The address in the last join token. A token with another address overrides the one in `peers`.
+    pub invited_at: Option<String>,
+    pub peer_port: Option<u16>,
+    /// The last known peer addresses.
+    pub peers: BTreeMap<u64, String>,
+}
+
+/// Reads a JSON file, if it exists. Blocks.
+pub fn load<T: DeserializeOwned>(disk: &dyn Disk, path: &Path) -> io::Result<Option<T>> {
+    match disk.read(path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
+        Ok(value) => Ok(Some(value)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => {
+            Err(io::Error::new(error.kind(), format!("can't read {}: {error}", path.display())))
+        }
+    }
+}
+
+/// Replaces a file with mode 0600, atomically and durably. Blocks.
+pub fn save(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let folder = path.parent().map_or(Ok(()), |folder| make_lasting_folder(disk, folder));
+    folder.and_then(|()| replace_secret(disk, path, bytes)).map_err(|error| {
+        io::Error::new(error.kind(), format!("can't write {}: {error}", path.display()))
+    })
+}
+
+/// As [`save`], in JSON.
+pub fn save_json(disk: &dyn Disk, path: &Path, value: &impl Serialize) -> io::Result<()> {
+    save(disk, path, &serde_json::to_vec_pretty(value)?)
+}

@@ -1,0 +1,236 @@
+//! A node started with `--found` or `--join`: it gets its id and certificate before it opens its ports, and then keeps its
+//! certificate and its addresses current.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use jam_certs::Pair;
+use jam_world::{World, make_lasting_folder};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+
+use super::enroll::enroll;
+use crate::api::enrollment::Setup;
+use crate::api::enrollment::issuer::{Issuer, LIFETIME};
+use crate::config::Config;
+use crate::config::certificates::Certificates;
+use crate::config::managed::{Managed, loopback};
+use crate::config::node_file::{CA, FOUNDER, IDENTITY, NODE, NodeFile, load, save};
+use crate::disk::identity::{FolderError, LOCK};
+use crate::group::shard::Group;
+use crate::raft::addresses::Addresses;
+
+/// Renewing early leaves a cluster eleven months after it last saw its founder.
+const RENEW_AFTER: Duration = Duration::from_secs(30 * 24 * 3600);
+const CHECK_CERTIFICATE_EVERY: Duration = Duration::from_secs(300);
+const CHECK_ADDRESSES_EVERY: Duration = Duration::from_secs(1);
+const PORTS_TRIED: usize = 50;
+
+pub(super) struct ManagedNode {
+    /// Without the TLS between nodes.
+    world: World,
+    data: PathBuf,
+    settings: Managed,
+    file: NodeFile,
+    listen: SocketAddr,
+    peer_listen: SocketAddr,
+    pub setup: Setup,
+}
+
+impl ManagedNode {
+    /// Founds, joins or resumes, and completes `config`. After a crash at any step, the same command continues.
+    pub async fn prepare(
+        world: &World,
+        settings: Managed,
+        config: &mut Config,
+    ) -> anyhow::Result<Self> {
+        let (disk, data) = (world.disk.as_ref(), config.data.clone());
+        let lock = make_lasting_folder(disk, &data).and_then(|()| disk.lock(&data.join(LOCK)));
+        let lock = lock.map_err(|source| FolderError::Io { folder: data.clone(), source })?;
+        let _lock = lock.ok_or_else(|| FolderError::InUse(data.clone()))?;
+        let listen = config.listen;
+        // A busy port is found before the token is used up.
+        let _clients =
+            world.net.listen(listen).await.with_context(|| format!("can't listen on {listen}"))?;
+        let mut peer_listen = config.peer_listen.context("--peer-listen is missing")?;
+        if settings.chooses_peer_port {
+            peer_listen = free_port(world, peer_listen).await?;
+        }
+        let saved: Option<NodeFile> = load(disk, &data.join(NODE))?;
+        let (mut file, setup) = identify(world, &data, &settings, saved.clone())?;
+        file.peer_port = Some(peer_listen.port());
+        let mut node =
+            Self { world: world.clone(), data, settings, file, listen, peer_listen, setup };
+        if saved.as_ref() != Some(&node.file) {
+            node.save_file().await?;
+        }
+        if node.file.id.is_none() {
+            node.certify().await.context("can't join")?;
+        } else if node.certificate_left().await.is_none() {
+            node.certify().await.context("this node needs a new certificate")?;
+        }
+        if node.settings.assumes_plaintext {
+            tracing::warn!(%listen, "clients connect without encryption; use this only on a network that you trust");
+        }
+        config.place = node.file.id.context("the founder assigned no node id")?;
+        config.peer_listen = Some(peer_listen);
+        config.peer_advertise =
+            node.settings.peer_address(peer_listen).unwrap_or_else(|| loopback(peer_listen));
+        config.peers = node.file.peers.clone();
+        config.peers.insert(config.place, config.peer_advertise.clone());
+        Ok(node)
+    }
+
+    /// Has the founder's peer port accept nodes that have no certificate yet.
+    pub fn accept_enrollments(&self, certificates: &Certificates) -> anyhow::Result<()> {
+        if let (Setup::Founder(issuer), Some(acceptor)) = (&self.setup, certificates.for_nodes()) {
+            acceptor.set_alternative(Some(issuer.server_config()?));
+        }
+        Ok(())
+    }
+
+    /// Runs for as long as the node does.
+    pub async fn run(
+        mut self,
+        group: Group,
+        certificates: Arc<Certificates>,
+        advertised: watch::Sender<Addresses>,
+    ) {
+        let mut next_check = Instant::now();
+        loop {
+            // A machine that is offline for a moment keeps its last addresses.
+            if let Some(clients) = self.settings.client_address(self.listen)
+                && let Some(peers) = self.settings.peer_address(self.peer_listen)
+            {
+                advertised.send_replace(Addresses { clients, peers });
+            }
+            self.remember_peers(&group).await;
+            if Instant::now() >= next_check {
+                if let Err(error) = self.renew(&certificates).await {
+                    tracing::warn!(
+                        reason = format!("{error:#}"),
+                        "can't renew this node's certificate yet"
+                    );
+                }
+                next_check = Instant::now() + CHECK_CERTIFICATE_EVERY;
+            }
+            sleep(CHECK_ADDRESSES_EVERY).await;
+        }
+    }
+
+    async fn remember_peers(&mut self, group: &Group) {
+        let peers =
+            group.status().members.into_iter().map(|it| (it.place, it.addresses.peers)).collect();
+        if self.file.peers != peers && group.contact().is_live() && group.has_caught_up() {
+            self.file.peers = peers;
+            if let Err(error) = self.save_file().await {
+                tracing::warn!(%error, "can't save the addresses of the other nodes");
+            }
+        }
+    }
+
+    async fn renew(&mut self, certificates: &Arc<Certificates>) -> anyhow::Result<()> {
+        if self.certificate_left().await.is_none_or(|left| left + RENEW_AFTER < LIFETIME) {
+            self.certify().await?;
+            certificates.reload(&self.world).await;
+            self.accept_enrollments(certificates)?;
+        }
+        Ok(())
+    }
+
+    /// `None`: the certificate is missing, damaged or not valid now.
+    async fn certificate_left(&self) -> Option<Duration> {
+        let (disk, path) = (self.world.disk.clone(), self.data.join(IDENTITY));
+        let pem = self.world.try_blocking(move || disk.read(&path)).await.ok()?;
+        let contents = Pair::parse(&pem, &pem, self.world.clock.wall()).ok()?.contents;
+        Some(Duration::from_secs(
+            (contents.expires_unix - self.world.clock.unix_secs()).try_into().ok()?,
+        ))
+    }
+
+    async fn certify(&mut self) -> anyhow::Result<()> {
+        if let Setup::Founder(issuer) = &self.setup {
+            return self.save(IDENTITY, issuer.issue(FOUNDER, LIFETIME)?).await;
+        }
+        let reply = enroll(&self.world, &self.file, &self.settings).await?;
+        let pem = reply.identity_pem.as_bytes();
+        let offered = Pair::parse(pem, pem, self.world.clock.wall())?.contents.expires_unix
+            - self.world.clock.unix_secs();
+        // A founder without a quorum issues short certificates, which must not replace a longer one.
+        if self.file.id.is_some()
+            && self
+                .certificate_left()
+                .await
+                .is_some_and(|left| left.as_secs() > offered.unsigned_abs())
+        {
+            bail!("the founder can't confirm that this node is a member");
+        }
+        self.save(CA, reply.ca_pem).await?;
+        self.save(IDENTITY, reply.identity_pem).await?;
+        for peer in reply.peers {
+            self.file.peers.entry(peer.node).or_insert(peer.address);
+        }
+        self.file.id = Some(reply.node);
+        self.save_file().await
+    }
+
+    async fn save_file(&self) -> anyhow::Result<()> {
+        self.save(NODE, serde_json::to_string_pretty(&self.file)?).await
+    }
+
+    async fn save(&self, name: &str, text: String) -> anyhow::Result<()> {
+        let (disk, path) = (self.world.disk.clone(), self.data.join(name));
+        Ok(self.world.try_blocking(move || save(disk.as_ref(), &path, text.as_bytes())).await?)
+    }
+}
+
+/// Decides what this node is, and creates the CA of a new cluster. The flags were validated against `saved`. Blocks.
+fn identify(
+    world: &World,
+    data: &Path,
+    settings: &Managed,
+    saved: Option<NodeFile>,
+) -> anyhow::Result<(NodeFile, Setup)> {
+    let new = |id, ca_fingerprint| NodeFile {
+        id,
+        ca_fingerprint,
+        credential: rand::random(),
+        invited_at: None,
+        peer_port: None,
+        peers: Default::default(),
+    };
+    Ok(match (saved, &settings.token) {
+        (saved, Some(token)) => {
+            let (ca, founder) = (token.ca.to_string(), token.founder.to_string());
+            let mut file =
+                saved.filter(|it| it.ca_fingerprint == ca).unwrap_or_else(|| new(None, ca));
+            if file.invited_at.replace(founder.clone()).as_ref() != Some(&founder) {
+                file.peers.insert(FOUNDER, founder);
+            }
+            (file, Setup::Joined)
+        }
+        (Some(file), None) if file.id == Some(FOUNDER) => {
+            (file, Setup::Founder(Arc::new(Issuer::open(world, data)?)))
+        }
+        (Some(file), None) if file.id.is_some() => (file, Setup::Joined),
+        (_, None) => {
+            let issuer = Issuer::create(world, data)?;
+            (new(Some(FOUNDER), issuer.fingerprint.to_string()), Setup::Founder(Arc::new(issuer)))
+        }
+    })
+}
+
+async fn free_port(world: &World, first: SocketAddr) -> anyhow::Result<SocketAddr> {
+    for port in (first.port()..=u16::MAX).take(PORTS_TRIED) {
+        let address = SocketAddr::new(first.ip(), port);
+        if world.net.listen(address).await.is_ok() {
+            return Ok(address);
+        }
+    }
+    bail!(
+        "can't listen for other nodes on {first} or the ports after it; choose one with --peer-listen"
+    )
+}

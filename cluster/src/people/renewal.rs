@@ -1,0 +1,45 @@
+//! Renewal credentials: how a page gets access tokens from a node that its cookie does not reach.
+//!
+//! A credential is signed like an access token, but for another audience, so neither is accepted as the other. It names a device and
+//! the person's generation, so whatever ends that login revokes it.
+
+use jam_proto::people::Denial;
+use jam_proto::wire::v1::Login;
+
+use super::Directory;
+use super::tokens::{LIFETIME_SECS, Payload, renewal_audience};
+use crate::error::api_error::ApiError;
+
+/// Counted from the last use of the cookie. Using the credential does not extend it.
+const RENEWAL_SECS: i64 = 24 * 3600;
+
+impl Directory {
+    /// A credential for the device of a login that this node has just granted.
+    pub(crate) async fn renewal_for(&self, login: &Login) -> Result<String, ApiError> {
+        let grant = self.verify(login.access_token.as_bytes())?.payload.grant;
+        let sign = self.signer_for(renewal_audience(self.group.cluster_id())).await?;
+        Ok(sign(grant, self.now_unix() + RENEWAL_SECS))
+    }
+
+    /// A new access token, and the credential signed by this node, because the node that signed it may be removed.
+    pub(crate) async fn renew(&self, credential: &str) -> Result<(Login, String), ApiError> {
+        let key_of = |node| self.group.read(|shard| shard.key_of(node));
+        let verified = self.renewals.verify(credential.as_bytes(), key_of);
+        let payload = verified.map_err(|_| Denial::LoggedOut)?.payload;
+        let Payload { grant, exp, .. } = payload;
+        let claims = payload.claims().filter(|_| exp > self.now_unix()).ok_or(Denial::LoggedOut)?;
+        self.limits.device.take(claims.device)?;
+        // A logout that any node has acknowledged must count.
+        self.catch_up().await?;
+        let person =
+            self.group.read(|shard| shard.people().holder(&claims).map(|it| it.summary()))?;
+        let access_token = self.signer().await?(grant, self.now_unix() + i64::from(LIFETIME_SECS));
+        let login = Login {
+            access_token,
+            lifetime_secs: LIFETIME_SECS,
+            person: Some(person),
+            ..Login::default()
+        };
+        Ok((login, self.signer_for(renewal_audience(self.group.cluster_id())).await?(grant, exp)))
+    }
+}
