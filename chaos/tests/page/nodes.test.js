@@ -1,0 +1,72 @@
+// The page's way to the nodes, when its own host is lost or a proxy answers.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { failureOf } from '../../../client/web/net/failure.js';
+import { Nodes } from '../../../client/web/net/nodes.js';
+
+const { setTimeout: realTimeout } = globalThis;
+// Retries happen at once; timeouts and scheduled renewals never do.
+globalThis.setTimeout = (run, ms) => (ms < 1_000 ? realTimeout(run, 0) : 0);
+globalThis.location = { origin: 'http://home' };
+
+const login = (token) => Response.json({ login: { access_token: token, lifetime_secs: 600, renewal: 'credential' } });
+
+/** A page that has logged in, after which `answer(host, message)` gives the responses. */
+async function pageWith(answer) {
+  const nodes = new Nodes();
+  globalThis.fetch = async () => login('first');
+  await nodes.logIn('ann', 'password');
+  nodes.learn(['http://other']);
+  globalThis.fetch = async (url, { body }) => answer(new URL(url).host, JSON.parse(body ?? '{}'));
+  return nodes;
+}
+
+test('a token is renewed at another node, and the lost host is not asked again', async () => {
+  const asked = [];
+  const nodes = await pageWith((host, { action, renewal }) => {
+    asked.push(`${action} at ${host}`);
+    if (host === 'home') throw new TypeError('down');
+    return renewal === 'credential' ? login(`token ${asked.length}`) : Response.json({ login: null });
+  });
+  await nodes.renew();
+  await nodes.renew();
+  assert.deepEqual(asked, ['resume at home', 'resume at other', 'renew at other', 'renew at other']);
+  assert.equal(nodes.token, 'token 4');
+});
+
+test('the cookie takes over when the credential has expired', async () => {
+  const expired = () => new Response('', { status: 401, headers: { 'jam-error': 'logged_out' } });
+  const nodes = await pageWith((host) => (host === 'home' ? login('second') : expired()));
+  nodes.leave(nodes.origin);
+  await nodes.renew();
+  assert.equal(nodes.token, 'second');
+});
+
+test("after a proxy's 404 another node is tried", async () => {
+  const nodes = await pageWith((host) => new Response('[]', { status: host === 'home' ? 404 : 200 }));
+  assert.deepEqual(await nodes.post('/web/rooms', {}), []);
+});
+
+test("a proxy's error page is never shown", () => {
+  const of = (status) => failureOf(status, () => null, '<html>jamd</html>');
+  for (let status = 400; status < 600; status += 1) assert.doesNotMatch(of(status).message, /html/);
+  assert.match(of(413).message, /larger than/);
+});
+
+test('basic authentication and blocked WebSockets are named while they last', async () => {
+  let status = 401;
+  const nodes = await pageWith(() => new Response('', { status }));
+  await assert.rejects(nodes.get('/audio/1'));
+  assert.match(nodes.proxyProblem, /basic authentication/);
+  status = 200;
+  await nodes.get('/audio/1');
+  status = 502;
+  await nodes.checkWebSockets(nodes.origin, () => true);
+  assert.equal(nodes.proxyProblem, '');
+  status = 426;
+  await nodes.checkWebSockets(nodes.origin, () => true);
+  assert.match(nodes.proxyProblem, /WebSockets/);
+  nodes.learn([]);
+  assert.equal(nodes.proxyProblem, '');
+});
