@@ -110,6 +110,8 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'jam_tls_certificate_expires_seconds{job="jam",instance="a",kind="node"}', values: 1209700-60x5 }
+      - { series: 'jam_tls_certificate_expires_seconds{job="jam",instance="a",kind="client"}', values: 200000-60x5 }
+      - { series: 'jam_tls_certificate_lifetime_seconds{job="jam",instance="a",kind="client"}', values: 576000x5 }
     alert_rule_test:
       - { alertname: JamCertificateExpiresSoon, eval_time: 1m }
       - alertname: JamCertificateExpiresSoon

@@ -64,7 +64,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lacks songs. Run `jam cluster songs`."
       - alert: JamCertificateExpiresSoon
-        expr: jam_tls_certificate_expires_seconds < 14 * 24 * 3600
+        expr: jam_tls_certificate_expires_seconds < 14 * 24 * 3600 unless jam_tls_certificate_expires_seconds > jam_tls_certificate_lifetime_seconds / 4
         labels: { severity: warning }
         annotations:
           summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within two weeks. Renew it."
