@@ -3,11 +3,13 @@
 mod reader;
 mod report;
 mod stats;
+mod uploads;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::author::Author;
-use jam_proto::ids::{RoomCode, check_user_name};
+use jam_proto::ids::{RoomCode, TrackId, check_user_name};
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -21,7 +23,9 @@ use tonic::{Request, Response, Status};
 use crate::error::api_error::ApiError;
 use crate::library::changes::Changes;
 use crate::people::Requester;
+use crate::songs::blobs::Blobs;
 use reader::Reader;
+use uploads::UploadTags;
 
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Queries that run at once. One may look at every play.
@@ -32,11 +36,12 @@ type Reply<T> = Result<Response<T>, Status>;
 pub(crate) struct PlaysService {
     changes: Changes,
     queries: Semaphore,
+    uploads: UploadTags,
 }
 
 impl PlaysService {
-    pub fn new(changes: Changes) -> Self {
-        Self { changes, queries: Semaphore::new(QUERIES_MAX) }
+    pub fn new(changes: Changes, blobs: Arc<Blobs>) -> Self {
+        Self { changes, queries: Semaphore::new(QUERIES_MAX), uploads: UploadTags::new(blobs) }
     }
 
     async fn query<Asked: Send + 'static, T: Send + 'static>(
@@ -70,9 +75,21 @@ impl PlaysService {
         if !changes.group.read(is_kept) && !is_kept(&changes.current().await?) {
             return Ok(());
         }
+        for span in &spans {
+            let track = TrackId::from_wire(&hex::decode(&span.track).unwrap_or_default())?;
+            let commit = |tags| self.propose(operation(None, Kind::Describe(tags)));
+            if who.may_hear(track)
+                && let Err(error) = self.uploads.describe(changes, track, commit).await
+            {
+                tracing::debug!(%error, "could not store the tags of an upload");
+            }
+        }
         let record = Kind::Record(RecordPlays { room, spans, now_unix: changes.people.now_unix() });
-        let outcome =
-            changes.forwarder.propose(operation(Some(caller), record), COMMIT_TIMEOUT).await?;
+        self.propose(operation(Some(caller), record)).await
+    }
+
+    async fn propose(&self, op: Op) -> Result<(), ApiError> {
+        let outcome = self.changes.forwarder.propose(op, COMMIT_TIMEOUT).await?;
         Answer::from_outcome(&outcome).ok_or_else(|| ApiError::strange(&outcome))??;
         Ok(())
     }

@@ -72,7 +72,7 @@ impl Parts {
         routes.http.push(self.open_playlists(joined, &changes, &mut routes.grpc));
         let sources =
             self.open_sources(&changes, &joined.blobs, (&mut routes.grpc, &mut routes.http), tasks);
-        routes.http.extend(self.open_listening(&changes, &mut routes.grpc, tasks));
+        routes.http.extend(self.open_listening(&changes, &joined.blobs, &mut routes.grpc, tasks));
         let queueing = Queueing { changes, sources };
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));
         tasks.spawn(self.leader(joined.group).repeat(KeepBudget::new(queueing.clone())));

@@ -15,6 +15,7 @@ use crate::listening::heartbeats::{DropDeadSpeakers, Liveness};
 use crate::listening::plays::PlaysService;
 use crate::listening::retention::FoldOldPlays;
 use crate::listening::speakers::SpeakersService;
+use crate::songs::blobs::Blobs;
 use crate::web::json::JsonRoutes;
 
 impl Parts {
@@ -22,6 +23,7 @@ impl Parts {
     pub(super) fn open_listening(
         &self,
         changes: &Changes,
+        blobs: &Arc<Blobs>,
         grpc: &mut RoutesBuilder,
         tasks: &mut JoinSet<()>,
     ) -> [axum::Router; 2] {
@@ -29,7 +31,7 @@ impl Parts {
         tasks.spawn(liveness.clone().relay_to_leader(changes.forwarder.clone()));
         tasks.spawn(leader.clone().repeat(DropDeadSpeakers::new(liveness.clone())));
         tasks.spawn(leader.repeat(FoldOldPlays::new(changes.clone())));
-        let plays = Arc::new(PlaysService::new(changes.clone()));
+        let plays = Arc::new(PlaysService::new(changes.clone(), blobs.clone()));
         let speakers = Arc::new(SpeakersService {
             changes: changes.clone(),
             liveness: liveness.clone(),

@@ -99,7 +99,7 @@ impl Shard {
         self.keeping_pins(id, |library| library.put(id, Some(item)));
     }
 
-    fn edit_item(&mut self, id: ItemId, edit: impl FnOnce(&mut Item)) {
+    pub(super) fn edit_item(&mut self, id: ItemId, edit: impl FnOnce(&mut Item)) {
         let Some(mut item) = self.library.item(id).map(|item| Item::clone(item)) else { return };
         edit(&mut item);
         self.put_item(item);

@@ -46,6 +46,7 @@ impl Shard {
         self.answer_once(change.caller.as_ref(), times, |shard, sender, _| {
             match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
                 Kind::Fold(fold) => shard.plays.fold(fold)?,
+                Kind::Describe(tags) => shard.describe_upload(tags.clone())?,
                 _ if sender.author == Author::default() => return Err(Denial::NeedsLogin.into()),
                 Kind::Record(record) => shard.record(record, sender, times.stamp)?,
                 Kind::Privacy(change) => shard.set_privacy(change, sender)?,
@@ -58,6 +59,17 @@ impl Shard {
     pub(super) fn forget_listening(&mut self, person: &Author) {
         self.plays.forget(person);
         person.id().into_iter().for_each(|id| self.speakers.put(id, Default::default()));
+    }
+
+    fn describe_upload(&mut self, tags: log::DescribeUpload) -> Result<(), Rejection> {
+        let log::DescribeUpload { track, isrc, label, genres, now_unix } = tags;
+        let id =
+            self.item_for_track(TrackId::from_wire(&track).map_err(Malformed::from)?, now_unix)?;
+        if let Some(item) = self.library.item(id).filter(|it| it.is_hidden && it.source.is_none()) {
+            let details = log::ItemDetails { isrc, label, genres, ..item.details() }.to_stored()?;
+            self.edit_item(id, |item| item.details = details);
+        }
+        Ok(())
     }
 
     fn set_privacy(

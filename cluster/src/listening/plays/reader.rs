@@ -77,19 +77,22 @@ impl Reader {
         self.state.plays().room(code).map(|room| room.name.clone()).unwrap_or_default()
     }
 
-    /// Of a song that the caller may not use, it tells what the room's queue told.
+    /// Of a song that the caller may not use, it tells only what the room's queue told, and its genres.
     pub fn song(&self, id: ItemId) -> Row {
         let state = ItemState::Missing.as_str().to_owned();
         let bare = Row { r#type: "song".into(), id: id.to_string(), state, ..Row::default() };
         let Some(item) = self.state.library().item(id) else {
             return Row { title: "(deleted song)".into(), ..bare };
         };
-        let row = rows::song(&self.state, item);
+        let mut row = rows::song(&self.state, item);
+        if !self.viewer.sees(item) {
+            row.genres.iter_mut().for_each(|genre| genre.id.clear());
+        }
         if self.state.may_use(&self.viewer, item) {
             return row;
         }
-        let Row { title, artist, album, length_ms, .. } = row;
-        Row { title, artist, album, length_ms, ..bare }
+        let Row { title, artist, album, length_ms, genres, .. } = row;
+        Row { title, artist, album, length_ms, genres, ..bare }
     }
 
     /// A song of a source that the caller does not see stays secret.
