@@ -20,6 +20,7 @@ use crate::net::session::Session;
 use crate::print::colour;
 use crate::print::fields::{StatusField, repeat_name};
 use crate::print::output::Output;
+use crate::print::speakers::one_each;
 use crate::print::text;
 
 /// How often a code may turn out to be taken before something else must be wrong: codes have 59 random bits.
@@ -277,7 +278,8 @@ fn status_text(view: &View) -> String {
         out += "Nobody is listening; run `jam join` to listen.";
     } else {
         let rows: Vec<Vec<String>> = view.reply.listeners.iter().map(listener_row).collect();
-        out += &format!("Here ({}):\n{}", view.reply.listeners.len(), text::table(&rows));
+        out +=
+            &format!("Here ({}):\n{}", one_each(&view.reply.listeners).len(), text::table(&rows));
     }
     out
 }

@@ -15,6 +15,7 @@ use super::{followed, keys};
 use crate::audio::{PlayerState, PlayerStatus};
 use crate::listener::follow::Followed;
 use crate::net::news::Unheard;
+use crate::print::speakers::one_each;
 use crate::print::text;
 
 /// The least columns of the progress bar.
@@ -133,7 +134,7 @@ impl LineView<'_> {
         };
         let parts = [
             Part(vec![name.clone(), text::fit(&name, SONG_MIN)]),
-            Part(people(self.here)),
+            Part(people(&one_each(self.here))),
             Part(followed::in_words(self.followed).into_iter().collect()),
             Part(sync.unwrap_or_default()),
             Part(

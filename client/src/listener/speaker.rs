@@ -121,7 +121,15 @@ impl Speaker {
             request.iter().for_each(|request| self.handoff.settle(request, answer.is_err()));
             let is_upkeep = matches!(request, None | Some(Request::Attach(_)));
             match answer {
-                Ok(list) => self.handoff.hear(list, look.now),
+                Ok(list) => {
+                    self.handoff.hear(list, look.now);
+                    let is_idle = |it: &wire::Speaker| !it.sounds && it.asked_room.is_empty();
+                    if request == Some(Request::Volunteer)
+                        && self.list().speakers.iter().all(is_idle)
+                    {
+                        self.handoff.wish = Some(false);
+                    }
+                }
                 Err(error) => {
                     if is_upkeep {
                         self.rests_until = Instant::now() + REFUSED_PAUSE;
@@ -132,7 +140,7 @@ impl Speaker {
                 }
             }
         }
-        self.volunteer(look);
+        self.volunteer(&listener.user, look);
         if Instant::now() >= self.rests_until {
             self.start_calls(look);
         }
@@ -219,21 +227,25 @@ impl Speaker {
             nodes.call(|node| async move { node.speakers().detach(request.clone()).await }).await;
     }
 
-    /// Takes the sound if the music begins and no speaker has it.
-    fn volunteer(&mut self, look: &ListenerSnapshot) {
+    /// Offers this speaker when it is first listed, and when its owner starts the music.
+    fn volunteer(&mut self, user: &str, look: &ListenerSnapshot) {
         let is_playing = look.room.as_ref().is_none_or(|room| room.is_playing());
         let began = !std::mem::replace(&mut self.was_playing, is_playing) && is_playing;
         if self.handoff.listed().is_none() {
             return;
         }
         let is_first = !std::mem::replace(&mut self.was_listed, true);
-        let is_wanted = match self.start {
-            Start::IfAlone if is_first => self.others().next().is_none(),
-            Start::Silent => false,
-            _ => began && self.list().speakers.iter().all(|speaker| !speaker.sounds),
-        };
-        if is_wanted && !self.sounds() && !self.is_taking() {
+        if is_first && self.start == Start::IfAlone && self.others().next().is_none() {
             self.handoff.wish = Some(false);
+        }
+        let last = look.room.as_ref().and_then(|room| room.last_action());
+        // Another speaker's hand-off may have started it, and the room's event can overtake the list.
+        if began
+            && self.start != Start::Silent
+            && !self.sounds()
+            && last.is_some_and(|last| last.by.name() == user)
+        {
+            self.waiting.push_back(Request::Volunteer);
         }
     }
 
@@ -281,6 +293,7 @@ async fn send(
         Request::Take(request) => speakers.take(request).await,
         Request::Adjust(request) => speakers.adjust(request).await,
         Request::Send(request) => speakers.send(request).await,
+        Request::Volunteer => speakers.list(wire::ListSpeakersRequest {}).await,
     }
 }
 

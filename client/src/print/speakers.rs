@@ -1,6 +1,8 @@
 //! A speaker in words and as JSON.
 
-use jam_proto::wire::v1::Speaker;
+use std::collections::BTreeSet;
+
+use jam_proto::wire::v1::{Listener, Speaker};
 use serde_json::{Value, json};
 
 use super::text;
@@ -23,4 +25,10 @@ pub(crate) fn json(speaker: &Speaker) -> Value {
         "type": "speaker", "id": id, "title": name, "name": name, "device": device, "room": room,
         "sounds": sounds, "since_ms": at_ms, "volume": volume, "muted": muted,
     })
+}
+
+/// The first device of each name: a person counts once.
+pub(crate) fn one_each(here: &[Listener]) -> Vec<Listener> {
+    let mut seen = BTreeSet::new();
+    here.iter().filter(|&listener| seen.insert(listener.user.as_str())).cloned().collect()
 }

@@ -235,7 +235,7 @@ pub fn silence(playing: bool, current: bool, stopped: Option<&LastAction>) -> Op
         (true, true, _) => None,
         (true, false, _) => Some("the queue is empty; add a song and it starts at once".to_owned()),
         (false, _, Some(LastAction { what: Action::PausedNobodyListening, .. })) => {
-            Some("paused by the cluster, since nobody had listened for a minute".to_owned())
+            Some("paused by the cluster, since nobody was listening".to_owned())
         }
         (false, _, Some(by)) => Some(format!("paused by {}", clean(&by.by))),
         (false, false, None) => {
@@ -331,7 +331,7 @@ mod tests {
         assert_eq!(why(false, true, by("ann", Action::Paused)).as_deref(), Some("paused by ann"));
         assert!(why(true, false, None).is_some_and(|why| why.contains("the queue is empty")));
         let nobody = why(false, true, by("", Action::PausedNobodyListening));
-        assert!(nobody.is_some_and(|why| why.contains("nobody had listened")));
+        assert!(nobody.is_some_and(|why| why.contains("nobody was listening")));
         assert!(why(false, true, None).is_some_and(|why| why.contains("pressed play")));
     }
 }

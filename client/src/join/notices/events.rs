@@ -22,9 +22,7 @@ pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
         EventKind::Moved { entry, .. } => format!("{who} moved {}", song(entry)),
         EventKind::Cleared => format!("{who} cleared the queue"),
         EventKind::Played => format!("{who} pressed play"),
-        EventKind::Paused { nobody_listening: true } => {
-            "paused: nobody had listened for a minute".to_owned()
-        }
+        EventKind::Paused { nobody_listening: true } => "paused: nobody was listening".to_owned(),
         EventKind::Paused { nobody_listening: false } => format!("{who} paused"),
         EventKind::Sought { position, .. } => format!("{who} moved to {}", text::clock(*position)),
         EventKind::Skipped { entry } => format!("{who} skipped {}", song(entry)),

@@ -17,13 +17,15 @@ const LEAD_MS_MAX: u32 = 3_000;
 /// A volume from 0 to 100, and whether it is muted.
 pub(crate) type Level = (u8, bool);
 
-/// A call that changes the list.
+/// A call that is answered with the list.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Request {
     Attach(wire::AttachSpeakerRequest),
     Take(wire::TakeSoundRequest),
     Adjust(wire::AdjustSpeakerRequest),
     Send(wire::SendSoundRequest),
+    /// The music has begun. Reads the newest list, to take the sound if nobody has it.
+    Volunteer,
 }
 
 /// Of a player whose clock, output and song are ready.

@@ -10,6 +10,7 @@ use super::table::{Column, Table};
 use crate::join::tui::model::Model;
 use crate::join::tui::people::Person;
 use crate::join::tui::rights;
+use crate::print::speakers::one_each;
 use crate::print::text;
 
 /// The least rows of a view that spends one on the user's rights.
@@ -34,7 +35,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
     let votes = model.sounding().entry.map(|entry| room.votes(entry.id)).unwrap_or_default();
     let tally = format!("{} to skip", text::tally(votes.voters.len(), votes.needed));
     let parts = [
-        Some(format!("{} here", model.here.len())),
+        Some(format!("{} here", one_each(&model.here).len())),
         (!votes.voters.is_empty()).then_some(tally),
         Some(format!("code {}", room.code())),
     ];
