@@ -54,3 +54,39 @@ pub(super) fn plays(history: &History) -> Option<Verdict> {
     }
     Some(found.verdict("nothing was reported"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{Record, What};
+
+    fn noted(topic: &str, notes: &[impl serde::Serialize]) -> History {
+        let records = notes.iter().map(|note| Record { at_ns: 0, what: What::note(topic, note) });
+        History { records: records.collect() }
+    }
+
+    #[test]
+    fn silence_a_stray_speaker_and_a_dead_one_are_found() {
+        let judged = |heard: &str, has_dead| {
+            let heard = SpeakersNote::Sounding(heard.chars().map(String::from).collect());
+            let listed = SpeakersNote::Listed { sounding: vec!["a".into()], has_dead };
+            speakers(&noted(SPEAKERS, &[heard, listed])).expect("a verdict")
+        };
+        judged("a", false).assert_held();
+        judged("", false).assert_broken("no speaker");
+        judged("ab", false).assert_broken("should sound");
+        judged("a", true).assert_broken("dead");
+    }
+
+    #[test]
+    fn a_lost_second_a_doubled_one_and_an_early_play_are_found() {
+        let judged = |stored| {
+            let notes = [PlaysNote::Sent(7), PlaysNote::Acknowledged(7), PlaysNote::Stored(stored)];
+            plays(&noted(PLAYS, &notes)).expect("a verdict")
+        };
+        judged(vec![(7, 1, 0)]).assert_held();
+        judged(vec![]).assert_broken("has 0 s");
+        judged(vec![(7, 2, 0)]).assert_broken("has 2 s");
+        judged(vec![(7, 1, 1)]).assert_broken("1 plays");
+    }
+}

@@ -1,6 +1,7 @@
 //! The page in a real Chromium beside a `jam join`, judged by what both played.
 
 mod chromium;
+mod devices;
 mod driver;
 mod hosting;
 mod library;

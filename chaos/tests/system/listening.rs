@@ -1,10 +1,10 @@
 //! One account on several machines: hand-offs, the personal room, plays and reports, with real players.
 
 use std::fs;
+use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use jam_chaos::bench::handoff;
-use jam_chaos::coded_noise::{position_coded, wav};
 use jam_chaos::harness::cluster::{JoinProcess, Terminal, wait_until};
 use jam_chaos::harness::household::{DESK, Household};
 use jam_ear::Recording;
@@ -12,8 +12,12 @@ use serde_json::{Value, json};
 
 /// Queues two minutes of noise in the room that a machine used last, and plays them.
 fn play(home: &Household, machine: &str) -> Result<()> {
-    let path = home.path("=1+1.wav");
-    fs::write(&path, wav(&position_coded(1, 8_000, 120.0), 1, 8_000))?;
+    let (path, mut ffmpeg) = (home.path("noise.flac"), Command::new("ffmpeg"));
+    ffmpeg.args(["-v", "error", "-f", "lavfi", "-i", "anoisesrc=d=120:r=8000:seed=1"]);
+    for tag in ["title==1+1", "artist=Ada", "genre=Noise", "ISRC=DEA120600001", "LABEL=Blue"] {
+        ffmpeg.args(["-metadata", tag]);
+    }
+    ensure!(ffmpeg.arg(&path).status()?.success(), "ffmpeg failed");
     home.jam(machine, &["add", &path.to_string_lossy()])?;
     home.jam(machine, &["play"]).map(drop)
 }
@@ -147,9 +151,12 @@ fn plays_count_once_for_each_person_who_heard_them() -> Result<()> {
     for (machine, plays) in [(DESK, 1), ("bob", 1), ("shy", 0), ("muted", 0)] {
         assert_eq!(home.jam(machine, &["recent"])?.as_array().map(Vec::len), Some(plays));
     }
-    assert_eq!(home.jam(DESK, &["stats", "--from", "1h"])?[0]["plays"], 1);
+    assert_eq!(home.jam(DESK, &["stats", "--from", "1h"])?[2]["title"], "Noise");
     assert_eq!(home.jam(DESK, &["stats", "--to", "2020"])?, json!([]));
-    assert!(home.text(DESK, &["report", "plays", "--csv"])?.contains(",Party,'=1+1,"));
+    assert!(
+        home.text(DESK, &["report", "plays", "--csv"])?
+            .contains(",Party,'=1+1,Ada,,DEA120600001,Blue,")
+    );
     assert_eq!(home.jam(DESK, &["report", "plays", "--pool", "10.01"])?[0]["cents"], 1001);
     assert!(refusal(home.jam("bob", &["report", "plays", &room])).contains("owner"));
 
@@ -158,4 +165,18 @@ fn plays_count_once_for_each_person_who_heard_them() -> Result<()> {
     assert_eq!(home.jam("bob", &["me", "export"])?[0]["plays"], json!([]));
     assert!(has_both(&home.jam(DESK, &["report", "plays", "Party"])?));
     Ok(())
+}
+
+#[test]
+fn a_remote_takes_the_sound_only_if_nobody_else_does() -> Result<()> {
+    let home = Household::start(1, &[], &["laptop", "phone"])?;
+    let mut laptop = home.player("laptop", &["listen"], 0)?;
+    home.expect_speakers(&["laptop*"])?;
+    play(&home, "laptop")?;
+    home.jam(DESK, &["speakers", "stop", "laptop"])?;
+    let phone = home.player("phone", &["listen"], 0)?;
+    assert_eq!(sounded(phone)?, (true, true));
+    laptop.wait_for("the pause", |line| line["state"] == "paused")?;
+    home.jam("laptop", &["play"])?;
+    home.expect_speakers(&["laptop*"])
 }

@@ -125,9 +125,9 @@ fn age_and_caps_turn_plays_into_monthly_counts() -> Result<(), Rejection> {
     cluster.hears(GUEST, 1, 100, 130)?;
     (1..=4).try_for_each(|entry| cluster.hears(BOB, entry, 100, 2_500))?;
     caps.plays = 3;
-    cluster.fold(365 + 58, caps)?;
-    assert_eq!(cluster.set_list(), [(0, 2, 1200), (1, 1, 30), (3, 1, 600), (4, 1, 600)]);
     cluster.fold(365 + 59, caps)?;
+    assert_eq!(cluster.set_list(), [(0, 2, 1200), (1, 1, 30), (3, 1, 600), (4, 1, 600)]);
+    cluster.fold(365 + 60, caps)?;
     cluster.hears(BOB, 4, 100, 2_500)?;
     assert_eq!(cluster.set_list(), [(0, 5, 2430)]);
     let count = cluster.shard.plays().of(&person(BOB))[0].1.iter().next().expect("a count");

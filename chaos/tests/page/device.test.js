@@ -1,0 +1,64 @@
+// The page as a device, beside a node whose answers come late or get lost.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as settled } from 'node:timers/promises';
+
+import { PlayReporter } from '../../../client/web/net/plays.js';
+import { Gate } from '../../../client/web/sound/gate.js';
+import { Speaker } from '../../../client/web/sound/speaker.js';
+
+globalThis.addEventListener = () => {};
+globalThis.document = { addEventListener() {} };
+
+/** Keeps each call until the test answers it. */
+function slowNodes() {
+  const calls = [];
+  const post = (path, request) => new Promise((resolve, reject) => calls.push({ path, request, resolve, reject }));
+  return { post, calls, last: (method) => calls.findLast((call) => call.path.endsWith(method)) };
+}
+
+test('a page fades in before its hand-off is answered, and out at the logged instant', async () => {
+  const [nodes, gate, ramps, volumes] = [slowNodes(), new Gate(), [], []];
+  const gain = {
+    setValueAtTime: () => gain,
+    linearRampToValueAtTime: (level, secs) => ramps.push([level, Math.round(secs * 1e3)]),
+  };
+  const output = { gate: { gain }, rate: 1_000, earliest: () => 1_020 };
+  const player = { gate, state: 'joining', nowNs: () => 1e9, report: () => ({ need_ns: 40e6 }), listen() {} };
+  player.turn = () => [player.onTurn(), gate.apply(output, { originNs: 0, stepNs: 1e6 })];
+  const speaker = new Speaker(nodes, player, { onChange() {}, onVolume: (percent) => volumes.push(percent) });
+  const answer = (method, revision, own) => {
+    const row = { id: speaker.id, room: 'R', sounds: false, at_ms: 0, take: 0, volume: 100, muted: false, ...own };
+    nodes.last(method).resolve({ revision, speakers: [row, { id: 'far', room: 'R', sounds: true, delay_ms: 200 }] });
+    return settled();
+  };
+  speaker.enter('R', { silent: true });
+  speaker.here();
+  await settled();
+  await answer('Attach', 1);
+  await answer('Watch', 1);
+  assert.deepEqual([nodes.last('Take'), gain.value], [undefined, 0]);
+  player.state = 'playing';
+  await answer('Watch', 2);
+  await answer('Watch', 3);
+  assert.deepEqual([nodes.last('Take').request.at_ms, ramps], [1_300, [[1, 1_350]]]);
+  await answer('Watch', 5, { take: 1, at_ms: 2_000, volume: 30 });
+  await answer('Take', 4, { take: 1, sounds: true, at_ms: 1_300 });
+  assert.deepEqual([ramps.slice(1), volumes, speaker.sounds], [[[0, 2_050]], [30], false]);
+});
+
+test('a page sends what it heard again until a node answers', async (context) => {
+  const [nodes, player, timers] = [slowNodes(), {}, []];
+  context.mock.method(globalThis, 'setTimeout', (run) => timers.push(run));
+  const plays = new PlayReporter(nodes, player, () => 'Sam');
+  plays.enter('R');
+  for (let ms = 0; ms < 20_000; ms += 50) player.onHeard({ entry: 7, track: 'ab', from_ms: ms, until_ms: ms + 50 });
+  assert.equal(nodes.calls.length, 0);
+  plays.enter('other');
+  nodes.last('Record').reject({ outcome: 'unknown' });
+  await settled();
+  timers.at(-1)();
+  const batch = { room: 'R', user: 'Sam', spans: [{ entry: 7, track: 'ab', from_ms: 0, until_ms: 20_000 }] };
+  assert.deepEqual([nodes.calls[0].request, nodes.calls[1].request], [batch, batch]);
+});
