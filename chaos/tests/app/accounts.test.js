@@ -104,6 +104,19 @@ test('an operator resets the password, and the account deletes itself', async ()
   await ann.lists('#people', ['Ann']);
 });
 
+test('the link of `jam host` logs one browser in, and leaves the address bar', async (context) => {
+  const hosted = new Server();
+  context.after(() => hosted.kill('SIGINT').then(() => hosted.remove()));
+  writeCollection(hosted.music, 1, 3);
+  const link = await hosted.host();
+  await laptop.load(link);
+  await laptop.says('#tab-server');
+  await laptop.says('.now-card', 'The Night Ferries');
+  assert.equal(laptop.page.url(), link.split('#')[0]);
+  await phone.load(link);
+  await phone.says('h1', 'This login link has ended');
+});
+
 test('nothing went wrong meanwhile', () =>
   assert.deepEqual(
     [ann, laptop, phone].flatMap((tab) => tab.problems),

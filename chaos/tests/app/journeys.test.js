@@ -172,7 +172,10 @@ step('a room is closed, and a new one starts with its first song', async () => {
 });
 
 test('nothing went wrong meanwhile', async (context) => {
-  const isExact = await sam.run(async (url) => (await import(`${url}/web/app/sound/ogg-decoder.js`)).decodesOggExactly(), server.url);
+  const isExact = await sam.run(
+    async (url) => (await import(`${url}/web/app/sound/ogg-decoder.js`)).decodesOggExactly(),
+    server.url,
+  );
   context.diagnostic(`${name} gets ${isExact ? 'Opus' : 'PCM'} over plain HTTP`);
   assert.deepEqual([...ann.problems, ...sam.problems], []);
 });

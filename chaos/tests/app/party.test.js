@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
 import { writeSong } from './collection.js';
-import { Server } from './server.js';
+import { Server, until } from './server.js';
 import { Tab } from './tab.js';
 
 const server = new Server();
@@ -58,10 +58,11 @@ test('a dropped folder is queued by track number, and a paused room says who can
 test('a reload asks first, and the upload then resumes', async () => {
   const file = writeSong(`${server.dir}/large.wav`, { title: 'Large', secs: 220 });
   const session = await sam.page.createCDPSession();
-  const stalled = new Promise((resolve) => session.once('Fetch.requestPaused', resolve));
+  const stalled = [];
+  session.on('Fetch.requestPaused', (request) => stalled.push(request));
   await session.send('Fetch.enable', { patterns: [{ urlPattern: '*/web/uploads/*/3000000' }] });
   await drop(sam, file);
-  await stalled;
+  await until('the fourth piece', () => stalled.length);
   await sam.says('#uploads', 'Uploading 1 of 1');
   const [questions, offsets] = [[], []];
   sam.page.once('dialog', (dialog) => questions.push(dialog.type()) && dialog.accept());

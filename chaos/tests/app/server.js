@@ -63,6 +63,24 @@ export class Server {
     });
   }
 
+  /** Runs `jam host` instead. Resolves with the host's one-time link. */
+  async host() {
+    const flags = [
+      '--json',
+      '--headless',
+      '--output=none',
+      `--listen=127.0.0.1:${await freePort()}`,
+      `--data=${this.dir}/data`,
+    ];
+    this.process = spawn(`${programs}/jam`, ['host', this.music, ...flags], {
+      env: { HOME: this.dir, USER: 'ann' },
+      stdio: ['ignore', 'ignore', 'inherit'],
+    });
+    this.exited = once(this.process, 'exit');
+    const file = `${this.dir}/data/login-link`;
+    return until('the login link', () => existsSync(file) && readFileSync(file, 'utf8').trim());
+  }
+
   /** Runs `jam`, and returns its last line. */
   jam(...words) {
     const env = {
@@ -87,8 +105,8 @@ export class Server {
     this.jam('library', 'scan', '--wait');
   }
 
-  async kill() {
-    this.process?.kill('SIGKILL');
+  async kill(signal = 'SIGKILL') {
+    this.process?.kill(signal);
     await this.exited;
   }
 

@@ -9,6 +9,7 @@ import { Player } from '../sound/player.js';
 
 /** The position advances without events. A hidden page only updates the lock screen. */
 const TICK_MS = { visible: 500, hidden: 3_000 };
+const BATCH_MS = 30;
 const BATCH_IDS_MAX = 200;
 
 export const nodes = new Nodes();
@@ -58,7 +59,7 @@ export const rpc = (method, request) =>
   nodes.post(`/web/api/${method}`, { user: nodes.person ? '' : userName(), request: randomHex(16), ...request });
 
 /**
- * Joins the lookups of one task into one request.
+ * Joins the lookups of a moment into one request, and sends one request at a time.
  * @template Answer
  * @param {(ids: string[]) => Promise<Answer>} ask
  * @returns {(id: string) => Promise<Answer>}
@@ -66,15 +67,19 @@ export const rpc = (method, request) =>
 export function batched(ask) {
   /** @type {{ids: string[], answer: Promise<Answer>} | null} */
   let batch = null;
+  /** @type {Promise<Answer> | null} */
+  let previous = null;
   return (id) => {
     if (!batch || batch.ids.length >= BATCH_IDS_MAX) {
       /** @type {string[]} */
       const ids = [];
-      const answer = new Promise((resolve) => setTimeout(resolve, 30)).then(() => {
-        if (batch?.ids === ids) batch = null;
-        return ask(ids);
-      });
-      batch = { ids, answer };
+      const answer = Promise.allSettled([previous, new Promise((resolve) => setTimeout(resolve, BATCH_MS))]).then(
+        () => {
+          if (batch?.ids === ids) batch = null;
+          return ask(ids);
+        },
+      );
+      [batch, previous] = [{ ids, answer }, answer];
     }
     batch.ids.push(id);
     return batch.answer;

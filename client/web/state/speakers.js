@@ -17,7 +17,11 @@ export function startSpeaker() {
   });
   sound.speaker = speaker;
   speaker.setVolume(speaker.id, sound.volume, sound.isMuted);
-  const follow = () => speaker.enter((!visit.isWall && visit.code) || null, { silent: player.state === 'remote' });
+  const follow = () => {
+    speaker.enter((!visit.isWall && visit.code) || null, { silent: player.state === 'remote' });
+    // A wall is no speaker of the account, but may still play.
+    if (visit.isWall) player.gate.reset(true);
+  };
   events.addEventListener('room', follow);
   follow();
 }

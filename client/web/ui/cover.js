@@ -27,7 +27,7 @@ export function cover(row, size = 'small', themed) {
   const show = (/** @type {string} */ src) => {
     if (!src) return;
     const image = h('img', { src, alt: '', decoding: 'async', draggable: false });
-    if (themed) image.onload = () => element.isConnected && theme(themed, image);
+    if (themed) image.onload = () => themed.contains(element) && theme(themed, image);
     element.replaceChildren(image);
   };
   const cached = cachedCover(row, PIXELS[size]);

@@ -88,14 +88,15 @@ export class VirtualList {
       row.element.remove();
       this.rows.delete(index);
     }
-    for (let index = end - 1; index >= first; index -= 1) {
+    for (let index = first; index < end; index += 1) {
       if (this.rows.has(index)) continue;
       const item = this.#item(index);
       const element = item
         ? this.#options.row(item, index)
         : h('li', this.#options.isGrid ? 'card blank' : 'row blank');
       [element.ariaPosInSet, element.ariaSetSize] = [`${index + 1}`, `${this.total}`];
-      this.element.insertBefore(element, this.rows.get(index + 1)?.element ?? null);
+      const previous = this.rows.get(index - 1)?.element;
+      this.element.insertBefore(element, previous ? previous.nextSibling : this.element.firstChild);
       this.rows.set(index, { element, item });
     }
     if (focused && document.activeElement?.id !== focused)

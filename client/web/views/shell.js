@@ -20,8 +20,11 @@ wide.onchange = changed;
 
 export function shell() {
   const outlet = h('main', { id: 'view', className: 'scroller', tabIndex: -1 });
-  const parts = [navigation(), h('div', { id: 'center' }, header(), outlet), queuePanel()];
+  // Below the view, so that other people's actions move nothing under a finger.
+  const news = h('p', { id: 'activity', role: 'status' });
+  const parts = [navigation(), h('div', { id: 'center' }, header(), outlet, news), queuePanel()];
   watch(undefined, () => {
+    write(news, visit.isJam ? activity() : '');
     for (const part of parts) part.inert = isExpanded();
   });
   takeDrops();
@@ -100,7 +103,6 @@ function header() {
     ],
   );
   const trouble = h('p', { id: 'trouble', className: 'notice problem', role: 'status' });
-  const news = h('p', { id: 'activity', className: 'notice', role: 'status' });
   const listen = button('Tap to hear the music', () => sound.listen(), {
     id: 'listen',
     className: 'primary notice',
@@ -112,13 +114,12 @@ function header() {
     write(step, sound.elsewhere ? `Sound on ${sound.elsewhere.name}` : label.text);
     [step.dataset.state, step.hidden] = [label.state, !visit.state];
     write(trouble, nodes.proxyProblem || (links[visit.trouble] ?? ''));
-    write(news, visit.isJam ? activity() : '');
     const wasListening =
       player.state === 'remote' && !!recall('listens') && !sound.elsewhere && visit.isPlaying && !!visit.current;
     listen.hidden =
       !visit.state || !(wasListening || sound.state === 'blocked' || sound.isInterrupted || sound.speaker?.needsTap);
   });
-  notices.append(trouble, news, listen);
+  notices.append(trouble, listen);
   const back = iconButton('left', 'Back', () => history.back());
   watch(undefined, () => {
     back.hidden = !/^\/(album|artist|genre|song|playlist)\//.test(currentPath());

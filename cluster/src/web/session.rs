@@ -25,7 +25,7 @@ use crate::api::admission::Proxied;
 use crate::api::auth::AuthService;
 use crate::error::http_error::HttpError;
 
-/// What `jam devices` calls a browser.
+/// What `jam devices` calls an unknown browser.
 const DEVICE: &str = "browser";
 
 #[derive(Deserialize)]
@@ -82,7 +82,7 @@ pub async fn session(
     let auth = AuthService(web.accounts.directory.clone());
     let credentials = |name, token: RefreshToken| Credentials {
         name,
-        device: DEVICE.to_owned(),
+        device: device_name(&headers),
         refresh_token: token.0.to_vec(),
         ..Credentials::default()
     };
@@ -144,6 +144,25 @@ pub async fn log_out(
 ) -> Result<Response, HttpError> {
     web.accounts.log_out(call(&extensions, LogOutRequest::default())).await?;
     Ok(answer(&web, &extensions, &headers, None))
+}
+
+/// Tells a person's browsers apart. A user agent also names those that it imitates, so the order matters.
+fn device_name(headers: &HeaderMap) -> String {
+    let agent = headers.get(header::USER_AGENT).and_then(|it| it.to_str().ok()).unwrap_or_default();
+    let browsers = [
+        ("Edg", "Edge"),
+        ("Firefox", "Firefox"),
+        ("FxiOS", "Firefox"),
+        ("Chrome", "Chrome"),
+        ("CriOS", "Chrome"),
+        ("Safari", "Safari"),
+    ];
+    let browser = browsers.iter().find(|it| agent.contains(it.0)).map_or(DEVICE, |it| it.1);
+    let systems = ["iPhone", "iPad", "Android", "Windows", "Mac", "Linux"];
+    match systems.into_iter().find(|system| agent.contains(*system)) {
+        Some(system) => format!("{browser} on {system}"),
+        None => browser.to_owned(),
+    }
 }
 
 /// The same attempt gives the same device, so a repeat uses no invite up.

@@ -110,7 +110,7 @@ function cluster({ nodes: all }) {
     spare < 0
       ? 'Too few nodes are up, so nothing can be changed.'
       : spare === 0
-        ? 'No further voting node may fail.'
+        ? 'There is no spare: if a voting node fails, nothing can be changed.'
         : `${counted(spare, 'node')} may fail without stopping the music.`;
   return [
     h('p', 'quiet', summary),

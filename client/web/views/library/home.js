@@ -1,5 +1,6 @@
 // Home: what to continue, the rooms, friends, and what is new.
 
+import { keep } from '../../kept.js';
 import { randomHex } from '../../net/random.js';
 import { mayAdd } from '../../state/adding.js';
 import { go, roomCode } from '../../state/address.js';
@@ -153,6 +154,7 @@ function newRoom() {
   ];
   ask('New room', 'Create', fields, async ({ name }) => {
     player.listen();
+    keep('listens', 'yes');
     await createRoom(name.trim() || `${userName()}’s jam`, session).catch((failure) => {
       if (failure.outcome === 'refused') session = randomHex(16);
       throw failure;

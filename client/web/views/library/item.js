@@ -80,7 +80,7 @@ export function hero(row, kind, details, actions) {
   ];
   const play = !isEmpty &&
     mayAdd(when) && [
-      button(visit.isJam ? 'Add to the queue' : 'Play', () => add(row, { when }), {
+      button(visit.isJam ? (row.type === 'song' ? 'Add' : 'Add all') : 'Play', () => add(row, { when }), {
         id: 'play-all',
         className: 'primary large',
         glyph: visit.isJam ? 'add' : 'play',

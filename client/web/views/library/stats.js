@@ -1,6 +1,7 @@
 // What the user has listened to: the history, and statistics with charts.
 
 import { rpc } from '../../state/app.js';
+import { catalog } from '../../state/catalog.js';
 import { cover } from '../../ui/cover.js';
 import { chips, h, heading, lines, link, section } from '../../ui/dom.js';
 import { counted, dateTime, duration } from '../../ui/format.js';
@@ -72,6 +73,10 @@ export async function statsView({ id }) {
     `/stats/${name}`,
   );
   if (stats.plays === 0) return h('div', 'view', heading('Statistics'), tabs, noPlays());
+  // These rows come without covers.
+  const groups = [...stats.artists, ...stats.genres];
+  const { rows } = await catalog('Get', { ids: groups.map(({ row }) => row.id).filter(Boolean) });
+  for (const top of groups) top.row = rows.find((row) => row.id === top.row.id) ?? top.row;
   return h(
     'div',
     'view',
