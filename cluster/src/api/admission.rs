@@ -191,11 +191,13 @@ impl Admission {
         }
     }
 
-    /// Raft's service checks its callers itself, and is how a node learns of its removal.
+    /// Raft's own messages pass: they are checked against the membership, and tell a node of its removal.
     fn is_removed(&self, caller: &Caller, path: &str) -> bool {
         let (Some(people), Some(node)) = (self.people.get(), &caller.node) else { return false };
         self.exceptions.refuses_removed
-            && !path.starts_with(access_log::RAFT_PATHS)
+            && (!path.starts_with(access_log::RAFT_PATHS)
+                || path.ends_with("/Join")
+                || path.ends_with("/Readdress"))
             && people.group.read(|shard| shard.replacement(node.place)) == Some(VACANT)
     }
 

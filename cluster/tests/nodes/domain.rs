@@ -92,8 +92,11 @@ async fn a_domain_gets_a_certificate_and_keeps_it_over_a_restart() {
     let invite = machine.done(&format!("invite {reach}")).await.to_string();
     assert!(invite.contains("https://jam.test"), "{invite}");
     assert_eq!(machine.read("log").matches("Added order").count(), 1);
-    let check = machine.done(&format!("cluster check {reach}")).await.to_string();
-    assert!(!check.contains("certificate"), "160 hours are its whole lifetime: {check}");
+    let check = machine.run_jam(&format!("cluster check {reach}"));
+    assert!(
+        check.code == 0 && !check.stdout.contains("certificate"),
+        "160 hours are its whole lifetime: {check:?}"
+    );
 }
 
 #[tokio::test]

@@ -3,11 +3,12 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
+use jam_certs::{Pair, certificates};
 use jam_cluster::config::JoinToken;
-use jam_link::tls::{Connector, Trust};
+use jam_link::tls::{Connector, NodeIdentity, Trust};
 use jam_link::{Address, Options};
-use jam_proto::wire::peer::v1::HelloRequest;
 use jam_proto::wire::peer::v1::peer_client::PeerClient;
+use jam_proto::wire::peer::v1::{HelloRequest, JoinRequest};
 use jam_proto::wire::v1::InviteMachineRequest;
 use jam_proto::wire::v1::machines_client::MachinesClient;
 use jam_world::World;
@@ -195,13 +196,41 @@ async fn certificates_renew_even_after_expiry_but_not_for_a_removed_node() {
             machine.start(&[]).await;
             wait("a new certificate", async || (machine.read(IDENTITY) != old).then_some(())).await;
             // It passes through the leader.
-            machine.admin("cluster songs").await;
+            machine.admin("cluster promote 1").await;
         }
     }
     second.kill();
     first.admin("cluster remove 2").await;
     fs::remove_file(second.path(IDENTITY)).expect("it needs a new one");
     second.refuses(&[], "node 2 was removed");
+}
+
+#[tokio::test]
+async fn the_certificate_of_a_removed_node_is_refused() {
+    let first = Machine::started(&["--found"]).await;
+    let mut second = Machine::started(&["--join", &first.token().await]).await;
+    second.kill();
+    let (pem, clock) = (second.read(IDENTITY).into_bytes(), World::real().clock);
+    let identity = NodeIdentity {
+        pair: Pair::parse(&pem, &pem, clock.wall()).expect("a certificate"),
+        authorities: certificates(second.read("data/cluster/ca.pem").as_bytes()).expect("a CA"),
+        cluster: "jam".parse().expect("a name"),
+    };
+    let world =
+        Connector::new(identity.configs(clock).expect("TLS").client, false).apply_to(World::real());
+    let address = format!("127.0.0.1:{}", first.peer_port.expect("a port"));
+    let channel =
+        jam_link::channel(&world, &Address::parse(&address).expect(&address), Options::default());
+    let (mut machines, request) =
+        (MachinesClient::new(channel.clone()), InviteMachineRequest { lifetime_secs: 60 });
+    machines.invite(request).await.expect("a member may ask");
+    first.admin("cluster remove 2").await;
+    let join = PeerClient::new(channel).join(JoinRequest::default()).await;
+    for refusal in
+        [machines.invite(request).await.expect_err("removed"), join.expect_err("removed")]
+    {
+        assert!(refusal.message().contains("was removed"), "{refusal}");
+    }
 }
 
 #[tokio::test]

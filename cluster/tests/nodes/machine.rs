@@ -104,11 +104,16 @@ impl Machine {
         assert!(matches!(ran.code, 1 | 2) && ran.stderr.contains(error), "{flags:?}: {ran:?}");
     }
 
-    /// The last line of `jam --json`. Without `--servers`, it calls this machine's node.
-    pub fn jam(&self, words: &str) -> Value {
+    /// Runs `jam --json`. Without `--servers`, it calls this machine's node.
+    pub fn run_jam(&self, words: &str) -> Ran {
         let mut jam = self.program(Path::new(env!("CARGO_BIN_EXE_jamd")).with_file_name("jam"));
         jam.env("JAM_SERVERS", self.address()).args(["--json", "--deadline=30"]);
-        let ran = Ran::of(jam.args(words.split_whitespace()));
+        Ran::of(jam.args(words.split_whitespace()))
+    }
+
+    /// The last line that a command prints.
+    pub fn jam(&self, words: &str) -> Value {
+        let ran = self.run_jam(words);
         serde_json::from_str(ran.stdout.lines().last().unwrap_or_default())
             .unwrap_or_else(|_| panic!("{ran:?}"))
     }

@@ -34,9 +34,10 @@ pub(crate) async fn run(
         || json!({"token": token, "expires_unix": reply.expires_unix, "address": reply.address, "warning": WARNING}),
         || format!("Run this on one other machine within {lasts}:\n\n  jam host --join {word}\n\nOn a server without speakers, write `jamd` instead of `jam host`."),
     );
-    output.remark(WARNING);
+    let output = output.quiet(false);
+    output.remark(&format!("warning: {WARNING}"));
     if reply.address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback()) {
-        output.remark("the founder has only a loopback address, so other machines can't use this token; check its network and its --listen");
+        output.remark("warning: the founder has only a loopback address, so other machines can't use this token; check its network and its --listen");
     }
     Ok(())
 }
