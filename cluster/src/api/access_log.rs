@@ -11,7 +11,7 @@ use crate::task::request::{self, RequestIds};
 
 /// Raft's calls: many, and each is one of openraft's own steps.
 pub const RAFT_PATHS: &str = "/jam.peer.v1.Peer/";
-const SERVICES: [&str; 11] = [
+const SERVICES: &[&str] = &[
     "jam.v1.Accounts",
     "jam.v1.Auth",
     "jam.v1.Rooms",
@@ -20,6 +20,15 @@ const SERVICES: [&str; 11] = [
     "jam.v1.Songs",
     "jam.v1.Segments",
     "jam.v1.Cluster",
+    "jam.v1.Catalog",
+    "jam.v1.Library",
+    "jam.v1.Machines",
+    "jam.v1.Playlists",
+    "jam.v1.Plays",
+    "jam.v1.Sources",
+    "jam.v1.Speakers",
+    "jam.peer.v1.Enrollment",
+    "jam.peer.v1.SourceFiles",
     "jam.peer.v1.Blobs",
     "jam.peer.v1.Clocks",
     "jam.peer.v1.Forward",
