@@ -6,5 +6,6 @@ pub(crate) mod bucket;
 pub(crate) mod cpu_share;
 pub(crate) mod fair;
 pub(crate) mod on_runtime;
+pub(crate) mod opaque;
 pub(crate) mod request;
 pub(crate) mod single_flight;

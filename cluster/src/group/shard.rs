@@ -42,6 +42,7 @@ use crate::raft::link;
 use crate::raft::members::follow_status;
 pub use crate::raft::status::{GroupStatus, Member};
 use crate::raft::types::Types;
+use crate::task::opaque::Opaque;
 
 /// Between two looks at whether Raft still runs.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -118,7 +119,7 @@ impl From<ProposeError> for ApiError {
 /// Handle to a running group. Cheap to clone.
 #[derive(Clone)]
 pub struct Group {
-    inner: Arc<Inner>,
+    inner: Opaque<Inner>,
 }
 
 struct Inner {
@@ -141,7 +142,9 @@ impl Group {
             Arc::new(Leading { handle: handle.clone(), stopping: AtomicBool::new(false) });
         let proposals = Proposals::start(leading.clone(), stamper);
         let reads = Reads::new(leading.clone());
-        Self { inner: Arc::new(Inner { handle, leading, proposals, folder, statuses, reads }) }
+        Self {
+            inner: Arc::new(Inner { handle, leading, proposals, folder, statuses, reads }).into(),
+        }
     }
 
     /// The cluster's id.

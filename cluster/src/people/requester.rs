@@ -14,14 +14,15 @@ use jam_proto::wire::log::v1::people_change;
 
 use super::directory::Directory;
 use crate::error::api_error::ApiError;
+use crate::task::opaque::Opaque;
 
 /// Who asks. The default is a node, who may enter every room and hear every track.
 #[derive(Clone, Default)]
-pub struct Requester(Option<(Arc<Directory>, Principal)>);
+pub struct Requester(Option<(Opaque<Directory>, Principal)>);
 
 impl Requester {
     pub fn new(directory: Arc<Directory>, principal: Principal) -> Self {
-        Self(Some((directory, principal)))
+        Self(Some((directory.into(), principal)))
     }
 
     /// As the admission has found.
@@ -148,7 +149,7 @@ impl Requester {
 
     fn login(&self) -> Option<(&Directory, &Claims)> {
         match &self.0 {
-            Some((directory, Principal::Person(claims))) => Some((directory, claims)),
+            Some((directory, Principal::Person(claims))) => Some((&**directory, claims)),
             _ => None,
         }
     }
