@@ -22,10 +22,12 @@ pub(super) const HUNG_AFTER: Duration = Duration::from_secs(30);
 const SCAN_THREADS: usize = 8;
 const SERVE_THREADS: usize = 8;
 
-/// What a thread is for. Each has its own limit, so a scan delays no song.
+/// What a thread is for. Scans have a limit of their own, so they delay no song.
 #[derive(Clone, Copy)]
 pub(super) enum Lane {
     Scan,
+    /// The long part of a scan, which runs at a low priority.
+    BulkScan,
     Serve,
 }
 
@@ -35,7 +37,8 @@ pub(super) struct Root {
     pub path: PathBuf,
     /// The node's data folder, which may be inside this one.
     pub data: PathBuf,
-    threads: [Arc<Semaphore>; 2],
+    scan_threads: Arc<Semaphore>,
+    serve_threads: Arc<Semaphore>,
     /// What scans are reading, and since when by the raw clock.
     reading: Mutex<BTreeMap<PathBuf, i64>>,
 }
@@ -46,7 +49,8 @@ impl Root {
             world: world.clone(),
             path: path.to_owned(),
             data: data.to_owned(),
-            threads: [SCAN_THREADS, SERVE_THREADS].map(|count| Arc::new(Semaphore::new(count))),
+            scan_threads: Arc::new(Semaphore::new(SCAN_THREADS)),
+            serve_threads: Arc::new(Semaphore::new(SERVE_THREADS)),
             reading: Mutex::default(),
         }
     }
@@ -57,7 +61,11 @@ impl Root {
         lane: Lane,
         work: impl FnOnce(&Self) -> T + Send + 'static,
     ) -> Result<T, ApiError> {
-        let permit = timeout(HUNG_AFTER, self.threads[lane as usize].clone().acquire_owned());
+        let threads = match lane {
+            Lane::Scan | Lane::BulkScan => &self.scan_threads,
+            Lane::Serve => &self.serve_threads,
+        };
+        let permit = timeout(HUNG_AFTER, threads.clone().acquire_owned());
         let Ok(Ok(permit)) = permit.await else { return Err(not_responding()) };
         let world = self.world.clone();
         let work = move || {
@@ -65,8 +73,8 @@ impl Root {
             work(&self)
         };
         let done = match lane {
-            Lane::Scan => world.heavy(work).await,
-            Lane::Serve => world.blocking(work).await,
+            Lane::BulkScan => world.heavy(work).await,
+            Lane::Scan | Lane::Serve => world.blocking(work).await,
         };
         done.map_err(|error| ApiError::Unavailable(error.to_string()))
     }

@@ -179,7 +179,8 @@ impl<'a> Scan<'a> {
                 let name =
                     self.library.source(self.source).map(|it| it.name.clone()).unwrap_or_default();
                 self.files_read += step.len();
-                readers.push_back(self.folder.root.clone().run(Lane::Scan, move |root| {
+                let lane = if count < FILES_PER_STEP_MAX { Lane::Scan } else { Lane::BulkScan };
+                readers.push_back(self.folder.root.clone().run(lane, move |root| {
                     step.into_iter()
                         .map(|file| (headers::read(root, &name, &file), file))
                         .collect::<Vec<_>>()

@@ -21,8 +21,10 @@ pub(crate) type Reports = BTreeMap<u64, Result<Vec<SourceStatus>, ApiError>>;
 impl Sources {
     /// Asks every node, since one may have a folder that is not in the catalog yet.
     pub async fn reports(&self, request: ScanReportRequest) -> Reports {
-        let nodes: BTreeSet<_> =
+        let mut nodes: BTreeSet<_> =
             self.changes.group.status().members.iter().map(|it| it.place).collect();
+        // A node that has just started knows no members yet.
+        nodes.insert(self.changes.group.place());
         let asked: Vec<_> =
             nodes.iter().map(|node| self.reports_of(*node, request.clone())).collect();
         nodes.into_iter().zip(join_all(asked).await).collect()
