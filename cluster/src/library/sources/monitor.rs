@@ -41,7 +41,6 @@ impl Sources {
             let before = std::mem::replace(&mut witness, probed.clone().ok());
             if before.is_some() && before != witness {
                 // Something may have been mounted over it, or unmounted.
-                folder.notifications.reset();
                 folder.state.send_modify(|state| state.requested += 1);
             }
             match claim.update(self, folder, probed.is_ok()).await {

@@ -40,7 +40,6 @@ pub(super) struct Siblings {
 #[derive(Default)]
 struct Pending {
     path: PathBuf,
-    stamp: Option<u64>,
     /// The cover of the album, if this is a disc folder.
     cover: Option<(PathBuf, Stat)>,
 }
@@ -97,17 +96,18 @@ impl Walk {
         while entries > 0
             && let Some(folder) = self.pending.pop()
         {
+            let is_root = folder.path.as_os_str().is_empty();
             let listed = root.guarded(&folder.path, || {
                 let path = root.path.join(&folder.path);
                 if let Some(notifications) = &self.notifications {
-                    notifications.watch(&path, folder.stamp);
+                    notifications.watch(&path, is_root);
                 }
                 root.world.disk.entries(&path)
             });
             entries = entries.saturating_sub(1 + listed.as_ref().map_or(0, Vec::len));
             match listed {
                 Ok(listed) => self.visit(root, folder, listed),
-                Err(error) if folder.stamp.is_none() => return Err(error),
+                Err(error) if is_root => return Err(error),
                 Err(error) => self.failed(folder.path, &error),
             }
         }
@@ -131,7 +131,7 @@ impl Walk {
                 Ok((FileKind::Folder, _)) if path.iter().count() > DEPTH_MAX => {
                     self.skip(path, format!("it is more than {DEPTH_MAX} folders deep"));
                 }
-                Ok((FileKind::Folder, stat)) => folders.push((path, stat)),
+                Ok((FileKind::Folder, _)) => folders.push(path),
                 Ok((FileKind::Link, _)) => match root.guarded(&path, || self.follow(root, &path)) {
                     Ok(target) => files.extend(target.map(|stat| (path, stat))),
                     Err(error) => self.skip(path, format!("this link is not followed: {error}")),
@@ -145,9 +145,8 @@ impl Walk {
         let ranked = pictures.filter_map(|file| Some((names::cover_rank(name(&file.0))?, file)));
         let cover =
             ranked.min_by_key(|(rank, _)| *rank).map(|(_, file)| file.clone()).or(folder.cover);
-        self.pending.extend(folders.into_iter().rev().map(|(path, stat)| Pending {
+        self.pending.extend(folders.into_iter().rev().map(|path| Pending {
             cover: cover.clone().filter(|_| names::disc_number(name(&path)).is_some()),
-            stamp: Some(stamp::with_path(&path, &stat)),
             path,
         }));
         self.compare(files, cover);

@@ -1,8 +1,14 @@
 //! Linux.
 
+use std::ffi::OsStr;
 use std::fs::read_to_string;
+use std::io;
+use std::mem::MaybeUninit;
+use std::os::fd::OwnedFd;
+use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
 use rustix::process::{Signal, set_parent_process_death_signal, setpriority_process};
 use rustix::time::{ClockId, clock_gettime};
 use thread_priority::{
@@ -87,6 +93,39 @@ pub fn network_file_system(path: &Path) -> Option<&'static str> {
     let found = path.ancestors().find_map(|path| rustix::fs::statfs(path).ok())?;
     let known = NETWORK_FILE_SYSTEMS.iter().find(|(magic, _)| *magic == found.f_type as u32);
     known.map(|(_, name)| *name)
+}
+
+/// Reports changes in single folders, by inotify.
+#[derive(Debug)]
+pub struct FolderWatches(OwnedFd);
+
+impl FolderWatches {
+    /// Watches nothing yet.
+    pub fn new() -> io::Result<Self> {
+        Ok(Self(inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?))
+    }
+
+    /// Watches a folder without its subfolders; a repeat changes nothing. `StorageFull`: the user has too many watches.
+    pub fn add(&self, folder: &Path) -> io::Result<()> {
+        let names = WatchFlags::CREATE | WatchFlags::DELETE | WatchFlags::MOVE;
+        inotify::add_watch(&self.0, folder, names | WatchFlags::MODIFY | WatchFlags::ATTRIB)?;
+        Ok(())
+    }
+
+    /// Whether an entry whose name `matters` may have changed since the last call. Does not block.
+    pub fn take_changes(&self, matters: fn(&OsStr) -> bool) -> bool {
+        /// The default length of the kernel's queue. A busy writer must not keep the caller here.
+        const EVENTS_MAX: usize = 16_384;
+        let mut buffer = [MaybeUninit::<u8>::uninit(); 4096];
+        let (mut events, mut has_changed) = (inotify::Reader::new(&self.0, &mut buffer), false);
+        for _ in 0..EVENTS_MAX {
+            let Ok(event) = events.next() else { return has_changed };
+            // An overflow and an unmount have no name.
+            let name = event.file_name().map(|name| OsStr::from_bytes(name.to_bytes()));
+            has_changed = has_changed || name.is_none_or(matters);
+        }
+        true
+    }
 }
 
 #[cfg(test)]
