@@ -139,6 +139,10 @@ fn id3_tag(details: &Details) -> Vec<u8> {
         (b"TALB", &details.album),
         (b"TPE2", &details.album_artist),
         (b"TRCK", &details.number.to_string()),
+        (b"TPOS", &details.disc.to_string()),
+        (b"TCON", &details.genres.join("\0")),
+        (b"TDRC", &details.date),
+        (b"TSRC", &details.isrc),
     ];
     let mut frames = Vec::new();
     for (name, text) in fields.into_iter().filter(|(_, text)| !text.is_empty()) {

@@ -99,6 +99,9 @@ fn key_of(tag: &meta::Tag) -> Option<ItemKey> {
         (name, _) => name.rsplit([':', '@']).next()?,
     };
     match name {
+        // These also hold the totals, which is what lofty maps them to.
+        "TRCK" | "TRK" | "Track" | "TRACK" | "PART_NUMBER" => Some(ItemKey::TrackNumber),
+        "TPOS" | "TPA" | "Disc" | "DISC" => Some(ItemKey::DiscNumber),
         "DATE_RELEASED" | "DATE_RECORDED" | "WM/Year" | "TYER" => Some(ItemKey::RecordingDate),
         _ => [TagType::VorbisComments, TagType::Id3v2, TagType::Ape, TagType::RiffInfo]
             .into_iter()
