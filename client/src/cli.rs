@@ -28,6 +28,7 @@ pub use entries::Entries;
 use jam_cli::{Program, is_json_asked_for, time_span};
 use jam_proto::ids::check_user_name;
 pub use position::SeekTo;
+pub(crate) use position::with_plain_offsets;
 pub use tls::{Server, Servers, TlsArgs};
 pub(crate) use verbs::add_items::AddItems;
 pub(crate) use verbs::any::AnyVerb;
@@ -201,12 +202,15 @@ pub(crate) fn read<V>(
 ) -> Result<(Options, V), Unread> {
     let command = config_file::apply(command).map_err(Unread::Wrong)?;
     let mut command = help::with_groups(program.prepare(command));
-    let read = command.try_get_matches_from_mut(std::env::args_os()).and_then(|matches| {
-        let is_room_typed = matches.value_source("default_room") == Some(ValueSource::CommandLine);
-        Options::from_arg_matches(&matches)
-            .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))
-            .map_err(|error| error.format(&mut command))
-    });
+    let read = command.try_get_matches_from_mut(with_plain_offsets(std::env::args_os())).and_then(
+        |matches| {
+            let is_room_typed =
+                matches.value_source("default_room") == Some(ValueSource::CommandLine);
+            Options::from_arg_matches(&matches)
+                .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))
+                .map_err(|error| error.format(&mut command))
+        },
+    );
     read.map_err(|error| {
         let is_help = jam_cli::is_help(&error) && !is_json_asked_for();
         match is_help || !error.use_stderr() {
@@ -276,7 +280,7 @@ impl Options {
         let (Some(path), None) = (&self.token_file, &self.token) else {
             return Ok(self.token.clone());
         };
-        let text = std::fs::read_to_string(path).map_err(|error| {
+        let text = jam_files::settings::read(path).map_err(|error| {
             Failure::local(format!("can't read the token file {}", path.display()), error)
         })?;
         if text.trim().is_empty() {

@@ -41,8 +41,9 @@ impl ScreenTables {
     /// If it can't be read, or a table has another form.
     pub fn read() -> Result<Self, Failure> {
         let Some((path, text)) = read()? else { return Ok(Self::default()) };
-        toml::from_str(&text)
-            .map_err(|error| Failure::Usage(format!("{}: {}", path.display(), error.message())))
+        toml::from_str(&text).map_err(|error| {
+            Failure::Usage(format!("{}: {}", path.display(), with_line(&error, &text)))
+        })
     }
 }
 
@@ -58,7 +59,7 @@ pub(super) fn apply(command: Command) -> Result<Command, Failure> {
 
 fn read() -> Result<Option<(PathBuf, String)>, Failure> {
     let Some(path) = path() else { return Ok(None) };
-    match std::fs::read_to_string(&path) {
+    match jam_files::settings::read(&path) {
         Ok(text) => Ok(Some((path, text))),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Failure::local(format!("can't read {}", path.display()), error)),
@@ -76,11 +77,14 @@ fn path() -> Option<PathBuf> {
 fn with_defaults(mut command: Command, text: &str, path: &Path) -> Result<Command, Failure> {
     let wrong = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
     let table: Table =
-        text.parse().map_err(|error: toml::de::Error| wrong(error.message().to_owned()))?;
+        text.parse().map_err(|error: toml::de::Error| wrong(with_line(&error, text)))?;
     for (name, value) in table {
         let value = match value {
             Value::Table(_) if ScreenTables::NAMES.contains(&name.as_str()) => continue,
             Value::String(text) => at_home(text),
+            Value::Array(list) if name == "servers" && list.iter().all(Value::is_str) => {
+                list.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(",")
+            }
             Value::Integer(number) => number.to_string(),
             Value::Float(number) => number.to_string(),
             Value::Boolean(is_so) => is_so.to_string(),
@@ -94,6 +98,11 @@ fn with_defaults(mut command: Command, text: &str, path: &Path) -> Result<Comman
         command = set(command, &flag, value.leak());
     }
     Ok(command)
+}
+
+fn with_line(error: &toml::de::Error, text: &str) -> String {
+    let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or(text);
+    format!("line {}: {}", before.split('\n').count(), error.message())
 }
 
 /// Puts the home folder in the place of `~/` at the beginning.
@@ -149,5 +158,12 @@ mod tests {
         assert!(why("volumn = 3").contains("config.toml: there is no flag --volumn"));
         assert!(why("user = []").contains("'user' must be a string"));
         assert!(why("user =").starts_with("config.toml: "));
+        assert!(why("json = true\nuser = ann\n").starts_with("config.toml: line 2: "));
+    }
+
+    #[test]
+    fn servers_may_be_a_list() {
+        let cli = read("servers = ['a:1', 'b:2']", &["jam", "rooms"]).expect("valid");
+        assert_eq!(cli.options.servers().map_or(0, |servers| servers.len()), 2);
     }
 }

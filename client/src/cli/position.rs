@@ -1,5 +1,6 @@
 //! Positions in a song as people write them: `90`, `1:30`, `1:30.250`, `1:02:03`, `+10`, `-5`, `50%`.
 
+use std::ffi::OsString;
 use std::str::FromStr;
 
 use jam_proto::time::Flicks;
@@ -52,7 +53,26 @@ impl FromStr for SeekTo {
     }
 }
 
+/// The command line with offsets after `seek`, such as `-1:00`, in seconds. Clap takes all but plain numbers for flags.
+pub(crate) fn with_plain_offsets<T: Into<OsString>>(
+    words: impl IntoIterator<Item = T>,
+) -> Vec<OsString> {
+    let mut words: Vec<OsString> = words.into_iter().map(Into::into).collect();
+    let flags = words.iter_mut().take_while(|word| word.to_str() != Some("--"));
+    for word in flags.skip_while(|word| word.to_str() != Some("seek")) {
+        let offset = word.to_str().filter(|text| text.parse::<f64>().is_err());
+        if let Some(ms) = offset.and_then(|text| millis(text.strip_prefix('-')?)) {
+            *word = format!("-{}.{:03}", ms / 1000, ms % 1000).into();
+        }
+    }
+    words
+}
+
 fn millis(text: &str) -> Option<i64> {
+    if text.ends_with(char::is_alphabetic) {
+        let span = jam_cli::time_span(text).ok()?;
+        return u32::try_from(span.as_millis()).ok().map(i64::from);
+    }
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let parts: Vec<&str> = whole.split(':').collect();
     if parts.len() > 3 || fraction.len() > 3 || text.ends_with('.') {
@@ -88,6 +108,8 @@ mod tests {
         for (text, want) in [
             ("0", 0),
             ("90", 90_000),
+            ("90s", 90_000),
+            ("1m30s", 90_000),
             ("1:30", 90_000),
             ("1:30.250", 90_250),
             ("1:30.5", 90_500),

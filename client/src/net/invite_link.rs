@@ -23,7 +23,7 @@ pub struct InviteLink {
 /// A text that is no invite. It is not repeated, since it may hold most of a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "this invite is incomplete; a link ends with # and 32 hex digits: copy all of it, and put it in quotes"
+    "this invite is incomplete; a link starts with https:// or http://, and ends with # and 32 hex digits: copy all of it, and put it in quotes"
 )]
 pub struct NoInvite;
 
@@ -39,14 +39,26 @@ pub fn write(base: &str, purpose: &Purpose, secret: InviteSecret) -> String {
 
 /// Whether a word is meant as a link, and not as a room.
 pub fn is_link(word: &str) -> bool {
-    word.starts_with("http://") || word.starts_with("https://")
+    let word = unwrapped(word).to_ascii_lowercase();
+    let has_secret = word
+        .rsplit_once('#')
+        .is_some_and(|(url, secret)| url.contains("/j/") || InviteSecret::parse(secret).is_some());
+    word.starts_with("http://") || word.starts_with("https://") || has_secret
+}
+
+/// A link without what mail and chat put around it.
+fn unwrapped(text: &str) -> &str {
+    text.trim_matches(|c: char| {
+        c.is_whitespace() || "<>()\"'“”‘’`.,;!?\u{200b}\u{feff}".contains(c)
+    })
 }
 
 impl FromStr for InviteLink {
     type Err = NoInvite;
 
     fn from_str(text: &str) -> Result<Self, NoInvite> {
-        let (url, secret) = text.trim().rsplit_once('#').unwrap_or(("", text));
+        let text = unwrapped(text);
+        let (url, secret) = text.rsplit_once('#').unwrap_or(("", text));
         let secret = InviteSecret::parse(secret).ok_or(NoInvite)?;
         if url.is_empty() {
             return Ok(Self { server: None, room: None, secret });
@@ -60,7 +72,11 @@ impl FromStr for InviteLink {
         let address =
             format!("{}:{}", url.host().ok_or(NoInvite)?, url.port_u16().unwrap_or(usual_port));
         let address = jam_link::Address::parse(&address).map_err(|_| NoInvite)?;
-        let room = url.path().rsplit_once("/j/").map(|(_, code)| RoomCode::parse(code));
+        let room = url
+            .path()
+            .trim_end_matches('/')
+            .rsplit_once("/j/")
+            .map(|(_, code)| RoomCode::parse(code));
         let room = room.transpose().map_err(|_| NoInvite)?;
         Ok(Self { server: Some(format!("{scheme}://{address}")), room, secret })
     }
@@ -87,6 +103,18 @@ mod tests {
         ] {
             let link = write(base, &Purpose::Room(room.clone(), Role::Dj), secret);
             let read = InviteLink { server: Some(server.into()), room: Some(room.clone()), secret };
+            for pasted in [
+                format!(" <{link}>"),
+                format!("{link}."),
+                link.replace("http", "Http"),
+                link.replace('#', "/#"),
+            ] {
+                assert!(is_link(&pasted), "{pasted}");
+                assert_eq!(pasted.parse(), Ok(read.clone()), "{pasted}");
+            }
+            // The scheme is not guessed: the secret could go out unencrypted.
+            let (_, bare) = link.split_once("://").expect("it has a scheme");
+            assert!(is_link(bare) && bare.parse::<InviteLink>().is_err());
             assert_eq!(link.parse(), Ok(read));
             assert!((0..link.len()).all(|end| link[..end].parse::<InviteLink>().is_err()));
         }

@@ -208,7 +208,7 @@ fn strangers(text: &str) -> Result<usize, String> {
 }
 
 fn read(what: &str, path: &Path) -> Result<String, ConfigError> {
-    std::fs::read_to_string(path).map_err(|error| {
+    jam_files::settings::read(path).map_err(|error| {
         ConfigError::File(format!("can't read the {what} file {}: {error}", path.display()))
     })
 }

@@ -1,6 +1,6 @@
 //! Music folders and song lists as people keep them, read the same way by the client and the scanner.
 //!
-//! Only [`convert`] touches files or starts processes. The other modules work on names and text, so a node can feed them
+//! Only [`convert`] and [`settings`] touch the real disk. The other modules work on names and text, so a node can feed them
 //! from a simulated disk.
 
 pub mod convert;
@@ -9,6 +9,7 @@ mod error;
 pub mod lists;
 pub mod location;
 pub mod names;
+pub mod settings;
 pub mod table;
 
 pub use jam_media::decode_text;

@@ -28,7 +28,7 @@ enum Way {
 
 pub(super) async fn register(typed: &Options, args: RegisterArgs) -> Result<(), Failure> {
     let from_file = args.invite_file.map(|path| {
-        std::fs::read_to_string(&path).map_err(|error| {
+        jam_files::settings::read(&path).map_err(|error| {
             Failure::local(format!("can't read the invite in {}", path.display()), error)
         })
     });

@@ -33,7 +33,7 @@ pub(super) fn read(line: &str) -> Result<Asked, String> {
     let words = shlex::split(line).ok_or("a quote is not closed; add the other one")?;
     let words = ["jam".to_owned()].into_iter().chain(words).map(cli::at_home).map(OsString::from);
     let mut command = AnyVerb::extend(Line::command());
-    let matches = command.try_get_matches_from_mut(words.clone());
+    let matches = command.try_get_matches_from_mut(crate::cli::with_plain_offsets(words.clone()));
     match matches.and_then(|matches| AnyVerb::read(&matches)) {
         Ok(verb) if is_for_screen(&verb) => Ok(Asked::Run(Box::new(verb))),
         Ok(_) => Err("that command needs a shell; suspend jam, or open another terminal".into()),

@@ -51,8 +51,7 @@ pub fn read(program: &Program) -> Result<CommandLine, ExitCode> {
 }
 
 fn text_of(path: &Path) -> Result<String, String> {
-    let bytes = World::real().disk.read(path);
-    let text = bytes.and_then(|bytes| String::from_utf8(bytes).map_err(std::io::Error::other));
+    let text = jam_files::settings::read(path);
     text.map_err(|error| format!("can't read --config {}: {error}", path.display()))
 }
 
