@@ -8,6 +8,7 @@ mod cluster;
 mod dry_run;
 mod edit;
 mod export;
+mod file_failures;
 mod host;
 mod key;
 mod library;

@@ -1,12 +1,10 @@
 //! `jam add`: songs to the cluster, and into a room's queue.
 
-use std::fs::File;
 use std::path::Path;
 
-use jam_proto::convert::cut_tag;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
-use jam_proto::limits::SONG_BYTES_MAX;
+use jam_proto::limits::QUEUE_ENTRIES_MAX;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::command::Kind;
 use serde_json::json;
@@ -14,17 +12,17 @@ use serde_json::json;
 use super::View;
 use super::dry_run;
 use super::edit::claim;
+use super::file_failures::{ends_all, tell_failed, tell_skipped};
 use super::progress::{Progress, SongBar};
 use crate::cli::target::Target;
 use crate::cli::{AddArgs, Options};
 use crate::error::Failure;
 use crate::net::session::Session;
-use crate::print::output::{Output, error_json};
+use crate::print::output::Output;
 use crate::print::text;
-use crate::songs;
-use crate::songs::order::{Plan, Unread};
+use crate::songs::order::Plan;
 use crate::songs::playlist;
-use crate::songs::steady::{Steady, changed};
+use crate::songs::prepare::{Prepared, Preparer};
 use crate::songs::upload::{Uploaded, known, upload};
 
 /// A file that the cluster holds and that waits to be queued.
@@ -34,7 +32,7 @@ struct Ready<'a> {
     path: &'a Path,
     id: TrackId,
     /// `None`: a list names it by its address on a node.
-    file: Option<Steady>,
+    file: Option<Prepared>,
     uploaded: Uploaded,
     /// What a list calls it.
     listed: Option<&'a str>,
@@ -47,29 +45,33 @@ pub(super) async fn add(options: &Options, args: &AddArgs, output: Output) -> Re
     }
     let plan = Plan::of(files)?;
     tell_skipped(options, &plan, output);
+    if plan.files.len() > QUEUE_ENTRIES_MAX {
+        let message = format!(
+            "these are {} songs, and the limit of a queue is {QUEUE_ENTRIES_MAX}; add fewer, or use `jam library add`",
+            plan.files.len()
+        );
+        return Err(Failure::refused(ErrorCode::QueueFull, message));
+    }
+    // Reading a large folder may have taken longer than the deadline.
+    target.cluster.extend(options.deadline);
     // Whoever mistyped the room shall hear it before an album is uploaded.
     View::of(&mut target).await?;
     if args.dry_run {
-        return dry_run::show(&mut target, &plan, output).await;
+        return dry_run::show(options, &mut target, &plan, output).await;
     }
     let session = claim(options, &target, &format!("add next={} {files:?}", args.next))?;
-    let progress = Progress::new(&plan.files, !output.is_json());
-    let adding = Adding { options, args, output, target, session, progress, failed: Vec::new() };
+    let progress = Progress::new(&plan, !output.is_json());
+    let adding = Adding {
+        options,
+        args,
+        output,
+        target,
+        session,
+        progress,
+        preparer: Preparer::default(),
+        failed: Vec::new(),
+    };
     adding.run(&plan).await
-}
-
-fn tell_skipped(options: &Options, plan: &Plan, output: Output) {
-    if options.verbose || plan.skipped.len() == 1 {
-        for path in &plan.skipped {
-            output.remark(&format!("skipped {}: not a song", path.display()));
-        }
-    } else if !plan.skipped.is_empty() {
-        let files = text::count(plan.skipped.len(), "file");
-        output.remark(&format!("skipped {files} that are not songs; -v lists them"));
-    }
-    for Unread { folder, why } in &plan.unread {
-        output.remark(&format!("skipped the folder {}: {why}", folder.display()));
-    }
 }
 
 struct Adding<'a> {
@@ -79,6 +81,7 @@ struct Adding<'a> {
     target: Target,
     session: Session,
     progress: Progress,
+    preparer: Preparer,
     failed: Vec<Failure>,
 }
 
@@ -105,8 +108,7 @@ impl Adding<'_> {
         let mut ready = Vec::new();
         let total = plan.files.len();
         for (place, path) in plan.files.iter().enumerate() {
-            let listed = plan.titles.get(&place).map(String::as_str);
-            match self.bring(place, path, listed).await {
+            match self.bring(plan, place).await {
                 // Each goes right behind the current song, so the last one goes first; the uploads come before, lest
                 // a song ends in between.
                 Ok(song) if self.args.next => ready.push(song),
@@ -121,52 +123,33 @@ impl Adding<'_> {
     }
 
     /// Hashes a file and uploads what the cluster lacks of it.
-    async fn bring<'p>(
-        &mut self,
-        place: usize,
-        path: &'p Path,
-        listed: Option<&'p str>,
-    ) -> Result<Ready<'p>, Failure> {
+    async fn bring<'p>(&mut self, plan: &'p Plan, place: usize) -> Result<Ready<'p>, Failure> {
+        let (path, listed) =
+            (plan.files[place].as_path(), plan.titles.get(&place).map(String::as_str));
         if let Some(id) = playlist::track_at(path) {
             let uploaded =
                 known(&mut self.target.cluster, id).await?.ok_or_else(|| playlist::gone(path))?;
             return Ok(Ready { place, path, id, file: None, uploaded, listed });
         }
-        let file = Steady::of(path)?;
-        let size = file.size();
-        if size > SONG_BYTES_MAX {
-            let limit = text::bytes(SONG_BYTES_MAX);
-            return Err(Failure::refused(
-                ErrorCode::Limit,
-                format!("{} is larger than {limit}, the limit for a song", path.display()),
-            ));
-        }
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let bar = self.progress.song(place, &name, size);
-        let sent = self.send(path, file, &bar).await;
+        let mut bar = self.progress.file(plan, place);
+        let sent = self.send(plan, place, &mut bar).await;
         bar.end();
-        let (id, uploaded) = sent?;
-        Ok(Ready { place, path, id, file: Some(file), uploaded, listed })
+        let (file, uploaded) = sent?;
+        Ok(Ready { place, path, id: file.id, file: Some(file), uploaded, listed })
     }
 
     async fn send(
         &mut self,
-        path: &Path,
-        file: Steady,
-        bar: &SongBar,
-    ) -> Result<(TrackId, Uploaded), Failure> {
-        let unreadable = |error| Failure::local(format!("can't read {}", path.display()), error);
-        let owned = path.to_owned();
-        let hashed = tokio::task::spawn_blocking(move || songs::hash(File::open(owned)?)).await;
-        let (id, hashed_bytes) =
-            hashed.map_err(std::io::Error::other).and_then(|hashed| hashed).map_err(unreadable)?;
-        if hashed_bytes != file.size() {
-            return Err(changed(path));
-        }
+        plan: &Plan,
+        place: usize,
+        bar: &mut SongBar,
+    ) -> Result<(Prepared, Uploaded), Failure> {
+        let song = self.preparer.prepare(plan, place).await?;
+        bar.resize(song.file.size());
         let (bar, patience) = (bar.clone(), self.options.deadline);
         let told = move |at| bar.sent(at);
-        let uploaded = upload(&mut self.target.cluster, path, id, file, patience, told).await?;
-        Ok((id, uploaded))
+        let uploaded = upload(&mut self.target.cluster, &song, patience, told).await?;
+        Ok((song, uploaded))
     }
 
     async fn queue_or_note(&mut self, song: Ready<'_>, total: usize) -> Result<(), Failure> {
@@ -180,7 +163,7 @@ impl Adding<'_> {
     async fn queue(&mut self, mut song: Ready<'_>) -> Result<(), Failure> {
         let step = format!("{} {}", song.place, song.id);
         let track = TrackId::from_wire(&song.uploaded.track.id)?;
-        let title = other_title(&song).await;
+        let title = other_title(&song);
         let enqueue =
             wire::Enqueue { track: track.to_wire(), next: self.args.next, title: title.clone() };
         let command = wire::Command { kind: Some(Kind::Enqueue(enqueue)) };
@@ -194,13 +177,11 @@ impl Adding<'_> {
             }
         };
         if matches!(&queued, Err(failure) if failure.code() == ErrorCode::TrackGone)
-            && let Some(file) = song.file
+            && let Some(file) = &song.file
         {
             // It was collected between our look and the queue: once more from the start.
             let patience = self.options.deadline;
-            song.uploaded =
-                upload(&mut self.target.cluster, song.path, song.id, file, patience, |_| {})
-                    .await?;
+            song.uploaded = upload(&mut self.target.cluster, file, patience, |_| {}).await?;
             self.target.cluster.extend(patience);
             queued = self
                 .session
@@ -251,13 +232,7 @@ impl Adding<'_> {
             return Err(failure);
         }
         if total > 1 {
-            let remark = format!("jam: {}: {failure}", path.display());
-            self.progress.around(|| self.output.remark(&remark));
-            if self.output.is_json() {
-                let mut line = error_json(&failure);
-                line["error"]["file"] = path.display().to_string().into();
-                self.output.show(|| line, String::new);
-            }
+            self.progress.around(|| tell_failed(path, &failure, self.output));
         }
         self.failed.push(failure);
         Ok(())
@@ -266,40 +241,14 @@ impl Adding<'_> {
 
 /// What the song is called here, if its track has another title: as a list has it, or as its file does, if the cluster had
 /// its bytes already. Else nothing.
-async fn other_title(song: &Ready<'_>) -> String {
+fn other_title(song: &Ready<'_>) -> String {
     let track = &song.uploaded.track;
-    let title = match song.listed {
-        Some(listed) => {
-            let title = playlist::title_without(&track.artist, &text::clean(listed));
-            Some(cut_tag(title)).filter(|title| !title.trim().is_empty())
-        }
-        None if song.uploaded.bytes_sent > 0 || song.file.is_none() => None,
-        None => {
-            let path = song.path.to_owned();
-            tokio::task::spawn_blocking(move || songs::title(&path)).await.ok().flatten()
-        }
-    };
+    let own = song.file.as_ref().and_then(|file| file.details.as_ref().ok());
+    let own = own.filter(|_| song.uploaded.bytes_sent == 0).map(|details| &details.title);
+    let tags = [own.unwrap_or(&track.title), &track.artist, &track.album].map(String::as_str);
+    let title = song
+        .listed
+        .and_then(|listed| playlist::new_title(listed, song.path, tags))
+        .or(own.cloned());
     title.filter(|title| *title != track.title).unwrap_or_default()
-}
-
-/// Failures that are not about this file.
-fn ends_all(code: &ErrorCode) -> bool {
-    matches!(
-        code,
-        ErrorCode::NoQuorum
-            | ErrorCode::NoLeader
-            | ErrorCode::SessionsFull
-            | ErrorCode::SessionExpired
-            | ErrorCode::Unreachable
-            | ErrorCode::Unavailable
-            | ErrorCode::Timeout
-            | ErrorCode::UploadBroken
-            | ErrorCode::Unauthenticated
-            | ErrorCode::LoggedOut
-            | ErrorCode::NotAllowed
-            | ErrorCode::Forbidden
-            | ErrorCode::RoomUnknown
-            | ErrorCode::QueueFull
-            | ErrorCode::SessionDamaged
-    )
 }

@@ -1,40 +1,40 @@
 //! `jam add --dry-run`: what would be added, and how much of it would be sent.
 
-use std::fs::File;
-use std::path::Path;
-
-use jam_proto::error_code::ErrorCode;
-use jam_proto::ids::TrackId;
 use jam_proto::wire::v1 as wire;
 use serde_json::json;
 
+use super::file_failures::tell_failed;
+use crate::cli::Options;
 use crate::cli::target::Target;
 use crate::error::Failure;
-use crate::print::output::{Output, error_json};
+use crate::print::output::Output;
 use crate::print::text;
 use crate::songs::order::Plan;
+use crate::songs::playlist;
+use crate::songs::prepare::{Preparer, unsupported};
 use crate::songs::upload::have;
-use crate::songs::{self, playlist};
 
 /// Looks at each file, and changes nothing.
-pub(super) async fn show(target: &mut Target, plan: &Plan, output: Output) -> Result<(), Failure> {
+pub(super) async fn show(
+    options: &Options,
+    target: &mut Target,
+    plan: &Plan,
+    output: Output,
+) -> Result<(), Failure> {
     let (mut failed, mut to_send) = (0, 0);
+    let mut preparer = Preparer::default();
     for (place, path) in plan.files.iter().enumerate() {
-        let mut song = match look(target, path).await {
+        let mut song = match look(options, target, &mut preparer, plan, place).await {
             Ok(song) => song,
             Err(failure) => {
                 failed += 1;
-                output.remark(&format!("jam: {}: {failure}", path.display()));
-                if output.is_json() {
-                    let mut line = error_json(&failure);
-                    line["error"]["file"] = path.display().to_string().into();
-                    output.show(|| line, String::new);
-                }
+                tell_failed(path, &failure, output);
                 continue;
             }
         };
         if let Some(listed) = plan.titles.get(&place) {
-            song.title = playlist::title_without(&song.artist, listed);
+            let tags = [&song.title, &song.artist, &song.album].map(String::as_str);
+            song.title = playlist::new_title(listed, path, tags).unwrap_or(song.title);
         }
         to_send += song.missing;
         output.show(
@@ -62,6 +62,7 @@ pub(super) async fn show(target: &mut Target, plan: &Plan, output: Output) -> Re
 struct Song {
     title: String,
     artist: String,
+    album: String,
     bytes: u64,
     /// Of these, what the cluster lacks.
     missing: u64,
@@ -76,27 +77,25 @@ impl Song {
     }
 }
 
-async fn look(target: &mut Target, path: &Path) -> Result<Song, Failure> {
+async fn look(
+    options: &Options,
+    target: &mut Target,
+    preparer: &mut Preparer,
+    plan: &Plan,
+    place: usize,
+) -> Result<Song, Failure> {
+    let path = &plan.files[place];
     if let Some(id) = playlist::track_at(path) {
+        target.cluster.extend(options.deadline);
         let track =
             have(&mut target.cluster, id).await?.track.ok_or_else(|| playlist::gone(path))?;
-        let wire::Track { title, artist, bytes, .. } = track;
-        return Ok(Song { title, artist, bytes, missing: 0 });
+        let wire::Track { title, artist, album, bytes, .. } = track;
+        return Ok(Song { title, artist, album, bytes, missing: 0 });
     }
-    let owned = path.to_owned();
-    let read = tokio::task::spawn_blocking(move || read(&owned)).await;
-    let (id, mut song) = read.map_err(|error| Failure::local("can't read it", error.into()))??;
-    let have = have(&mut target.cluster, id).await?;
-    song.missing = if have.track.is_some() { 0 } else { song.bytes.saturating_sub(have.offset) };
-    Ok(song)
-}
-
-/// Blocks.
-fn read(path: &Path) -> Result<(TrackId, Song), Failure> {
-    let unreadable = |error| Failure::local("can't read it", error);
-    let tags = jam_media::tags(path)
-        .map_err(|refusal| Failure::refused(ErrorCode::UnsupportedSong, refusal.to_string()))?;
-    let (id, bytes) = songs::hash(File::open(path).map_err(unreadable)?).map_err(unreadable)?;
-    let title = songs::title_of(&tags, path);
-    Ok((id, Song { title, artist: tags.artist.unwrap_or_default(), bytes, missing: bytes }))
+    let song = preparer.prepare(plan, place).await?;
+    let (tags, bytes) = (song.details.map_err(unsupported)?, song.file.size());
+    target.cluster.extend(options.deadline);
+    let have = have(&mut target.cluster, song.id).await?;
+    let missing = if have.track.is_some() { 0 } else { bytes.saturating_sub(have.offset) };
+    Ok(Song { title: tags.title, artist: tags.artist, album: tags.album, bytes, missing })
 }

@@ -1,6 +1,7 @@
 //! The commands of the library.
 
 mod browse;
+mod keep;
 mod manage;
 pub(super) mod room;
 mod status;
@@ -23,6 +24,8 @@ pub(super) async fn run(
         CatalogVerb::Library(verb) => match verb {
             LibraryVerb::Status => status::status(options, output).await,
             LibraryVerb::Scan { source, wait } => status::scan(options, source, wait, output).await,
+            LibraryVerb::Add { paths } => keep::add(options, &paths, output).await,
+            LibraryVerb::Share { ids } => keep::share(options, &ids, output).await,
             LibraryVerb::Remove { ids } => manage::remove(options, &ids, output).await,
             LibraryVerb::Source(args) => manage::source(options, args, output).await,
             LibraryVerb::Budget { size } => manage::budget(options, size, output).await,

@@ -1,6 +1,5 @@
 //! The bars of `jam add`: how much of a song is on its way, what the nodes do with it, and how far the whole command is.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -9,6 +8,7 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::print::output::Capture;
 use crate::print::text;
+use crate::songs::order::Plan;
 
 /// All fit into 80 columns.
 const READING: &str = "{prefix} {spinner} reading";
@@ -28,13 +28,13 @@ pub(super) struct Progress {
 
 impl Progress {
     /// For these files, on standard error if that is a terminal. Whoever captures the output draws the bars.
-    pub fn new(files: &[PathBuf], is_shown: bool) -> Self {
+    pub fn new(plan: &Plan, is_shown: bool) -> Self {
         let is_shown = is_shown && Capture::current().is_none();
         let target =
             if is_shown { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
         // A file that can't be read is told of when its turn comes.
-        let sizes = files.iter().map(|path| std::fs::metadata(path).map_or(0, |file| file.len()));
-        Self::on(target, files.len(), sizes.sum())
+        let sizes = (0..plan.files.len()).map(|index| plan.bytes(index));
+        Self::on(target, plan.files.len(), sizes.sum())
     }
 
     fn on(target: ProgressDrawTarget, songs: usize, bytes: u64) -> Self {
@@ -44,6 +44,12 @@ impl Progress {
             bar.with_prefix(text::pad(&format!("all {songs} songs"), NAME))
         });
         Self { bars, whole, songs }
+    }
+
+    /// A bar for the file at `index` of a plan.
+    pub fn file(&self, plan: &Plan, index: usize) -> SongBar {
+        let name = plan.files[index].file_name().unwrap_or_default().to_string_lossy();
+        self.song(index, &name, plan.bytes(index))
     }
 
     /// A bar for the song at this place of the command line, counted from 0.
@@ -84,6 +90,15 @@ pub(super) struct SongBar {
 }
 
 impl SongBar {
+    /// Sets the size of the upload, which a conversion or a cut changes.
+    pub fn resize(&mut self, bytes: u64) {
+        if let Some(whole) = &self.whole {
+            whole.set_length(whole.length().unwrap_or(0).saturating_sub(self.bytes) + bytes);
+        }
+        self.bar.set_length(bytes);
+        self.bytes = bytes;
+    }
+
     /// The cluster has so many of its bytes, or they are on their way.
     pub fn sent(&self, at: u64) {
         let last = self.sent.swap(at, Ordering::Relaxed);

@@ -13,6 +13,11 @@ pub use rules::{
 };
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
+/// A path without control characters.
+pub(crate) fn path(path: &std::path::Path) -> String {
+    jam_files::names::display(path.as_os_str())
+}
+
 /// `m:ss`, or `h:mm:ss` from an hour on.
 pub fn clock(position: Flicks) -> String {
     let secs = position.as_nanos().max(0) / 1_000_000_000;

@@ -1,19 +1,23 @@
 //! Which files `add` means, and in which order.
 //!
-//! Files are taken as they are named, and the songs of a list (M3U) as they are listed. A folder is taken with all that is in it, album by album in the order of
+//! Files are taken as they are named, and the songs of a playlist or cue sheet as they are listed. A folder is taken with all that is in it, album by album in the order of
 //! their paths, and within an album by disc, track number and file name. What is no song is left out with a note; whether a
 //! song is fit to be played is for the node to say.
 
 use jam_proto::error_code::ErrorCode;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use jam_media::{Refusal, Tags};
+use jam_files::convert::{Convertible, Ffmpeg};
+use jam_files::{cue, names};
+use jam_media::{Details, Limits, Tags};
 
 use super::playlist::{self, Listed};
+use super::sheets;
 use crate::error::Failure;
+use crate::print::text;
 
 /// The files to add, in order, and those that were left out.
 #[derive(Debug, Default)]
@@ -22,6 +26,10 @@ pub struct Plan {
     pub files: Vec<PathBuf>,
     /// What a list calls some of them, by their place.
     pub titles: BTreeMap<usize, String>,
+    /// The part that is meant of those that are disc images, by their index.
+    pub tracks: BTreeMap<usize, cue::Track>,
+    /// Cue sheets in a folder that can't be used, with the reason.
+    pub bad_sheets: Vec<(PathBuf, String)>,
     /// Found in a folder, but no songs.
     pub skipped: Vec<PathBuf>,
     /// Folders within one that was named.
@@ -33,7 +41,7 @@ pub struct Plan {
 pub struct Unread {
     /// The folder.
     pub folder: PathBuf,
-    /// What the operating system said.
+    /// The reason.
     pub why: String,
 }
 
@@ -42,8 +50,12 @@ impl Plan {
     pub fn of(named: &[PathBuf]) -> Result<Self, Failure> {
         let mut plan = Self::default();
         for path in named {
+            if path.to_str().is_some_and(jam_files::location::is_web_address) {
+                plan.files.push(path.clone());
+                continue;
+            }
             let kind = fs::metadata(path).map_err(|error| {
-                let mut what = format!("can't read {}", path.display());
+                let mut what = format!("can't read {}", text::path(path));
                 if error.kind() == io::ErrorKind::NotFound && is_pattern(path) {
                     what += " (no file matches the pattern, or it is quoted)";
                 }
@@ -51,26 +63,32 @@ impl Plan {
             })?;
             if kind.is_dir() {
                 plan.add_folder(path).map_err(|error| {
-                    Failure::local(format!("can't read the folder {}", path.display()), error)
+                    Failure::local(format!("can't read the folder {}", text::path(path)), error)
                 })?;
             } else if kind.is_file() && playlist::is_list(path) {
                 plan.add_list(path).map_err(|error| {
-                    Failure::local(format!("can't use the playlist {}", path.display()), error)
+                    Failure::local(format!("can't use the playlist {}", text::path(path)), error)
+                })?;
+            } else if kind.is_file() && names::is_cue_sheet(path.as_os_str()) {
+                plan.add_sheet(path).map_err(|error| {
+                    Failure::local(format!("can't use the cue sheet {}", text::path(path)), error)
                 })?;
             } else if kind.is_file() {
                 plan.files.push(path.clone());
             } else {
                 return Err(Failure::Usage(format!(
                     "{} is not a regular file; name a song or a folder of songs",
-                    path.display()
+                    text::path(path)
                 )));
             }
         }
         if plan.files.is_empty() {
-            return Err(Failure::refused(
-                ErrorCode::NoSongs,
-                "there are no songs in that folder or playlist; name another one",
-            ));
+            let mut message =
+                "there are no songs in that folder or playlist; name another one".to_owned();
+            if let Some(Unread { folder, why }) = plan.unread.first() {
+                message += &format!(" (skipped {}: {why})", text::path(folder));
+            }
+            return Err(Failure::refused(ErrorCode::NoSongs, message));
         }
         Ok(plan)
     }
@@ -84,32 +102,93 @@ impl Plan {
         Ok(())
     }
 
+    fn add_sheet(&mut self, sheet: &Path) -> io::Result<()> {
+        for (path, file) in sheets::read(sheet)? {
+            self.add_described(path, file);
+        }
+        Ok(())
+    }
+
+    fn add_described(&mut self, path: PathBuf, file: cue::File) {
+        let is_image = file.is_image();
+        for track in file.tracks {
+            if is_image {
+                self.tracks.insert(self.files.len(), track);
+            } else {
+                self.titles.insert(self.files.len(), track.details.title);
+            }
+            self.files.push(path.clone());
+        }
+    }
+
     fn add_folder(&mut self, folder: &Path) -> io::Result<()> {
         let mut found = Vec::new();
         walk(folder, &mut found, &mut self.unread)?;
-        let mut songs = Vec::new();
+        let (mut songs, mut images) = (Vec::new(), BTreeMap::new());
         for path in found {
-            match jam_media::tags(&path) {
-                Ok(tags) => songs.push((path, tags)),
-                Err(Refusal::NotAudio | Refusal::NoAudioTrack | Refusal::EmptyFile) => {
-                    self.skipped.push(path)
+            if names::is_cue_sheet(path.as_os_str()) {
+                match sheets::read(&path) {
+                    Ok(files) => {
+                        images.extend(files.into_iter().filter(|(_, file)| file.is_image()))
+                    }
+                    Err(error) => self.bad_sheets.push((path, error.to_string())),
                 }
-                // Audio of a kind, with something wrong: the node says what.
-                Err(_) => songs.push((path, Tags::default())),
+            } else if let Some(tags) = tags_of(&path) {
+                songs.push((path, tags));
+            } else {
+                self.skipped.push(path);
             }
         }
-        self.files.extend(in_tag_order(songs));
+        for path in in_tag_order(songs) {
+            match images.remove(&path) {
+                Some(file) => self.add_described(path, file),
+                None => self.files.push(path),
+            }
+        }
         Ok(())
     }
+
+    /// The size of the file at `index`; 0 for a cue track, whose size is known once it is cut.
+    pub fn bytes(&self, index: usize) -> u64 {
+        let file =
+            fs::metadata(&self.files[index]).ok().filter(|_| !self.tracks.contains_key(&index));
+        file.map_or(0, |file| file.len())
+    }
+}
+
+/// The tags that a file is sorted by; `None` if it is not a song. What is wrong with a song is reported when its turn comes.
+fn tags_of(path: &Path) -> Option<Tags> {
+    if names::is_companion(path.as_os_str()) || !path.exists() {
+        return None;
+    }
+    let limits = Limits { secs_max: u64::MAX };
+    let converted = |refusal: jam_media::Refusal| {
+        let format = Convertible::of(&refusal)?;
+        Ffmpeg::find(&std::env::temp_dir())?.header(path, format, limits).ok()
+    };
+    let header = match jam_media::file(path).map(|file| jam_media::read_header(file, limits)) {
+        Ok(Ok(header)) => Some(header),
+        Ok(Err(refusal)) if refusal.is_not_a_song() => return None,
+        Ok(Err(refusal)) => converted(refusal),
+        Err(_) => None,
+    };
+    let Details { artist, album, album_artist, disc, number, .. } =
+        header.unwrap_or_default().details;
+    let mut tags = Tags::default();
+    [tags.artist, tags.album, tags.album_artist] =
+        [artist, album, album_artist].map(|tag| (!tag.is_empty()).then_some(tag));
+    [tags.disc_number, tags.track_number] =
+        [disc, number].map(|number| (number > 0).then_some(number));
+    Some(tags)
 }
 
 /// Every plain file below `folder`, by path. Hidden ones are not meant; links to folders could go in circles. A folder
 /// within it that can't be read goes to `unread`.
 fn walk(folder: &Path, found: &mut Vec<PathBuf>, unread: &mut Vec<Unread>) -> io::Result<()> {
     let mut entries: Vec<_> = fs::read_dir(folder)?.collect::<Result<_, _>>()?;
-    entries.sort_by_key(fs::DirEntry::file_name);
+    entries.sort_by(|a, b| names::natural_order(&a.file_name(), &b.file_name()));
     for entry in entries {
-        if entry.file_name().as_encoded_bytes().starts_with(b".") {
+        if names::is_litter(&entry.file_name()) {
             continue;
         }
         let path = entry.path();
@@ -119,6 +198,12 @@ fn walk(folder: &Path, found: &mut Vec<PathBuf>, unread: &mut Vec<Unread>) -> io
             }
         } else if fs::metadata(&path).is_ok_and(|kind| kind.is_file()) {
             found.push(path);
+        } else if path.is_dir() {
+            let why = "it is a link, which is not followed; name it to add its songs".to_owned();
+            unread.push(Unread { folder: path, why });
+        } else if !path.exists() {
+            // A broken link is reported with the files that are not songs.
+            found.push(path);
         }
     }
     Ok(())
@@ -126,35 +211,52 @@ fn walk(folder: &Path, found: &mut Vec<PathBuf>, unread: &mut Vec<Unread>) -> io
 
 /// `songs` come sorted by path, which decides whatever the tags leave open. Albums of one name are told apart by their artist; a
 /// song that names none is of the album that its folder has under that name.
+///
+/// An album may span folders, unless they repeat a position: then they are two editions, or discs without numbers.
 fn in_tag_order(songs: Vec<(PathBuf, Tags)>) -> Vec<PathBuf> {
-    let mut artists: BTreeMap<(Option<PathBuf>, String), String> = BTreeMap::new();
-    for (path, tags) in &songs {
-        if let (Some(album), Some(artist)) = (&tags.album, &tags.album_artist) {
-            let album = (path.parent().map(Path::to_owned), album.clone());
-            artists.entry(album).or_insert_with(|| artist.clone());
+    let position = |index: usize| {
+        let (path, tags) = &songs[index];
+        let disc = tags.disc_number.or_else(|| names::disc_number(path.parent()?.file_name()?));
+        // A disc without a number is the only one; a track without one comes after those that have one.
+        (disc.unwrap_or(1), tags.track_number.unwrap_or(u32::MAX))
+    };
+    let mut albums = BTreeMap::<_, (usize, BTreeSet<(u32, u32)>)>::new();
+    let mut keyed = Vec::new();
+    for (members, artist) in album_parts(&songs) {
+        let (first, album) = (members[0], songs[members[0]].1.album.as_deref());
+        let positions: BTreeSet<_> = members.iter().map(|index| position(*index)).collect();
+        let (rank, taken) = albums.entry((album, artist)).or_insert((first, BTreeSet::new()));
+        if album.is_none() || !taken.is_disjoint(&positions) {
+            *rank = first;
+            taken.clear();
         }
+        taken.extend(positions);
+        keyed.extend(members.into_iter().map(|index| (*rank, position(index), index)));
     }
-    let mut albums: BTreeMap<(String, Option<String>), usize> = BTreeMap::new();
-    let mut keyed: Vec<_> = songs
-        .into_iter()
-        .map(|(path, tags)| {
-            let folder =
-                || path.parent().map(|parent| parent.display().to_string()).unwrap_or_default();
-            let neighbours = |album: &String| {
-                artists.get(&(path.parent().map(Path::to_owned), album.clone())).cloned()
-            };
-            let artist =
-                tags.album_artist.clone().or_else(|| tags.album.as_ref().and_then(neighbours));
-            let album = (tags.album.clone().unwrap_or_else(folder), artist);
-            let next = albums.len();
-            let rank = *albums.entry(album).or_insert(next);
-            // A disc without a number is the only one; a track without one comes after those that have one.
-            let key = (rank, tags.disc_number.unwrap_or(1), tags.track_number.unwrap_or(u32::MAX));
-            (key, path)
-        })
-        .collect();
-    keyed.sort();
-    keyed.into_iter().map(|(_, path)| path).collect()
+    keyed.sort_unstable();
+    keyed.into_iter().map(|(_, _, index)| songs[index].0.clone()).collect()
+}
+
+/// The indices of the songs of each album in each folder, with the album's artist, in the order of their first songs.
+fn album_parts(songs: &[(PathBuf, Tags)]) -> Vec<(Vec<usize>, Option<&str>)> {
+    let mut folders = BTreeMap::<_, Vec<(usize, &Tags)>>::new();
+    for (index, (path, tags)) in songs.iter().enumerate() {
+        folders.entry((path.parent(), &tags.album)).or_default().push((index, tags));
+    }
+    let mut parts = Vec::new();
+    for members in folders.into_values() {
+        let first = members[0].1;
+        let is_solo = members.iter().all(|member| member.1.artist == first.artist);
+        let named = members.iter().find_map(|&(_, tags)| tags.album_artist.as_deref());
+        let usual = named.or(first.artist.as_deref().filter(|_| is_solo));
+        let mut by_artist = BTreeMap::<_, Vec<usize>>::new();
+        for (index, tags) in members {
+            by_artist.entry(tags.album_artist.as_deref().or(usual)).or_default().push(index);
+        }
+        parts.extend(by_artist.into_iter().map(|(artist, indices)| (indices, artist)));
+    }
+    parts.sort();
+    parts
 }
 
 /// Whether a shell would have put other names in its place.

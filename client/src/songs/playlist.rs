@@ -1,20 +1,17 @@
-//! Lists of songs as other players write them: M3U, and M3U8, which is the same in UTF-8.
-//!
-//! There is no standard. What is read here is what players write: a place in each line, relative to the list, and before it
-//! maybe `#EXTINF:SECONDS,ARTIST - TITLE`.
+//! Playlists on this machine (M3U, PLS and XSPF), and the M3U export of a queue.
 
-use std::ffi::OsString;
 use std::fmt::Write;
 use std::io;
-use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
+use jam_files::lists::{self, Format};
+use jam_files::location::fold;
 use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::ids::TrackId;
-use percent_encoding::percent_decode_str;
 
+use super::locate::locate;
 use crate::error::Failure;
 use crate::print::text;
 
@@ -32,8 +29,7 @@ pub struct Listed {
 
 /// Whether a file is a list, by its name.
 pub fn is_list(path: &Path) -> bool {
-    let extension = path.extension().unwrap_or_default();
-    ["m3u", "m3u8"].iter().any(|known| extension.eq_ignore_ascii_case(known))
+    Format::of(path).is_some_and(|format| format != Format::Cue)
 }
 
 /// The songs of a list.
@@ -41,58 +37,23 @@ pub fn is_list(path: &Path) -> bool {
 /// # Errors
 /// If it can't be read, or is no list of songs.
 pub fn read(path: &Path) -> io::Result<Vec<Listed>> {
-    let text = decode(&std::fs::read(path)?);
-    if text.contains("#EXT-X-") {
-        let why = "it lists the parts of a stream, not songs";
-        return Err(io::Error::new(io::ErrorKind::InvalidData, why));
-    }
-    Ok(parse(&text, path.parent().unwrap_or(Path::new(""))))
+    let text = lists::read_text(std::fs::File::open(path)?)?;
+    let format = Format::detect(&text).or(Format::of(path)).filter(|format| *format != Format::Cue);
+    parse(format.unwrap_or(Format::M3u), &text, path.parent().unwrap_or(Path::new("")))
 }
 
-/// UTF-8, with or without a byte order mark, or else Latin-1.
-fn decode(bytes: &[u8]) -> String {
-    let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
-    match std::str::from_utf8(bytes) {
-        Ok(text) => text.to_owned(),
-        Err(_) => bytes.iter().map(|byte| char::from(*byte)).collect(),
-    }
-}
-
-fn parse(text: &str, folder: &Path) -> Vec<Listed> {
-    let mut songs = Vec::new();
-    let mut title = None;
-    for line in text.split(['\r', '\n']).map(str::trim).filter(|line| !line.is_empty()) {
-        if let Some(info) = line.strip_prefix("#EXTINF:") {
-            title = title_of(info);
-        } else if !line.starts_with('#') {
-            songs.push(Listed { path: place(line, folder), title: title.take() });
-        }
-    }
-    songs
-}
-
-/// What stands behind the first comma. Some lists have properties before it, with commas between quotes.
-fn title_of(info: &str) -> Option<String> {
-    let mut is_quoted = false;
-    let comma = info.find(|letter| {
-        is_quoted ^= letter == '"';
-        letter == ',' && !is_quoted
-    });
-    let title = info[comma? + 1..].trim();
-    (!title.is_empty()).then(|| title.to_owned())
-}
-
-fn place(line: &str, folder: &Path) -> PathBuf {
-    if let Some(path) = line.strip_prefix("file://") {
-        let path = path.strip_prefix("localhost").unwrap_or(path);
-        return OsString::from_vec(percent_decode_str(path).collect()).into();
-    }
-    if line.contains("://") {
-        return line.into();
-    }
-    let path = folder.join(line);
-    // Lists of Windows have other slashes.
-    if line.contains('\\') && !path.exists() { folder.join(line.replace('\\', "/")) } else { path }
+fn parse(format: Format, text: &str, folder: &Path) -> io::Result<Vec<Listed>> {
+    let list = lists::parse(format, text)
+        .map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))?;
+    // An XSPF track may have no location. It is then reported as missing, under its title.
+    let named = list
+        .entries
+        .iter()
+        .map(|entry| if entry.location.is_empty() { &entry.title } else { &entry.location });
+    let paths = locate(folder, &named.map(String::as_str).collect::<Vec<_>>());
+    let titles =
+        list.entries.into_iter().map(|entry| Some(entry.title).filter(|title| !title.is_empty()));
+    Ok(paths.into_iter().zip(titles).map(|(path, title)| Listed { path, title }).collect())
 }
 
 /// The song that a node serves under this address, if it is one of ours.
@@ -104,7 +65,7 @@ pub fn track_at(place: &Path) -> Option<TrackId> {
 
 /// An address in a list was that of a song which the cluster had.
 pub fn gone(place: &Path) -> Failure {
-    let message = format!("the cluster does not have the song of {} (any more)", place.display());
+    let message = format!("the cluster does not have the song of {} (any more)", text::path(place));
     Failure::refused(ErrorCode::TrackGone, message)
 }
 
@@ -116,6 +77,34 @@ pub fn title_without(artist: &str, listed: &str) -> String {
         Some(title) if !artist.is_empty() && !title.is_empty() => title.to_owned(),
         _ => listed.to_owned(),
     }
+}
+
+/// The title that a list gives a song, unless it only repeats the song's tags or file name.
+pub(crate) fn new_title(
+    listed: &str,
+    path: &Path,
+    [title, artist, album]: [&str; 3],
+) -> Option<String> {
+    let folded = fold(listed.as_ref());
+    if [path.file_name(), path.file_stem()].into_iter().flatten().any(|name| fold(name) == folded) {
+        return None;
+    }
+    let mut tags = [title, artist, album].map(|tag| fold(tag.as_ref()));
+    let has_title = folded.contains(&tags[0]);
+    // One tag may be a part of another.
+    tags.sort_by_key(|tag| std::cmp::Reverse(tag.len()));
+    let rest = tags.iter().fold(folded.clone(), |rest, tag| rest.replace(tag.as_str(), ""));
+    let is_filler = |c: char| c.is_ascii_digit() || " -–—.:/|,_()[]".contains(c);
+    // A number at the end is no track number, as in `Morning 2`.
+    let ends_with_tag = tags
+        .iter()
+        .any(|tag| !tag.is_empty() && folded.trim_end_matches([')', ']']).ends_with(tag.as_str()));
+    if has_title && ends_with_tag && rest.chars().all(is_filler) {
+        return None;
+    }
+    let listed = listed.strip_suffix(&format!(" - {artist}")).unwrap_or(listed);
+    Some(jam_proto::convert::cut_tag(title_without(artist, listed)))
+        .filter(|title| !title.trim().is_empty())
 }
 
 /// Where other players can get an entry's song from this node.
@@ -138,10 +127,12 @@ pub fn write(entries: &[Entry], node: &Address) -> String {
 
 #[cfg(test)]
 mod tests {
+    use jam_files::decode_text as decode;
+
     use super::*;
 
     fn songs(text: &str) -> Vec<(String, Option<String>)> {
-        let listed = parse(text, Path::new("/music")).into_iter();
+        let listed = parse(Format::M3u, text, Path::new("/music")).expect("valid").into_iter();
         listed.map(|song| (song.path.display().to_string(), song.title)).collect()
     }
 

@@ -6,6 +6,7 @@ use std::time::SystemTime;
 use jam_proto::error_code::ErrorCode;
 
 use crate::error::Failure;
+use crate::print::text;
 
 /// What a file was like before it was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,7 +18,7 @@ pub struct Steady {
 impl Steady {
     /// Looks at a file.
     pub fn of(path: &Path) -> Result<Self, Failure> {
-        let unreadable = |error| Failure::local(format!("can't read {}", path.display()), error);
+        let unreadable = |error| Failure::local(format!("can't read {}", text::path(path)), error);
         let meta = std::fs::metadata(path).map_err(unreadable)?;
         Ok(Self { size: meta.len(), modified: meta.modified().ok() })
     }
@@ -36,7 +37,7 @@ impl Steady {
 /// It is another file by now.
 pub fn changed(path: &Path) -> Failure {
     let message =
-        format!("{} changed while it was read; add it once it is complete", path.display());
+        format!("{} changed while it was read; add it once it is complete", text::path(path));
     Failure::refused(ErrorCode::Changed, message)
 }
 

@@ -9,19 +9,23 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::Stream;
+use jam_files::names::COVER_METADATA;
 use jam_link::Backoff;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::TrackId;
+use jam_proto::level::FeatureLevel;
 use jam_proto::place;
 use jam_proto::wire::v1 as wire;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
 use tokio::time::{Instant, sleep};
+use tonic::metadata::MetadataValue;
 
 use crate::error::Failure;
 use crate::error::call_error::CallError;
 use crate::net::connection::ClusterConnection;
-use crate::songs::steady::Steady;
+use crate::print::text;
+use crate::songs::prepare::Prepared;
 
 /// Bytes in one message. Small enough for a progress bar that moves on a slow line.
 const CHUNK_BYTES: usize = 64 << 10;
@@ -66,15 +70,13 @@ pub async fn have(
 /// Brings one file to the cluster, which must stay as it was before it was hashed. Gives up when for `patience` no byte got through;
 /// what has arrived by then is not sent again by the next run. `progress` hears how many bytes the cluster has. If a node's
 /// disk is full, `cluster` switches to another node.
-pub async fn upload(
+pub(crate) async fn upload(
     cluster: &mut ClusterConnection,
-    path: &Path,
-    id: TrackId,
-    file: Steady,
+    song: &Prepared,
     patience: Duration,
     progress: impl Fn(u64) + Send + Sync + 'static,
 ) -> Result<Uploaded, Failure> {
-    let upload = Upload { path, id, file, progress: Arc::new(progress), sent: Arc::default() };
+    let upload = Upload { song, progress: Arc::new(progress), sent: Arc::default() };
     let mut backoff = Backoff::default();
     let mut give_up = Instant::now() + patience;
     let mut full = BTreeSet::new();
@@ -84,6 +86,11 @@ pub async fn upload(
         let why = match upload.attempt(cluster, patience).await? {
             Attempt::Done(uploaded) => return Ok(uploaded),
             Attempt::BrokeOff(why) => why,
+            Attempt::Throttled(wait) => {
+                sleep(wait).await;
+                give_up = Instant::now() + patience;
+                continue;
+            }
             Attempt::DiskFull => {
                 let is_new = full.insert(cluster.status().answered_by);
                 if is_new && cluster.switch_node(&full).await {
@@ -129,9 +136,7 @@ fn no_space(full: &BTreeSet<u64>, elsewhere: &str) -> Failure {
 
 /// A file on its way to the cluster.
 struct Upload<'a> {
-    path: &'a Path,
-    id: TrackId,
-    file: Steady,
+    song: &'a Prepared,
     /// Hears how many bytes the cluster has.
     progress: Arc<dyn Fn(u64) + Send + Sync>,
     /// Bytes that went over the line, in all attempts.
@@ -145,6 +150,8 @@ enum Attempt {
     BrokeOff(String),
     /// This node has no space for the song. A majority of the others may have.
     DiskFull,
+    /// A rate limit asks for this pause.
+    Throttled(Duration),
 }
 
 impl Upload<'_> {
@@ -158,28 +165,41 @@ impl Upload<'_> {
         cluster: &mut ClusterConnection,
         patience: Duration,
     ) -> Result<Attempt, Failure> {
-        let have = have(cluster, self.id).await?;
+        let have = have(cluster, self.song.id).await?;
         if let Some(track) = have.track {
-            (self.progress)(self.file.size());
+            (self.progress)(self.song.file.size());
             let bytes_sent = self.bytes_sent();
             return Ok(Attempt::Done(Uploaded { track, bytes_sent, missing_ms: 0 }));
         }
-        let name = self.path.file_name().map(|name| name.to_string_lossy().into_owned());
         let start = wire::UploadStart {
-            id: self.id.to_wire(),
-            bytes: self.file.size(),
-            offset: have.offset.min(self.file.size()),
-            file_name: name.unwrap_or_default(),
+            id: self.song.id.to_wire(),
+            bytes: self.song.file.size(),
+            offset: have.offset.min(self.song.file.size()),
+            file_name: self.song.name.clone(),
         };
-        let chunks = chunks(self.path, start, self.sent.clone(), self.progress.clone()).await;
+        // An older node would take the picture for the start of the song.
+        let cover =
+            self.song.cover.clone().filter(|_| cluster.status().level >= FeatureLevel::LIBRARY.0);
+        let chunks = chunks(
+            &self.song.path,
+            start,
+            cover.clone().unwrap_or_default(),
+            self.sent.clone(),
+            self.progress.clone(),
+        )
+        .await;
         let chunks = chunks.map_err(|error| {
-            Failure::local(format!("can't read {}", self.path.display()), error)
+            Failure::local(format!("can't read {}", text::path(&self.song.path)), error)
         })?;
+        let mut request = tonic::Request::new(chunks);
+        if cover.is_some() {
+            request.metadata_mut().insert(COVER_METADATA, MetadataValue::from_static("1"));
+        }
         // No time limit: the node decodes all of a long song before it answers. A node that is gone is noticed by the
         // connection's keep-alive.
-        let sent = cluster.door().songs().upload(chunks).await;
+        let sent = cluster.door().songs().upload(request).await;
         // Whatever came of it then is about other bytes.
-        self.file.check(self.path)?;
+        self.song.file.check(&self.song.path)?;
         match sent {
             Ok(reply) => {
                 let wire::UploadReply { track, missing_frames } = reply.into_inner();
@@ -195,6 +215,9 @@ impl Upload<'_> {
                 let error = CallError::of(&status);
                 if error.code == ErrorCode::DiskFull {
                     return Ok(Attempt::DiskFull);
+                }
+                if error.code == ErrorCode::TooFast && !error.wait.is_zero() {
+                    return Ok(Attempt::Throttled(error.wait));
                 }
                 if error.kind() == ErrorKind::Refused
                     || error.code == ErrorCode::NoQuorum && !cluster.is_majority_here().await
@@ -217,6 +240,7 @@ fn in_ms(frames: u64, sample_rate: u32) -> u64 {
 async fn chunks(
     path: &Path,
     start: wire::UploadStart,
+    cover: Bytes,
     sent: Arc<AtomicU64>,
     progress: Arc<dyn Fn(u64) + Send + Sync>,
 ) -> std::io::Result<impl Stream<Item = wire::UploadChunk> + Send + 'static> {
@@ -228,10 +252,10 @@ async fn chunks(
     let left = start.bytes.saturating_sub(at);
     let state = (file.take(left), Some(start), at);
     Ok(futures_util::stream::unfold(state, move |(mut file, start, mut at)| {
-        let (sent, progress) = (sent.clone(), progress.clone());
+        let (sent, progress, cover) = (sent.clone(), progress.clone(), cover.clone());
         async move {
             if start.is_some() {
-                return Some((wire::UploadChunk { start, data: Bytes::new() }, (file, None, at)));
+                return Some((wire::UploadChunk { start, data: cover }, (file, None, at)));
             }
             let mut data = vec![0; CHUNK_BYTES];
             // A file that can't be read on ends here, and the node says how much is missing.

@@ -6,6 +6,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::stream::{self, Empty};
 use futures_util::{Stream, StreamExt, TryStreamExt};
+use jam_files::names::COVER_METADATA;
+use jam_media::Cover;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::{CHUNK_BYTES_MAX, REQUEST_BYTES_MAX};
 use jam_proto::wire::v1::songs_server::{Songs, SongsServer};
@@ -67,6 +69,7 @@ impl Songs for Service {
         request: Request<Streaming<UploadChunk>>,
     ) -> Result<Response<UploadReply>, Status> {
         let (origin, who) = (origin::line(&request), Requester::of(request.extensions()));
+        let has_cover = request.metadata().contains_key(COVER_METADATA);
         let mut chunks = request.into_inner();
         let first = chunks.message().await?;
         let (start, data) =
@@ -83,15 +86,17 @@ impl Songs for Service {
             origin,
         };
         who.expect_upload(start.bytes).await?;
+        let (cover, data) =
+            if has_cover { (Cover::from_picture(&data), Bytes::new()) } else { (None, data) };
         let rest = chunks.map(|chunk| chunk.map(|chunk| chunk.data));
         let data = stream::iter([Ok(data)]).chain(rest);
         let Added { track, missing_frames } = match owes_proof(&who, start.id) {
             Some(upload) => {
-                let added = self.upload_with_proof(upload, start, data).await?;
+                let added = self.upload_with_proof(upload, start, data, cover).await?;
                 who.uploaded(upload.1).await?;
                 added
             }
-            None => self.blobs.upload(start, data).await?,
+            None => self.blobs.upload_with_cover(start, data, cover).await?,
         };
         Ok(Response::new(UploadReply { track: Some(track), missing_frames }))
     }
@@ -122,6 +127,7 @@ impl Service {
         upload: Upload,
         start: Received,
         mut data: impl Stream<Item = Result<Bytes, Status>> + Send + Unpin,
+        cover: Option<Cover>,
     ) -> Result<Added, SongError> {
         let (mut offset, bytes, mut proof) =
             (start.offset, start.bytes, self.proofs.resume(upload));
@@ -129,7 +135,7 @@ impl Service {
             return Err(SongError::WrongOffset { held: proof.sent(), offset });
         }
         let counted = (&mut data).inspect_ok(|chunk| proof.add(&mut offset, chunk));
-        let added = self.blobs.upload(start, counted).await;
+        let added = self.blobs.upload_with_cover(start, counted, cover).await;
         while added.is_ok() && proof.sent() < bytes {
             match timeout(CHUNK_TIMEOUT, data.next()).await {
                 Ok(Some(Ok(chunk))) => proof.add(&mut offset, &chunk),

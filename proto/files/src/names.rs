@@ -7,6 +7,9 @@ use std::path::Path;
 /// A larger picture beside the songs is not read.
 pub const PICTURE_BYTES_MAX: u64 = 32 << 20;
 
+/// Metadata of an upload: the data of its first message is a picture from beside the song, not part of the song.
+pub const COVER_METADATA: &str = "jam-cover";
+
 /// What operating systems and NAS devices leave in folders.
 const LITTER: &[&str] = &[
     "#recycle",

@@ -1,5 +1,7 @@
 //! The commands that search, list and manage the library.
 
+use std::path::PathBuf;
+
 use clap::{Args, Subcommand};
 
 #[derive(Subcommand, Debug)]
@@ -79,6 +81,22 @@ pub(crate) enum LibraryVerb {
         /// Show the progress, and end when the scan has ended
         #[arg(long)]
         wait: bool,
+    },
+    /// Upload songs and keep them in the library, without queueing them
+    #[command(
+        after_help = "Examples:\n  jam library add Music\n  jam library add album.cue single.flac\n\nIf it is interrupted, run it again: only what is missing is sent."
+    )]
+    Add {
+        /// Songs, folders, playlists or cue sheets
+        #[arg(required = true, value_name = "PATH")]
+        paths: Vec<PathBuf>,
+    },
+    /// Share songs that you uploaded to a room, and keep them in the library
+    #[command(after_help = "Example:\n  jam library share \"Blue Monday\"")]
+    Share {
+        /// The exact name of a song, or its id from `jam search`
+        #[arg(required = true, value_name = "ID")]
+        ids: Vec<String>,
     },
     /// Remove songs or albums from the library; files in music folders are never touched
     #[command(

@@ -1,0 +1,161 @@
+//! `jam library add` and `share`: uploads that stay in the library.
+//!
+//! Uploading and keeping are both idempotent, so an interrupted command is resumed by running it again.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::TrackId;
+use jam_proto::wire::v1::library_client::LibraryClient;
+use jam_proto::wire::v1::{KeepRequest, Row};
+
+use crate::cli::Options;
+use crate::commands::catalog::Catalog;
+use crate::commands::file_failures::{ends_all, tell_failed, tell_skipped};
+use crate::commands::progress::{Progress, SongBar};
+use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
+use crate::print::output::Output;
+use crate::print::{rows, text};
+use crate::songs::order::Plan;
+use crate::songs::playlist;
+use crate::songs::prepare::Preparer;
+use crate::songs::upload::upload;
+
+/// Between attempts while a rate limit outlasts the deadline.
+const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
+
+pub(super) async fn add(
+    options: &Options,
+    paths: &[PathBuf],
+    output: Output,
+) -> Result<(), Failure> {
+    let mut cluster = options.find().await?;
+    cluster.allow_slow_answers();
+    let plan = Plan::of(paths)?;
+    tell_skipped(options, &plan, output);
+    let progress = Progress::new(&plan, !output.is_json());
+    let (mut preparer, mut failed, total) = (Preparer::default(), 0, plan.files.len());
+    for (index, path) in plan.files.iter().enumerate() {
+        let mut bar = progress.file(&plan, index);
+        let kept = match send(options, &mut cluster, &mut preparer, (&plan, index), &mut bar).await
+        {
+            Ok((id, sent)) => keep(options, &mut cluster, id.to_string(), folder_of(path))
+                .await
+                .map(|row| (row, sent)),
+            Err(failure) => Err(failure),
+        };
+        bar.end();
+        match kept {
+            Ok((row, sent)) => progress.around(|| show(&row, sent, output)),
+            Err(failure) if total == 1 => return Err(failure),
+            Err(failure) if failure.exit_code() == 3 || ends_all(&failure.code()) => {
+                progress.around(|| {
+                    output.remark(
+                        "run the same command again to add the rest; nothing is added twice",
+                    )
+                });
+                return Err(failure);
+            }
+            Err(failure) => {
+                progress.around(|| tell_failed(path, &failure, output));
+                failed += 1;
+            }
+        }
+    }
+    if failed == 0 { Ok(()) } else { Err(Failure::Some { failed, total }) }
+}
+
+pub(super) async fn share(
+    options: &Options,
+    names: &[String],
+    output: Output,
+) -> Result<(), Failure> {
+    let mut catalog = Catalog::open(options).await?;
+    let mut tracks = Vec::new();
+    for name in names {
+        let track = match blake3::Hash::from_hex(name.trim_start_matches("track-")) {
+            Ok(hash) => hash.to_string(),
+            Err(_) => {
+                let row = catalog.resolve_exactly(name, "song").await?;
+                if row.track.is_empty() || !row.source.is_empty() {
+                    let name = rows::name(&row);
+                    return Err(Failure::Usage(format!(
+                        "'{name}' is not an upload; name a song that you added from a file"
+                    )));
+                }
+                row.track
+            }
+        };
+        tracks.push(track);
+    }
+    for track in tracks {
+        let row = keep(options, &mut catalog.cluster, track, String::new()).await?;
+        output.show(|| rows::json(&row), || format!("{}  {}", row.id, rows::name(&row)));
+    }
+    Ok(())
+}
+
+/// The track of a planned file, and the bytes that had to be sent.
+async fn send(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    preparer: &mut Preparer,
+    (plan, index): (&Plan, usize),
+    bar: &mut SongBar,
+) -> Result<(TrackId, u64), Failure> {
+    if let Some(id) = playlist::track_at(&plan.files[index]) {
+        return Ok((id, 0));
+    }
+    let song = preparer.prepare(plan, index).await?;
+    bar.resize(song.file.size());
+    loop {
+        let bar = bar.clone();
+        match upload(cluster, &song, options.deadline, move |at| bar.sent(at)).await {
+            Err(failure) if failure.code() == ErrorCode::TooFast => {
+                tokio::time::sleep(THROTTLED_PAUSE).await
+            }
+            uploaded => return Ok((song.id, uploaded?.bytes_sent)),
+        }
+    }
+}
+
+async fn keep(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    track: String,
+    folder: String,
+) -> Result<Row, Failure> {
+    let request = KeepRequest { track, folder, user: options.user()? };
+    let mut maybe_applied = false;
+    loop {
+        cluster.extend(options.deadline);
+        let keeping =
+            cluster.edit("adding the song to the library", &mut maybe_applied, async |node, _| {
+                node.service(LibraryClient::new).keep(request.clone()).await
+            });
+        match keeping.await {
+            Err(failure) if failure.code() == ErrorCode::TooFast => {
+                tokio::time::sleep(THROTTLED_PAUSE).await
+            }
+            kept => return kept,
+        }
+    }
+}
+
+/// The same however the path was typed, since it decides which songs form an album.
+fn folder_of(song: &Path) -> String {
+    let folder = song.parent().and_then(|folder| folder.join(".").canonicalize().ok());
+    text::path(&folder.unwrap_or_default())
+}
+
+fn show(row: &Row, bytes_sent: u64, output: Output) {
+    let mut json = rows::json(row);
+    json["bytes_sent"] = bytes_sent.into();
+    let note = match bytes_sent {
+        0 => "the cluster had it already".to_owned(),
+        sent => format!("{} sent", text::bytes(sent)),
+    };
+    output.show(|| json, || format!("{}  {}  ({note})", row.id, rows::name(row)));
+}

@@ -1,0 +1,104 @@
+//! Finds the files that a playlist means, also if it was written on another machine.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::path::{Component, Path, PathBuf};
+
+use jam_files::location::{fold, is_web_address, spellings};
+
+/// The last components of another machine's path that are looked for here.
+const SUFFIX_COMPONENTS_MAX: usize = 8;
+
+/// One path for each location of a list in `folder`. Without an unambiguous match, it is a path that does not exist.
+pub(super) fn locate(folder: &Path, locations: &[&str]) -> Vec<PathBuf> {
+    let mut finder = Finder { folder, listings: BTreeMap::new() };
+    let found: Vec<_> = locations.iter().map(|location| finder.find(location)).collect();
+    // `A/01.mp3` and `B/01.mp3` can't both be the `01.mp3` beside the list.
+    let mut claims = BTreeMap::<&Path, Option<&str>>::new();
+    for (found, location) in found.iter().zip(locations) {
+        if let Found::BySuffix(path) = found {
+            let claim = claims.entry(path.as_path()).or_insert(Some(*location));
+            *claim = claim.filter(|first| first == location);
+        }
+    }
+    let paths = found.iter().zip(locations).map(|(found, location)| match found {
+        Found::Whole(path) => path.clone(),
+        Found::BySuffix(path) if claims[path.as_path()].is_some() => path.clone(),
+        _ => folder.join(&spellings(&location.replace('\\', "/"))[0]),
+    });
+    paths.collect()
+}
+
+enum Found {
+    Whole(PathBuf),
+    BySuffix(PathBuf),
+    Nothing,
+}
+
+struct Finder<'a> {
+    folder: &'a Path,
+    /// The names in each folder by their folded form; `None` if several have that form.
+    listings: BTreeMap<PathBuf, BTreeMap<String, Option<OsString>>>,
+}
+
+impl Finder<'_> {
+    fn find(&mut self, location: &str) -> Found {
+        if is_web_address(location) {
+            return Found::Whole(location.into());
+        }
+        let (folder, mut paths) = (self.folder, spellings(location));
+        let at_home =
+            |path: &PathBuf| Some(std::env::home_dir()?.join(path.strip_prefix("~").ok()?));
+        let expanded: Vec<_> = paths.iter().filter_map(at_home).collect();
+        paths.extend(expanded);
+        let exact = paths.iter().map(|path| folder.join(path)).find(|path| path.exists());
+        let whole = exact.or_else(|| paths.iter().find_map(|path| self.folded(folder, path)));
+        if let Some(path) = whole {
+            return Found::Whole(path);
+        }
+        paths.iter().find_map(|path| self.by_suffix(path)).map_or(Found::Nothing, Found::BySuffix)
+    }
+
+    /// The longest end of a path from elsewhere that exists beside the list, or beside the list's folder.
+    fn by_suffix(&mut self, path: &Path) -> Option<PathBuf> {
+        let (folder, parts) = (self.folder, path.components().collect::<Vec<_>>());
+        let first = parts.first()?.as_os_str().as_encoded_bytes();
+        if !matches!(first, [b'/' | b'~'] | [b'.', b'.'] | [_, b':']) {
+            return None;
+        }
+        (1..parts.len().min(SUFFIX_COMPONENTS_MAX + 1)).rev().find_map(|count| {
+            let suffix: PathBuf = parts[parts.len() - count..].iter().collect();
+            let beside = self.folded(folder, &suffix);
+            beside.or_else(|| self.folded(&folder.join(".."), &suffix).filter(|_| count > 1))
+        })
+    }
+
+    /// The file at `path`, regardless of letter case and Unicode normalisation.
+    fn folded(&mut self, base: &Path, path: &Path) -> Option<PathBuf> {
+        let mut at = base.to_owned();
+        for part in path.components() {
+            match part {
+                Component::Normal(name) if !at.join(name).exists() => {
+                    let listing = self.listings.entry(at.clone()).or_insert_with(|| listing(&at));
+                    at.push(listing.get(&fold(name))?.as_ref()?);
+                }
+                _ => at.push(part),
+            }
+        }
+        at.is_file().then_some(at)
+    }
+}
+
+fn listing(folder: &Path) -> BTreeMap<String, Option<OsString>> {
+    let mut listing = BTreeMap::new();
+    for name in names_in(folder) {
+        listing.entry(fold(&name)).and_modify(|other| *other = None).or_insert(Some(name));
+    }
+    listing
+}
+
+/// The names in a folder, which is the current one if the path is empty. None if it can't be read.
+pub(super) fn names_in(folder: &Path) -> Vec<OsString> {
+    let entries = std::fs::read_dir(folder.join(".")).into_iter().flatten().flatten();
+    entries.map(|entry| entry.file_name()).collect()
+}

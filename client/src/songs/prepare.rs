@@ -1,0 +1,223 @@
+//! Makes a local file ready for its upload: checks the limits, converts it, cuts a cue track, and finds a cover.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use jam_files::convert::{Convertible, Ffmpeg, explain};
+use jam_files::location::is_web_address;
+use jam_files::{cue, names};
+use jam_media::{Details, Header, Limits, Refusal, Source};
+use jam_proto::convert::cut_tag;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::TrackId;
+use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX, SONG_SECS_MAX};
+use tempfile::NamedTempFile;
+
+use super::locate::names_in;
+use super::order::Plan;
+use super::steady::{Steady, changed};
+use crate::error::Failure;
+use crate::print::text;
+
+/// Up to this size, a file that can't be read here is still offered to the node, which may be of a newer release.
+const OFFERED_BYTES_MAX: u64 = 4 << 20;
+/// The sizes that are tried for a cover that does not fit into one message.
+const COVER_SIDES: [u32; 3] = [1000, 600, 300];
+
+/// A song that is ready to be uploaded.
+pub(crate) struct Prepared {
+    /// The bytes to send: the original, or a temporary file.
+    pub path: PathBuf,
+    /// The original's file name.
+    pub name: String,
+    pub id: TrackId,
+    pub file: Steady,
+    /// Its tags, with the title that a node would give it; or why the node will probably refuse it.
+    pub details: Result<Details, Refusal>,
+    /// A picture, if the bytes to send have none.
+    pub cover: Option<Bytes>,
+    _temporary: Option<Arc<NamedTempFile>>,
+}
+
+/// Prepares one song after another, and keeps what the next one of the album needs again.
+#[derive(Default)]
+pub(crate) struct Preparer {
+    converted: Option<(PathBuf, Arc<NamedTempFile>)>,
+    /// By the folder or disc image that it came from.
+    cover: Option<(PathBuf, Option<Bytes>)>,
+}
+
+impl Preparer {
+    /// Prepares the file at `index` of a plan.
+    pub async fn prepare(&mut self, plan: &Plan, index: usize) -> Result<Prepared, Failure> {
+        let (path, track) = (plan.files[index].clone(), plan.tracks.get(&index).cloned());
+        let mut preparer = std::mem::take(self);
+        let work =
+            tokio::task::spawn_blocking(move || (preparer.read(&path, track.as_ref()), preparer));
+        let (prepared, preparer) =
+            work.await.map_err(|error| unreadable(&plan.files[index], error.into()))?;
+        *self = preparer;
+        prepared
+    }
+
+    fn read(&mut self, original: &Path, track: Option<&cue::Track>) -> Result<Prepared, Failure> {
+        let before = check_file(original, track.is_some())?;
+        // The limits apply to the tracks of an image, not to the whole.
+        let limits = Limits { secs_max: if track.is_some() { u64::MAX } else { SONG_SECS_MAX } };
+        let (mut path, mut temporary) = (original.to_owned(), None);
+        let mut header = jam_media::read_header(open(&path)?, limits);
+        if let Some(refusal) = header.as_ref().err().cloned() {
+            if let Some(format) = Convertible::of(&refusal) {
+                let flac = self.convert(original, format, &refusal)?;
+                (path, temporary) = (flac.path().to_owned(), Some(flac));
+                header = Ok(jam_media::read_header(open(&path)?, limits).map_err(unsupported)?);
+            } else {
+                check_offer(original, before.size(), refusal)?;
+            }
+        }
+        let cover = match (header.as_ref().map(|header| header.has_cover), track) {
+            (Ok(false), _) => {
+                self.cover(original.parent().unwrap_or(original), || cover_beside(original))
+            }
+            (Ok(true), Some(_)) => {
+                self.cover(original, || fitted(jam_media::cover(&path).ok()??.bytes.into_vec()))
+            }
+            _ => None,
+        };
+        if let Some(track) = track {
+            let own = header.and_then(|image| track.header(&image)).map_err(unsupported)?;
+            let wav = cut(&path, track, &own)?;
+            (path, temporary, header) = (wav.path().to_owned(), Some(Arc::new(wav)), Ok(own));
+        }
+        let file = Steady::of(&path)?;
+        let (id, bytes) = super::hash(open(&path)?).map_err(|error| unreadable(original, error))?;
+        before.check(original)?;
+        if bytes != file.size() {
+            return Err(changed(original));
+        }
+        let name = names::display(original.file_name().unwrap_or_default());
+        let details = header.map(|header| titled(header.details, &name));
+        Ok(Prepared { path, name, id, file, details, cover, _temporary: temporary })
+    }
+
+    fn convert(
+        &mut self,
+        path: &Path,
+        format: Convertible,
+        refusal: &Refusal,
+    ) -> Result<Arc<NamedTempFile>, Failure> {
+        if let Some((_, flac)) = self.converted.as_ref().filter(|(last, _)| last == path) {
+            return Ok(flac.clone());
+        }
+        let ffmpeg =
+            Ffmpeg::find(&std::env::temp_dir()).ok_or_else(|| unsupported(refusal.clone()))?;
+        let flac = Arc::new(ffmpeg.convert(path, format).map_err(unsupported)?);
+        self.converted = Some((path.to_owned(), flac.clone()));
+        Ok(flac)
+    }
+
+    fn cover(&mut self, origin: &Path, find: impl FnOnce() -> Option<Bytes>) -> Option<Bytes> {
+        self.cover.take_if(|last| last.0.as_path() != origin);
+        self.cover.get_or_insert_with(|| (origin.to_owned(), find())).1.clone()
+    }
+}
+
+fn check_file(path: &Path, is_image: bool) -> Result<Steady, Failure> {
+    if path.to_str().is_some_and(is_web_address) {
+        let message = "Jam does not download songs; save this one as a file, and add that";
+        return Err(Failure::refused(ErrorCode::UnsupportedSong, message));
+    }
+    let file = Steady::of(path)?;
+    if !path.is_file() {
+        return Err(unreadable(path, std::io::Error::other("it is not a regular file")));
+    }
+    if file.size() > SONG_BYTES_MAX && !is_image {
+        let (path, limit) = (text::path(path), text::bytes(SONG_BYTES_MAX));
+        return Err(Failure::refused(
+            ErrorCode::Limit,
+            format!("{path} is larger than {limit}, the limit for a song"),
+        ));
+    }
+    Ok(file)
+}
+
+/// Fails unless a file that was refused here is worth the node's opinion.
+fn check_offer(path: &Path, bytes: u64, refusal: Refusal) -> Result<(), Failure> {
+    let mut head = Vec::new();
+    open(path)?.take(512).read_to_end(&mut head).map_err(|error| unreadable(path, error))?;
+    if let Some(format) = jam_media::archive_type(&head) {
+        let message =
+            format!("this is a {format} archive, not a song; unpack it, and add the folder");
+        return Err(Failure::refused(ErrorCode::UnsupportedSong, message));
+    }
+    // Older nodes take some foreign formats for noise.
+    if bytes > OFFERED_BYTES_MAX || matches!(refusal, Refusal::TooLong { .. } | Refusal::Foreign(_))
+    {
+        return Err(unsupported(refusal));
+    }
+    Ok(())
+}
+
+fn cut(image: &Path, track: &cue::Track, header: &Header) -> Result<NamedTempFile, Failure> {
+    if u64::from(header.length_ms) > SONG_SECS_MAX * 1000 {
+        return Err(unsupported(Refusal::TooLong { limit_secs: SONG_SECS_MAX }));
+    }
+    let mut wav = NamedTempFile::with_prefix("jam-track-")
+        .map_err(|error| Failure::local("can't create a temporary file; check TMPDIR", error))?;
+    jam_media::write_excerpt(open(image)?, track.start, track.end, &header.details, &mut wav)
+        .map_err(unsupported)?;
+    Ok(wav)
+}
+
+fn titled(mut details: Details, file_name: &str) -> Details {
+    if details.title.is_empty() {
+        details.title = jam_media::title_from_file_name(file_name);
+    }
+    details.title = cut_tag(details.title);
+    details
+}
+
+/// The best picture in the song's folder, or above its disc folder.
+fn cover_beside(song: &Path) -> Option<Bytes> {
+    let song = std::path::absolute(song).ok()?;
+    let folders = [song.parent()?, names::album_folder(&song)];
+    folders.into_iter().find_map(|folder| {
+        let ranked = names_in(folder)
+            .into_iter()
+            .filter_map(|name| Some((names::cover_rank(&name)?, folder.join(name))));
+        let mut pictures: Vec<_> = ranked.collect();
+        pictures.sort();
+        pictures.into_iter().find_map(|(_, path)| {
+            fs::metadata(&path)
+                .ok()
+                .filter(|file| file.is_file() && file.len() <= names::PICTURE_BYTES_MAX)?;
+            fitted(fs::read(&path).ok()?)
+        })
+    })
+}
+
+/// The picture, small enough for one message.
+fn fitted(picture: Vec<u8>) -> Option<Bytes> {
+    jam_media::picture_type(&picture)?;
+    if picture.len() <= CHUNK_BYTES_MAX {
+        return Some(picture.into());
+    }
+    let mut scaled = COVER_SIDES.into_iter().map_while(|side| jam_media::thumbnail(&picture, side));
+    scaled.find(|jpeg| jpeg.len() <= CHUNK_BYTES_MAX).map(Bytes::from)
+}
+
+fn open(path: &Path) -> Result<Source, Failure> {
+    Ok(Box::new(File::open(path).map_err(|error| unreadable(path, error))?))
+}
+
+fn unreadable(path: &Path, error: std::io::Error) -> Failure {
+    Failure::local(format!("can't read {}", text::path(path)), error)
+}
+
+/// A refusal on this machine, with the code that a node would give it.
+pub(crate) fn unsupported(refusal: Refusal) -> Failure {
+    Failure::refused(ErrorCode::UnsupportedSong, explain(&refusal))
+}
