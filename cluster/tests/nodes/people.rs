@@ -1,7 +1,7 @@
 //! What strangers, guests, accounts and operators can do to nodes that require logins.
 
 mod rules;
-mod site;
+pub mod site;
 
 use jam_cluster::people::tokens::{Payload, SigningKey};
 use jam_proto::command::Command;

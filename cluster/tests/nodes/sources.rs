@@ -1,5 +1,6 @@
 //! Music folders: scans, identity, outages, copies and covers.
 
+mod access;
 mod albums;
 mod copies;
 mod disk;

@@ -11,7 +11,7 @@ use jam_proto::wire::v1::{CoverReply, CoverRequest, QueueReply, QueueRequest};
 use tonic::Status;
 
 use super::folder::{Music, PICTURE, song};
-use super::node::{Node, until};
+use super::node::{Node, skipped, until};
 use crate::cluster::{Cluster, Session, channel, create, wait};
 
 async fn start(size: usize, music: &Music) -> (Cluster, RoomCode) {
@@ -141,4 +141,25 @@ async fn renditions_are_made_for_queued_songs_in_the_order_of_the_queue() {
         done.len() == 3 && done.iter().zip(&items).all(|(line, item)| line.contains(&hash(item))),
         "{done:?}"
     );
+}
+
+#[tokio::test]
+async fn wavpack_is_converted_with_ffmpeg_and_skipped_by_name_without_it() {
+    let music = Music::new();
+    music.put("../a.wav", 1, "");
+    let mut ffmpeg = std::process::Command::new("ffmpeg");
+    ffmpeg
+        .args(["-nostdin", "-v", "error", "-i"])
+        .arg(music.beside("a.wav"))
+        .arg(music.path("a.wv"));
+    assert!(ffmpeg.status().expect("ffmpeg is installed").success());
+    let (cluster, room) = start(1, &music).await;
+    assert_eq!(queue(&cluster, &room, 1).await.expect("converted").frames, 8000);
+
+    let mut without = Cluster::of_nodes(1, &[&music.flag()]);
+    without.set_launcher(1, &["PATH="]);
+    without.run(1);
+    let status = until(&without.address(1), |status| !status.scanning).await;
+    let reason = skipped(&status)["a.wv"];
+    assert!(reason.contains("WavPack") && reason.contains("install ffmpeg"), "{reason}");
 }
