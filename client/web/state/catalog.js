@@ -13,7 +13,13 @@ export const listing = (request) => (offset, limit) => catalog('List', { ...requ
 
 /** A queue entry or an upload as a row. @param {Omit<Row, 'id' | 'type'> & {has_cover?: boolean}} song @returns {Row} */
 export const asRow = ({ title, artist, album, length_ms, track, has_cover }) => ({
-  ...{ type: 'song', id: `track-${track}`, title, artist, album, length_ms, track },
+  type: 'song',
+  id: `track-${track}`,
+  title,
+  artist,
+  album,
+  length_ms,
+  track,
   cover: has_cover ? `track-${track}` : '',
 });
 

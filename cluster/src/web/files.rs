@@ -174,7 +174,7 @@ mod tests {
             read += 1;
         }
         let bytes: usize = loaded.iter().map(|file| file.prepare().1.len()).sum();
-        assert!(bytes <= 130_000, "a guest loads {bytes} bytes, and headers come on top");
+        assert!(bytes <= 100_000, "a guest loads {bytes} bytes, and headers come on top");
         for (name, bytes) in SOURCES {
             for word in ["innerHTML", "outerHTML", "insertAdjacentHTML"] {
                 assert!(!String::from_utf8_lossy(bytes).contains(word), "{name} has {word}");

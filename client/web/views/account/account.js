@@ -31,7 +31,6 @@ export async function accountLink(title, purpose) {
   shown.addEventListener('close', reload);
 }
 
-/** @param {import('../../types.js').Context} context */
 export function accountView() {
   /** @param {string} label @param {string} verb @param {string} id @param {() => unknown} run */
   const action = (label, verb, id, run) =>

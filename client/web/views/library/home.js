@@ -22,7 +22,6 @@ import { openMenu, pathOf, shelf } from './rows.js';
 
 const seed = Math.floor(Math.random() * 2 ** 31);
 
-/** @param {import('../../types.js').Context} context */
 export async function homeView() {
   // Only the rooms are essential. The other parts have views of their own, which report errors.
   const albums = (/** @type {string} */ order) =>

@@ -40,14 +40,12 @@ function noneIfClosed(failure) {
 export function searchView({ signal, query }) {
   let [type, life, shown] = [query.get('type') ?? '', new AbortController(), new AbortController()];
   const input = h('input', {
-    ...{
-      id: 'search',
-      type: 'search',
-      maxLength: 200,
-      autocomplete: /** @type {const} */ ('off'),
-      spellcheck: false,
-      ariaLabel: 'Search',
-    },
+    id: 'search',
+    type: 'search',
+    maxLength: 200,
+    autocomplete: 'off',
+    spellcheck: false,
+    ariaLabel: 'Search',
     placeholder: visit.isJam ? 'Find a song to add' : 'Songs, albums, artists',
     value: query.get('q') ?? '',
     autofocus: matchMedia('(hover: hover)').matches,

@@ -36,7 +36,7 @@ export async function entryView(context) {
   }
   const logIn = button(
     'I have an account',
-    async () => view.replaceWith(await (await lazy.login()).loginView(context)),
+    async () => view.replaceWith(await (await lazy.login()).loginView()),
     { id: 'has-account', className: 'plain' },
   );
   /** @type {HTMLElement} */

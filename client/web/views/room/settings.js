@@ -60,6 +60,9 @@ export function settingsView({ signal }) {
   return h('div', 'view narrow', h('h1', 'unseen', 'Room settings'), roomTabs('/settings'), parts);
 }
 
+/** @param {string} title @param {...(HTMLElement | HTMLElement[] | false)} settings */
+const group = (title, ...settings) => section(title, null, h('div', 'group', ...settings));
+
 /** @param {HTMLElement} searches */
 function rules(searches) {
   const values = visit.state?.settings ?? {};
@@ -79,50 +82,35 @@ function rules(searches) {
     return setting(label, control);
   };
   return [
-    section(
+    group(
       'Guests may',
-      null,
-      h(
-        'div',
-        'group',
-        searches,
-        Object.entries(GUESTS_MAY).map(([name, label]) => flag(name, label)),
-      ),
+      searches,
+      Object.entries(GUESTS_MAY).map(([name, label]) => flag(name, label)),
     ),
-    section(
+    group(
       'Queue',
-      null,
-      h(
-        'div',
-        'group',
-        flag('fair-turns', 'People take turns'),
-        flag('listeners-vote', 'Listeners vote to skip'),
-        choice('waiting', 'Waiting songs per guest', {
-          1: '1',
-          2: '2',
-          3: '3',
-          5: '5',
-          10: '10',
-          25: '25',
-          any: 'No limit',
-        }),
-      ),
+      flag('fair-turns', 'People take turns'),
+      flag('listeners-vote', 'Listeners vote to skip'),
+      choice('waiting', 'Waiting songs per guest', {
+        1: '1',
+        2: '2',
+        3: '3',
+        5: '5',
+        10: '10',
+        25: '25',
+        any: 'No limit',
+      }),
     ),
-    section(
+    group(
       'Access',
-      null,
-      h(
-        'div',
-        'group',
-        choice('access', 'Who can enter', {
-          private: 'Invited people',
-          open: 'Anyone with the code',
-          listed: 'Anyone on this server',
-        }),
-        choice('visitors', 'Role without an invite', { listener: ROLES.listener, guest: ROLES.guest, dj: ROLES.dj }),
-        choice('invite', 'Lowest role that may invite', ROLES),
-        hasAccount() && flag('personal', 'Personal room, which never expires'),
-      ),
+      choice('access', 'Who can enter', {
+        private: 'Invited people',
+        open: 'Anyone with the code',
+        listed: 'Anyone on this server',
+      }),
+      choice('visitors', 'Role without an invite', { listener: ROLES.listener, guest: ROLES.guest, dj: ROLES.dj }),
+      choice('invite', 'Lowest role that may invite', ROLES),
+      hasAccount() && flag('personal', 'Personal room, which never expires'),
     ),
   ];
 }

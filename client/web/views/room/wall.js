@@ -22,28 +22,11 @@ export async function wallView({ signal, id }) {
   await visit.open(roomCode(id), { isWall: true });
   const root = h('div', { id: 'wall', className: 'bare' });
   if (signal.aborted) return root;
-  const text = (/** @type {() => string | undefined | null} */ read, /** @type {HTMLElement} */ element) =>
-    live(signal, read, read, element);
   const row = () => (visit.current ? asRow(visit.current) : { type: 'song', id: '', title: '' });
   const next = () => visit.entries.slice(1, 4);
-  const names = () => [...new Set(visit.room?.here.listeners.map(({ user }) => user))].slice(0, 8);
-  const isSilent = () => ['remote', 'blocked'].includes(player.state);
   fill(
     root,
-    h(
-      'div',
-      'top',
-      text(() => visit.state?.name, h('h1', { dir: 'auto' })),
-      live(signal, isSilent, () =>
-        button(
-          isSilent() ? 'Play sound here' : 'Stop sound here',
-          () => (isSilent() ? player.listen() : player.stopListening()),
-          { className: 'plain' },
-        ),
-      ),
-      live(signal, names, () => names().map(avatar), h('div', 'faces')),
-      text(() => `${visit.room?.here.total ?? 0} here`, h('span', '')),
-    ),
+    topBar(signal),
     live(
       signal,
       () => row().id,
@@ -53,10 +36,11 @@ export async function wallView({ signal, id }) {
     h(
       'div',
       'song',
-      text(activity, h('p', { className: 'news', role: 'status' })),
-      text(() => visit.current?.title ?? 'Nothing is playing', h('h2', { id: 'title', dir: 'auto' })),
-      text(() => visit.current?.artist, h('p', { className: 'by', dir: 'auto' })),
+      text(signal, activity, h('p', { className: 'news', role: 'status' })),
+      text(signal, () => visit.current?.title ?? 'Nothing is playing', h('h2', { id: 'title', dir: 'auto' })),
+      text(signal, () => visit.current?.artist, h('p', { className: 'by', dir: 'auto' })),
       text(
+        signal,
         () =>
           visit.current && [`added by ${visit.current.added_by.name}`, visit.current.note].filter(Boolean).join(' · '),
         h('p', 'quiet'),
@@ -83,6 +67,29 @@ export async function wallView({ signal, id }) {
     stayAwake(signal),
   );
   return root;
+}
+
+/** @param {AbortSignal} signal @param {() => string | undefined | null} read @param {HTMLElement} element */
+const text = (signal, read, element) => live(signal, read, read, element);
+
+/** @param {AbortSignal} signal */
+function topBar(signal) {
+  const names = () => [...new Set(visit.room?.here.listeners.map(({ user }) => user))].slice(0, 8);
+  const isSilent = () => ['remote', 'blocked'].includes(player.state);
+  return h(
+    'div',
+    'top',
+    text(signal, () => visit.state?.name, h('h1', { dir: 'auto' })),
+    live(signal, isSilent, () =>
+      button(
+        isSilent() ? 'Play sound here' : 'Stop sound here',
+        () => (isSilent() ? player.listen() : player.stopListening()),
+        { className: 'plain' },
+      ),
+    ),
+    live(signal, names, () => names().map(avatar), h('div', 'faces')),
+    text(signal, () => `${visit.room?.here.total ?? 0} here`, h('span', '')),
+  );
 }
 
 /** The fragment of the link to show, or null. It never carries more than a guest's rights. @param {string} secret */
