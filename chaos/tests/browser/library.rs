@@ -13,7 +13,7 @@ use jam_chaos::sound::card::Card;
 
 use super::chromium::Chromium;
 use super::party::Party;
-use super::{SETTLING_NS, build_card, is_excused, without_bends};
+use super::{SETTLING_NS, build_card, is_excused, wait_for_modules, without_bends};
 
 #[test]
 fn a_guest_hears_a_misspelled_song_through_the_loss_of_its_folder() -> Result<()> {
@@ -58,6 +58,7 @@ fn find_and_hear(song: &Path, typed: &str, title: &str) -> Result<()> {
     page.wait_for_text("title", title)?;
     page.wait_for_text("step", "In step")?;
     play_on(&page, SETTLING_NS / 1_000_000)?;
+    wait_for_modules(&page)?;
     let killed_ns = monotonic_ns();
     party.cluster.kill(1)?;
     party.cluster.wait_for_leader()?;

@@ -68,6 +68,7 @@ fn two_phones_hear_what_jam_join_hears() -> Result<()> {
     assert_eq!((plain.run("isSecureContext")?, fetched(&plain, "/320/")?), (false.into(), true));
     assert!(!fetched(&plain, "/pcm")?);
 
+    wait_for_modules(&secure)?;
     secure.hide(|| lose_nodes(&mut party, &mut ann, [leader, own]))?;
     command(&mut party, &mut ann, &secure, &plain)?;
     let ended_ns = monotonic_ns();
@@ -214,6 +215,11 @@ fn judge(
     });
     ensure!(faults.is_empty(), "{faults:#?}");
     Ok(())
+}
+
+/// Most views load after the first sound, and only from the page's own node. The wall is the last.
+fn wait_for_modules(page: &Chromium) -> Result<()> {
+    wait_until("the app's last module", || Ok(fetched(page, "/wall.js")?.then_some(())))
 }
 
 /// Whether a page has fetched something with this in its address.

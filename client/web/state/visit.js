@@ -27,6 +27,8 @@ class Visit {
   #probes = null;
   /** @type {number | null} */
   #lostMs = null;
+  /** @type {(value: null) => void} */
+  #settle = () => {};
 
   /** @param {string} code @param {{isWall?: boolean, isResumed?: boolean}} options */
   open(code, { isWall = false, isResumed = false } = {}) {
@@ -36,6 +38,7 @@ class Visit {
     const probes = new Probes(nodes, hello, clock, player, isWall ? null : isPhone ? 'phone' : 'browser');
     [this.room, this.#probes, this.isWall, this.endsQuietly, this.ended] = [room, probes, isWall, false, null];
     this.ready = new Promise((resolve) => {
+      this.#settle = resolve;
       room.addEventListener('change', () => {
         this.#lostMs = room.link === 'live' ? null : (this.#lostMs ?? performance.now());
         if (room.state) resolve(null);
@@ -43,7 +46,6 @@ class Visit {
       });
       room.addEventListener('end', () => {
         this.#end(room, this.endsQuietly || (isResumed && !room.state));
-        resolve(null);
       });
     });
     // A node that is cut off still answers probes, but can't tell the leader that this page is here.
@@ -70,7 +72,9 @@ class Visit {
 
   /** Whether the room is meant for others too. */
   get isJam() {
-    return !!this.state && this.state.settings.personal !== 'on';
+    return (
+      !!this.state && (this.state.settings.personal !== 'on' || this.state.members.length > 1 || !this.may('manage'))
+    );
   }
 
   get isDj() {
@@ -138,6 +142,7 @@ class Visit {
   }
 
   #disconnect() {
+    this.#settle(null);
     this.room?.close();
     this.#probes?.close();
     if (this.room) player.follow([], null);

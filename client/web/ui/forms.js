@@ -5,7 +5,7 @@ import { h, write } from './dom.js';
 import { dialog } from './overlays.js';
 
 /** @import {Child} from './dom.js' */
-/** @typedef {(values: Record<string, string>, submitter: string) => void | Promise<unknown>} Submit */
+/** @typedef {(values: Record<string, string>, submitter: string) => unknown} Submit */
 
 /** @param {string} label @param {string} name @param {Partial<HTMLInputElement>} more */
 export const field = (label, name, more = {}) =>

@@ -34,11 +34,10 @@ export async function entryView(context) {
     if (visit.room) go(currentPath(), { replace: true });
     return loading();
   }
-  const logIn = button(
-    'I have an account',
-    async () => view.replaceWith(await (await lazy.login()).loginView()),
-    { id: 'has-account', className: 'plain' },
-  );
+  const logIn = button('I have an account', async () => view.replaceWith(await (await lazy.login()).loginView()), {
+    id: 'has-account',
+    className: 'plain',
+  });
   /** @type {HTMLElement} */
   let view;
   if (location.hash && !invite && !known) {
@@ -68,7 +67,7 @@ export async function entryView(context) {
 /** @param {string} code @param {string} secret @param {string | undefined} role */
 function entryForm(code, secret, role) {
   const placeholder = guestNames.map((words) => words[Math.floor(Math.random() * words.length)]).join(' ');
-  /** @type {import('../../ui/forms.js').Submit} */
+  /** @param {Record<string, string>} values @param {string} submitter */
   const enter = async (values, submitter) => {
     const [name, listens] = [values.name?.trim() || placeholder, submitter !== 'as-remote'];
     // Before anything is awaited: a browser lets sound begin only inside the tap.

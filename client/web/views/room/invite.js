@@ -20,9 +20,9 @@ const CHECK_WALL_MS = 20_000;
 /** The personal room becomes an ordinary one, so the music goes on, and guests never see later listening. */
 async function startJam() {
   const room = connectedRoom();
-  await room.send({ kind: 'configure', setting: 'personal', value: 'off' });
   await room.send({ kind: 'rename', name: `${userName()}’s jam` });
   await rpc('Library/ChangeRoom', { room: room.code, guests_search: true });
+  await room.send({ kind: 'configure', setting: 'personal', value: 'off' });
 }
 
 export async function openInvite() {
