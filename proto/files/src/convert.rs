@@ -225,3 +225,6 @@ fn stated_length_ms(log: &str) -> Option<u32> {
 fn failed(error: io::Error) -> Refusal {
     Refusal::Unreadable(format!("the conversion by ffmpeg failed: {error}"))
 }
+
+#[cfg(test)]
+mod tests;

@@ -257,3 +257,6 @@ fn sectors(time: &str) -> Option<u32> {
 pub(crate) fn milliseconds(sectors: u32) -> u32 {
     u32::try_from(u64::from(sectors) * 1000 / u64::from(SECTORS_PER_SEC)).unwrap_or(u32::MAX)
 }
+
+#[cfg(test)]
+mod tests;

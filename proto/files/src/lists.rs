@@ -204,3 +204,6 @@ fn without_prefix<'a>(line: &'a str, prefix: &str) -> Option<&'a str> {
 fn milliseconds(seconds: &str) -> u32 {
     seconds.parse::<f64>().map_or(0, |seconds| (seconds * 1000.0).round() as u32)
 }
+
+#[cfg(test)]
+mod tests;

@@ -118,3 +118,40 @@ fn sort_keys(name: &OsStr) -> impl Iterator<Item = (u8, usize, &[u8])> {
 pub fn display(name: &OsStr) -> String {
     jam_media::clean(&jam_media::decode_text(name.as_encoded_bytes()))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn litter_is_told_from_names_that_start_with_a_dot() {
+        for name in ["._a.mp3", ".Trash-1000", "$RECYCLE.BIN", "@eaDir", ".01 Song.mp3.x7Kq2a"] {
+            assert!(is_litter(name.as_ref()), "{name}");
+        }
+        for name in ["...And Then", ".38 Special", "Recycler", "#1 Hits"] {
+            assert!(!is_litter(name.as_ref()), "{name}");
+        }
+    }
+
+    #[test]
+    fn disc_folders_have_numbers() {
+        let names = ["CD1", "Disc 02", "disk_3 - Live", "Disc Four", "Disco 2000", "CD 1999"];
+        assert_eq!(
+            names.map(|name| disc_number(name.as_ref())),
+            [Some(1), Some(2), Some(3), Some(4), None, None]
+        );
+    }
+
+    #[test]
+    fn the_front_cover_ranks_first() {
+        let ranks = ["back cover.jpg", "Cover.JPG", "folder.png", "Days - front.jpg"]
+            .map(|name| cover_rank(name.as_ref()));
+        assert!(ranks[0].is_none() && ranks.is_sorted_by(|a, b| a < b), "{ranks:?}");
+    }
+
+    #[test]
+    fn numbers_are_ordered_by_value() {
+        let names = ["a 02", "a 2", "A 10", "a 99999999999999999999999", "B"];
+        assert!(names.is_sorted_by(|a, b| natural_order(a.as_ref(), b.as_ref()).is_lt()));
+    }
+}

@@ -22,3 +22,18 @@ pub fn read(path: &Path) -> io::Result<String> {
     }
     Ok(jam_media::decode_text(&bytes))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn byte_order_marks_are_removed_and_endless_files_refused() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        for bytes in [&b"\xef\xbb\xbfab"[..], b"\xff\xfea\0b\0"] {
+            std::fs::write(&file, bytes).expect("written");
+            assert_eq!(read(file.path()).expect("text"), "ab");
+        }
+        assert!(read("/dev/zero".as_ref()).expect_err("endless").to_string().contains("1 MiB"));
+    }
+}
