@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use jam_fuzz::panics_may_be_caught;
 use jam_media::{
-    Decoder, Limits, Refusal, SegmentDecoder, SongInfo, Source, cut, inspect, inspect_early, source,
+    Decoder, Limits, Refusal, SegmentDecoder, SongInfo, Source, cut, inspect, inspect_early,
+    read_header, source,
 };
 use libfuzzer_sys::fuzz_target;
 
@@ -14,6 +15,9 @@ use libfuzzer_sys::fuzz_target;
 const LIMITS: Limits = Limits { secs_max: 60 };
 
 fuzz_target!(|bytes: &[u8]| {
+    if let Ok(header) = panics_may_be_caught(|| read_header(from(bytes), LIMITS)) {
+        assert!((1..=LIMITS.secs_max * 1000).contains(&header.length_ms.into()));
+    }
     // A panic of a parser is a refusal there.
     let Ok(info) = panics_may_be_caught(|| inspect(from(bytes), LIMITS)) else { return };
     assert!(info.frames > 0 && info.sample_rate > 0);

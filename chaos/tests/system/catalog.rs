@@ -1,6 +1,7 @@
 //! Searching, browsing and queueing from the library, with `jam` and on its screen.
 
 mod collection;
+mod files;
 
 use std::fs;
 
