@@ -172,9 +172,9 @@ fn text_of(cell: &str) -> String {
     cell.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// In any locale. A last separator with three digits behind it groups thousands.
+/// In any locale, with or without a unit. A last separator with three digits behind it groups thousands.
 fn number(text: &str) -> Option<f64> {
-    let text = text.replace([' ', '\'', '’'], "");
+    let text = text.trim_end_matches(char::is_alphabetic).replace([' ', '\'', '’'], "");
     let (whole, fraction) =
         text.rsplit_once(['.', ',']).filter(|(_, rest)| rest.len() != 3).unwrap_or((&text, ""));
     let whole = whole.replace(['.', ','], "");

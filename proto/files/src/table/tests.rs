@@ -24,7 +24,9 @@ fn exporters_and_spreadsheets_give_the_same_songs() {
 
 #[test]
 fn lengths_are_read_in_any_locale_or_left_out() {
-    for text in ["215000", "215,000", "215.000", "215 000", "215'000", "215000.0", "2,15E+05"] {
+    for text in
+        ["215000", "215,000", "215.000", "215 000", "215'000", "215000.0", "2,15E+05", "215000 ms"]
+    {
         assert_eq!(number(text), Some(215_000.0), "{text}");
     }
     for text in ["215", "215,0", "215000", "3:35.000", "0:03:35", "3:35:00 AM"] {
