@@ -6,6 +6,7 @@ mod likes;
 mod reader;
 mod room_songs;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::library::PlaylistId;
@@ -14,7 +15,7 @@ use jam_proto::wire::log::v1 as log;
 use jam_proto::wire::v1 as wire;
 use log::log_entry::Op;
 use log::playlist_change::Kind;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep_until};
 use tonic::{Request, Response, Status};
 
@@ -37,6 +38,8 @@ pub(crate) struct PlaylistService {
     /// The revision of the playlists that this node has applied.
     pub applied: watch::Receiver<u64>,
     pub intake: watch::Receiver<Intake>,
+    /// Each import reads the whole catalog, so they take turns on one thread.
+    pub importing: Arc<Mutex<()>>,
 }
 
 impl PlaylistService {
@@ -194,7 +197,13 @@ impl wire::playlists_server::Playlists for PlaylistService {
         &self,
         request: Request<wire::IdentifyRequest>,
     ) -> Reply<wire::IdentifyReply> {
-        self.read(String::new(), request, identify::identify).await
+        // The work holds the turn, since it goes on when the caller hangs up.
+        let turn = self.importing.clone().lock_owned().await;
+        let request = request.map(|asked| (asked, turn));
+        self.read(String::new(), request, |reader, (asked, _turn)| {
+            identify::identify(reader, asked)
+        })
+        .await
     }
 
     async fn like(&self, request: Request<wire::LikeRequest>) -> Reply<wire::LikeReply> {

@@ -21,7 +21,12 @@ impl Parts {
         grpc: &mut RoutesBuilder,
     ) -> axum::Router {
         let (applied, intake) = (self.applied.playlists(), joined.intake.subscribe());
-        let service = Arc::new(PlaylistService { changes: changes.clone(), applied, intake });
+        let service = Arc::new(PlaylistService {
+            changes: changes.clone(),
+            applied,
+            intake,
+            importing: Arc::default(),
+        });
         grpc.add_service(
             PlaylistsServer::from_arc(service.clone()).max_decoding_message_size(REQUEST_BYTES_MAX),
         );

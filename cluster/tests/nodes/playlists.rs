@@ -122,7 +122,7 @@ async fn a_shared_playlist_tells_nothing_of_a_restricted_source() {
         );
     }
     bob.all("create Den");
-    assert_eq!(bob.refusal("playlist play secrets"), "no_songs");
+    assert_eq!(bob.refusal("playlist play secrets"), "item_unknown");
     fs::write(bob.jam.path("guess.m3u"), ann.text("playlist export secrets")).expect("a file");
     assert_eq!(bob.refusal("playlist import guess.m3u"), "no_songs");
 }

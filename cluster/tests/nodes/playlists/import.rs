@@ -37,6 +37,7 @@ async fn rows_are_matched_by_isrc_and_then_by_artist_title_and_length() {
         ("Zebra|Kit|60000|de-a01-26-00003", HARBOUR),
         ("Déjà Vu (feat. Kit) - 2011 Remaster|\"Zoë Ann, Kit\"|101500|USX000000001", DEJA_VU),
         ("Déjà vu - Live|Zoë Ann|100000|", "?"),
+        ("Déjà vu (Stereo Kit Remix)|Zoë Ann|100000|", "?"),
         ("Moth and Flame|Owls|199000|", LONG_MOTH),
         ("Moth & Flame|The Owls|100000|", MOTH),
         ("Moth & Flame|The Owls|150000|", "?"),

@@ -13,7 +13,7 @@ const SAME_LENGTH_MS: u64 = 2_000;
 const ISRC_LENGTH: usize = 12;
 /// Bounds the readings of a name with many dashes.
 const SPLITS_MAX: usize = 4;
-/// The beginnings of additions to a title that leave the recording the same. "Live" and "Remix" do not.
+/// The beginnings of additions to a title that leave the recording the same.
 const NEUTRAL: &[&str] = &[
     "feat.",
     "feat ",
@@ -31,6 +31,8 @@ const NEUTRAL: &[&str] = &[
     "mono",
     "stereo",
 ];
+/// An addition with one of these names another recording, however it begins.
+const VERSIONS: [&str; 6] = ["live", "remix", "edit", "acoustic", "instrumental", "demo"];
 const FEATURING: [&str; 4] = [" feat. ", " feat ", " featuring ", " ft. "];
 
 /// A listed song, folded for comparison.
@@ -195,8 +197,8 @@ fn isrc(text: &str) -> String {
 fn plain_title(title: &str) -> String {
     let marked = title.to_lowercase().replace(" - ", "(").replace(" – ", "(").replace(" / ", "(");
     let is_neutral = |part: &str| {
-        part.contains("remaster") && !part.contains("live")
-            || NEUTRAL.iter().any(|start| part.starts_with(start))
+        (part.contains("remaster") || NEUTRAL.iter().any(|start| part.starts_with(start)))
+            && !part.split(' ').any(|word| VERSIONS.contains(&word))
     };
     let parts = marked
         .split(['(', ')', '[', ']', ';'])
