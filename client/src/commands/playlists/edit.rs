@@ -1,5 +1,6 @@
 //! The commands that change or play a playlist.
 
+use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::{self as wire, ChangePlaylistRequest, Playlist, PlaylistEdit};
 
@@ -124,7 +125,11 @@ impl Service<'_> {
     }
 
     pub(super) async fn play(&mut self, args: &PlayListArgs) -> Result<(), Failure> {
-        let id = row_of(&self.find(&args.which).await?).id;
+        let wire::Row { id, title, songs, .. } = row_of(&self.find(&args.which).await?);
+        if songs == 0 {
+            let message = format!("'{}' has no songs yet; add some first", text::clean(&title));
+            return Err(Failure::refused(ErrorCode::NoSongs, message));
+        }
         let mut target = Target::find(self.options, args.room.word()).await?;
         self.depend_on(target.room.as_str());
         let when = match (args.next, args.queue) {
