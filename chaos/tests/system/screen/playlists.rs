@@ -1,13 +1,21 @@
 //! Playlists and likes on the full screen.
 
 use anyhow::Result;
+use jam_chaos::harness::cluster::wait_until;
 
 use super::party::{Party, in_order};
 
 #[test]
 fn two_people_edit_a_playlist_and_see_each_other() -> Result<()> {
     let party = Party::start(1)?;
-    party.add(&["One", "Two", "Three"])?;
+    for (sample, title) in (1..).zip(["One", "Two", "Three"]) {
+        // Files with the same bytes would be one song.
+        let path = party.file(title)?;
+        let mut bytes = std::fs::read(&path)?;
+        bytes[1000] = sample;
+        std::fs::write(&path, bytes)?;
+        party.jam(&["add", &path])?;
+    }
     party.jam(&["playlist", "save", "Ours"])?;
     party.jam(&["playlist", "share", "Ours", "--editor", "ann", "--editor", "bob"])?;
     let [mut ann, mut bob] = [party.join("ann", &[])?, party.join("bob", &[])?];
@@ -30,8 +38,26 @@ fn two_people_edit_a_playlist_and_see_each_other() -> Result<()> {
     ann.press("Gl")?;
     ann.shows("liked Two")?;
     ann.press("\x7f\x7fj\r")?;
-    ann.wait_for("the likes", |text| in_order(text, &["Liked songs", "1 of 1", "Two"]))?;
+    ann.wait_for("the likes", |text| in_order(text, &["Liked songs ", "album", "Two"]))?;
     ann.press("d")?;
     ann.shows("0 of 0")?;
+    Ok(())
+}
+
+#[test]
+#[ignore = "a play counts after 30 s"]
+fn a_play_shows_in_the_recent_ones_and_in_the_statistics() -> Result<()> {
+    let party = Party::start(1)?;
+    party.add(&["One"])?;
+    let mut ann = party.join("ann", &[])?;
+    ann.press(" 4")?;
+    wait_until("the play", || {
+        let recent = party.cluster.command("ann").arg("recent").output()?;
+        Ok(String::from_utf8_lossy(&recent.stdout).find("One"))
+    })?;
+    ann.press("jjjjjjjj\r")?;
+    ann.wait_for("the play", |text| in_order(text, &["1 of 2", "In this room/", "One"]))?;
+    ann.press("\x7fj\r\r")?;
+    ann.wait_for("the top songs", |text| in_order(text, &["Last 7 days", "song, 1 play"]))?;
     Ok(())
 }
