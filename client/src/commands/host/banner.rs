@@ -17,7 +17,7 @@ const LOGIN_LINK: &str = "login-link";
 /// The guests' link, and the host's own.
 pub(super) async fn welcome(party: &Party<'_>, link: &Link) -> Result<(), Failure> {
     let secret = account::ticket(party.folder)?.reveal();
-    let login = format!("http://{}/j/{}#login={secret}", server(party), party.room);
+    let login = format!("http://{}/j/{}#login={secret}", party.server(), party.room);
     party.folder.write(LOGIN_LINK, &login)?;
     let file = party.folder.path.join(LOGIN_LINK).display().to_string();
     // Anything but a terminal may be a log.
@@ -44,7 +44,7 @@ pub(super) async fn notice(options: &Options, kind: &str, text: &str) {
 
 fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
     let url = link.url();
-    let mut object = json!({"link": url, "room": party.room.as_str(), "servers": server(party)});
+    let mut object = json!({"link": url, "room": party.room.as_str(), "servers": party.server()});
     let code = qr_code(&url).filter(|_| stdout().is_terminal()).unwrap_or_default();
     let mut text = format!("{code}Guests: {url}\n");
     let warning = if party.args.listen.ip().is_loopback() {
@@ -60,10 +60,6 @@ fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
     };
     object["warning"] = warning.into();
     (object, text + warning)
-}
-
-fn server(party: &Party<'_>) -> String {
-    party.user.reach().map(|reach| reach.servers.join(",")).unwrap_or_default()
 }
 
 async fn print(options: &Options, object: Value, text: String) {

@@ -1,5 +1,6 @@
 //! The room of `jam host`, and the link to it.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use jam_proto::command::Command;
@@ -21,16 +22,17 @@ use crate::cli::{HostArgs, Options};
 use crate::commands::View;
 use crate::commands::edit::Editor;
 use crate::commands::people::{calls, invites};
-use crate::error::{Failure, malformed};
+use crate::error::Failure;
 use crate::net::invite_link;
 use crate::print::output::Output;
-use crate::print::text;
 
 const LINK_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// The most that an invite allows.
 const LINK_USES: u32 = 1000;
 const READY_POLL: Duration = Duration::from_millis(25);
 const SLOW_POLL: Duration = Duration::from_millis(500);
+/// How long a node gets to advertise a new address.
+const READDRESS_TIMEOUT: Duration = Duration::from_secs(5);
 /// A start that takes longer gets an explanation.
 const SLOW_START: Duration = Duration::from_secs(10);
 
@@ -95,14 +97,38 @@ impl<'a> Party<'a> {
             self.folder.update(|state| state.invite = secret.0)?;
             account::invite(&self.admin, secret, &purpose, LINK_LIFETIME, LINK_USES).await?;
         }
-        let cluster = self.admin.find_for_operator().await?;
-        let own = cluster.status().nodes.iter().find(|it| it.id == cluster.status().answered_by);
-        let own = own.ok_or_else(|| malformed("a node that is not a member"))?;
         Ok(Link {
-            address: text::clean(&own.address),
+            address: self.address().await?,
             path: invite_link::write("", &purpose, secret),
             uses_left: uses_left.unwrap_or(LINK_USES),
         })
+    }
+
+    /// Where commands on this machine reach the node.
+    pub fn server(&self) -> String {
+        self.user.reach().map(|reach| reach.servers.join(",")).unwrap_or_default()
+    }
+
+    /// Where guests reach the node. After a change of network, it advertises its old address until it has a new one.
+    async fn address(&self) -> Result<String, Failure> {
+        let (server, deadline) = (self.server(), Instant::now() + READDRESS_TIMEOUT);
+        while self.args.listen.ip().is_unspecified() && Instant::now() < deadline {
+            let status = self.admin.find_for_operator().await?.status().clone();
+            let own = status.nodes.iter().find(|node| node.id == status.answered_by);
+            let mut interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+            interfaces.retain(|interface| !interface.is_loopback());
+            if let Some(Ok(at)) = own.map(|node| node.address.parse::<SocketAddr>())
+                && interfaces.iter().any(|interface| interface.ip() == at.ip())
+                && server.ends_with(&format!(":{}", at.port()))
+            {
+                return Ok(at.to_string());
+            }
+            if interfaces.is_empty() {
+                break;
+            }
+            sleep(SLOW_POLL).await;
+        }
+        Ok(server)
     }
 
     async fn ensure_room(&mut self) -> Result<(), Failure> {

@@ -49,7 +49,7 @@ async fn resolves(lan: &Lan, name: &str, address: &str) {
 #[tokio::test]
 async fn the_link_and_the_name_follow_a_new_address() {
     let lan = Lan::new();
-    let _host = host(&lan, 1, &format!("'{TUNES}' --hint-after=0.1"));
+    let running = host(&lan, 1, &format!("'{TUNES}' --hint-after=0.1"));
     let first = line(&lan, 1, "http://192.0.2.1:7700/j/").await;
     assert!(text(&first["warning"]).contains("not encrypted"));
     assert!(text(&line(&lan, 1, "no_guests").await["message"]).contains("firewall"));
@@ -67,6 +67,12 @@ async fn the_link_and_the_name_follow_a_new_address() {
         "{invite:?}"
     );
     resolves(&lan, name, "192.0.2.41").await;
+
+    drop(running);
+    lan.done(1, "rm out1; ip address flush dev eth0; ip address add 192.0.2.42/24 dev eth0");
+    let _running = host(&lan, 1, "");
+    assert_eq!(line(&lan, 1, "http://192.0.2.42:7700/j/").await["mdns_link"], first["mdns_link"]);
+    assert!(!lan.done(1, "cat out1").contains("http://192.0.2.41"), "no outdated link");
 }
 
 #[tokio::test]
