@@ -13,7 +13,7 @@ use jam_proto::library::{ITEMS_MAX, SOURCES_MAX};
 use super::values::grace;
 use crate::library::sources::MusicFolder;
 
-/// Leaves space for `@` and a node id.
+/// Leaves space for `@` and a number.
 const NAME_BYTES_MAX: usize = 64;
 const HEADING: &str = "Library options";
 

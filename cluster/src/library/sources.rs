@@ -13,6 +13,7 @@ mod headers;
 mod identity;
 mod monitor;
 mod notifications;
+mod overlap;
 mod peers;
 mod prepare;
 mod root;

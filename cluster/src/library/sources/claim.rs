@@ -2,26 +2,23 @@
 //!
 //! Nodes that mount one folder under one name share a source: one reads it, and another takes over when it goes offline. A name alone
 //! does not prove that, since every laptop has a folder called `Music`. So the contents are compared, and a folder with other songs
-//! becomes the source `NAME@NODE`.
+//! becomes the source `NAME@2`. That is permanent, so a catalog that merely lags behind a shared folder must not lead to it.
 
-use std::collections::BTreeSet;
-use std::io;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jam_proto::library::{Library, Source, SourceId};
+use jam_proto::wire::log::v1::SetSource;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::log::v1::{ItemFile, SetSource};
 use jam_proto::wire::peer::v1::ScanReportRequest;
 
+use super::Sources;
 use super::folder::Folder;
-use super::root::{Lane, Root};
-use super::walk::Walk;
-use super::{Sources, headers, stamp};
+use super::overlap::{Overlap, measure};
+use super::root::Lane;
 use crate::error::api_error::ApiError;
 use crate::library::changes::operation;
 
-/// How many of a source's files are looked for in a folder.
-const SAMPLE: usize = 32;
 /// A mirror may lag a little.
 const SAME_PERCENT: usize = 90;
 
@@ -34,12 +31,21 @@ pub(super) enum Role {
     Undecided,
 }
 
+enum Verdict {
+    Same,
+    /// The source is offline and has no files, so any folder may take it.
+    Vacant,
+    Different,
+    Wait(Role),
+}
+
 /// What this process has found out about one folder.
 #[derive(Default)]
 pub(super) struct Claim {
+    /// The source of another node that has the same songs.
     same: Option<SourceId>,
-    /// Sources with some of its files, which are compared again when their scan has ended.
-    similar: BTreeSet<SourceId>,
+    /// Comparisons that count only if they come out the same after the source's next scan.
+    mismatches: BTreeMap<SourceId, Overlap>,
     different: BTreeSet<SourceId>,
 }
 
@@ -52,86 +58,94 @@ impl Claim {
         is_readable: bool,
     ) -> Result<Role, ApiError> {
         let (changes, node) = (&sources.changes, sources.changes.group.place());
-        let known = changes.group.read(|state| state.library().source(self.same?).cloned());
-        if let Some((id, source)) = self.same.zip(known) {
-            if source.node == node && source.is_online == is_readable {
-                return Ok(Role::Reader(id));
-            }
-            if source.node != node && (source.is_online || !is_readable) {
-                return Ok(Role::Standby);
-            }
+        let role = changes
+            .group
+            .read(|state| settled(self.known(state.library(), folder, node)?, node, is_readable));
+        if let Some(role) = role {
+            return Ok(role);
         }
         let library = changes.current().await?.library().clone();
-        let namesakes: Vec<_> =
-            library.sources().filter(|(_, it)| folder.is_named(&it.name)).collect();
-        let own = namesakes.iter().find(|(_, source)| source.node == node).map(|(id, _)| *id);
-        let same = self.same.filter(|id| library.source(*id).is_some());
-        self.same = own.or(same);
-        for &(id, source) in &namesakes {
-            if self.same.is_some() || self.different.contains(&id) {
-                continue;
-            }
-            if !is_readable {
-                return Ok(Role::Standby);
-            }
-            match self.compare(sources, folder, &library, (id, source)).await? {
-                Some(true) => self.same = Some(id),
-                Some(false) => drop(self.different.insert(id)),
-                None => return Ok(Role::Undecided),
-            }
-        }
-        let (name, reader) = match self.same.and_then(|id| Some((id, library.source(id)?))) {
-            Some((id, it)) if it.node == node && it.is_online == is_readable => {
-                return Ok(Role::Reader(id));
-            }
-            Some((_, it)) if it.node != node && (it.is_online || !is_readable) => {
-                return Ok(Role::Standby);
-            }
-            Some((_, source)) => (source.name.clone(), source.node),
-            None => (free_name(&library, &folder.settings.name, node), 0),
-        };
-        if reader == 0 && !is_readable {
+        let mut found = self.known(&library, folder, node);
+        if found.is_none() && !is_readable {
             // Nothing is known of its contents, so it takes no name from a folder that has some.
             return Ok(Role::Standby);
         }
+        let namesakes: Vec<_> =
+            library.sources().filter(|(_, it)| folder.is_named(&it.name)).collect();
+        for (id, source) in namesakes {
+            if found.is_some() || self.different.contains(&id) {
+                continue;
+            }
+            match self.compare(sources, folder, &library, (id, source)).await? {
+                Verdict::Same => (self.same, found) = (Some(id), Some((id, source))),
+                Verdict::Vacant => found = Some((id, source)),
+                Verdict::Different => self.different.extend([id]),
+                Verdict::Wait(role) => return Ok(role),
+            }
+        }
+        if let Some(role) = found.and_then(|found| settled(found, node, is_readable)) {
+            return Ok(role);
+        }
+        let (name, reader) = match found {
+            Some((_, source)) => (source.name.clone(), source.node),
+            None => (free_name(&library, &folder.settings.name), 0),
+        };
         let answer = changes.propose(set_source(&name, reader, node, is_readable)).await?;
-        Ok(Role::Reader(*self.same.insert(SourceId(answer.value as u32))))
+        Ok(Role::Reader(SourceId(answer.value as u32)))
     }
 
-    /// Whether the folder has the songs of another node's source, and hardly any others. `None`: it is too early to tell.
+    fn known<'a>(
+        &self,
+        library: &'a Library,
+        folder: &Folder,
+        node: u64,
+    ) -> Option<(SourceId, &'a Source)> {
+        let own = library.sources().find(|(_, it)| it.node == node && folder.is_named(&it.name));
+        own.or_else(|| self.same.zip(library.source(self.same?)))
+    }
+
     async fn compare(
         &mut self,
         sources: &Sources,
         folder: &Folder,
         library: &Library,
         (id, source): (SourceId, &Source),
-    ) -> Result<Option<bool>, ApiError> {
-        let mut report = None;
+    ) -> Result<Verdict, ApiError> {
+        let mut is_scanning = false;
         if source.is_online {
             let reports = sources.reports_of(source.node, ScanReportRequest::default()).await?;
-            report = reports.into_iter().find(|report| report.name == source.name);
+            is_scanning = !reports.iter().any(|it| it.name == source.name && !it.scanning);
         }
-        let batches = sources.changes.current().await?.library().source(id).map(|it| it.batches);
-        let is_scanning =
-            batches != Some(source.batches) || report.as_ref().is_some_and(|it| it.scanning);
-        if is_scanning && self.similar.contains(&id) {
-            return Ok(None);
+        is_scanning |= sources.changes.current().await?.library().source(id) != Some(source);
+        if is_scanning && (source.batches == 0 || self.mismatches.contains_key(&id)) {
+            return Ok(Verdict::Wait(Role::Undecided));
         }
-        let (root, library) = (folder.root.clone(), library.clone());
-        let Some(percent) =
-            root.clone().run(Lane::Scan, move |root| percent_present(root, &library, id)).await?
-        else {
-            return Ok((!is_scanning).then_some(false));
-        };
-        if is_scanning && percent > 0 {
-            self.similar.insert(id);
-            return Ok(None);
+        let library = library.clone();
+        let overlap = folder.root.clone().run(Lane::Scan, move |root| measure(root, &library, id));
+        let Ok(Some(overlap)) = overlap.await? else { return Ok(Verdict::Wait(Role::Standby)) };
+        // An offline source can't know of the songs that were added since.
+        let has_no_more = !source.is_online || overlap.folder_percent >= SAME_PERCENT;
+        match overlap.source_percent {
+            None if !source.is_online => return Ok(Verdict::Vacant),
+            Some(SAME_PERCENT..) if has_no_more => return Ok(Verdict::Same),
+            Some(0) if overlap.folder_percent == 0 => return Ok(Verdict::Different),
+            _ if self.mismatches.get(&id) == Some(&overlap) => return Ok(Verdict::Different),
+            _ => {}
         }
-        let Some(report) = report.filter(|_| percent >= SAME_PERCENT) else {
-            return Ok(Some(percent >= SAME_PERCENT));
-        };
-        let files = root.run(Lane::Scan, count_files).await?;
-        Ok(files.ok().map(|files| files * SAME_PERCENT <= report.files_seen as usize * 100))
+        if source.is_online {
+            let scan = ScanReportRequest { scan: vec![source.name.clone()], skipped_files: false };
+            sources.reports_of(source.node, scan).await?;
+        }
+        self.mismatches.insert(id, overlap);
+        Ok(Verdict::Wait(Role::Undecided))
+    }
+}
+
+/// This node's role, unless the source must be changed.
+fn settled((id, source): (SourceId, &Source), node: u64, is_readable: bool) -> Option<Role> {
+    match source.node == node {
+        true => (source.is_online == is_readable).then_some(Role::Reader(id)),
+        false => (source.is_online || !is_readable).then_some(Role::Standby),
     }
 }
 
@@ -141,35 +155,12 @@ pub(super) fn set_source(name: &str, reader: u64, node: u64, online: bool) -> Op
     operation(None, Kind::SetSource(set))
 }
 
-fn free_name(library: &Library, name: &str, node: u64) -> String {
-    let mut free = name.to_owned();
+/// Two nodes that need one at once pick the same, so one of them is refused and compares its folder with the other's.
+fn free_name(library: &Library, name: &str) -> String {
+    let (mut free, mut number) = (name.to_owned(), 1);
     while library.source_named(&free).is_some() {
-        free = format!("{free}@{node}");
+        number += 1;
+        free = format!("{name}@{number}");
     }
     free
-}
-
-/// How much of a sample of the source's files the folder has. `None`: the source has none.
-fn percent_present(root: &Root, library: &Library, source: SourceId) -> Option<usize> {
-    let items: Vec<_> =
-        library.items().filter(|it| it.source == Some(source) && !it.is_missing).collect();
-    let sample = items.iter().step_by(items.len().div_ceil(SAMPLE).max(1));
-    let is_present = |file: &ItemFile| match (stamp::path(&file.path), file.cue_start, file.cue_end)
-    {
-        (path, 0, 0) => {
-            headers::header(root, path).is_ok_and(|it| it.fingerprint == file.fingerprint)
-        }
-        (path, ..) => root.open(path).is_ok_and(|(_, stat)| stat.len == file.bytes),
-    };
-    let present = sample.clone().filter_map(|item| item.details().file).filter(is_present).count();
-    (present * 100).checked_div(sample.len())
-}
-
-fn count_files(root: &Root) -> io::Result<usize> {
-    let mut walk = Walk::new(root)?;
-    while !walk.is_done() {
-        walk.advance(root, 1)?;
-        walk.changed.clear();
-    }
-    Ok(walk.files as usize)
 }

@@ -70,7 +70,7 @@ impl Folder {
         }
     }
 
-    /// Whether a source has this folder's name, with or without `@NODE`.
+    /// Whether a source has this folder's name, with or without `@` and a number.
     pub fn is_named(&self, source: &str) -> bool {
         source.split('@').next() == Some(&self.settings.name)
     }

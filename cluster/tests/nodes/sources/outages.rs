@@ -91,3 +91,22 @@ async fn only_a_node_with_the_same_songs_takes_over_a_source() {
     let status = until(&address, |it| it.items == 5 && !it.sources[1 - at].online).await;
     assert!(status.sources[1 - at].problem.contains("without its --music flag"), "{status:?}");
 }
+
+#[tokio::test]
+async fn a_shared_folder_is_recognized_after_it_was_reorganized_while_offline() {
+    let music = two_songs(1);
+    let mut cluster = Cluster::of_nodes(3, &[]);
+    cluster.set_flags(1, &[&music.flag()]);
+    (1..=3).for_each(|node| cluster.run(node));
+    let address = cluster.address(3);
+    until(&address, |status| status.items == 2).await;
+    (1..=2).for_each(|node| cluster.kill(node));
+    music.rename("a", "x");
+    music.remove("b/2.wav");
+    music.put("y/2.wav", 2, "TIT2=Retagged");
+    music.put("z/3.wav", 3, "");
+    cluster.set_flags(2, &[&music.flag()]);
+    cluster.run(2);
+    let status = until(&address, |status| status.items > 2 && !status.scanning).await;
+    assert_eq!((status.sources.len(), status.items, status.missing), (1, 3, 0), "{status:?}");
+}
