@@ -61,6 +61,7 @@ impl MusicFlags {
 pub(super) fn folder(name: &str, path: std::path::PathBuf) -> MusicFolder {
     MusicFolder {
         name: name.to_owned(),
+        has_chosen_name: true,
         path,
         scan_every: Duration::from_secs(3600),
         items_max: ITEMS_MAX,
@@ -81,7 +82,7 @@ fn parse(value: OsString) -> Result<MusicFolder, String> {
     if name.contains('@') {
         return Err("the name of a source can't contain '@'".to_owned());
     }
-    Ok(MusicFolder { name, path, ..MusicFolder::default() })
+    Ok(MusicFolder { name, has_chosen_name: split.is_some(), path, ..MusicFolder::default() })
 }
 
 fn default_name(folder: &OsStr) -> String {

@@ -1,7 +1,7 @@
 //! Decides which source a folder is, and whether this node reads it.
 //!
-//! Nodes that mount one folder under one name share a source: one reads it, and another takes over when it goes offline. A name alone
-//! does not prove that, since every laptop has a folder called `Music`. So the contents are compared, and a folder with other songs
+//! Nodes that mount one folder under one name share a source: one reads it, and another takes over when it goes offline. A default name
+//! does not prove that, since every laptop has a folder called `Music`. Then the contents are compared, and a folder with other songs
 //! becomes the source `NAME@2`. That is permanent, so a catalog that merely lags behind a shared folder must not lead to it.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -101,7 +101,9 @@ impl Claim {
         node: u64,
     ) -> Option<(SourceId, &'a Source)> {
         let own = library.sources().find(|(_, it)| it.node == node && folder.is_named(&it.name));
-        own.or_else(|| self.same.zip(library.source(self.same?)))
+        let named =
+            library.source_named(&folder.settings.name).filter(|_| folder.settings.has_chosen_name);
+        own.or(named).or_else(|| self.same.zip(library.source(self.same?)))
     }
 
     async fn compare(

@@ -22,6 +22,8 @@ const SKIPPED_LISTED_MAX: usize = 1000;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MusicFolder {
     pub name: String,
+    /// The operator chose the name, so it means the same folder on every node.
+    pub has_chosen_name: bool,
     pub path: PathBuf,
     pub scan_every: Duration,
     /// Of the whole library.

@@ -25,7 +25,7 @@ impl Shard {
                 return Err(Denial::Full("sources", SOURCES_MAX).into());
             }
             None => {
-                // A folder that was not recognised as `NAME` becomes `NAME@NODE`, and may hold the same songs.
+                // A folder that was not recognised as `NAME` becomes `NAME@2`, and may hold the same songs.
                 let namesake =
                     set.name.split_once('@').and_then(|(name, _)| self.library.source_named(name));
                 let accounts = namesake.and_then(|(_, source)| source.accounts.clone());
