@@ -30,8 +30,11 @@ impl Collection {
         SONGS.iter().try_for_each(|(file, tags)| write_song(&dir.path().join(file), *tags))?;
         let [music, private] = ["Music", "Private"]
             .map(|name| format!("--music={name}={}", dir.path().join(name).display()));
-        let cluster =
-            LocalCluster::start_with(dir.path(), nodes, &["--renditions=none", &music, &private])?;
+        let cluster = LocalCluster::start_with(
+            dir.path(),
+            nodes,
+            &["--renditions=none", "--election-ms=400..700", &music, &private],
+        )?;
         let site = Self { cluster, dir };
         wait_until("the first scan", || {
             Ok((site.titles("host", "songs")?.len() == SONGS.len()).then_some(()))
