@@ -9,7 +9,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
-use rustix::process::{Signal, set_parent_process_death_signal, setpriority_process};
+use rustix::process::setpriority_process;
 use rustix::time::{ClockId, clock_gettime};
 use thread_priority::{
     RealtimeThreadSchedulePolicy, ThreadPriority, ThreadSchedulePolicy,
@@ -80,14 +80,6 @@ fn lists_as_ignored(status: &str, signal: i32) -> bool {
     (1..=64).contains(&signal) && mask >> (signal - 1) & 1 == 1
 }
 
-/// Has this process receive SIGTERM when the thread that started it exits.
-///
-/// # Errors
-/// The system refuses.
-pub fn end_with_parent() -> std::io::Result<()> {
-    Ok(set_parent_process_death_signal(Some(Signal::TERM))?)
-}
-
 /// The name of the network file system that holds `path`, or its nearest existing ancestor.
 pub fn network_file_system(path: &Path) -> Option<&'static str> {
     let found = path.ancestors().find_map(|path| rustix::fs::statfs(path).ok())?;
@@ -130,6 +122,8 @@ impl FolderWatches {
 
 #[cfg(test)]
 mod tests {
+    use rustix::process::Signal;
+
     use super::*;
 
     #[test]

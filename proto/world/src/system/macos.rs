@@ -5,11 +5,9 @@ use std::ffi::{CStr, OsStr};
 use std::io;
 use std::path::Path;
 use std::ptr::{null, null_mut};
-use std::time::Duration;
 
 use libc::{clockid_t, qos_class_t};
 use rustix::io::Errno;
-use rustix::process::{Signal, getpid, getppid, kill_process};
 
 /// cpal's name for the default audio backend.
 pub const AUDIO_HOST: &str = "coreaudio";
@@ -18,7 +16,6 @@ pub const OPEN_FILES_MAX: Option<u64> = Some(10_240);
 
 const NETWORK_FILE_SYSTEMS: [(&CStr, &str); 4] =
     [(c"nfs", "NFS"), (c"smbfs", "SMB"), (c"afpfs", "AFP"), (c"webdav", "WebDAV")];
-const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// `mach_absolute_time`, which is not slewed and stops during sleep.
 pub(crate) const RAW_CLOCK: clockid_t = libc::CLOCK_UPTIME_RAW;
@@ -83,21 +80,6 @@ pub fn is_signal_ignored(signal: i32) -> bool {
     // SAFETY: without a new action the call only writes to `action`.
     let result = unsafe { libc::sigaction(signal, null(), &raw mut action) };
     result == 0 && action.sa_sigaction == libc::SIG_IGN
-}
-
-/// Has this process receive SIGTERM when its parent exits.
-///
-/// # Errors
-/// The system refuses.
-pub fn end_with_parent() -> std::io::Result<()> {
-    let parent = getppid();
-    let watch = move || {
-        while getppid() == parent {
-            std::thread::sleep(PARENT_POLL_INTERVAL);
-        }
-        kill_process(getpid(), Signal::TERM)
-    };
-    std::thread::Builder::new().name("jam-parent".to_owned()).spawn(watch).map(drop)
 }
 
 /// The name of the network file system that holds `path`, or its nearest existing ancestor.
