@@ -121,5 +121,5 @@ async fn a_wrong_name_or_a_closed_port_is_explained() {
     }
     machine.start(&pebble.flags()).await;
     machine.logs("its port 443 leads to --listen").await;
-    machine.logs("acme:error:connection").await;
+    machine.logs("for the tls-alpn-01 challenge").await;
 }
