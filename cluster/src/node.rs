@@ -117,7 +117,7 @@ async fn run_until(
         opened = folder::open(&world, group_config(config, credential.clone()), exceptions.legacy) => opened?,
         () = &mut stop => return Ok(()),
     };
-    local.keeps_voters_odd = managed.is_some();
+    local.is_managed = managed.is_some();
     let (advertised, local) = (local.advertised.clone(), Arc::new(local));
     let (stopping, stops) = watch::channel(false);
     let served = Served::default();
@@ -125,12 +125,7 @@ async fn run_until(
     let mut doors =
         Doors::open(&world, &startup, &local, &served, &lines, &certificates, &stops).await?;
     log_start(config);
-    let _acme = JoinSet::from_iter(
-        startup
-            .domain
-            .clone()
-            .map(|it| acme::keep_certified(world.clone(), it, certificates.clone())),
-    );
+    let _acme = acme::start(&world, startup.domain.clone(), &certificates);
 
     let mut parts = Parts::new(config, credential, world, observer, clock_saver, lines, stops);
     (parts.lost_lines, parts.certificates) = (lost_lines, certificates);

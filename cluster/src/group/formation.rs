@@ -121,8 +121,8 @@ pub struct Local {
     pub(crate) disk_wait: DiskWait,
     /// What this node advertises. It tells the leader of each change.
     pub(crate) advertised: watch::Sender<Addresses>,
-    /// As a new node, it stays a learner rather than make the number of voters even.
-    pub(crate) keeps_voters_odd: bool,
+    /// It was set up by `--found` or `--join`: it has no `--peers`, and stays a learner rather than make the number of voters even.
+    pub(crate) is_managed: bool,
 }
 
 impl Local {
@@ -147,7 +147,7 @@ impl Local {
             has_seed,
             disk_wait,
             advertised,
-            keeps_voters_odd: false,
+            is_managed: false,
         })
     }
 
@@ -195,7 +195,9 @@ impl Local {
                 return Err(error);
             }
         }
-        tokio::spawn(Self::log_contradictions(self.config.clone(), group.clone()));
+        if !self.is_managed {
+            tokio::spawn(Self::log_contradictions(self.config.clone(), group.clone()));
+        }
         tokio::spawn(group.clone().stand_aside_while_stalled());
         tokio::spawn(raise_when_allowed(group.clone()));
         tokio::spawn(finish_changes(Arc::downgrade(&handle)));
@@ -203,7 +205,7 @@ impl Local {
         moved::follow(&self.config, &own, &self.links, &handle, self.advertised.subscribe());
         if own.node != Some(own.place) {
             let (config, links, group) = (self.config.clone(), self.links.clone(), group.clone());
-            let joining = join::join(config, own, links, group, holds_songs, self.keeps_voters_odd);
+            let joining = join::join(config, own, links, group, holds_songs, self.is_managed);
             tokio::spawn(async move {
                 if let Some(reason) = joining.await {
                     tracing::error!(reason, "this node is stopping");

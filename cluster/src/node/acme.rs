@@ -17,6 +17,7 @@ use rcgen::{CertificateParams, CustomExtension, KeyPair};
 use rustls::ServerConfig;
 use rustls::pki_types::PrivateKeyDer;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::config::certificates::Certificates;
@@ -58,8 +59,16 @@ async fn until_renewal(world: &World, domain: &Domain) -> Option<Duration> {
     (secs > 0).then(|| Duration::from_secs(secs.unsigned_abs()))
 }
 
-/// Runs for as long as the node does.
-pub(super) async fn keep_certified(world: World, domain: Domain, certificates: Arc<Certificates>) {
+/// Keeps the domain's certificate current, if there is a domain, until the result is dropped.
+pub(super) fn start(
+    world: &World,
+    domain: Option<Domain>,
+    certificates: &Arc<Certificates>,
+) -> JoinSet<()> {
+    JoinSet::from_iter(domain.map(|it| keep_certified(world.clone(), it, certificates.clone())))
+}
+
+async fn keep_certified(world: World, domain: Domain, certificates: Arc<Certificates>) {
     let Some(acceptor) = certificates.for_clients() else { return };
     let mut retry = RETRY_FIRST;
     loop {
