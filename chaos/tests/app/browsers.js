@@ -10,6 +10,8 @@ export const require = createRequire(import.meta.url);
 
 const CHROMIUM_FLAGS = [
   '--disable-gpu',
+  // Each window would start renderers for its own toolbar.
+  '--disable-features=InitialWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,WebUIReloadButton,PreloadTopChromeWebUI',
   '--disable-component-update',
   '--host-resolver-rules=MAP * ~NOTFOUND,EXCLUDE 127.0.0.1',
 ];
@@ -97,5 +99,8 @@ function webKit() {
       },
     };
   };
-  return { newPage, close: () => drivers.map(({ pid }) => process.kill(-pid)) };
+  const close = () => drivers.splice(0).map(({ pid }) => process.kill(-pid));
+  // The drivers have their own process groups, which these signals do not reach.
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => [close(), process.exit(1)]);
+  return { newPage, close };
 }

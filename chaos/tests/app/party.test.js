@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
 import { writeSong } from './collection.js';
-import { Server, until } from './server.js';
+import { Server } from './server.js';
 import { Tab } from './tab.js';
 
 const server = new Server();
@@ -44,7 +44,7 @@ test('a dropped folder is queued by track number, and a paused room says who can
     ['b', 1, long],
     ['c', 2, 'Dvořák'],
   ]) {
-    writeSong(`${server.dir}/album/${file}.wav`, { title, number, album: 'Album', artist: long });
+    writeSong(`${server.dir}/album/${file}.wav`, { title, number, secs: 30, album: 'Album', artist: long });
   }
   writeFileSync(`${server.dir}/album/rip.log`, 'text');
   await drop(sam, `${server.dir}/album`);
@@ -57,18 +57,20 @@ test('a dropped folder is queued by track number, and a paused room says who can
 
 test('a reload asks first, and the upload then resumes', async () => {
   const file = writeSong(`${server.dir}/large.wav`, { title: 'Large', secs: 220 });
-  const session = await sam.page.createCDPSession();
-  const stalled = [];
-  session.on('Fetch.requestPaused', (request) => stalled.push(request));
-  await session.send('Fetch.enable', { patterns: [{ urlPattern: '*/web/uploads/*/3000000' }] });
+  await sam.run(() => {
+    const { send } = XMLHttpRequest.prototype;
+    window.pieces = 0;
+    XMLHttpRequest.prototype.send = function (piece) {
+      if (++window.pieces < 4) send.call(this, piece);
+    };
+  });
   await drop(sam, file);
-  await until('the fourth piece', () => stalled.length);
+  await sam.waitFor('the fourth piece to stall', () => window.pieces === 4);
   await sam.says('#uploads', 'Uploading 1 of 1');
   const [questions, offsets] = [[], []];
   sam.page.once('dialog', (dialog) => questions.push(dialog.type()) && dialog.accept());
   await sam.page.reload();
   await sam.says('#room-name', 'Friday');
-  await session.send('Fetch.disable');
   sam.page.on(
     'request',
     (request) => request.url().includes('/web/uploads/') && offsets.push(request.url().split('/').at(-1)),

@@ -156,7 +156,7 @@ function takeDrops() {
   const follow = (event) => {
     if (!event.dataTransfer?.types.includes('Files')) return;
     event.preventDefault();
-    document.body.classList.toggle('dropping', event.type === 'dragover');
+    document.body.classList.toggle('dropping', ['dragenter', 'dragover'].includes(event.type));
     if (event.type !== 'drop') return;
     // The items are gone once this handler returns.
     const dropped = [...event.dataTransfer.items].flatMap((item) => {
@@ -165,5 +165,5 @@ function takeDrops() {
     });
     attempt(async () => (await lazy.uploads()).uploadAll(dropped, currentPath().startsWith('/library') && !isGuest()));
   };
-  document.ondragover = document.ondragleave = document.ondrop = follow;
+  document.ondragenter = document.ondragover = document.ondragleave = document.ondrop = follow;
 }
