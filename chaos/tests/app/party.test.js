@@ -64,7 +64,7 @@ test('a reload asks first, and the upload then resumes', async () => {
       if (++window.pieces < 4) send.call(this, piece);
     };
   });
-  await drop(sam, file);
+  await (await sam.page.waitForSelector('#files')).uploadFile(file);
   await sam.waitFor('the fourth piece to stall', () => window.pieces === 4);
   await sam.says('#uploads', 'Uploading 1 of 1');
   const [questions, offsets] = [[], []];
@@ -75,7 +75,7 @@ test('a reload asks first, and the upload then resumes', async () => {
     'request',
     (request) => request.url().includes('/web/uploads/') && offsets.push(request.url().split('/').at(-1)),
   );
-  await drop(sam, file);
+  await (await sam.page.waitForSelector('#files')).uploadFile(file);
   await ann.says('#queue', 'Large');
   assert.deepEqual([questions, offsets], [['beforeunload'], ['0', '3000000']]);
 });
