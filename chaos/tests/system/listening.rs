@@ -73,8 +73,9 @@ fn the_personal_room_goes_on_where_it_stopped() -> Result<()> {
     let trace = phone.trace.clone();
     assert_eq!(sounded(phone)?, (true, true));
     let trace = fs::read_to_string(trace)?;
+    // The trace has frame 0 until the player has rendered something.
     let first: Value = serde_json::from_str(
-        trace.lines().find(|it| it.contains("\"paused\"")).context("a start")?,
+        trace.lines().find(|it| !it.contains("\"frame\":0,")).context("a start")?,
     )?;
     let frames = first["frame"].as_u64().zip(stopped["frame"].as_u64());
     assert!(frames.is_some_and(|(first, last)| first.abs_diff(last) <= 1), "{first} {stopped}");
