@@ -15,12 +15,12 @@ mod watch;
 use std::pin::pin;
 use std::time::Duration;
 
-use jam_proto::error_code::ErrorCode;
-use tokio::time::timeout;
+use jam_proto::error_code::{ErrorCode, ErrorKind};
+use tokio::time::{sleep, timeout};
 
 use self::folder::Folder;
 use self::node::Node;
-use self::party::Party;
+use self::party::{Link, Party};
 use crate::audio::OutputSpec;
 use crate::cli::{HostArgs, JoinArgs, Options, RoomArg, hosts};
 use crate::error::Failure;
@@ -28,6 +28,7 @@ use crate::join::signals::EndSignals;
 
 /// How long the player gets to close its device and restore the terminal.
 const PLAYER_STOP_TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// The default of `jam join`.
 const CACHE_MB: u64 = 1024;
 
@@ -59,13 +60,12 @@ async fn host(
     end: &mut EndSignals,
 ) -> Result<(), Failure> {
     loop {
-        let party = tokio::select! {
-            party = Party::open(local, args, folder) => party?,
+        let (party, link) = tokio::select! {
+            opened = open(local, args, folder) => opened?,
             () = end.recv() => return Ok(()),
         };
         let _registered = hosts::register(&local.state_dir()?, &folder.login())
             .map_err(|error| Failure::local("can't write to the state folder", error))?;
-        let link = party.link().await?;
         banner::welcome(&party, &link).await?;
         let mut playing = pin!(play(&party));
         let background = async { tokio::join!(watch::run(&party, link), music::start(&party)).0 };
@@ -80,6 +80,32 @@ async fn host(
             Err(ErrorCode::LoggedOut | ErrorCode::RoomClosed) => {}
             _ => return ended,
         }
+    }
+}
+
+/// Retries after timeouts and elections, which are usual on a busy machine and while a node joins.
+async fn open<'a>(
+    local: &Options,
+    args: &'a HostArgs,
+    folder: &'a Folder,
+) -> Result<(Party<'a>, Link), Failure> {
+    loop {
+        let failure = match Party::open(local, args, folder).await {
+            Ok(party) => {
+                let link = party.link().await;
+                match link {
+                    Ok(link) => return Ok((party, link)),
+                    Err(failure) => failure,
+                }
+            }
+            Err(failure) => failure,
+        };
+        if failure.code().kind() == ErrorKind::Refused {
+            return Err(failure);
+        }
+        let text = format!("The node is not ready yet ({}). Trying again.", failure.code());
+        banner::notice(local, "waiting", &text).await;
+        sleep(RETRY_PAUSE).await;
     }
 }
 

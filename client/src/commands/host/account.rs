@@ -124,10 +124,11 @@ async fn register(
             registered => return registered,
         }
         // An earlier run may have registered, and ended before it could save that.
-        if earlier.is_some()
-            && let Ok(login) = send_login(local, login).await
-        {
-            return Ok(login);
+        if earlier.is_some() {
+            match send_login(local, login).await {
+                Err(failure) if failure.code() == ErrorCode::WrongPassword => {}
+                logged_in => return logged_in,
+            }
         }
     }
     Err(Failure::refused(ErrorCode::NameTaken, "your name is taken; choose one with --user NAME"))

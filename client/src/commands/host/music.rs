@@ -22,6 +22,8 @@ use crate::print::text;
 /// While the first song is awaited, and afterwards.
 const FAST_POLL: Duration = Duration::from_millis(100);
 const SLOW_POLL: Duration = Duration::from_secs(1);
+/// The node copies and decodes the first song before it answers.
+const FIRST_COPY_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Returns the absolute path of a music folder.
 pub(super) fn validate(folder: &Path) -> Result<PathBuf, Failure> {
@@ -84,10 +86,13 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
             request: request.to_owned(),
             ..Default::default()
         };
+        target.cluster.allow_slow_answers();
+        target.cluster.extend(FIRST_COPY_TIMEOUT);
         let queued = target.cluster.ask("the library's songs", async |node, _| {
             node.service(LibraryClient::new).queue(request.clone()).await
         });
         queued.await?;
+        target.cluster.extend(party.user.deadline);
     } else if view.sounding().playing || is_paused_by_hand(&view) {
         return Ok(true);
     }
