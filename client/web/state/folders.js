@@ -4,7 +4,9 @@
 /** @typedef {{file: File, path: string, folder: string}} Found */
 
 const SONG = /\.(aac|aif[cf]?|ape|caf|dsf|flac|m4[ab]|mka|mp[234]|og[ag]|opus|wave?|webm|wma|wv)$/i;
-const COMPANION = /^\.|\.(accurip|bmp|cue|db|gif|ini|jpe?g|log|lrc|m3u8?|md5|nfo|pdf|pls|png|sfv|txt|webp|xspf)$/i;
+/** A name that begins with an ellipsis is a title. */
+const HIDDEN = /^\.(?!\.)/;
+const COMPANION = /^\.(?!\.)|\.(accurip|bmp|cue|db|gif|ini|jpe?g|log|lrc|m3u8?|md5|nfo|pdf|pls|png|sfv|txt|webp|xspf)$/i;
 const DISC_FOLDER = /\/(cd|dis[ck])\W*\d+[^/]*$/i;
 const natural = new Intl.Collator('en', { numeric: true });
 
@@ -12,7 +14,7 @@ const natural = new Intl.Collator('en', { numeric: true });
 export async function findSongs(dropped) {
   const all = (await Promise.all(dropped.map(walk))).flat();
   const songs = all.filter(({ file: { name }, folder }) =>
-    folder ? SONG.test(name) && !name.startsWith('.') : all.length === 1 || !COMPANION.test(name),
+    folder ? SONG.test(name) && !HIDDEN.test(name) : all.length === 1 || !COMPANION.test(name),
   );
   return songs.sort((a, b) => natural.compare(a.folder, b.folder) || natural.compare(a.path, b.path));
 }
@@ -22,7 +24,7 @@ async function walk(entry) {
   /** @param {File} file @param {string} path */
   const found = (file, path) => [{ file, path, folder: path.replace(/\/?[^/]*$/, '').replace(DISC_FOLDER, '') }];
   if (entry instanceof File) return found(entry, entry.webkitRelativePath || entry.name);
-  if (entry.name.startsWith('.')) return [];
+  if (HIDDEN.test(entry.name)) return [];
   if (entry.isFile)
     return found(
       await new Promise((...settle) => /** @type {FileSystemFileEntry} */ (entry).file(...settle)),
