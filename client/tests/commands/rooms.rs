@@ -19,7 +19,13 @@ async fn a_room_is_found_by_its_code_its_name_or_as_the_last_one() {
     assert_eq!(by_variable.json()["room"], attic);
     // Programs get no guesses, and a stranger's room has no name here.
     assert_eq!(user.jam(&["status", "Fri"]).await.code(), 2);
-    let stranger = User::of(&[&node]);
+    assert_eq!(
+        User::of(&[&node]).jam(&["status", "Attic"]).await.json()["room"],
+        attic,
+        "on her other device"
+    );
+    let mut stranger = User::of(&[&node]);
+    stranger.name = "eve";
     assert_eq!(stranger.jam(&["status", "Attic"]).await.code(), 2);
     assert!(stranger.jam(&["play"]).await.message().contains("say which room"));
     assert_eq!(stranger.jam(&["status", &friday]).await.code(), 0);

@@ -12,6 +12,7 @@ use crate::fake::{CLUSTER_ID, FakeNode};
 pub struct User {
     folder: tempfile::TempDir,
     pub servers: String,
+    pub name: &'static str,
 }
 
 impl User {
@@ -20,6 +21,7 @@ impl User {
         Self {
             folder: tempfile::tempdir().expect("a temporary folder"),
             servers: servers.join(","),
+            name: "ann",
         }
     }
 
@@ -60,7 +62,7 @@ impl User {
         let mut command = Command::new(env!("CARGO_BIN_EXE_jam"));
         command.env_clear().args([
             "--user",
-            "ann",
+            self.name,
             "--deadline",
             deadline,
             "--servers",
@@ -77,7 +79,7 @@ impl User {
 
     /// The file of this user's first session.
     pub fn slot(&self) -> PathBuf {
-        slot_path(&self.path().join("state"), &CLUSTER_ID, "ann", 0)
+        slot_path(&self.path().join("state"), &CLUSTER_ID, self.name, 0)
     }
 
     pub fn file(&self, name: &str, bytes: &[u8]) -> String {
