@@ -13,20 +13,25 @@ const SUFFIX_COMPONENTS_MAX: usize = 8;
 pub(super) fn locate(folder: &Path, locations: &[&str]) -> Vec<PathBuf> {
     let mut finder = Finder { folder, listings: BTreeMap::new() };
     let found: Vec<_> = locations.iter().map(|location| finder.find(location)).collect();
-    // `A/01.mp3` and `B/01.mp3` can't both be the `01.mp3` beside the list.
-    let mut claims = BTreeMap::<&Path, Option<&str>>::new();
+    // `A/01.mp3` and `B/01.mp3` can't both be the `01.mp3` beside the list. Paths under different roots may come from two machines.
+    let mut claims = BTreeMap::<_, Option<&str>>::new();
     for (found, location) in found.iter().zip(locations) {
         if let Found::BySuffix(path) = found {
-            let claim = claims.entry(path.as_path()).or_insert(Some(*location));
+            let claim = claims.entry((path, root(location))).or_insert(Some(*location));
             *claim = claim.filter(|first| first == location);
         }
     }
     let paths = found.iter().zip(locations).map(|(found, location)| match found {
         Found::Whole(path) => path.clone(),
-        Found::BySuffix(path) if claims[path.as_path()].is_some() => path.clone(),
+        Found::BySuffix(path) if claims[&(path, root(location))].is_some() => path.clone(),
         _ => folder.join(&spellings(&location.replace('\\', "/"))[0]),
     });
     paths.collect()
+}
+
+/// The drive or the first folder of a location.
+fn root(location: &str) -> &str {
+    location.split(['/', '\\']).find(|part| !part.is_empty()).unwrap_or_default()
 }
 
 enum Found {
