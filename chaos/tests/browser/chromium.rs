@@ -72,7 +72,8 @@ impl Chromium {
         })?;
         let chromium = Self { process, driver: Driver::connect(&url)?, card, wav };
         chromium.driver.call("open", &[link])?;
-        chromium.wait_for_text("come-in", "Listen")?;
+        chromium
+            .wait_for_text("come-in", if link.contains("/j/") { "Listen" } else { "Log in" })?;
         Ok(chromium)
     }
 
