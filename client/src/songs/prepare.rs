@@ -39,6 +39,8 @@ pub(crate) struct Prepared {
     pub details: Result<Details, Refusal>,
     /// A picture, if the bytes to send have none.
     pub cover: Option<Bytes>,
+    /// The user must become its uploader, also if they may hear it already.
+    pub as_own: bool,
     _temporary: Option<Arc<NamedTempFile>>,
 }
 
@@ -100,7 +102,7 @@ impl Preparer {
         }
         let name = names::display(original.file_name().unwrap_or_default());
         let details = header.map(|header| titled(header.details, &name));
-        Ok(Prepared { path, name, id, file, details, cover, _temporary: temporary })
+        Ok(Prepared { as_own: false, path, name, id, file, details, cover, _temporary: temporary })
     }
 
     fn convert(

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::Stream;
-use jam_files::names::COVER_METADATA;
+use jam_files::names::{AS_OWN_METADATA, COVER_METADATA};
 use jam_link::Backoff;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::TrackId;
@@ -61,8 +61,24 @@ pub async fn have(
     cluster: &mut ClusterConnection,
     id: TrackId,
 ) -> Result<wire::HaveReply, Failure> {
+    have_as(cluster, id, false).await
+}
+
+fn request_as<T>(message: T, as_own: bool) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    if as_own {
+        request.metadata_mut().insert(AS_OWN_METADATA, MetadataValue::from_static("1"));
+    }
+    request
+}
+
+async fn have_as(
+    cluster: &mut ClusterConnection,
+    id: TrackId,
+    as_own: bool,
+) -> Result<wire::HaveReply, Failure> {
     let ask = cluster.ask("whether the cluster has the song", async |door, _| {
-        door.songs().have(wire::HaveRequest { id: id.to_wire() }).await
+        door.songs().have(request_as(wire::HaveRequest { id: id.to_wire() }, as_own)).await
     });
     ask.await
 }
@@ -165,7 +181,7 @@ impl Upload<'_> {
         cluster: &mut ClusterConnection,
         patience: Duration,
     ) -> Result<Attempt, Failure> {
-        let have = have(cluster, self.song.id).await?;
+        let have = have_as(cluster, self.song.id, self.song.as_own).await?;
         if let Some(track) = have.track {
             (self.progress)(self.song.file.size());
             let bytes_sent = self.bytes_sent();
@@ -191,7 +207,7 @@ impl Upload<'_> {
         let chunks = chunks.map_err(|error| {
             Failure::local(format!("can't read {}", text::path(&self.song.path)), error)
         })?;
-        let mut request = tonic::Request::new(chunks);
+        let mut request = request_as(chunks, self.song.as_own);
         if cover.is_some() {
             request.metadata_mut().insert(COVER_METADATA, MetadataValue::from_static("1"));
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::stream::{self, Empty};
 use futures_util::{Stream, StreamExt, TryStreamExt};
-use jam_files::names::COVER_METADATA;
+use jam_files::names::{AS_OWN_METADATA, COVER_METADATA};
 use jam_media::Cover;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::{CHUNK_BYTES_MAX, REQUEST_BYTES_MAX};
@@ -51,7 +51,8 @@ impl Songs for Service {
     async fn have(&self, request: Request<HaveRequest>) -> Result<Response<HaveReply>, Status> {
         let id = TrackId::from_wire(&request.get_ref().id).map_err(SongError::from)?;
         let who = Requester::of(request.extensions());
-        if let Some(upload) = owes_proof(&who, id) {
+        if let Some(upload) = owes_proof(&who, id, request.metadata().contains_key(AS_OWN_METADATA))
+        {
             who.expect_upload(0).await?;
             let held = self.blobs.have(&id).err().unwrap_or(u64::MAX);
             let offset = self.proofs.sent(upload).min(held);
@@ -69,6 +70,7 @@ impl Songs for Service {
         request: Request<Streaming<UploadChunk>>,
     ) -> Result<Response<UploadReply>, Status> {
         let (origin, who) = (origin::line(&request), Requester::of(request.extensions()));
+        let as_own = request.metadata().contains_key(AS_OWN_METADATA);
         let has_cover = request.metadata().contains_key(COVER_METADATA);
         let mut chunks = request.into_inner();
         let first = chunks.message().await?;
@@ -90,7 +92,7 @@ impl Songs for Service {
             if has_cover { (Cover::from_picture(&data), Bytes::new()) } else { (None, data) };
         let rest = chunks.map(|chunk| chunk.map(|chunk| chunk.data));
         let data = stream::iter([Ok(data)]).chain(rest);
-        let Added { track, missing_frames } = match owes_proof(&who, start.id) {
+        let Added { track, missing_frames } = match owes_proof(&who, start.id, as_own) {
             Some(upload) => {
                 let added = self.upload_with_proof(upload, start, data, cover).await?;
                 who.uploaded(upload.1).await?;
@@ -149,7 +151,8 @@ impl Service {
     }
 }
 
-/// The upload by which somebody has to show that they have a song, since they may not hear it yet.
-fn owes_proof(who: &Requester, track: TrackId) -> Option<Upload> {
-    who.person().filter(|_| !who.may_hear(track)).map(|person| (person, track))
+/// The upload by which somebody has to show that they have a song, since they may not hear it yet or want to share it.
+fn owes_proof(who: &Requester, track: TrackId, as_own: bool) -> Option<Upload> {
+    let is_exempt = if as_own { who.has_uploaded(track) } else { who.may_hear(track) };
+    who.person().filter(|_| !is_exempt).map(|person| (person, track))
 }

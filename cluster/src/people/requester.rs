@@ -81,6 +81,11 @@ impl Requester {
         self.judge(&|state, person| hears(state, person, track)).is_ok()
     }
 
+    /// Whether the log names them as an uploader of a track.
+    pub(crate) fn has_uploaded(&self, track: TrackId) -> bool {
+        self.look(|person| person.uploads.contains(&track)) == Ok(Some(true))
+    }
+
     /// A stream asks this again before each message.
     pub async fn expect_enter(&self, room: &RoomCode) -> Result<(), ApiError> {
         self.require(&|state, _| state.may_enter(self.person(), room)).await

@@ -43,7 +43,7 @@ pub async fn piece(
     let (held, whole) = taken.map_err(Status::from)?;
     let Some((track, tags)) = whole else { return Ok(respond(&json!({"held": held}))) };
     let id = TrackId::from_wire(&track.id).map_err(ApiError::from)?;
-    if !who.may_hear(id) {
+    if !who.has_uploaded(id) {
         who.uploaded(id).await?;
     }
     Ok(respond(&json!({

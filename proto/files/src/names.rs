@@ -9,6 +9,8 @@ pub const PICTURE_BYTES_MAX: u64 = 32 << 20;
 
 /// Metadata of an upload: the data of its first message is a picture from beside the song, not part of the song.
 pub const COVER_METADATA: &str = "jam-cover";
+/// The gRPC metadata by which a caller asks to count as a song's uploader, although they may hear it already. They must send all of it.
+pub const AS_OWN_METADATA: &str = "jam-as-own";
 
 /// What operating systems and NAS devices leave in folders.
 const LITTER: &[&str] = &[

@@ -143,5 +143,10 @@ fn an_upload_is_private_until_its_uploader_shares_it() -> Result<()> {
     assert_eq!(site.titles("bob", "search homemade")?, NONE);
     site.jam("olga", "library share homemade")?;
     assert_eq!(site.titles("bob", "search homemade")?, ["Homemade"]);
+
+    site.write("both.mp3", ["Common", "Olga", "", "", ""])?;
+    site.jam("olga", "add both.mp3")?;
+    site.jam("bob", "library add both.mp3")?;
+    assert_eq!(site.titles("bob", "search common")?, ["Common"], "he has the file too");
     Ok(())
 }

@@ -108,7 +108,8 @@ async fn send(
     if let Some(id) = playlist::track_at(&plan.files[index]) {
         return Ok((id, 0));
     }
-    let song = preparer.prepare(plan, index).await?;
+    let mut song = preparer.prepare(plan, index).await?;
+    song.as_own = true;
     bar.resize(song.file.size());
     loop {
         let bar = bar.clone();
