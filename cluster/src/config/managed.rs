@@ -26,10 +26,10 @@ const USUAL_PEER_PORT: u16 = 7801;
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct ManagedFlags {
     /// Start a cluster that other machines join with `jam cluster invite`; needs no --id, --peers or certificates
-    #[arg(long, conflicts_with = "join")]
+    #[arg(long, conflicts_with = "join", help_heading = "Cluster options")]
     pub found: bool,
     /// Join a cluster with a token from `jam cluster invite`, or resume; needs no other flag
-    #[arg(long, value_name = "TOKEN", hide_env_values = true)]
+    #[arg(long, value_name = "TOKEN", hide_env_values = true, help_heading = "Cluster options")]
     pub join: Option<String>,
 }
 
