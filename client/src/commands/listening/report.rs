@@ -133,6 +133,6 @@ mod tests {
     fn titles_stay_text_in_a_spreadsheet() {
         let titles = ["=1+1", " @x", "-é", "a;=b", "a, \"b\"", "1+1=2"];
         let csv = to_csv(&["title"], titles.iter().map(|it| vec![it.to_string()])).expect("CSV");
-        assert_eq!(csv, "\u{feff}title\n'=1+1\n' @x\n'-é\na;'=b\n\"a, \"\"b\"\"\"\n1+1=2");
+        assert_eq!(csv, "\u{feff}title\n'=1+1\n'@x\n'-é\na;'=b\n\"a, \"\"b\"\"\"\n1+1=2");
     }
 }
