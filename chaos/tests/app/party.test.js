@@ -25,14 +25,15 @@ before(async () => {
 });
 after(() => Promise.all([browser?.close(), server.remove()]));
 
-async function drop(tab, ...files) {
+async function drop(tab, file, [x, y] = [300, 300], beforeRelease = () => {}) {
   const session = await tab.page.createCDPSession();
   for (const type of ['dragEnter', 'dragOver', 'drop']) {
+    if (type === 'drop') await beforeRelease();
     await session.send('Input.dispatchDragEvent', {
       type,
-      x: 300,
-      y: 300,
-      data: { items: [], files, dragOperationsMask: 1 },
+      x,
+      y,
+      data: { items: [], files: [file], dragOperationsMask: 1 },
     });
   }
 }
@@ -64,7 +65,12 @@ test('a reload asks first, and the upload then resumes', async () => {
       if (++window.pieces < 4) send.call(this, piece);
     };
   });
-  await (await sam.page.waitForSelector('#files')).uploadFile(file);
+  // New results replace the element under the pointer just before the drop.
+  await drop(sam, file, await sam.point('#found li'), async () => {
+    await sam.run(() => document.getElementById('search').select());
+    await sam.page.keyboard.type('stop');
+    await sam.lists('#found', ['Don’t Stop']);
+  });
   await sam.waitFor('the fourth piece to stall', () => window.pieces === 4);
   await sam.says('#uploads', 'Uploading 1 of 1');
   const [questions, offsets] = [[], []];
@@ -75,7 +81,7 @@ test('a reload asks first, and the upload then resumes', async () => {
     'request',
     (request) => request.url().includes('/web/uploads/') && offsets.push(request.url().split('/').at(-1)),
   );
-  await (await sam.page.waitForSelector('#files')).uploadFile(file);
+  await drop(sam, file);
   await ann.says('#queue', 'Large');
   assert.deepEqual([questions, offsets], [['beforeunload'], ['0', '3000000']]);
 });

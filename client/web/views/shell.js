@@ -151,11 +151,17 @@ function queuePanel() {
   );
 }
 
+/** The overlay is the target of a drag: a drop on an element that a view has just replaced would not bubble. */
 function takeDrops() {
+  /** @type {EventTarget | null} */
+  let target = null;
   /** @param {DragEvent} event */
   const follow = (event) => {
     if (!event.dataTransfer?.types.includes('Files')) return;
     event.preventDefault();
+    // The next element is entered before the previous one is left.
+    if (event.type === 'dragleave' && event.target !== target) return;
+    target = event.target;
     document.body.classList.toggle('dropping', ['dragenter', 'dragover'].includes(event.type));
     if (event.type !== 'drop') return;
     // The items are gone once this handler returns.
@@ -166,4 +172,6 @@ function takeDrops() {
     attempt(async () => (await lazy.uploads()).uploadAll(dropped, currentPath().startsWith('/library') && !isGuest()));
   };
   document.ondragenter = document.ondragover = document.ondragleave = document.ondrop = follow;
+  // A drag fires no pointer events, so it has ended.
+  addEventListener('pointermove', () => document.body.classList.toggle('dropping', false));
 }
