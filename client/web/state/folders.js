@@ -6,7 +6,8 @@
 const SONG = /\.(aac|aif[cf]?|ape|caf|dsf|flac|m4[ab]|mka|mp[234]|og[ag]|opus|wave?|webm|wma|wv)$/i;
 /** A name that begins with an ellipsis is a title. */
 const HIDDEN = /^\.(?!\.)/;
-const COMPANION = /^\.(?!\.)|\.(accurip|bmp|cue|db|gif|ini|jpe?g|log|lrc|m3u8?|md5|nfo|pdf|pls|png|sfv|txt|webp|xspf)$/i;
+const COMPANION =
+  /^\.(?!\.)|\.(accurip|bmp|cue|db|gif|ini|jpe?g|log|lrc|m3u8?|md5|nfo|pdf|pls|png|sfv|txt|webp|xspf)$/i;
 const DISC_FOLDER = /\/(cd|dis[ck])\W*\d+[^/]*$/i;
 const natural = new Intl.Collator('en', { numeric: true });
 
