@@ -42,6 +42,44 @@ test('a second device shows the same song, sets the volume of the first, and tak
   await laptop.says('#step', 'Sound on');
 });
 
+test('a playlist is reordered by dragging', async () => {
+  await ann.tap('#tab-library');
+  await ann.tap('.card a', 'Amber Harbour');
+  await ann.choose('More', 'Add to a playlist', '.hero');
+  await ann.tap('#new-playlist');
+  await ann.fill('#name', 'Sunday\n');
+  await ann.tap('nav a', 'Sunday');
+  await ann.page.mouse.move(...(await ann.point('#entries .grip', 'Velvet Gardens')));
+  await ann.page.mouse.down();
+  await ann.page.mouse.move(...(await ann.point('#entries .grip', 'Paper Rivers')), { steps: 3 });
+  await ann.page.mouse.up();
+  await ann.lists('#entries', ['Northern Signals', 'Paper Rivers', 'Velvet Gardens']);
+});
+
+test('new names of an account and a room, and its settings, outlast a reload', async () => {
+  await ann.tap('#open-account');
+  await ann.tap('#rename');
+  await ann.fill('#name', 'Anna\n');
+  await ann.says('h1', 'Anna');
+  await ann.tap('#tab-home');
+  await ann.tap('#new-room');
+  await ann.tap('#submit');
+  await ann.says('#found', 'How about these?');
+  await ann.tap('#tab-people');
+  await ann.says('#members', 'Anna');
+  await ann.tap('.chips a', 'Settings');
+  await ann.says('#setting-waiting');
+  await ann.page.select('#setting-waiting', '3');
+  await ann.tap('#rename-room');
+  await ann.fill('#name', 'Kitchen\n');
+  await ann.says('#room-name', 'Kitchen');
+  await ann.page.reload();
+  await ann.says('h1', 'Kitchen');
+  await ann.tap('#as-remote');
+  await ann.waitFor('the limit', () => document.getElementById('setting-waiting').value === '3');
+});
+
+// A play needs 30 s of listening, some of which have passed during the previous steps.
 test('a play reaches the history, the statistics and friends', async () => {
   await laptop.waitFor(
     'a play',
@@ -101,7 +139,7 @@ test('an operator resets the password, and the account deletes itself', async ()
   await phone.fill('#name', 'Bea\n');
   await phone.says('h1', 'Welcome to Jam');
   await ann.page.reload();
-  await ann.lists('#people', ['Ann']);
+  await ann.lists('#people', ['Anna']);
 });
 
 test('the link of `jam host` logs one browser in, and leaves the address bar', async (context) => {
