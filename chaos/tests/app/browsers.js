@@ -16,6 +16,13 @@ const CHROMIUM_FLAGS = [
   '--host-resolver-rules=MAP * ~NOTFOUND,EXCLUDE 127.0.0.1',
 ];
 
+/** Spare processes and software rendering at full rate starve a small machine. */
+const FIREFOX_PREFS = {
+  'browser.newtab.preload': false,
+  'dom.ipc.processPrelaunch.enabled': false,
+  'layout.frame_rate': 20,
+};
+
 /** `newPage` gives a page with its own cookies. */
 export async function launch(name) {
   if (name === 'webkit') return webKit();
@@ -26,10 +33,11 @@ export async function launch(name) {
   const browser = await require('puppeteer-core').launch({
     executablePath,
     timeout: 90_000,
-    ...(name === 'firefox' ? { browser: name } : { args }),
+    ...(name === 'firefox' ? { browser: name, extraPrefsFirefox: FIREFOX_PREFS } : { args }),
   });
   const newPage = async (size) => {
-    const page = await (await browser.createBrowserContext()).newPage();
+    // Firefox would put all pages in one window, and throttle those in the background.
+    const page = await (await browser.createBrowserContext()).newPage({ type: name === 'firefox' ? 'window' : 'tab' });
     page.setDefaultTimeout(90_000);
     await page.setViewport(size);
     if (process.env.WEB_FROM_TREE && name === 'chromium') await serveFromTree(page);
