@@ -15,7 +15,16 @@ HTMLMediaElement.prototype.play = function () {
 
 const { connect } = AudioNode.prototype;
 AudioNode.prototype.connect = function (next) {
-  if (next instanceof AudioDestinationNode) phone.gain = this.gain;
+  next.input = this;
+  if (next instanceof AudioDestinationNode && this.gain) {
+    // The sound passes the volume, and then the gate of hand-offs.
+    const [volume, gate] = [this.input.gain, this.gain];
+    phone.gain = {
+      get value() {
+        return volume.value * gate.value;
+      },
+    };
+  }
   return connect.call(this, next);
 };
 
