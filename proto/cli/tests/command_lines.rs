@@ -262,7 +262,11 @@ fn shells_complete_every_command_and_flags() {
 fn commands_are_quiet_and_end_with_a_code_of_the_contract() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let state = home.path().to_str().expect("UTF-8");
+    // With a free port, `jam host` would start a party on the network and never end.
+    let busy = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let listen = busy.local_addr().expect("an address").to_string();
     let variables = [
+        ("JAM_LISTEN", listen.as_str()),
         ("JAM_SERVERS", "127.0.0.1:1"),
         ("JAM_DEADLINE", "0.1"),
         ("JAM_STATE_DIR", state),
