@@ -7,7 +7,7 @@ use std::time::Duration;
 use jam_link::Address;
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
-use jam_proto::shard::{Outcome, Shard, VACANT};
+use jam_proto::shard::{Outcome, VACANT};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{AddNode, RemoveNode};
 use jam_proto::wire::v1::{
@@ -98,7 +98,7 @@ impl ClusterService {
     async fn expect_current(&self, place: u64, command: &'static str) -> Result<(), ApiError> {
         check_place(place)?;
         self.group.read_barrier(TIMEOUT).await?;
-        let (needed, in_force) = (FeatureLevel::MEMBERS, self.group.read(Shard::level));
+        let (needed, in_force) = (FeatureLevel::MEMBERS, self.group.settled_level().await);
         if in_force < needed {
             return Err(ApiError::LevelNeeded { command, needed, in_force });
         }

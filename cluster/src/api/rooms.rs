@@ -233,7 +233,13 @@ impl RoomsService {
                 *person = Author::new(Some(id), "");
             }
         }
-        let op = self.operation(who.actor(), &mut command)?;
+        let op = match self.operation(who.actor(), &mut command) {
+            Err(ApiError::LevelNeeded { .. }) => {
+                self.group.settled_level().await;
+                self.operation(who.actor(), &mut command)?
+            }
+            op => op?,
+        };
         who.expect_send(&command, self.clock.now()).await?;
         let closes_link = self.closes_link(&command);
         let reply = match self.forwarder.propose(op, timeout).await? {

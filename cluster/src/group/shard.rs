@@ -9,8 +9,8 @@ mod stall;
 mod transfer;
 mod whole_log;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 pub use holders::TooFewCopies;
@@ -129,6 +129,8 @@ struct Inner {
     folder: Arc<Folder>,
     statuses: watch::Receiver<GroupStatus>,
     reads: Reads,
+    /// Until when requests wait for the first rise of the feature level.
+    first_raise: OnceLock<tokio::time::Instant>,
 }
 
 impl Group {
@@ -143,7 +145,16 @@ impl Group {
         let proposals = Proposals::start(leading.clone(), stamper);
         let reads = Reads::new(leading.clone());
         Self {
-            inner: Arc::new(Inner { handle, leading, proposals, folder, statuses, reads }).into(),
+            inner: Arc::new(Inner {
+                handle,
+                leading,
+                proposals,
+                folder,
+                statuses,
+                reads,
+                first_raise: OnceLock::new(),
+            })
+            .into(),
         }
     }
 

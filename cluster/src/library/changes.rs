@@ -12,7 +12,6 @@ use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{Caller, LibraryChange, LogEntry};
 use jam_world::World;
-use tokio::time::{Instant, sleep};
 
 use crate::error::api_error::ApiError;
 use crate::group::forward::Forwarder;
@@ -23,9 +22,6 @@ use crate::time::clock::NodeClock;
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// A read waits so long for the leader, and then answers from what this node has.
 const READ_TIMEOUT: Duration = Duration::from_millis(500);
-/// A new cluster raises its feature level within a second or two. Its first requests wait for that.
-const FIRST_RAISE_TIMEOUT: Duration = Duration::from_secs(3);
-const LEVEL_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const REQUEST_BYTES_MAX: usize = 64;
 
 /// The replicated state, as the library's services use it. Cheap to clone.
@@ -52,10 +48,7 @@ impl Changes {
     /// The state with all acknowledged changes, for a request that goes on to change it.
     pub async fn current(&self) -> Result<Shard, ApiError> {
         self.people.catch_up().await?;
-        let deadline = Instant::now() + FIRST_RAISE_TIMEOUT;
-        while self.group.read(Shard::level) == FeatureLevel::FIRST && Instant::now() < deadline {
-            sleep(LEVEL_POLL_INTERVAL).await;
-        }
+        self.group.settled_level().await;
         let state = self.group.read(Shard::clone);
         let (needed, in_force) = (FeatureLevel::LIBRARY, state.level());
         if in_force < needed {

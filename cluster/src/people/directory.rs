@@ -191,7 +191,7 @@ impl Directory {
     /// Catches up, and checks that the cluster knows people.
     async fn expect_level(&self) -> Result<(), ApiError> {
         self.catch_up().await?;
-        let (needed, in_force) = (FeatureLevel::PEOPLE, self.group.read(Shard::level));
+        let (needed, in_force) = (FeatureLevel::PEOPLE, self.group.settled_level().await);
         if in_force < needed {
             return Err(ApiError::LevelNeeded { command: "accounts", needed, in_force });
         }

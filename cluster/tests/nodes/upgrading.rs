@@ -141,3 +141,14 @@ async fn rooms(cluster: &Cluster) -> Value {
     rooms.sort_by_key(|room| std::cmp::Reverse(room["revision"].as_u64()));
     Value::Array(rooms)
 }
+
+#[tokio::test]
+async fn a_new_cluster_asks_for_no_upgrade() {
+    for command in [&["invite"][..], &["repeat", "all"]] {
+        let cluster = Cluster::start(1, &[]).await;
+        let jam = Jam::at(&cluster, &[1]);
+        jam.done(&["create", "Friday"]).await;
+        let ran = jam.run(command);
+        assert_eq!(ran.code, 0, "{ran:?}");
+    }
+}

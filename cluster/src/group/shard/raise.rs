@@ -6,13 +6,15 @@ use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{HoldLevel, RaiseLevel};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{Group, ProposeError};
 use crate::raft::levels::{Held, decide};
 
 /// Between two looks at what the members allow.
 const ASK_EVERY: Duration = Duration::from_secs(1);
+const FIRST_RAISE_TIMEOUT: Duration = Duration::from_secs(5);
+const LEVEL_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Why the level did not rise.
@@ -27,6 +29,20 @@ pub enum RaiseError {
 }
 
 impl Group {
+    /// The level in force. A new cluster raises its level within a second or two, and this waits for that.
+    pub(crate) async fn settled_level(&self) -> FeatureLevel {
+        let may_rise = self.inner.handle.levels.allowed > FeatureLevel::FIRST;
+        // One deadline for all requests, so that a cluster with an old member still refuses clearly.
+        let deadline = *self.inner.first_raise.get_or_init(|| Instant::now() + FIRST_RAISE_TIMEOUT);
+        loop {
+            let level = self.read(Shard::level);
+            if level > FeatureLevel::FIRST || !may_rise || Instant::now() >= deadline {
+                return level;
+            }
+            sleep(LEVEL_POLL_INTERVAL).await;
+        }
+    }
+
     /// Asks all members which level they allow, and raises the cluster's to that, which ends a hold. Only the leader can. With
     /// `force`, members that don't answer are not waited for: they must be replaced or upgraded before they start again.
     pub async fn raise_level(&self, force: bool) -> Result<FeatureLevel, RaiseError> {
