@@ -1,0 +1,1 @@
+//! Podcast feeds and OPML files, and fetching them within limits.

@@ -1,0 +1,1 @@
+//! Similar songs, radio picks and mixes, from tags, tastes and sound.

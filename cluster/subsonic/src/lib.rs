@@ -1,0 +1,1 @@
+//! The Subsonic protocol: its requests, its answers in XML and JSON, and a client.
