@@ -4,6 +4,7 @@
 const JSON_FILES: &[&str] = &[
     "catalog.proto",
     "library.proto",
+    "offline.proto",
     "playlists.proto",
     "plays.proto",
     "sources.proto",

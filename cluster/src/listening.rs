@@ -3,6 +3,7 @@
 //! The state is replicated: see [`jam_proto::speakers`] and [`jam_proto::plays`].
 
 pub(crate) mod heartbeats;
+pub(crate) mod offline;
 pub(crate) mod plays;
 pub(crate) mod retention;
 pub(crate) mod speakers;

@@ -154,6 +154,8 @@ error_codes! {
     /// The song limit was reached.
     TracksFull = "tracks_full", Refused;
 
+    /// The downloads are locked until this device reaches its cluster.
+    LeaseExpired = "lease_expired", Refused;
     /// The library has nothing of this id that the caller may see.
     ItemUnknown = "item_unknown", Refused, NotFound;
     /// The song has no copy on the nodes, and none could be made: its file is missing, or its source is offline.

@@ -85,6 +85,8 @@ impl RoomCode {
     /// No 0/O, 1/I/L: codes are read out loud.
     const ALPHABET: &[u8; 31] = b"23456789ABCDEFGHJKMNPQRSTUVWXYZ";
     const SYMBOLS: usize = 12;
+    /// Stands for the room of plays that had none. It does not parse, so no room can have it.
+    pub const OUTSIDE: Self = Self(*b"0000-0000-0000\0\0");
 
     /// From random bits: 12 symbols of 31, which is 59 bits.
     pub fn from_random(bits: u64) -> Self {

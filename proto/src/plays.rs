@@ -5,6 +5,7 @@
 
 mod history;
 mod month;
+mod outside;
 mod pool;
 mod retention;
 mod wire;
@@ -37,6 +38,10 @@ pub struct Plays {
     by_person: OrdSet<(Author, Option<RoomCode>)>,
     /// Only those that differ from the default.
     privacy: OrdMap<Author, PrivacySettings>,
+    /// The last entry number of a play outside any room.
+    last_outside: u64,
+    /// Of downloads; `None`: the default.
+    lease_secs: Option<u32>,
 }
 
 /// The plays of one room. They outlive it.
@@ -134,7 +139,8 @@ impl Plays {
 
     fn anonymize(&mut self, code: &RoomCode, key: &Author) {
         let Some(own) = self.history(code, key).cloned() else { return };
-        if self.rooms.get(code).is_some_and(|room| !room.is_personal || room.owner != *key) {
+        let is_shared = |room: &RoomPlays| !room.is_personal || room.owner != *key;
+        if *code != RoomCode::OUTSIDE && self.rooms.get(code).is_some_and(is_shared) {
             self.edit(code, &Author::default(), |all| all.absorb(&own));
         }
         self.edit(code, key, |history| *history = History::default());

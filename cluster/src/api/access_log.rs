@@ -23,6 +23,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.Catalog",
     "jam.v1.Library",
     "jam.v1.Machines",
+    "jam.v1.Offline",
     "jam.v1.Playlists",
     "jam.v1.Plays",
     "jam.v1.Sources",

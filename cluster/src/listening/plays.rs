@@ -152,7 +152,7 @@ pub(super) fn operation(caller: Option<Caller>, kind: Kind) -> Op {
     Op::Plays(Box::new(PlaysChange { caller, kind: Some(kind) }))
 }
 
-fn author(who: &Requester, user: &str) -> Result<Author, ApiError> {
+pub(super) fn author(who: &Requester, user: &str) -> Result<Author, ApiError> {
     match who.author()? {
         Some(author) => Ok(author),
         None => Ok(check_user_name(user).map(|()| user.into())?),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::heartbeats_server::HeartbeatsServer;
+use jam_proto::wire::v1::offline_server::{Offline, OfflineServer};
 use jam_proto::wire::v1::plays_server::{Plays, PlaysServer};
 use jam_proto::wire::v1::speakers_server::{Speakers, SpeakersServer};
 use tokio::task::JoinSet;
@@ -12,6 +13,7 @@ use tonic::service::RoutesBuilder;
 use super::Parts;
 use crate::library::changes::Changes;
 use crate::listening::heartbeats::{DropDeadSpeakers, Liveness};
+use crate::listening::offline::OfflineService;
 use crate::listening::plays::PlaysService;
 use crate::listening::retention::FoldOldPlays;
 use crate::listening::speakers::SpeakersService;
@@ -26,7 +28,7 @@ impl Parts {
         blobs: &Arc<Blobs>,
         grpc: &mut RoutesBuilder,
         tasks: &mut JoinSet<()>,
-    ) -> [axum::Router; 2] {
+    ) -> [axum::Router; 3] {
         let (liveness, leader) = (Arc::<Liveness>::default(), self.leader(&changes.group));
         tasks.spawn(liveness.clone().relay_to_leader(changes.forwarder.clone()));
         tasks.spawn(leader.clone().repeat(DropDeadSpeakers::new(liveness.clone())));
@@ -62,6 +64,16 @@ impl Parts {
             .with("ListeningNow", |it, asked| it.listening_now(asked))
             .with("Report", |it, asked| it.report(asked))
             .with("Export", |it, asked| it.export(asked));
-        [speakers.router, plays.router]
+        [speakers.router, plays.router, open_offline(changes, grpc)]
     }
+}
+
+fn open_offline(changes: &Changes, grpc: &mut RoutesBuilder) -> axum::Router {
+    let offline = Arc::new(OfflineService { changes: changes.clone() });
+    let json = JsonRoutes::new("Offline", &offline)
+        .with("List", |it, asked| it.list(asked))
+        .with("Record", |it, asked| it.record(asked))
+        .with("Lease", |it, asked| it.lease(asked));
+    grpc.add_service(OfflineServer::from_arc(offline).max_decoding_message_size(REQUEST_BYTES_MAX));
+    json.router
 }

@@ -36,6 +36,8 @@ pub struct History {
     pub(super) plays: Vec<Play>,
     /// By month and item.
     pub(super) months: Vec<Play>,
+    /// Outside any room: each sender and its last batch number.
+    pub(super) batches: Vec<(u64, u64)>,
 }
 
 impl Play {

@@ -4,7 +4,7 @@
 
 use std::cmp::Reverse;
 
-use super::wire::{read_key, write_key};
+use super::wire::{read_key, read_room, write_key};
 use super::{History, Month, Plays};
 use crate::author::Author;
 use crate::convert::Malformed;
@@ -72,7 +72,7 @@ impl Plays {
     }
 
     pub(crate) fn fold(&mut self, fold: &FoldPlays) -> Result<(), Malformed> {
-        let (code, key) = (RoomCode::parse(&fold.room)?, read_key(fold.listener.as_ref())?);
+        let (code, key) = (read_room(&fold.room)?, read_key(fold.listener.as_ref())?);
         self.edit(&code, &key, |history| history.fold(fold.before_unix, Month(fold.first_month)));
         if fold.anonymize {
             self.anonymize(&code, &key);

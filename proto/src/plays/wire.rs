@@ -22,13 +22,22 @@ impl Plays {
             history: settings.history,
             listening_now: settings.listening_now,
         });
-        log::PlaysSnapshot { rooms: rooms.collect(), privacy: privacy.collect() }
+        log::PlaysSnapshot {
+            rooms: rooms.collect(),
+            privacy: privacy.collect(),
+            last_outside: self.last_outside,
+            lease_secs: self.lease_secs,
+        }
     }
 
     pub(crate) fn from_wire(wire: &log::PlaysSnapshot) -> Result<Self, Malformed> {
-        let mut plays = Self::default();
+        let mut plays = Self {
+            last_outside: wire.last_outside,
+            lease_secs: wire.lease_secs,
+            ..Self::default()
+        };
         for room in &wire.rooms {
-            let code = RoomCode::parse(&room.room)?;
+            let code = read_room(&room.room)?;
             for stored in &room.histories {
                 let history = read_history(stored)?;
                 plays.edit(&code, &read_key(stored.listener.as_ref())?, |it| *it = history);
@@ -41,6 +50,10 @@ impl Plays {
         }
         Ok(plays)
     }
+}
+
+pub(super) fn read_room(text: &str) -> Result<RoomCode, Malformed> {
+    Ok(if text == RoomCode::OUTSIDE.as_str() { RoomCode::OUTSIDE } else { RoomCode::parse(text)? })
 }
 
 pub(super) fn write_key(key: &Author) -> Option<log::PersonKey> {
@@ -66,6 +79,7 @@ fn write_history(key: &Author, history: &History) -> log::StoredHistory {
         covered_ms: history.covered.iter().flat_map(|span| [span.start, span.end]).collect(),
         plays: history.plays.iter().map(write).collect(),
         months: history.months.iter().map(write).collect(),
+        batches: history.batches.iter().flat_map(|&(sender, number)| [sender, number]).collect(),
     }
 }
 
@@ -85,5 +99,6 @@ fn read_history(stored: &log::StoredHistory) -> Result<History, Malformed> {
         covered: stored.covered_ms.chunks_exact(2).map(|pair| pair[0]..pair[1]).collect(),
         plays: stored.plays.iter().map(read).collect(),
         months: stored.months.iter().map(read).collect(),
+        batches: stored.batches.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect(),
     })
 }

@@ -10,9 +10,9 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId};
-use crate::library::ItemId;
+use crate::library::{Item, ItemId};
 use crate::limits::PIECES_MAX;
-use crate::plays::{BATCH_SPANS_MAX, Play, Plays, key_of};
+use crate::plays::{BATCH_SPANS_MAX, COUNTS_AFTER_MS, Play, Plays, key_of};
 use crate::room::Room;
 use crate::rules::Role;
 use crate::time::{Flicks, SharedTime};
@@ -47,8 +47,11 @@ impl Shard {
             match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
                 Kind::Fold(fold) => shard.plays.fold(fold)?,
                 Kind::Describe(tags) => shard.describe_upload(tags.clone())?,
+                Kind::SetLease(_) if !sender.operates => return Err(Denial::NeedsOperator.into()),
+                Kind::SetLease(secs) => shard.plays.set_lease(*secs),
                 _ if sender.author == Author::default() => return Err(Denial::NeedsLogin.into()),
                 Kind::Record(record) => shard.record(record, sender, times.stamp)?,
+                Kind::Report(report) => return shard.record_outside(report, sender, times.stamp),
                 Kind::Privacy(change) => shard.set_privacy(change, sender)?,
             }
             Ok(Answer::default())
@@ -121,6 +124,30 @@ impl Shard {
         Ok(())
     }
 
+    /// Answers how many plays were new.
+    fn record_outside(
+        &mut self,
+        report: &log::ReportPlays,
+        sender: &Sender,
+        now: SharedTime,
+    ) -> Result<Answer, Rejection> {
+        if report.plays.len() > BATCH_SPANS_MAX {
+            let message = format!("a batch has {BATCH_SPANS_MAX} plays at most; send several");
+            return Err(Rejection::other(ErrorCode::Limit, message));
+        }
+        if !self.plays.privacy(&sender.author).history {
+            return Ok(Answer::default());
+        }
+        let viewer = self.viewer(sender.author.id(), sender.operates, None);
+        let plays = report.plays.iter().filter_map(|claim| {
+            let item = self.item_for(&viewer, ItemId::parse(&claim.id)?).ok()?;
+            Some(reported(claim, item, report.now_unix))
+        });
+        let plays: Vec<Play> = plays.collect();
+        let batch = (report.number > 0).then_some((report.sender, report.number));
+        Ok(Answer::of(self.plays.add_outside(&sender.key(), batch, plays, now.as_millis())))
+    }
+
     /// The device's word on the track counts only for an entry that the room has forgotten.
     fn item_heard(
         &mut self,
@@ -139,6 +166,19 @@ impl Shard {
         })?;
         self.item_for_track(track, now_unix).ok()
     }
+}
+
+/// A play outside any room. It lasts no longer than its song, and does not lie in the future.
+fn reported(claim: &wire::ReportedPlay, item: &Item, now_unix: i64) -> Play {
+    let at_unix = if claim.at_unix > 0 { claim.at_unix.min(now_unix) } else { now_unix };
+    let longest_ms = match (claim.heard_ms, item.details().length_ms) {
+        (0, known) | (known, 0) => known,
+        (heard, length) => heard.min(length),
+    };
+    let heard_ms = u64::from(longest_ms);
+    let listeners = u32::from(claim.heard_ms == 0 || heard_ms >= COUNTS_AFTER_MS);
+    let play = Play::new(0, item.id, at_unix.clamp(0, u32::MAX.into()) as u32);
+    Play { listeners, longest_ms, heard_ms, ..play }
 }
 
 /// The parts of a claim in which its entry may have sounded, in ms.

@@ -47,7 +47,7 @@ impl Reader {
             played_unix: play.at_unix.into(),
             seconds: u64::from(play.longest_ms) / 1000,
             listeners: play.listeners,
-            room: code.to_string(),
+            room: room_id(code),
             room_name: self.room_name(code),
             entry: play.entry,
         });
@@ -120,6 +120,11 @@ impl Reader {
         let name = person.author.name().to_owned();
         Some(wire::ListeningPerson { person: hex::encode(id.0), name, song: Some(song) })
     }
+}
+
+/// Empty for a play outside any room.
+pub(super) fn room_id(code: &RoomCode) -> String {
+    if *code == RoomCode::OUTSIDE { String::new() } else { code.to_string() }
 }
 
 pub(super) fn limit(asked: u32, default: u32) -> usize {

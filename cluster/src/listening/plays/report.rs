@@ -11,7 +11,7 @@ use jam_proto::rules::Role;
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::v1::{self as wire, PlayReport, PoolShare};
 
-use super::reader::{Heard, Reader, months, period};
+use super::reader::{Heard, Reader, months, period, room_id};
 use crate::error::api_error::ApiError;
 
 const LINES_MAX: usize = 100_000;
@@ -88,7 +88,7 @@ impl Reader {
         wire::PlayLine {
             played_unix: play.at_unix.into(),
             month: play.month().map(|month| month.to_string()).unwrap_or_default(),
-            room: code.to_string(),
+            room: room_id(code),
             room_name: self.room_name(code),
             entry: play.entry,
             id: play.item.to_string(),
