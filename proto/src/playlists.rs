@@ -154,6 +154,10 @@ impl Playlists {
 
     /// Adds a playlist. The caller counts its entries.
     pub(crate) fn insert(&mut self, list: Playlist) {
+        if list.source.is_some() {
+            self.lists.insert(list.id, Arc::new(list));
+            return;
+        }
         let own = self.collections.entry(list.owner.clone()).or_default();
         if list.is_likes {
             own.likes = Some(list.id);

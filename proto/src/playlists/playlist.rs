@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::entries::{Entries, Entry};
 use super::ids::{User, Visibility};
-use crate::library::{ItemId, PlaylistId};
+use crate::library::{ItemId, PlaylistId, SourceId};
 
 /// How many removed entries can still serve as a position.
 const REMOVED_MAX: usize = 128;
@@ -17,6 +17,8 @@ pub struct Playlist {
     pub id: PlaylistId,
     /// Who created it.
     pub owner: User,
+    /// The source whose playlist it mirrors. Then nobody owns or edits it.
+    pub source: Option<SourceId>,
     /// Need not be unique.
     pub name: String,
     /// May be empty, and may have several lines.
@@ -47,6 +49,7 @@ impl Playlist {
         Self {
             id,
             owner,
+            source: None,
             name: String::new(),
             description: String::new(),
             visibility: Visibility::Private,
@@ -69,7 +72,7 @@ impl Playlist {
 
     /// Whether a person owns or edits it.
     pub fn has_member(&self, user: &User) -> bool {
-        self.owner == *user || self.editors.contains(user)
+        self.source.is_none() && (self.owner == *user || self.editors.contains(user))
     }
 
     /// Who added an entry; `None`: somebody who was forgotten.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{Collection, Entries, Entry, Mark, Marked, Playlist, Playlists, User, Visibility};
 use crate::convert::Malformed;
-use crate::library::{ItemId, PlaylistId};
+use crate::library::{ItemId, PlaylistId, SourceId};
 use crate::wire::log::v1 as log;
 
 impl Playlists {
@@ -63,6 +63,7 @@ impl Playlist {
         log::StoredPlaylist {
             id: self.id.0,
             owner: self.owner.to_string(),
+            source: self.source.map(|source| source.0),
             name: self.name.clone(),
             description: self.description.clone(),
             visibility: self.visibility.as_str().into(),
@@ -96,6 +97,7 @@ impl Playlist {
         Ok(Self {
             id: PlaylistId(wire.id),
             owner: user(&wire.owner)?,
+            source: wire.source.map(SourceId),
             name: wire.name.clone(),
             description: wire.description.clone(),
             visibility: Visibility::parse(&wire.visibility)

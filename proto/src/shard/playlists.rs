@@ -5,6 +5,7 @@
 mod access;
 mod entries;
 mod likes;
+mod mirrors;
 mod settings;
 
 use std::sync::Arc;
@@ -61,7 +62,10 @@ impl Shard {
         self.answer_once(change.caller.as_ref(), times, |shard, sender, _| {
             let edit = Edit {
                 id: PlaylistId(change.playlist),
-                user: expect_named(sender)?,
+                user: match &change.kind {
+                    Some(Kind::Mirror(_)) => mirrors::owner(),
+                    _ => expect_named(sender)?,
+                },
                 viewer: shard.viewer(sender.author.id(), sender.operates, None),
                 now_unix: change.now_unix,
             };
@@ -77,6 +81,7 @@ impl Shard {
                 Kind::Remove(remove) => shard.remove_entries(remove, &edit),
                 Kind::Move(reorder) => shard.move_entries(reorder, &edit),
                 Kind::Like(likes) => shard.set_likes(likes, &edit),
+                Kind::Mirror(mirror) => shard.mirror_playlist(mirror, &edit).map(|()| 0),
             };
             shard.playlists.revision -= u64::from(value.is_err());
             Ok(Answer { revision: shard.playlists.revision, value: value? })

@@ -76,7 +76,7 @@ impl Reader {
     ) -> Result<wire::PlaylistListing, ApiError> {
         let mut lists = match asked.public {
             true => self.state.playlists_listed_for(&self.user),
-            false => self.state.playlists().of(&self.user),
+            false => self.state.playlists_shown_to(&self.user),
         };
         if !asked.owner.is_empty() {
             let owner = self.person(&asked.owner)?;

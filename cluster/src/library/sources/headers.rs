@@ -68,6 +68,7 @@ fn entries(root: &Root, source: &str, file: &Changed) -> Result<Vec<ItemDetails>
                 stamp: file.stamp,
                 fingerprint: header.fingerprint,
                 cover_path: cover.map(bytes).unwrap_or_default(),
+                remote_id: String::new(),
                 cue_start,
                 cue_end,
             }),

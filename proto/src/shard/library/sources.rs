@@ -118,7 +118,7 @@ impl Shard {
     fn configure_source(&mut self, change: &log::ConfigureLibrary) -> Result<(), Rejection> {
         let (id, mut source) = self.expect_source(change.source)?;
         if change.forget && source.is_online {
-            let message = "this source is online; restart its node without its --music flag first";
+            let message = "this source is online; restart its node without its --music or --subsonic flag first";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
         if let Some(is_restricted) = change.restricted {
@@ -131,6 +131,7 @@ impl Shard {
         let before = self.library.clone();
         let items = before.items().filter(|item| item.source == Some(id));
         if change.forget {
+            self.drop_mirrors(id);
             items.for_each(|item| self.delete_item(item.id));
             self.library.sources.remove(&id);
         } else if change.restore {

@@ -15,7 +15,7 @@ use crate::shard::Shard;
 impl Shard {
     /// A playlist that a person may read. The refusal does not tell whether it exists.
     pub fn playlist_for(&self, user: &User, id: PlaylistId) -> Result<&Arc<Playlist>, Rejection> {
-        let list = self.playlists.lists.get(&id);
+        let list = self.playlists.lists.get(&id).filter(|list| self.sees_origin(user, list));
         list.filter(|list| list.visibility != Visibility::Private || list.has_member(user))
             .ok_or_else(|| {
                 let message =
@@ -34,7 +34,17 @@ impl Shard {
         self.playlists
             .iter()
             .filter(|list| !list.is_likes && self.is_listed_for(user, list))
+            .filter(|list| self.sees_origin(user, list))
             .collect()
+    }
+
+    /// The playlists that a person owns, edits or follows, and the mirrors of the sources that they see.
+    pub fn playlists_shown_to(&self, user: &User) -> Vec<&Arc<Playlist>> {
+        let own = self.playlists.of(user).into_iter().filter(|list| list.source.is_none());
+        let mirrors = self.playlists.iter().filter(|list| {
+            list.source.is_some() && self.is_listed_for(user, list) && self.sees_origin(user, list)
+        });
+        own.chain(mirrors).collect()
     }
 
     /// What a person is called now.
@@ -71,9 +81,22 @@ impl Shard {
         lists.any(|list| self.is_listed_for(&self.acting_as(viewer, list), list))
     }
 
+    /// The playlist, unless it is a mirror.
+    pub(super) fn expect_editable(&self, edit: &Edit) -> Result<&Arc<Playlist>, Rejection> {
+        let list = self.playlist_for(&edit.user, edit.id)?;
+        if list.source.is_some() {
+            let message = format!(
+                "this playlist comes from a Subsonic server; change it there, or copy it with `jam playlist create NAME {}`",
+                edit.id
+            );
+            return Err(Rejection::other(ErrorCode::Forbidden, message));
+        }
+        Ok(list)
+    }
+
     /// The playlist, if the sender owns or edits it.
     pub(super) fn expect_editor(&self, edit: &Edit) -> Result<&Playlist, Rejection> {
-        let list = self.playlist_for(&edit.user, edit.id)?;
+        let list = self.expect_editable(edit)?;
         if list.is_likes {
             return Err(Rejection::likes_are_fixed());
         }
@@ -88,7 +111,7 @@ impl Shard {
     }
 
     pub(super) fn expect_owner(&self, edit: &Edit) -> Result<&Playlist, Rejection> {
-        let owner = &self.playlist_for(&edit.user, edit.id)?.owner;
+        let owner = &self.expect_editable(edit)?.owner;
         if *owner != edit.user {
             let message =
                 format!("only the owner of a playlist may do this; ask {}", self.name_of(owner));

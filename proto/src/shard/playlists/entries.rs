@@ -145,8 +145,11 @@ impl Shard {
 
     /// Counts an entry towards the limits, and keeps its song.
     pub(super) fn count_entry(&mut self, id: PlaylistId, owner: &User, item: ItemId) {
-        self.hold_item(item, owner.id());
         self.playlists.records += 1;
+        if self.is_mirror(id) {
+            return;
+        }
+        self.hold_item(item, owner.id());
         self.playlists.collections.entry(owner.clone()).or_default().entries += 1;
         if self.library.item(item).is_some_and(|item| item.source.is_none()) {
             *self.playlists.uploads.entry((item, id)).or_default() += 1;
@@ -155,8 +158,11 @@ impl Shard {
 
     /// Undoes one [`Self::count_entry`].
     pub(super) fn discount_entry(&mut self, id: PlaylistId, owner: &User, item: ItemId) {
-        self.release_item(item, owner.id());
         self.playlists.records -= 1;
+        if self.is_mirror(id) {
+            return;
+        }
+        self.release_item(item, owner.id());
         self.playlists.collections.entry(owner.clone()).or_default().entries -= 1;
         count_down(&mut self.playlists.uploads, &(item, id));
     }

@@ -69,7 +69,7 @@ impl Shard {
     }
 
     pub(super) fn delete_playlist(&mut self, edit: &Edit) -> Result<(), Rejection> {
-        let is_shared = self.playlist_for(&edit.user, edit.id)?.visibility != Visibility::Private;
+        let is_shared = self.expect_editable(edit)?.visibility != Visibility::Private;
         let sender = edit.user.id().and_then(|id| self.people.get(id));
         if !(is_shared && sender.is_some_and(|it| it.kind == Kind::Operator)) {
             self.expect_owner(edit)?;
@@ -83,7 +83,9 @@ impl Shard {
         list.entries.iter().for_each(|entry| self.discount_entry(id, &list.owner, entry.item));
         list.editors.iter().for_each(|editor| self.playlists.remove_editor(id, editor));
         self.playlists.drop_followers(&Mark::Playlist(id));
-        self.playlists.collection_mut(&list.owner).owned.remove(&id);
+        if list.source.is_none() {
+            self.playlists.collection_mut(&list.owner).owned.remove(&id);
+        }
         self.playlists.lists.remove(&id);
     }
 
@@ -100,7 +102,10 @@ impl Shard {
 }
 
 /// The playlist with the name, the description and the visibility that the settings give.
-fn described(mut list: Playlist, settings: &log::PlaylistSettings) -> Result<Playlist, Rejection> {
+pub(super) fn described(
+    mut list: Playlist,
+    settings: &log::PlaylistSettings,
+) -> Result<Playlist, Rejection> {
     if let Some(name) = &settings.name {
         list.name.clone_from(name);
     }

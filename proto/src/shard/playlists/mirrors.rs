@@ -1,0 +1,71 @@
+//! Read-only mirrors of the playlists that a source has. They belong to no person, and make no node copy a song.
+
+use super::entries::{Song, expect_batch};
+use super::settings::described;
+use super::{Edit, expect_at_most};
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::library::{ItemId, PlaylistId, SourceId};
+use crate::playlists::{ENTRIES_MAX, PLAYLISTS_MAX, Playlist, User, Visibility};
+use crate::shard::Shard;
+use crate::wire::log::v1 as log;
+
+/// Only shown. Somebody who takes this name gains no right.
+pub(super) fn owner() -> User {
+    User::Unverified("Subsonic".into())
+}
+
+impl Shard {
+    pub(super) fn mirror_playlist(
+        &mut self,
+        mirror: &log::MirrorPlaylist,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
+        let source = SourceId(mirror.source);
+        self.library.source(source).ok_or(Malformed::Missing("the source"))?;
+        let list = match self.playlists.lists.get(&edit.id) {
+            Some(list) if list.source == Some(source) => Playlist::clone(list),
+            _ => self.new_mirror(source, edit)?,
+        };
+        let Some(settings) = &mirror.settings else {
+            self.drop_playlist(edit.id);
+            return Ok(());
+        };
+        let list = described(list, settings)?;
+        let (keep, more) = (list.entries.len().min(mirror.keep as usize), mirror.items.len());
+        let stale: Vec<_> = list.entries.iter().skip(keep).map(|entry| entry.id).collect();
+        expect_batch(more)?;
+        expect_at_most(keep + more, ENTRIES_MAX, "songs in a playlist")?;
+        expect_at_most(more, (u32::MAX - list.last_entry) as usize, "entry numbers left")?;
+        self.expect_records(more.saturating_sub(stale.len()), None::<&User>)?;
+        let items = mirror.items.iter().filter_map(|id| self.library.item(ItemId(*id)));
+        let songs: Vec<_> = items.map(|item| Song::Item(item.id)).collect();
+
+        self.playlists.insert(list);
+        self.take_entries(edit.id, &stale, edit.now_unix);
+        self.insert_songs(edit.id, &songs, 0, edit)
+    }
+
+    fn new_mirror(&self, source: SourceId, edit: &Edit) -> Result<Playlist, Rejection> {
+        self.expect_unused(edit.id)?;
+        expect_at_most(self.playlists.lists.len() + 1, PLAYLISTS_MAX, "playlists in the cluster")?;
+        let list = Playlist::new(edit.id, owner(), edit.now_unix);
+        Ok(Playlist { source: Some(source), visibility: Visibility::Public, ..list })
+    }
+
+    pub(in crate::shard) fn drop_mirrors(&mut self, source: SourceId) {
+        for list in self.playlists.clone().iter().filter(|list| list.source == Some(source)) {
+            self.playlists.revision += 1;
+            self.drop_playlist(list.id);
+        }
+    }
+
+    pub(super) fn is_mirror(&self, id: PlaylistId) -> bool {
+        self.playlists.lists.get(&id).is_some_and(|list| list.source.is_some())
+    }
+
+    /// A mirror is restricted together with its source.
+    pub(super) fn sees_origin(&self, user: &User, list: &Playlist) -> bool {
+        list.source.is_none() || self.viewer(user.id(), false, None).sees_source(list.source)
+    }
+}
