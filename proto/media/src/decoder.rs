@@ -134,6 +134,13 @@ impl Decoder {
         }
     }
 
+    /// As [`Decoder::seek`], but not even a codec's noise generator remembers earlier reads.
+    pub(crate) fn restart_at(&mut self, frame: u64) -> Result<(), Refusal> {
+        self.packet_decoder = PacketDecoder::new(&self.demux.params)?;
+        self.position = frame.min(self.committed);
+        self.go_to(self.demux.delay + self.position)
+    }
+
     fn go_to(&mut self, target: u64) -> Result<(), Refusal> {
         let jumped = self.preroll == Preroll::None && self.demux.jump(target);
         if !jumped && (self.ended || target < self.demux.next_frame()) {

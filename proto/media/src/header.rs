@@ -20,6 +20,8 @@ use crate::{Cover, Details, Limits, Refusal, Source, codec, sbr};
 const FINGERPRINT_BYTES: usize = 64 << 10;
 /// Bytes that are checked of a stream that starts with junk: four times what the demuxer searches.
 const JUNK_CHECK_BYTES: u64 = 4 << 20;
+/// The padding of an MP3 file has 12 bits in its LAME tag.
+const PADDING_FRAMES_MAX: u64 = 1 << 12;
 
 /// What a song's headers say. Only [`inspect`](crate::inspect()) finds damage further on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -131,6 +133,19 @@ fn hash_packets(demux: &mut Demux) -> Result<blake3::Hasher, Refusal> {
         hasher.update(info.get(18..).unwrap_or_default());
     }
     Ok(hasher)
+}
+
+/// The length without decoding. Packets are counted in the formats whose headers may give only an estimate.
+pub(crate) fn counted_frames(demux: &mut Demux, limits: Limits) -> Result<u64, Refusal> {
+    let stated = frames(demux, limits)?;
+    if !matches!(demux.format, FORMAT_ID_MP3 | FORMAT_ID_MP2 | FORMAT_ID_ADTS) {
+        return Ok(stated);
+    }
+    while let Ok(Some(_)) = demux.next() {
+        over_limit(demux.next_frame(), demux.sample_rate(), limits)?;
+    }
+    let counted = demux.next_frame().saturating_sub(demux.delay);
+    Ok(if (stated..stated + PADDING_FRAMES_MAX).contains(&counted) { stated } else { counted })
 }
 
 /// The stated length. Packets are counted if there is none, or if it is over the limit, since it may be an estimate.

@@ -84,7 +84,7 @@ pub use inspect::{Limits, SongInfo, inspect};
 pub use loudness::Loudness;
 pub use picture::{square_pixels, thumbnail};
 pub use refusal::Refusal;
-pub use render::{LADDER_KBPS, RENDITION_RATE, render, rendition_frames};
+pub use render::{LADDER_KBPS, OggOpus, RENDITION_RATE, render, rendition_frames};
 pub use segments::{
     Manifest, ManifestError, SEGMENT_BYTES_MAX, SEGMENT_SECS_MAX, SEGMENTER, SegmentDecoder,
     SegmentError, SegmentInfo, cut,

@@ -11,11 +11,14 @@
 //!   twice to be compared.
 
 mod at_48k;
+mod ogg_layout;
+mod ogg_opus;
 mod rendition_encoder;
 
 use crate::segments::RATE_MAX;
 use crate::{Decoder, Manifest, Refusal, SegmentInfo, Source};
 use at_48k::At48k;
+pub use ogg_opus::OggOpus;
 use rendition_encoder::{PACKET_FRAMES, RenditionEncoder};
 
 /// The bitrates that songs are rendered at, in kbit/s: what even a poor connection carries, with all that is said

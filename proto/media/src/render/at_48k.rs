@@ -30,6 +30,16 @@ impl At48k {
         Self { decoder, resampler }
     }
 
+    /// Goes to a frame, as [`Decoder::restart_at`] does.
+    pub(super) fn restart_at(&mut self, frame: u64) -> Result<(), Refusal> {
+        let Some(resampler) = &mut self.resampler else { return self.decoder.restart_at(frame) };
+        let from = resampler.span_of(frame);
+        let silence = vec![0.0; from.min(0).unsigned_abs() as usize];
+        (resampler.next, resampler.from) = (frame, from);
+        (resampler.left, resampler.right) = (silence.clone(), silence);
+        self.decoder.restart_at(from.max(0) as u64)
+    }
+
     /// Fills `out` with the next interleaved stereo frames.
     ///
     /// # Errors

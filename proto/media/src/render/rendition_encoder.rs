@@ -93,7 +93,7 @@ fn encoder(kbps: u32) -> Result<Encoder, ErrorCode> {
 }
 
 /// Of the song there is nothing that could make it fail.
-fn failed(error: ErrorCode) -> Refusal {
+pub(super) fn failed(error: ErrorCode) -> Refusal {
     Refusal::Unreadable(format!("libopus did not encode it: {}", error.message()))
 }
 
