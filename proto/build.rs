@@ -2,6 +2,7 @@
 
 /// The files whose messages are also those of the web API, in JSON.
 const JSON_FILES: &[&str] = &[
+    "app_passwords.proto",
     "catalog.proto",
     "library.proto",
     "offline.proto",

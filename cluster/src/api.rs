@@ -3,6 +3,7 @@
 pub(crate) mod access_log;
 pub(crate) mod accounts;
 pub(crate) mod admission;
+pub(crate) mod app_passwords;
 pub(crate) mod app_paths;
 mod at_leader;
 pub(crate) mod auth;
@@ -25,6 +26,7 @@ mod patience;
 mod possession;
 mod promote;
 pub(crate) mod reading;
+pub(crate) mod relay;
 mod relayed;
 mod replace;
 pub(crate) mod report;

@@ -5,6 +5,7 @@
 
 mod acme;
 mod applied;
+mod apps;
 mod enroll;
 mod folder;
 mod joined;

@@ -4,6 +4,7 @@
 //! passwords and secrets, and folds names. Every [`Change`] may come twice, and has the same effect then.
 
 mod accounts;
+mod app_passwords;
 mod change;
 mod devices;
 mod invites;
@@ -25,6 +26,7 @@ use crate::limits;
 use crate::room::Room;
 pub use crate::rules::Role;
 use crate::time::SharedTime;
+pub use app_passwords::AppPassword;
 pub use change::{Actor, Change, NewDevice, Purpose, Request};
 pub use invites::Invite;
 pub use person::{Device, Kind, Membership, Name, Person};
@@ -38,6 +40,7 @@ pub struct People {
     terms: OrdMap<InviteId, invites::Terms>,
     keys: OrdMap<u64, PublicKey>,
     forgotten: u64,
+    app_passwords: app_passwords::AppPasswords,
     // The rest are indexes of `people`.
     /// The folded form and the skeletons of the name of each account.
     names: OrdMap<String, PersonId>,
@@ -106,9 +109,10 @@ impl People {
         self.get(*self.names.get(folded)?).filter(|person| person.name.folded == folded)
     }
 
-    /// Whose a device is, while it is logged in.
+    /// Whose a device is, while it is logged in. An app password counts as a device.
     pub fn of_device(&self, device: DeviceId) -> Option<&Person> {
-        self.devices.get(&device).map(Arc::as_ref)
+        let person = self.devices.get(&device).map(Arc::as_ref);
+        person.or_else(|| self.get(self.app_passwords.owner(device)?))
     }
 
     /// Whether somebody has claimed the cluster.

@@ -13,6 +13,7 @@ use crate::task::request::{self, RequestIds};
 pub const RAFT_PATHS: &str = "/jam.peer.v1.Peer/";
 const SERVICES: &[&str] = &[
     "jam.v1.Accounts",
+    "jam.v1.AppPasswords",
     "jam.v1.Auth",
     "jam.v1.Rooms",
     "jam.v1.Commands",
@@ -28,13 +29,14 @@ const SERVICES: &[&str] = &[
     "jam.v1.Plays",
     "jam.v1.Sources",
     "jam.v1.Speakers",
+    "jam.peer.v1.AppKeys",
     "jam.peer.v1.Enrollment",
     "jam.peer.v1.SourceFiles",
     "jam.peer.v1.Blobs",
     "jam.peer.v1.Clocks",
     "jam.peer.v1.Forward",
 ];
-const PAGES: [&str; 6] = ["livez", "readyz", "metrics", "audio", "j", "web"];
+const PAGES: [&str; 7] = ["livez", "readyz", "metrics", "audio", "j", "web", "rest"];
 
 /// Serves a request that may come in, under an id.
 pub(super) async fn serve<F: Future<Output = Response>>(

@@ -252,6 +252,7 @@ async fn check_origin<F: Future<Output = Response>>(
     let verdict = origins::check(&request, &admission.host_names, || admission.origins());
     let origin = request.headers().get(header::ORIGIN).filter(|_| verdict.is_ok()).cloned();
     let is_web = origins::is_for_pages(request.uri().path());
+    let is_app = origins::is_for_apps(request.uri().path());
     let mut response = check(admission, verdict, request, caller, next).await;
     if let Some(redirect) = redirect
         && response.status().is_success()
@@ -260,6 +261,8 @@ async fn check_origin<F: Future<Output = Response>>(
     }
     if is_web {
         origins::share(response.headers_mut(), origin);
+    } else if is_app {
+        origins::share_with_all(response.headers_mut());
     }
     response
 }
@@ -273,7 +276,8 @@ async fn check<F: Future<Output = Response>>(
     caller: Caller,
     next: impl FnOnce(Request) -> F,
 ) -> Response {
-    let wants_upgrade = request.headers().contains_key(header::UPGRADE);
+    let authenticates_later = request.headers().contains_key(header::UPGRADE)
+        || origins::is_for_apps(request.uri().path());
     let is_grpc = has_grpc_content(request.headers());
     // Nobody else may say what a certificate said.
     request.headers_mut().remove(CERTIFIED_PLACE_KEY);
@@ -307,7 +311,7 @@ async fn check<F: Future<Output = Response>>(
             let extensions = request.extensions_mut();
             extensions.insert(who);
             extensions.insert(RemoteAddress(caller.from));
-            if wants_upgrade {
+            if authenticates_later {
                 extensions.insert(caller.tasks.clone());
                 let proxied = extensions.get().copied();
                 extensions.insert(Entrance { admission: admission.clone(), caller, proxied });

@@ -87,11 +87,23 @@ pub fn is_for_pages(path: &str) -> bool {
     path.starts_with("/web/") || path.starts_with("/audio/")
 }
 
+/// Whether a path belongs to the Subsonic API. It takes app passwords and nothing that a browser adds by itself, so any page may call it.
+pub(crate) fn is_for_apps(path: &str) -> bool {
+    path == "/rest" || path.starts_with("/rest/")
+}
+
+/// Lets every page read an answer, without cookies.
+pub(crate) fn share_with_all(headers: &mut HeaderMap) {
+    headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
+    headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static("*"));
+}
+
 /// Lets a page of `origin`, which has passed [`check`], read an answer.
 pub fn share(headers: &mut HeaderMap, origin: Option<HeaderValue>) {
     headers.append(header::VARY, HeaderValue::from_static("origin"));
     let Some(origin) = origin else { return };
-    let exposed = HeaderValue::from_static("jam-error, jam-receipt, jam-wait-ms");
+    let exposed =
+        HeaderValue::from_static("jam-error, jam-receipt, jam-wait-ms, etag, content-range");
     headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
     headers.insert(header::ACCESS_CONTROL_ALLOW_CREDENTIALS, HeaderValue::from_static("true"));
     headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
@@ -100,7 +112,10 @@ pub fn share(headers: &mut HeaderMap, origin: Option<HeaderValue>) {
 /// The answer to a browser that asks what it may send. It counts only with the headers of [`share`].
 pub fn preflight() -> Response {
     let headers = [
-        (header::ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type, jam-file-name"),
+        (
+            header::ACCESS_CONTROL_ALLOW_HEADERS,
+            "authorization, content-type, jam-file-name, range, if-range",
+        ),
         (header::ACCESS_CONTROL_MAX_AGE, "7200"),
     ];
     (StatusCode::NO_CONTENT, headers).into_response()
@@ -115,7 +130,9 @@ pub fn check<B>(
     names: &HostNames,
     origins: impl FnOnce() -> Vec<String>,
 ) -> Result<(), (StatusCode, String)> {
-    if let Some(origin) = request.headers().get(header::ORIGIN) {
+    if let Some(origin) = request.headers().get(header::ORIGIN)
+        && !is_for_apps(request.uri().path())
+    {
         if !is_for_pages(request.uri().path()) {
             let sentence =
                 "this endpoint is not for web pages: a request with an Origin is refused";

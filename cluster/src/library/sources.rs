@@ -16,6 +16,7 @@ mod notifications;
 mod overlap;
 mod peers;
 mod prepare;
+mod relay;
 mod root;
 mod scan;
 mod stamp;
@@ -44,6 +45,7 @@ pub(crate) struct Sources {
     folders: Vec<Folder>,
     channels: ChannelPool,
     copies: copy::Running,
+    sounds: relay::OpenSounds,
     thumbnails: covers::Thumbnails,
 }
 
@@ -60,6 +62,7 @@ impl Sources {
             folders: folders.iter().map(|it| Folder::new(world, it, data)).collect(),
             channels: peers::channels(world),
             copies: copy::Running::default(),
+            sounds: relay::OpenSounds::default(),
             thumbnails: covers::Thumbnails::default(),
             changes,
             blobs,

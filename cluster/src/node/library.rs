@@ -73,6 +73,8 @@ impl Parts {
         let sources =
             self.open_sources(&changes, &joined.blobs, (&mut routes.grpc, &mut routes.http), tasks);
         routes.http.extend(self.open_listening(&changes, &joined.blobs, &mut routes.grpc, tasks));
+        let (_app_passwords, _relay) =
+            self.open_apps(&changes, &sources, (&mut routes.grpc, &mut routes.http), tasks);
         let queueing = Queueing { changes, sources };
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));
         tasks.spawn(self.leader(joined.group).repeat(KeepBudget::new(queueing.clone())));

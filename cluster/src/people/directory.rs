@@ -300,7 +300,7 @@ impl Directory {
         Ok(())
     }
 
-    pub(super) async fn in_folder<T: Send + 'static>(
+    pub(crate) async fn in_folder<T: Send + 'static>(
         &self,
         work: impl FnOnce(&dyn Disk, &Path) -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {

@@ -34,6 +34,8 @@ type Failures = LruCache<(blake3::Hash, Address), (u32, Instant)>;
 pub struct Limits {
     /// Calls without a login or a valid invite.
     pub address: Limit<Address>,
+    /// Logins at `/rest` with a password that the address has not used before.
+    pub(crate) app_logins: Limit<Address>,
     /// Arrivals by one valid invite. The guests of a party share one address.
     invite: Limit<InviteId>,
     /// Refreshes.
@@ -68,6 +70,7 @@ impl Default for Limits {
         let count = |label: &str| limited.with_label_values(&[label]);
         Self {
             address: Limit::new("logins from this address", count("address"), 100, 1000),
+            app_logins: Limit::new("app logins from this address", count("app_logins"), 20, 2000),
             invite: Limit::new("guests by this link", count("invite"), 500, 100),
             device: Limit::new("new tokens for this device", count("device"), 20, 1000),
             account: Limit::new("account requests", count("account"), 60, 500),
@@ -130,6 +133,7 @@ impl Limits {
     /// Forgets those who have not asked for a while.
     pub fn sweep(&self) {
         self.address.limiter.retain_recent();
+        self.app_logins.limiter.retain_recent();
         self.invite.limiter.retain_recent();
         self.device.limiter.retain_recent();
         self.account.limiter.retain_recent();

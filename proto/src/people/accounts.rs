@@ -165,6 +165,7 @@ impl Applying<'_> {
 
     pub(super) fn remove(&mut self, id: PersonId) {
         let Some(person) = self.state.take(id) else { return };
+        self.state.app_passwords.remove_all(id);
         self.state.forgotten = self.state.forgotten.saturating_add(1);
         for track in &person.uploads {
             self.state.uploads.remove(&(*track, id));

@@ -197,6 +197,7 @@ impl Applying<'_> {
 
     /// Somebody else may have acted as this person. Ends the invites by which they could come back with an account.
     pub(super) fn distrust(&mut self, person: PersonId) {
+        self.state.app_passwords.remove_all(person);
         self.void_invites(|invite| {
             invite.by == Some(person) && !matches!(invite.purpose, Purpose::Room(..))
         });

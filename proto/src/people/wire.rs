@@ -1,6 +1,7 @@
 //! People in snapshots.
 
 use super::People;
+use super::app_passwords::AppPasswords;
 use super::change::Purpose;
 use super::invites::{Invite, Terms};
 use super::person::{Device, Kind, Membership, Name, Person};
@@ -27,11 +28,13 @@ impl People {
             invites: invites.collect(),
             keys: keys.collect(),
             forgotten: self.forgotten,
+            app_passwords: self.app_passwords.to_wire(),
         }
     }
 
     pub(crate) fn from_wire(wire: &log::People) -> Result<Self, Malformed> {
-        let mut people = Self { forgotten: wire.forgotten, ..Self::default() };
+        let app_passwords = AppPasswords::from_wire(&wire.app_passwords)?;
+        let mut people = Self { forgotten: wire.forgotten, app_passwords, ..Self::default() };
         for person in &wire.people {
             let person = Person::from_wire(person)?;
             if people.get(person.id).is_some()

@@ -6,7 +6,7 @@ mod queueing;
 mod sources;
 mod uploads;
 
-use super::answers::key_of;
+use super::answers::{Answer, key_of};
 use super::{Applied, Shard, Times};
 use crate::author::Author;
 use crate::command::Rejection;
@@ -33,6 +33,12 @@ impl Shard {
                 Kind::EvictCopies(evict) => Ok(shard.evict_copies(evict, times, applied)),
                 Kind::KeepUpload(keep) => shard.keep_upload(keep, sender),
                 Kind::RemoveItems(remove) => shard.remove_items(remove, sender),
+                Kind::CreateAppPassword(new) => {
+                    shard.people.create_app_password(sender.author.id(), new).map(Answer::of)
+                }
+                Kind::RevokeAppPassword(id) => {
+                    shard.people.revoke_app_password(sender.author.id(), *id).map(Answer::of)
+                }
                 Kind::QueueItem(queue) => shard.queue_item(queue, sender, times, applied),
                 Kind::Refill(refill) => shard.refill(refill, times, applied),
                 Kind::ChangeRoom(change) => shard.change_room_library(change, sender),

@@ -30,7 +30,7 @@ impl Shard {
         }
         wire.speakers.iter_mut().for_each(|speakers| speakers.accounts.clear());
         if let Some(people) = &mut wire.people {
-            (people.invites, people.keys) = Default::default();
+            (people.invites, people.keys, people.app_passwords) = Default::default();
             people.people.iter_mut().for_each(|person| person.devices.clear());
         }
         Self::from_wire(&wire)

@@ -11,7 +11,7 @@ use super::client::Pass;
 use super::{Admission, Proxied};
 use crate::error::api_error::ApiError;
 use crate::people::{Directory, Requester};
-use crate::server::{Caller, Full};
+use crate::server::{Caller, Full, Who};
 
 /// A path that strangers may not ask for, and that only reads.
 const AS_FOR: &str = "/web/rooms";
@@ -37,6 +37,13 @@ impl Entrance {
     pub fn enter(self, token: &str) -> Result<Entered, ApiError> {
         let people = self.admission.people.get().ok_or(Denial::Behind)?;
         self.judge(people, token).inspect_err(|refusal| people.count(refusal))
+    }
+
+    /// Admits the connection of an app that has authenticated at `/rest`. Its password may be in the body, which admission does not read.
+    pub(crate) fn admit(&self, people: &Directory, principal: Principal) -> Result<(), ApiError> {
+        self.caller.visit.enter(Who::Client, 0).map_err(|Full| super::full())?;
+        Pass::Own(principal).charge(people, &self.caller.tasks);
+        Ok(())
     }
 
     fn judge(&self, people: &Arc<Directory>, token: &str) -> Result<Entered, ApiError> {

@@ -3,6 +3,7 @@
 use jam_proto::people::rights::Need;
 
 use crate::api::app_paths::is_app_path;
+use crate::config::origins::is_for_apps;
 use crate::error::api_error::ApiError;
 use crate::server::Who;
 
@@ -128,7 +129,7 @@ pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival<'_>) -> Result<Who
         let elsewhere = if serves.clients { OTHER_DOOR } else { CLIENTS_DOOR };
         return Err(ApiError::Forbidden(elsewhere.to_owned()));
     }
-    if is_page(arrival.path) && !serves.clients {
+    if (is_page(arrival.path) || is_for_apps(arrival.path)) && !serves.clients {
         return Err(ApiError::Forbidden(CLIENTS_DOOR.to_owned()));
     }
     let is_client = arrival.has_token || arrival.has_login;
@@ -183,7 +184,7 @@ pub fn need(path: &str) -> Need {
         return match path.strip_prefix("/web/") {
             _ if path == METRICS_PATH => Need::Monitor,
             None | Some("rooms" | "search" | "qr" | "queue" | "members" | "address") => Need::Read,
-            Some(path) if path.starts_with("covers/") => Need::Read,
+            Some(path) if path.starts_with("covers/") || path.starts_with("sound/") => Need::Read,
             Some(_) => Need::Write,
         };
     };
@@ -209,7 +210,10 @@ pub fn need(path: &str) -> Need {
 
 /// Whether strangers may ask for a path.
 pub fn is_public(path: &str) -> bool {
-    matches!(path, "/livez" | "/readyz") || path.starts_with(AUTH_PATHS) || is_page(path)
+    matches!(path, "/livez" | "/readyz")
+        || path.starts_with(AUTH_PATHS)
+        || is_page(path)
+        || is_for_apps(path)
 }
 
 /// The web page, what gives it a token, and its sockets, which ask for the token themselves.

@@ -9,7 +9,7 @@ use jam_proto::library::ItemId;
 use jam_proto::wire::peer::v1::source_files_client::SourceFilesClient;
 use jam_proto::wire::peer::v1::source_files_server::{SourceFiles, SourceFilesServer};
 use jam_proto::wire::peer::v1::{
-    CopiedItem, ScanReportRequest, ScanReports, SourceItem, SourceItems,
+    CopiedItem, ScanReportRequest, ScanReports, SoundChunk, SoundRequest, SourceItem, SourceItems,
 };
 use jam_proto::wire::v1::CoverReply;
 use jam_world::World;
@@ -86,6 +86,13 @@ impl SourceFiles for Service {
     ) -> Result<Response<CopiedItem>, Status> {
         let track = self.0.copy_here(ItemId(self.admit(request)?.item)).await?;
         Ok(Response::new(CopiedItem { track: track.to_wire().into() }))
+    }
+
+    async fn read_sound(
+        &self,
+        request: Request<SoundRequest>,
+    ) -> Result<Response<SoundChunk>, Status> {
+        Ok(Response::new(self.0.read_sound_here(self.admit(request)?).await?))
     }
 
     async fn verify_items(

@@ -52,17 +52,25 @@ impl From<Refusal> for Failure {
     }
 }
 
-pub(super) fn prepare(root: &Root, blobs: &Blobs, song: &ItemDetails) -> Result<Prepared, Failure> {
-    let indexed = song.file.as_ref().ok_or(Failure::Changed)?;
-    let path = stamp::path(&indexed.path);
-    let open = || match root.open(path)? {
+fn open_current(root: &Root, indexed: &ItemFile) -> Result<Arc<dyn File>, Failure> {
+    match root.open(stamp::path(&indexed.path))? {
         (file, stat) if stamp::is_current(indexed, &stat) => Ok(file),
         _ => Err(Failure::Changed),
-    };
+    }
+}
+
+/// The song as a file that Jam plays, and a temporary file that must outlive it.
+pub(super) fn extract(
+    root: &Root,
+    blobs: &Blobs,
+    song: &ItemDetails,
+) -> Result<(Arc<dyn File>, Option<TempFile>), Failure> {
+    let indexed = song.file.as_ref().ok_or(Failure::Changed)?;
+    let path = stamp::path(&indexed.path);
     let media = |file: &Arc<dyn File>| {
         file.len().map(|len| jam_media::source(Cursor::new(file.clone()), len))
     };
-    let (mut file, mut scratch) = (open()?, None);
+    let (mut file, mut scratch) = (open_current(root, indexed)?, None);
     if let Err(refusal) = jam_media::read_header(media(&file)?, LIMITS) {
         let flac =
             root.with_ffmpeg(path, refusal, |ffmpeg, path, format| ffmpeg.convert(path, format))?;
@@ -81,9 +89,15 @@ pub(super) fn prepare(root: &Root, blobs: &Blobs, song: &ItemDetails) -> Result<
         out.flush()?;
         file = root.world.disk.open(out.get_ref().0.path(), Open::Read)?;
     }
+    Ok((file, scratch))
+}
+
+pub(super) fn prepare(root: &Root, blobs: &Blobs, song: &ItemDetails) -> Result<Prepared, Failure> {
+    let indexed = song.file.as_ref().ok_or(Failure::Changed)?;
+    let (file, scratch) = extract(root, blobs, song)?;
     let mut hasher = blake3::Hasher::new();
     hasher.update_reader(Cursor::new(file.clone()))?;
-    open()?;
+    open_current(root, indexed)?;
     let needs_cover = song.has_cover && (scratch.is_some() || !indexed.cover_path.is_empty());
     // A bad picture must not cost the song.
     let cover = needs_cover.then(|| read_cover(root, indexed).ok().flatten()).flatten();
