@@ -8,6 +8,7 @@ const JSON_FILES: &[&str] = &[
     "offline.proto",
     "playlists.proto",
     "plays.proto",
+    "radio.proto",
     "sources.proto",
     "speakers.proto",
 ];

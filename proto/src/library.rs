@@ -7,6 +7,7 @@
 mod cursor;
 mod ids;
 mod item;
+pub mod radio;
 mod viewer;
 mod wire;
 
@@ -46,6 +47,7 @@ pub struct Library {
     group_aliases: OrdMap<u64, u64>,
     pub(crate) copy_budget_bytes: Option<u64>,
     pub(crate) rooms: OrdMap<RoomCode, RoomLibrary>,
+    pub(crate) radio: radio::Radio,
     pub(crate) revision: u64,
     /// One set for each [`GroupKind`].
     groups: [OrdSet<(u64, ItemId)>; 3],
@@ -166,6 +168,11 @@ impl Library {
         self.rooms.get(code)
     }
 
+    /// The state of recommendations.
+    pub fn radio(&self) -> &radio::Radio {
+        &self.radio
+    }
+
     /// The cursors of all rooms.
     pub fn cursors(&self) -> impl Iterator<Item = (&RoomCode, &Cursor)> {
         self.rooms.iter().flat_map(|(code, room)| room.cursors.iter().map(move |it| (code, it)))
@@ -198,6 +205,10 @@ impl Library {
             self.by_uploader.extend(new.uploader.clone().map(|uploader| (uploader, id)));
         }
         if old.as_ref().map(|it| &it.details) != new.as_ref().map(|it| &it.details) {
+            let sound = |item: &Option<Arc<Item>>| item.as_ref().map(|it| it.details().sound());
+            if self.radio.is_analyzed(id) && sound(&old) != sound(&new) {
+                self.radio.features.remove(&id);
+            }
             let [was, is] = [old, new].map(|item| item.map(|it| it.groups()).unwrap_or_default());
             self.regroup(id, &was, &is);
         }

@@ -55,9 +55,11 @@ impl Library for LibraryService {
         request: Request<ChangeRoomRequest>,
     ) -> Result<Response<RoomLibrary>, Status> {
         let who = Requester::of(request.extensions());
-        let ChangeRoomRequest { room, user, guests_search, stop_cursor } = request.into_inner();
+        let ChangeRoomRequest { room, user, guests_search, stop_cursor, autoplay } =
+            request.into_inner();
         let (code, changes) = (RoomCode::parse(&room).map_err(ApiError::from)?, self.changes());
-        let change = Kind::ChangeRoom(log::ChangeRoomLibrary { room, guests_search, stop_cursor });
+        let change =
+            Kind::ChangeRoom(log::ChangeRoomLibrary { room, guests_search, stop_cursor, autoplay });
         changes.commit(operation(Some(changes.caller(&who, &user, "")?), change)).await?;
         Ok(Response::new(self.room_library(&changes.group.read(Shard::clone), &code)?))
     }
@@ -112,7 +114,7 @@ impl LibraryService {
 
     fn room_library(&self, state: &Shard, code: &RoomCode) -> Result<RoomLibrary, ApiError> {
         let room = state.room(code).ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
-        let Some(library) = state.library().room(code) else { return Ok(RoomLibrary::default()) };
+        let library = state.library().room(code).cloned().unwrap_or_default();
         let now = self.changes().clock.now();
         let shown = |cursor: &Cursor| {
             let entries: Vec<_> = cursor.queued(room, now).map(|(entry, _)| entry.0).collect();
@@ -130,9 +132,19 @@ impl LibraryService {
                 entries,
             })
         };
+        let radio = state.library().radio().room(code).cloned().unwrap_or_default();
+        let station = radio.station.as_ref().map(|station| RoomCursor {
+            cursor: station.id.0,
+            title: format!("{} radio", station.title),
+            background: true,
+            by: station.by.to_string(),
+            entries: radio.queued(room, now).into_iter().map(|(_, entry)| entry.0).collect(),
+            ..RoomCursor::default()
+        });
         Ok(RoomLibrary {
+            autoplay: radio.autoplay,
             guests_search: library.guests_search,
-            cursors: library.cursors.iter().filter_map(shown).collect(),
+            cursors: library.cursors.iter().filter_map(shown).chain(station).collect(),
         })
     }
 

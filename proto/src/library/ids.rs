@@ -50,6 +50,8 @@ pub enum Selection {
     Track(TrackId),
     /// The entries of a playlist.
     Playlist(PlaylistId),
+    /// One of the viewer's mixes.
+    Mix(u64),
 }
 
 impl ItemId {
@@ -96,6 +98,7 @@ impl Selection {
             Some(("playlist", id)) => {
                 from_hex(id).map(u64::from_be_bytes).map(PlaylistId).map(Self::Playlist)
             }
+            Some(("mix", id)) => from_hex(id).map(u64::from_be_bytes).map(Self::Mix),
             Some(_) => Group::parse(text).map(Self::Group),
         }
     }
@@ -131,6 +134,7 @@ impl fmt::Display for Selection {
             Self::Song(id) => id.fmt(out),
             Self::Group(group) => group.fmt(out),
             Self::Playlist(id) => id.fmt(out),
+            Self::Mix(id) => write!(out, "mix-{id:016x}"),
             Self::Track(track) => write!(out, "track-{track}"),
         }
     }

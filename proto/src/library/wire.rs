@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use prost::Message;
 
+use super::radio::Radio;
 use super::{Cursor, Item, ItemId, Library, RoomLibrary, Source, SourceId};
 use crate::author::Author;
 use crate::convert::{Malformed, instant};
@@ -22,6 +23,7 @@ impl Library {
         log::LibrarySnapshot {
             sources: self.sources().map(|(id, source)| source.to_wire(id)).collect(),
             items: self.items().map(|item| item.to_wire()).collect(),
+            radio: self.radio.to_wire(),
             last_item: self.last_item,
             last_source: self.last_source,
             item_aliases: self.item_aliases.iter().map(item_alias).collect(),
@@ -50,6 +52,7 @@ impl Library {
         for item in &wire.items {
             library.put(ItemId(item.id), Some(Item::from_wire(item)?));
         }
+        library.radio = Radio::from_wire(wire.radio.as_ref())?;
         for alias in &wire.item_aliases {
             let [from, to] = [alias.from, alias.to].map(|id| ItemId(id as u32));
             let mut chain =

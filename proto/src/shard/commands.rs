@@ -60,6 +60,7 @@ impl Shard {
         if !events.is_empty() {
             self.mark_used(code, times);
             applied.events.push((code.clone(), events));
+            self.settle_all_picks(&mut applied, times);
         }
         self.sessions.settle(request, reply, times.aged);
         Ok(applied)
@@ -156,6 +157,7 @@ impl Shard {
             let invite = self.invite_ended_by_ban(person, code);
             invite.into_iter().for_each(|invite| self.people.end_invite(invite, times.aged));
         }
+        self.record_feedback(code, &kind, user, times);
         Ok(vec![self.append(code, kind, user, times)])
     }
 

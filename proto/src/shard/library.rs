@@ -2,6 +2,7 @@
 
 mod access;
 mod copies;
+mod mixes;
 mod queueing;
 mod sources;
 mod uploads;
@@ -24,8 +25,12 @@ impl Shard {
     }
 
     pub(super) fn change_library(&mut self, change: &log::LibraryChange, times: Times) -> Applied {
-        self.answer_once(change.caller.as_ref(), times, |shard, sender, applied| {
-            match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
+        let mut applied =
+            self.answer_once(change.caller.as_ref(), times, |shard, sender, applied| match change
+                .kind
+                .as_ref()
+                .ok_or(Malformed::Missing("the change"))?
+            {
                 Kind::SetSource(set) => shard.set_source(set),
                 Kind::IndexFiles(batch) => shard.index_files(batch),
                 Kind::Configure(configure) => shard.configure_library(configure, sender),
@@ -41,9 +46,15 @@ impl Shard {
                 }
                 Kind::QueueItem(queue) => shard.queue_item(queue, sender, times, applied),
                 Kind::Refill(refill) => shard.refill(refill, times, applied),
-                Kind::ChangeRoom(change) => shard.change_room_library(change, sender),
-            }
-        })
+                Kind::ChangeRoom(change) => {
+                    shard.change_room_and_radio(change, sender, times, applied)
+                }
+                Kind::PickSong(pick) => shard.pick_song(pick, sender, times, applied),
+                Kind::StoreMixes(store) => shard.store_mixes(store, sender),
+                Kind::SetFeatures(set) => shard.set_features(set),
+            });
+        self.settle_all_picks(&mut applied, times);
+        applied
     }
 
     pub(super) fn read_library(&mut self, wire: &log::LibrarySnapshot) -> Result<(), Malformed> {
@@ -61,6 +72,7 @@ impl Shard {
 
     /// A person has another name, or is forgotten. What they shared stays in the library, without their name.
     pub(super) fn rename_in_library(&mut self, was: &Author, now: &Author) {
+        self.library.radio.rename(was, now);
         let own = self.library.cursors().filter(|(_, cursor)| cursor.by == *was);
         for code in own.map(|(code, _)| code.clone()).collect::<Vec<RoomCode>>() {
             self.edit_room_library(&code, |room| {

@@ -79,6 +79,7 @@ impl Shard {
     ) -> Vec<Member<'_>> {
         let is_seen = |item: &&Arc<Item>| viewer.sees(item);
         let mut items: Vec<_> = match selection {
+            Selection::Mix(id) => return self.mix_members(viewer, id),
             Selection::Playlist(id) => return self.playlist_members(viewer, id),
             Selection::Library => self.library.items().filter(is_seen).collect(),
             Selection::Group(group) => self.library.items_in(group).filter(is_seen).collect(),

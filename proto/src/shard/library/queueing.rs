@@ -1,5 +1,7 @@
 //! Items become queue entries: by a person's choice, or from a room's cursor.
 
+mod picks;
+
 use std::sync::Arc;
 
 use imbl::OrdSet;
@@ -70,6 +72,7 @@ impl Shard {
         let mut events = vec![event];
         if is_background {
             events.extend(self.end_background(code, by, times));
+            events.extend(self.end_station(code, times));
         }
         if queue.now {
             events.extend(self.edit(code, &Command::Jump { entry }, by, times).unwrap_or_default());

@@ -47,7 +47,7 @@ fn guests_search(is_on: bool) -> Kind {
     Kind::ChangeRoom(log::ChangeRoomLibrary {
         room: room().to_string(),
         guests_search: Some(is_on),
-        stop_cursor: 0,
+        ..Default::default()
     })
 }
 

@@ -1,0 +1,199 @@
+//! The replicated part of recommendations: radios, autoplay, skips, mixes and audio features. Nodes do the scoring, and the log
+//! carries only the results.
+
+mod wire;
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use super::{ItemId, Viewer};
+use crate::author::Author;
+use crate::denial::Denial;
+use crate::event::Repeat;
+use crate::ids::{EntryId, RoomCode};
+use crate::playlists::User;
+use crate::room::Room;
+use crate::time::{Flicks, SharedTime};
+use crate::wire::log::v1::{MixSet, StoredMix};
+
+/// The name under which a radio adds songs.
+pub const RADIO: &str = "radio";
+/// The name under which autoplay adds songs.
+pub const AUTOPLAY: &str = "autoplay";
+/// Songs in one mix.
+pub const MIX_SONGS_MAX: usize = 100;
+/// The last skips that are kept for each room and each person.
+const SKIPS_MAX: usize = 200;
+/// People who have skips or mixes.
+const PROFILES_MAX: usize = 100_000;
+/// Songs that autoplay keeps waiting. They are few, so that the picks follow who is present.
+const AUTOPLAY_AHEAD: usize = 2;
+const STATION_AHEAD: usize = 5;
+/// With very short songs, more of them wait, enough to cover a failover and a copy.
+const READY: Flicks = Flicks::from_secs(30);
+const AHEAD_MAX: usize = 10;
+
+/// The state of recommendations. A clone shares all of it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Radio {
+    pub(crate) rooms: OrdMap<RoomCode, RoomRadio>,
+    pub(crate) profiles: OrdMap<User, Arc<Profile>>,
+    pub(crate) features: OrdMap<ItemId, Option<u64>>,
+}
+
+/// The automatic songs of one room.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RoomRadio {
+    /// Whether the queue continues by itself.
+    pub autoplay: bool,
+    /// The running radio, which overrides autoplay.
+    pub station: Option<Station>,
+    /// How many songs were picked. The next pick names this number.
+    pub picks: u64,
+    /// Oldest first.
+    pub skipped: Vec<ItemId>,
+    /// The picks that were in the queue at the last one.
+    pub(crate) entries: Vec<EntryId>,
+}
+
+/// A radio that somebody started.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Station {
+    /// That of its first entry.
+    pub id: EntryId,
+    /// The id of what its songs resemble.
+    pub seed: String,
+    /// The name of that.
+    pub title: String,
+    /// It plays what this person may see.
+    pub by: Author,
+}
+
+/// What is stored for one person.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct Profile {
+    /// Oldest first.
+    pub skipped: Vec<ItemId>,
+    /// The latest mixes of each kind.
+    pub sets: Vec<MixSet>,
+}
+
+impl Radio {
+    /// The rooms that have or had automatic songs or skips.
+    pub fn rooms(&self) -> impl Iterator<Item = (&RoomCode, &RoomRadio)> {
+        self.rooms.iter()
+    }
+
+    /// One of them.
+    pub fn room(&self, code: &RoomCode) -> Option<&RoomRadio> {
+        self.rooms.get(code)
+    }
+
+    /// A person's skips and mixes.
+    pub fn profile(&self, user: &User) -> Option<&Profile> {
+        self.profiles.get(user).map(AsRef::as_ref)
+    }
+
+    /// A person's latest mixes of a kind.
+    pub fn mixes(&self, user: &User, kind: &str) -> Option<&MixSet> {
+        self.profile(user)?.sets.iter().find(|set| set.kind == kind)
+    }
+
+    /// One of a viewer's own mixes. A viewer without a login could claim any name, and so finds those of all such people.
+    pub fn mix(&self, viewer: &Viewer, id: u64) -> Option<&StoredMix> {
+        let profiles = self.profiles.range(User::new(viewer.person(), "")..);
+        let own = profiles.take_while(|(user, _)| user.id() == viewer.person());
+        own.flat_map(|(_, it)| &it.sets).flat_map(|set| &set.mixes).find(|mix| mix.id == id)
+    }
+
+    /// An item's packed tempo and timbre.
+    pub fn features(&self, item: ItemId) -> Option<u64> {
+        self.features.get(&item).copied().flatten()
+    }
+
+    /// Whether an item was analyzed, with or without a result.
+    pub fn is_analyzed(&self, item: ItemId) -> bool {
+        self.features.contains_key(&item)
+    }
+
+    /// How many items were.
+    pub fn analyzed_count(&self) -> usize {
+        self.features.len()
+    }
+
+    pub(crate) fn room_mut(&mut self, code: &RoomCode) -> &mut RoomRadio {
+        self.rooms.entry(code.clone()).or_default()
+    }
+
+    pub(crate) fn profile_mut(&mut self, user: User) -> Result<&mut Profile, Denial> {
+        if self.profiles.len() >= PROFILES_MAX && !self.profiles.contains_key(&user) {
+            return Err(Denial::Full("people with mixes", PROFILES_MAX));
+        }
+        Ok(Arc::make_mut(self.profiles.entry(user).or_default()))
+    }
+
+    pub(crate) fn add_skip(&mut self, code: &RoomCode, user: Option<User>, item: ItemId) {
+        let add = |skipped: &mut Vec<ItemId>| {
+            if skipped.len() >= SKIPS_MAX {
+                skipped.remove(0);
+            }
+            skipped.push(item);
+        };
+        add(&mut self.room_mut(code).skipped);
+        if let Some(user) = user
+            && let Ok(profile) = self.profile_mut(user)
+        {
+            add(&mut profile.skipped);
+        }
+    }
+
+    /// A person has another name, or is forgotten.
+    pub(crate) fn rename(&mut self, was: &Author, now: &Author) {
+        for (code, room) in self.rooms.clone() {
+            if let Some(station) = room.station.filter(|station| station.by == *was) {
+                self.room_mut(&code).station =
+                    (!now.is_forgotten()).then(|| Station { by: now.clone(), ..station });
+            }
+        }
+        if now.is_forgotten() {
+            self.profiles.remove(&User::of(was));
+        }
+    }
+}
+
+impl RoomRadio {
+    /// The picks that are current or waiting at `time`, in order, with their positions. The current one has 0.
+    pub fn queued(&self, room: &Room, time: SharedTime) -> Vec<(usize, EntryId)> {
+        let find = |id: &EntryId| Some((room.position_at(*id, time)?, *id));
+        let mut queued: Vec<_> = self.entries.iter().filter_map(find).collect();
+        queued.sort_unstable();
+        queued
+    }
+
+    pub(crate) fn waiting(&self, room: &Room, time: SharedTime) -> Vec<(usize, EntryId)> {
+        self.queued(room, time).into_iter().filter(|(position, _)| *position > 0).collect()
+    }
+
+    /// Whether picks belong in the queue. Behind many songs, those of autoplay would be for people who may have left.
+    pub(crate) fn is_active(&self, room: &Room, time: SharedTime) -> bool {
+        let others = || room.queue_len_at(time).saturating_sub(1 + self.waiting(room, time).len());
+        room.repeat() != Repeat::All
+            && (self.station.is_some() || self.autoplay && others() <= AUTOPLAY_AHEAD)
+    }
+
+    /// Whether too little is waiting. A room that is empty and paused stays empty, so that a person's song can be its first.
+    pub fn needs_pick(&self, room: &Room, time: SharedTime) -> bool {
+        let time = time.max(room.last_effective());
+        if !self.is_active(room, time) {
+            return false;
+        }
+        let queue = room.queue_head_at(time, 1 + AHEAD_MAX);
+        let Some((_, waiting)) = queue.split_first() else { return room.is_playing() };
+        let ahead = if self.station.is_some() { STATION_AHEAD } else { AUTOPLAY_AHEAD };
+        let length = Flicks(waiting.iter().map(|entry| entry.length().0).sum());
+        waiting.len() < ahead || waiting.len() < AHEAD_MAX && length < READY
+    }
+}

@@ -1,0 +1,85 @@
+//! The state of recommendations in snapshots.
+
+use std::sync::Arc;
+
+use super::{Profile, Radio, RoomRadio, Station};
+use crate::author::Author;
+use crate::convert::Malformed;
+use crate::ids::{EntryId, RoomCode};
+use crate::library::ItemId;
+use crate::playlists::User;
+use crate::wire::log::v1 as log;
+
+impl Radio {
+    /// `None` if it is empty.
+    pub(crate) fn to_wire(&self) -> Option<log::RadioSnapshot> {
+        let rooms = self.rooms.iter().map(|(code, room)| log::StoredRoomRadio {
+            room: code.to_string(),
+            autoplay: room.autoplay,
+            station: room.station.as_ref().map(Station::to_wire),
+            picks: room.picks,
+            entries: room.entries.iter().map(|entry| entry.0).collect(),
+            skipped: room.skipped.iter().map(|item| item.0).collect(),
+        });
+        let profiles = self.profiles.iter().map(|(user, profile)| log::StoredProfile {
+            user: user.to_string(),
+            skipped: profile.skipped.iter().map(|item| item.0).collect(),
+            sets: profile.sets.clone(),
+        });
+        let features = self
+            .features
+            .iter()
+            .map(|(id, &features)| log::StoredFeatures { item: id.0, features });
+        (*self != Self::default()).then(|| log::RadioSnapshot {
+            rooms: rooms.collect(),
+            profiles: profiles.collect(),
+            features: features.collect(),
+        })
+    }
+
+    pub(crate) fn from_wire(wire: Option<&log::RadioSnapshot>) -> Result<Self, Malformed> {
+        let mut radio = Self::default();
+        let Some(wire) = wire else { return Ok(radio) };
+        for room in &wire.rooms {
+            let read = RoomRadio {
+                autoplay: room.autoplay,
+                station: room.station.as_ref().map(Station::from_wire).transpose()?,
+                picks: room.picks,
+                skipped: room.skipped.iter().copied().map(ItemId).collect(),
+                entries: room.entries.iter().copied().map(EntryId).collect(),
+            };
+            radio.rooms.insert(RoomCode::parse(&room.room)?, read);
+        }
+        for profile in &wire.profiles {
+            let user =
+                User::parse(&profile.user).ok_or(Malformed::Missing("the owner of a mix"))?;
+            let skipped = profile.skipped.iter().copied().map(ItemId).collect();
+            radio.profiles.insert(user, Arc::new(Profile { skipped, sets: profile.sets.clone() }));
+        }
+        for stored in &wire.features {
+            radio.features.insert(ItemId(stored.item), stored.features);
+        }
+        Ok(radio)
+    }
+}
+
+impl Station {
+    fn to_wire(&self) -> log::StoredStation {
+        log::StoredStation {
+            id: self.id.0,
+            seed: self.seed.clone(),
+            title: self.title.clone(),
+            by_id: self.by.id_to_wire(),
+            by: self.by.to_string(),
+        }
+    }
+
+    fn from_wire(wire: &log::StoredStation) -> Result<Self, Malformed> {
+        Ok(Self {
+            id: EntryId(wire.id),
+            seed: wire.seed.clone(),
+            title: wire.title.clone(),
+            by: Author::from_wire(&wire.by_id, &wire.by)?,
+        })
+    }
+}

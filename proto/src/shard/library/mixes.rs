@@ -1,0 +1,57 @@
+//! Stores what nodes have computed for recommendations: mixes and audio features.
+
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::ids::{TrackId, check_user_name};
+use crate::library::radio::MIX_SONGS_MAX;
+use crate::library::{ItemId, ItemState, Member, Viewer};
+use crate::playlists::User;
+use crate::shard::Shard;
+use crate::shard::answers::{Answer, Sender};
+use crate::wire::log::v1 as log;
+
+const KINDS: [&str; 3] = ["daily", "weekly", "new"];
+const MIXES_OF_A_KIND_MAX: usize = 6;
+
+impl Shard {
+    /// If two nodes make the mixes of a period at once, the first wins, and both answer with those.
+    pub(super) fn store_mixes(
+        &mut self,
+        store: &log::StoreMixes,
+        sender: &Sender,
+    ) -> Result<Answer, Rejection> {
+        check_user_name(&sender.author).map_err(Malformed::from)?;
+        let set = store.set.as_ref().ok_or(Malformed::Missing("the mixes"))?;
+        if !KINDS.contains(&set.kind.as_str())
+            || set.mixes.len() > MIXES_OF_A_KIND_MAX
+            || set.mixes.iter().any(|mix| mix.items.len() > MIX_SONGS_MAX)
+        {
+            return Err(Malformed::Contradiction("mixes beyond their limits").into());
+        }
+        let (user, radio) = (User::of(&sender.author), &mut self.library.radio);
+        if radio.mixes(&user, &set.kind).map_or(0, |old| old.until_unix) == store.replaces_unix {
+            let sets = &mut radio.profile_mut(user)?.sets;
+            sets.retain(|old| old.kind != set.kind);
+            sets.push(set.clone());
+        }
+        Ok(Answer::default())
+    }
+
+    /// The songs of one of a viewer's mixes that they can still play.
+    pub(super) fn mix_members(&self, viewer: &Viewer, id: u64) -> Vec<Member<'_>> {
+        let ids = self.library.radio.mix(viewer, id).into_iter().flat_map(|mix| &mix.items);
+        ids.filter_map(|id| self.item_for(viewer, ItemId(*id)).ok())
+            .filter(|item| self.state_of(item) != ItemState::Missing)
+            .map(|item| Member { key: item.id.0.into(), item })
+            .collect()
+    }
+
+    /// Features belong to items, so they outlast the copy.
+    pub(super) fn set_features(&mut self, set: &log::SetFeatures) -> Result<Answer, Rejection> {
+        let track = TrackId::from_wire(&set.track).map_err(Malformed::from)?;
+        for id in self.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
+            self.library.radio.features.insert(id, set.features);
+        }
+        Ok(Answer::default())
+    }
+}
