@@ -8,6 +8,7 @@ pub mod cue;
 mod error;
 pub mod lists;
 pub mod location;
+pub mod lyrics;
 pub mod names;
 pub mod settings;
 pub mod table;

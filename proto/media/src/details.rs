@@ -94,7 +94,10 @@ impl Details {
                 &*text(&[Key::FlagCompilation]).to_lowercase(),
                 "1" | "true" | "yes"
             ),
-            explicit: matches!(&*text(&[Key::ParentalAdvisory]), "1" | "4"),
+            explicit: matches!(
+                &*text(&[Key::ParentalAdvisory]).to_lowercase(),
+                "1" | "4" | "true" | "yes" | "explicit"
+            ),
             sort_title: text(&[Key::TrackTitleSortOrder]),
             sort_album: text(&[Key::AlbumTitleSortOrder]),
             isrc: text(&[Key::Isrc]).replace(['-', ' '], "").to_ascii_uppercase(),

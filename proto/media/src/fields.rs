@@ -103,10 +103,19 @@ fn key_of(tag: &meta::Tag) -> Option<ItemKey> {
         "TRCK" | "TRK" | "Track" | "TRACK" | "PART_NUMBER" => Some(ItemKey::TrackNumber),
         "TPOS" | "TPA" | "Disc" | "DISC" => Some(ItemKey::DiscNumber),
         "DATE_RELEASED" | "DATE_RECORDED" | "WM/Year" | "TYER" => Some(ItemKey::RecordingDate),
+        _ if name.eq_ignore_ascii_case("EXPLICIT") => Some(ItemKey::ParentalAdvisory),
+        _ if is_lyrics(name) => Some(ItemKey::Lyrics),
         _ => [TagType::VorbisComments, TagType::Id3v2, TagType::Ape, TagType::RiffInfo]
             .into_iter()
             .find_map(|format| ItemKey::from_key(format, name)),
     }
+}
+
+/// Also with the language that ffmpeg appends, as in `lyrics-eng`.
+fn is_lyrics(name: &str) -> bool {
+    let name = name.split('-').next().unwrap_or_default();
+    let known = ["LYRICS", "SYNCEDLYRICS", "UNSYNCED LYRICS", "WM/Lyrics"];
+    known.iter().any(|known| name.eq_ignore_ascii_case(known))
 }
 
 fn latin1_text<'a>(frame: &'a Frame<'static>) -> Option<&'a str> {
@@ -117,7 +126,7 @@ fn latin1_text<'a>(frame: &'a Frame<'static>) -> Option<&'a str> {
     }
 }
 
-fn read_id3(source: &mut Source) -> Option<Id3v2Tag> {
+pub(crate) fn read_id3(source: &mut Source) -> Option<Id3v2Tag> {
     let mut head = [0; 12];
     source.rewind().and_then(|()| source.read_exact(&mut head)).ok()?;
     if riff::is_wave(&head) {

@@ -1,0 +1,243 @@
+//! Lyrics as LRC or plain text, from a file beside a song or from its tags.
+//!
+//! LRC has no standard, so no line is an error: what is neither a time stamp nor a known header is text.
+
+use std::path::{Path, PathBuf};
+
+use jam_media::{Refusal, Source, clean};
+
+/// The size of a file, of its text in UTF-8, and of its lines with all repeats.
+pub const BYTES_MAX: usize = 256 << 10;
+/// Lines, with all repeats.
+pub const LINES_MAX: usize = 10_000;
+/// Bounds the search for the end of a stamp.
+const STAMP_BYTES_MAX: usize = 24;
+/// With more untimed lines than this for each timed one, the stamps are only remarks.
+const UNTIMED_RATIO_MAX: usize = 4;
+const HEADERS: &[&str] = &[
+    "al", "album", "ar", "artist", "au", "author", "by", "encoding", "hash", "id", "kana", "la",
+    "lang", "language", "length", "lr", "offset", "re", "sign", "ti", "title", "tool", "total",
+    "ve",
+];
+
+/// The lyrics of a song. Without lines, it has none.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Lyrics {
+    /// The lines have times, and are sorted by them.
+    pub is_synced: bool,
+    /// Lines with the same time keep the order of the file.
+    pub lines: Vec<Line>,
+}
+
+/// One line.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Line {
+    /// From the start of the song, with the file's offset applied.
+    pub start_ms: u32,
+    /// Without control characters. Empty: a pause, or the end of a verse.
+    pub text: String,
+}
+
+/// Why a text is not lyrics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum LyricsError {
+    /// It exceeds [`BYTES_MAX`] or [`LINES_MAX`].
+    #[error("lyrics may have {} KiB and {LINES_MAX} lines; shorten them", BYTES_MAX >> 10)]
+    TooLong,
+    /// It is binary data.
+    #[error("the lyrics are not text; save them as UTF-8")]
+    NotText,
+}
+
+/// A line as it is written.
+struct Row {
+    stamps: Vec<u32>,
+    text: String,
+}
+
+/// Where the lyrics of a song's file may be, the preferred path first.
+pub fn sidecars(song: &Path) -> [PathBuf; 4] {
+    let mut appended = song.as_os_str().to_owned();
+    appended.push(".lrc");
+    let with = |extension| song.with_extension(extension);
+    [with("lrc"), with("LRC"), with("Lrc"), appended.into()]
+}
+
+impl Lyrics {
+    /// Reads LRC or plain text.
+    pub fn parse(text: &str) -> Result<Self, LyricsError> {
+        if text.len() > BYTES_MAX {
+            return Err(LyricsError::TooLong);
+        }
+        if text.trim_matches('\0').contains('\0') {
+            return Err(LyricsError::NotText);
+        }
+        let mut offset_ms = 0;
+        let rows: Vec<_> =
+            with_newlines(text).lines().filter_map(|it| Row::parse(it, &mut offset_ms)).collect();
+        let is_synced = is_synced(&rows);
+        let mut lines = if is_synced { timed(&rows, offset_ms)? } else { plain(rows) };
+        lines.dedup_by(|line, before| line.text.is_empty() && before.text.is_empty());
+        if lines.first().is_some_and(|line| line.text.is_empty()) {
+            lines.remove(0);
+        }
+        if lines.len() > LINES_MAX {
+            return Err(LyricsError::TooLong);
+        }
+        Ok(Self { is_synced: is_synced && !lines.is_empty(), lines })
+    }
+
+    /// The best lyrics in a song's tags.
+    pub fn of_tags(song: Source) -> Result<Self, Refusal> {
+        let texts = jam_media::read_lyrics(song)?;
+        Ok(texts.iter().filter_map(|text| Self::parse(text).ok()).fold(Self::default(), Self::or))
+    }
+
+    /// These, unless they are empty or only the others are synchronised.
+    #[must_use]
+    pub fn or(self, other: Self) -> Self {
+        if self.lines.is_empty() || other.is_synced && !self.is_synced { other } else { self }
+    }
+
+    /// The part for one track of an album in a single file. Lyrics without times can't be divided.
+    #[must_use]
+    pub fn excerpt(self, span_ms: std::ops::Range<u32>) -> Self {
+        let Self { is_synced, mut lines } = self;
+        lines.retain(|line| is_synced && span_ms.contains(&line.start_ms));
+        lines.iter_mut().for_each(|line| line.start_ms -= span_ms.start);
+        if lines.iter().all(|line| line.text.is_empty()) {
+            return Self::default();
+        }
+        Self { is_synced, lines }
+    }
+}
+
+impl Row {
+    /// `None`: the line has only headers.
+    fn parse(line: &str, offset_ms: &mut i32) -> Option<Self> {
+        let line = clean(line);
+        let (mut rest, mut stamps, mut has_header) = (line.as_str(), Vec::new(), false);
+        while let Some((tag, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) {
+            let (name, value) = tag.split_once(':').unwrap_or_default();
+            let name = name.trim().to_ascii_lowercase();
+            rest = match stamp(tag) {
+                Some(ms) => {
+                    stamps.push(ms);
+                    after.trim_start()
+                }
+                None if HEADERS.contains(&name.as_str()) => {
+                    has_header = true;
+                    if name == "offset" {
+                        let value = value.replace(' ', "");
+                        *offset_ms = value.trim_end_matches("ms").parse().unwrap_or(0f64) as i32;
+                    }
+                    after.trim_start()
+                }
+                None => break,
+            };
+        }
+        (!has_header || !stamps.is_empty()).then(|| Self { stamps, text: without_stamps(rest) })
+    }
+}
+
+/// Unifies line breaks, and restores them in LRC that lost them all.
+fn with_newlines(text: &str) -> String {
+    let text = text.replace("\r\n", "\n").replace(['\r', '\u{2028}'], "\n").replace('\u{feff}', "");
+    if text.trim().contains('\n') {
+        return text;
+    }
+    let (mut restored, mut follows_text) = (String::new(), false);
+    for (at, letter) in text.char_indices() {
+        if follows_text && letter == '[' && after_stamp(&text[at..]).is_some() {
+            restored.push('\n');
+        }
+        if letter != ' ' {
+            follows_text = letter != ']';
+        }
+        restored.push(letter);
+    }
+    restored
+}
+
+/// `mm:ss`, `mm:ss.f` with any number of decimals, `mm:ss:ff` or `hh:mm:ss.f`. A negative time is 0.
+fn stamp(tag: &str) -> Option<u32> {
+    let tag = Some(tag.trim()).filter(|it| it.len() <= STAMP_BYTES_MAX && it.contains(':'))?;
+    let parts: Vec<_> = tag.trim_start_matches('-').split([':', '.', ',']).map(str::trim).collect();
+    if !parts.iter().all(|part| part.bytes().all(|byte| byte.is_ascii_digit())) {
+        return None;
+    }
+    let (whole, fraction) = match parts.len() {
+        2 => (&parts[..], ""),
+        count @ (3 | 4) => (&parts[..count - 1], parts[count - 1]),
+        _ => return None,
+    };
+    let secs = whole
+        .iter()
+        .try_fold(0u32, |sum, it| sum.checked_mul(60)?.checked_add(it.parse().ok()?))?;
+    let ms = secs.checked_mul(1000)?.checked_add(format!("{fraction:0<3.3}").parse().ok()?)?;
+    Some(if tag.starts_with('-') { 0 } else { ms })
+}
+
+/// What follows the stamp that `text` starts with, in either kind of brackets.
+fn after_stamp(text: &str) -> Option<&str> {
+    let text = text.strip_prefix(['[', '<'])?;
+    let end = text.bytes().take(STAMP_BYTES_MAX).position(|byte| matches!(byte, b']' | b'>'))?;
+    stamp(&text[..end]).map(|_| &text[end + 1..])
+}
+
+/// Removes the stamps of single words.
+fn without_stamps(mut rest: &str) -> String {
+    let mut text = String::new();
+    while let Some(letter) = rest.chars().next() {
+        rest = match after_stamp(rest) {
+            Some(after) if text.ends_with(' ') => after.trim_start(),
+            Some(after) => after,
+            None => {
+                text.push(letter);
+                &rest[letter.len_utf8()..]
+            }
+        };
+    }
+    text.trim().to_owned()
+}
+
+/// Some programs give every line of plain lyrics the time 0.
+fn is_synced(rows: &[Row]) -> bool {
+    let timed = rows.iter().filter(|row| !row.stamps.is_empty()).count();
+    let untimed = rows.iter().filter(|row| row.stamps.is_empty() && !row.text.is_empty()).count();
+    let has_times = rows.iter().flat_map(|row| &row.stamps).any(|ms| *ms > 0);
+    has_times && untimed <= timed * UNTIMED_RATIO_MAX || (timed, untimed) == (1, 0)
+}
+
+/// A line without a stamp continues the one above it. A positive offset makes lines come sooner.
+fn timed(rows: &[Row], offset_ms: i32) -> Result<Vec<Line>, LyricsError> {
+    let (mut lines, mut stamps, mut bytes) = (Vec::new(), &[][..], 0);
+    for row in rows {
+        if !row.stamps.is_empty() {
+            stamps = &row.stamps;
+        } else if row.text.is_empty() || row.text.starts_with(['[', '#']) {
+            continue;
+        }
+        bytes += row.text.len().saturating_mul(stamps.len()).min(BYTES_MAX + 1);
+        if bytes > BYTES_MAX || lines.len() + stamps.len() > LINES_MAX {
+            return Err(LyricsError::TooLong);
+        }
+        lines.extend(stamps.iter().map(|&start_ms| Line { start_ms, text: row.text.clone() }));
+    }
+    lines.sort_by_key(|line| (line.start_ms, line.text.is_empty()));
+    lines.dedup_by(|line, before| {
+        line.start_ms == before.start_ms && (line.text.is_empty() || line.text == before.text)
+    });
+    for line in &mut lines {
+        line.start_ms = line.start_ms.saturating_add_signed(offset_ms.saturating_neg());
+    }
+    Ok(lines)
+}
+
+fn plain(rows: Vec<Row>) -> Vec<Line> {
+    let end = rows.iter().rposition(|row| !row.text.is_empty()).map_or(0, |last| last + 1);
+    rows.into_iter().take(end).map(|row| Line { start_ms: 0, text: row.text }).collect()
+}
+
+#[cfg(test)]
+mod tests;

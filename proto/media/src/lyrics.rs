@@ -1,0 +1,88 @@
+//! The lyrics in a song's tags.
+
+use lofty::TextEncoding;
+use lofty::id3::v2::{
+    Frame, FrameFlags, SyncTextContentType, SynchronizedTextFrame, TimestampFormat,
+};
+use lofty::tag::ItemKey;
+use symphonia::core::formats::well_known::FORMAT_ID_ISOMP4;
+
+use crate::fields::{Fields, read_id3};
+use crate::header::guarded;
+use crate::text::CodePage;
+use crate::{Refusal, Source, identify};
+
+const NEWLINES: [char; 2] = ['\r', '\n'];
+
+/// Each version of the lyrics in a song's tags as LRC or plain text, the most trusted first. The text is not cleaned.
+///
+/// # Errors
+/// If it is not a song, or if reading fails.
+pub fn read_lyrics(source: Source) -> Result<Vec<String>, Refusal> {
+    guarded(source, |file| {
+        let mut demux = identify::open(file.open())?;
+        if demux.format == FORMAT_ID_ISOMP4 {
+            demux.fields.insert(0, Fields::of_mp4(&mut file.open()));
+        }
+        let id3 = read_id3(&mut file.open()).unwrap_or_default();
+        let mut texts: Vec<_> =
+            (&id3).into_iter().filter_map(|frame| of_frame(frame, demux.sample_rate())).collect();
+        for fields in &demux.fields {
+            for key in [ItemKey::Lyrics, ItemKey::UnsyncLyrics] {
+                let values: Vec<_> = fields.values(key).map(str::to_owned).collect();
+                // Several values are either versions or single lines.
+                if values.iter().any(|value| value.contains(NEWLINES)) {
+                    texts.extend(values);
+                } else if !values.is_empty() {
+                    texts.push(values.join("\n"));
+                }
+            }
+        }
+        Ok(texts)
+    })
+}
+
+fn of_frame(frame: &Frame<'_>, sample_rate: u32) -> Option<String> {
+    let (encoding, text) = match frame {
+        Frame::UnsynchronizedText(uslt) => (uslt.encoding, uslt.content.to_string()),
+        Frame::Binary(binary) if frame.id_str() == "SYLT" => {
+            let mut data = binary.data.to_vec();
+            // Lofty refuses a blank language.
+            data.get_mut(1..4)?.copy_from_slice(b"XXX");
+            let sylt = SynchronizedTextFrame::parse(&data, FrameFlags::default()).ok()?;
+            (sylt.encoding, to_lrc(&sylt, sample_rate)?)
+        }
+        _ => return None,
+    };
+    Some(match encoding {
+        TextEncoding::Latin1 => CodePage::of(std::iter::once(text.as_str())).repair(&text),
+        _ => text,
+    })
+}
+
+/// The entries are syllables if newlines mark where lines begin, and otherwise lines.
+fn to_lrc(sylt: &SynchronizedTextFrame<'_>, sample_rate: u32) -> Option<String> {
+    use SyncTextContentType::{Lyrics, Other, TextTranscription};
+    if !matches!(sylt.content_type, Lyrics | Other | TextTranscription) {
+        return None;
+    }
+    let has_syllables = sylt.content.iter().any(|(_, text)| text.trim_matches(NEWLINES) != text);
+    let frame_samples = if sample_rate < 32_000 { 576 } else { 1152 };
+    let mut lrc = String::new();
+    for (time, text) in &sylt.content {
+        let ms = match sylt.timestamp_format {
+            TimestampFormat::MS => u64::from(*time),
+            TimestampFormat::MPEG => {
+                u64::from(*time) * frame_samples * 1000 / u64::from(sample_rate.max(1))
+            }
+        };
+        if !has_syllables || lrc.is_empty() || lrc.ends_with(NEWLINES) || text.starts_with(NEWLINES)
+        {
+            lrc += &format!("\n[{}:{:02}.{:03}]", ms / 60_000, ms / 1000 % 60, ms % 1000);
+        }
+        // A newline alone ends a line; the next syllable has the time of the next one.
+        let words = text.trim_start_matches(NEWLINES);
+        lrc += if words.is_empty() { text.as_str() } else { words };
+    }
+    Some(lrc)
+}
