@@ -5,10 +5,12 @@ const JSON_FILES: &[&str] = &[
     "app_passwords.proto",
     "catalog.proto",
     "library.proto",
+    "lyrics.proto",
     "offline.proto",
     "playlists.proto",
     "plays.proto",
     "radio.proto",
+    "regions.proto",
     "sources.proto",
     "speakers.proto",
 ];

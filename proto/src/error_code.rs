@@ -160,6 +160,8 @@ error_codes! {
     ItemUnknown = "item_unknown", Refused, NotFound;
     /// The song has no copy on the nodes, and none could be made: its file is missing, or its source is offline.
     NotCopied = "not_copied", Refused, FailedPrecondition;
+    /// The song is not available in the caller's or the room's region, or the room excludes explicit songs. The message says which.
+    Restricted = "restricted", Refused, PermissionDenied;
 
     /// There is no such room.
     RoomUnknown = "room_unknown", Refused, NotFound;

@@ -7,7 +7,9 @@
 mod cursor;
 mod ids;
 mod item;
+mod limits;
 pub mod radio;
+mod regions;
 mod viewer;
 mod wire;
 
@@ -20,7 +22,9 @@ use imbl::{OrdMap, OrdSet};
 pub use self::cursor::{Cursor, Member, RoomLibrary, in_play_order};
 pub use self::ids::{Group, GroupKind, ItemId, PlaylistId, Selection, SourceId};
 pub use self::item::{Item, ItemState};
-pub use self::viewer::Viewer;
+pub(crate) use self::limits::Limits;
+pub use self::regions::Regions;
+pub use self::viewer::{Scope, Viewer};
 use crate::author::Author;
 use crate::ids::{PersonId, RoomCode, TrackId};
 
@@ -32,6 +36,10 @@ pub const SOURCES_MAX: usize = 64;
 pub const SOURCE_NAME_BYTES_MAX: usize = 100;
 /// The encoded details of one item.
 pub const DETAILS_BYTES_MAX: usize = 16 << 10;
+/// The name of the lyrics that an uploader stored with a track.
+pub const ATTACHED_LYRICS: &str = "lyrics";
+/// The name of the lyrics that were copied from a track's source.
+pub const SOURCE_LYRICS: &str = "source-lyrics";
 const COPY_BUDGET_BYTES_DEFAULT: u64 = 10 << 30;
 /// Renames of an album or an artist that its old id survives. This also ends a cycle of renames.
 const RENAMES_MAX: usize = 16;
@@ -48,6 +56,7 @@ pub struct Library {
     pub(crate) copy_budget_bytes: Option<u64>,
     pub(crate) rooms: OrdMap<RoomCode, RoomLibrary>,
     pub(crate) radio: radio::Radio,
+    pub(crate) account_regions: OrdMap<PersonId, Regions>,
     pub(crate) revision: u64,
     /// One set for each [`GroupKind`].
     groups: [OrdSet<(u64, ItemId)>; 3],
@@ -73,6 +82,8 @@ pub struct Source {
     pub accounts: Option<BTreeSet<PersonId>>,
     /// How many batches of its scans were applied.
     pub batches: u64,
+    /// Where its songs are available.
+    pub regions: Regions,
 }
 
 impl Library {
@@ -171,6 +182,11 @@ impl Library {
     /// The state of recommendations.
     pub fn radio(&self) -> &radio::Radio {
         &self.radio
+    }
+
+    /// The accounts that have a region.
+    pub fn account_regions(&self) -> impl Iterator<Item = (PersonId, &Regions)> {
+        self.account_regions.iter().map(|(id, region)| (*id, region))
     }
 
     /// The cursors of all rooms.

@@ -159,7 +159,7 @@ impl People {
     }
 
     /// Whether somebody with a login has uploaded a track.
-    pub(crate) fn is_uploaded(&self, track: TrackId) -> bool {
+    pub fn is_uploaded(&self, track: TrackId) -> bool {
         self.uploads.get_next(&(track, PersonId([0; 16]))).is_some_and(|upload| upload.0 == track)
     }
 

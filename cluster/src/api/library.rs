@@ -55,11 +55,22 @@ impl Library for LibraryService {
         request: Request<ChangeRoomRequest>,
     ) -> Result<Response<RoomLibrary>, Status> {
         let who = Requester::of(request.extensions());
-        let ChangeRoomRequest { room, user, guests_search, stop_cursor, autoplay } =
-            request.into_inner();
+        let ChangeRoomRequest {
+            room,
+            user,
+            guests_search,
+            exclude_explicit,
+            stop_cursor,
+            autoplay,
+        } = request.into_inner();
         let (code, changes) = (RoomCode::parse(&room).map_err(ApiError::from)?, self.changes());
-        let change =
-            Kind::ChangeRoom(log::ChangeRoomLibrary { room, guests_search, stop_cursor, autoplay });
+        let change = Kind::ChangeRoom(log::ChangeRoomLibrary {
+            room,
+            guests_search,
+            exclude_explicit,
+            stop_cursor,
+            autoplay,
+        });
         changes.commit(operation(Some(changes.caller(&who, &user, "")?), change)).await?;
         Ok(Response::new(self.room_library(&changes.group.read(Shard::clone), &code)?))
     }
@@ -79,7 +90,7 @@ impl Library for LibraryService {
         let answer = match state.answer_to(&caller) {
             Some(first) => first,
             None => {
-                let items = items_to_remove(&state, &viewer(&state, &who, "")?, &ids)?;
+                let items = items_to_remove(&state, &viewer(&state, &who, "")?.unlimited(), &ids)?;
                 changes
                     .commit(operation(Some(caller), Kind::RemoveItems(log::RemoveItems { items })))
                     .await?
@@ -144,6 +155,8 @@ impl LibraryService {
         Ok(RoomLibrary {
             autoplay: radio.autoplay,
             guests_search: library.guests_search,
+            exclude_explicit: library.excludes_explicit,
+            region: library.region.to_string(),
             cursors: library.cursors.iter().filter_map(shown).chain(station).collect(),
         })
     }

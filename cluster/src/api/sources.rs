@@ -19,7 +19,7 @@ use tonic::{Request, Response, Status};
 
 use crate::error::api_error::ApiError;
 use crate::error::http_error::HttpError;
-use crate::library::changes::{Changes, viewer};
+use crate::library::changes::{Changes, browsing_viewer, viewer};
 use crate::library::sources::{Sources, summarize};
 use crate::people::Requester;
 use crate::task::on_runtime::in_own_task;
@@ -57,7 +57,7 @@ impl SourcesService {
         match Selection::parse(&asked.cover) {
             Some(Selection::Song(id)) => {
                 let state = self.changes.read().await;
-                let item = state.item_for(&viewer(&state, who, &asked.room)?, id)?.clone();
+                let item = state.item_for(&browsing_viewer(&state, who, &asked.room)?, id)?.clone();
                 in_own_task(async move { sources.cover_of_item(&state, &item, size).await }).await
             }
             Some(Selection::Track(track)) => {

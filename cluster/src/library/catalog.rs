@@ -23,7 +23,7 @@ use tonic::{Request, Response, Status};
 pub(crate) use self::groups::group_row;
 use self::lists::{ListKey, Lists};
 use self::search::Searcher;
-use super::changes::{Changes, viewer};
+use super::changes::{Changes, browsing_viewer};
 use super::rows;
 use crate::error::api_error::ApiError;
 use crate::people::Requester;
@@ -89,7 +89,7 @@ impl Catalog for CatalogService {
                 "the type must be song, album, artist, genre or playlist".to_owned(),
             ));
         }
-        let viewer = viewer(&self.changes.read().await, &who, &request.room)?;
+        let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
         let listing = self.with(&self.searcher, move |searcher, state| {
             let room = RoomCode::parse(&request.room).ok();
             let extras = extras::extras(state, &viewer, room.as_ref(), &request);
@@ -101,7 +101,7 @@ impl Catalog for CatalogService {
     async fn list(&self, request: Request<ListRequest>) -> Result<Response<Listing>, Status> {
         let (who, request) = (Requester::of(request.extensions()), request.into_inner());
         let key = ListKey::parse(&request)?;
-        let viewer = viewer(&self.changes.read().await, &who, &request.room)?;
+        let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
         let page = page(request.offset, request.limit);
         let listing =
             self.with(&self.lists, move |lists, state| lists.list(state, &viewer, key, page));
@@ -113,12 +113,15 @@ impl Catalog for CatalogService {
         if request.ids.len() > ROWS_MAX {
             return Err(invalid(format!("ask for {ROWS_MAX} ids at most")));
         }
-        let viewer = viewer(&self.changes.read().await, &who, &request.room)?;
+        let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
         let rows = self.with(&self.lists, move |lists, state| {
             let ids = request.ids.iter().filter_map(|id| Selection::parse(id));
-            ids.filter_map(|id| row(lists, state, &who, &viewer, id)).collect::<Vec<_>>()
+            let rows: Vec<_> =
+                ids.clone().filter_map(|id| row(lists, state, &who, &viewer, id)).collect();
+            let only = ids.take(1).find(|_| rows.is_empty() && request.ids.len() == 1);
+            only.and_then(|id| state.restriction_in(&viewer, id)).map_or(Ok(rows), Err)
         });
-        let rows = rows.await?;
+        let rows = rows.await?.map_err(ApiError::from)?;
         Ok(Response::new(Listing { total: rows.len() as u32, rows }))
     }
 }

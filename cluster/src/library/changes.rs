@@ -118,6 +118,16 @@ pub(crate) fn viewer(state: &Shard, who: &Requester, room: &str) -> Result<Viewe
     Ok(state.viewer(who.person(), who.operates(state), room.as_ref()))
 }
 
+/// As [`viewer`], for a caller who only looks: see [`Shard::browsing_viewer`].
+pub(crate) fn browsing_viewer(
+    state: &Shard,
+    who: &Requester,
+    room: &str,
+) -> Result<Viewer, ApiError> {
+    let room = (!room.is_empty()).then(|| RoomCode::parse(room)).transpose()?;
+    Ok(state.browsing_viewer(who.person(), who.operates(state), room.as_ref()))
+}
+
 fn answer(outcome: &Outcome) -> Result<Answer, ApiError> {
     Ok(Answer::from_outcome(outcome).ok_or_else(|| ApiError::strange(outcome))??)
 }

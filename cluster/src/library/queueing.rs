@@ -152,11 +152,20 @@ impl Start {
         queue: &QueueItem,
     ) -> Result<Self, ApiError> {
         let members = state.members(viewer, selection, !request.shuffle);
-        let nothing = || Rejection::item_unknown(&format_args!("songs in `{selection}`"));
+        let nothing = || {
+            state
+                .restriction_in(viewer, selection)
+                .unwrap_or_else(|| Rejection::item_unknown(&format_args!("songs in `{selection}`")))
+        };
         let wanted = ItemId::parse(&request.first).and_then(|id| state.library().item(id));
         let first =
             members.iter().find(|member| wanted.is_some_and(|item| item.id == member.item.id));
         if first.is_none() && !request.first.is_empty() {
+            if let Some(reason) =
+                wanted.and_then(|it| state.restriction_in(viewer, Selection::Song(it.id)))
+            {
+                return Err(reason.into());
+            }
             return Err(Rejection::item_unknown(&format_args!("such song in `{selection}`")).into());
         }
         let plan = CursorPlan {

@@ -134,7 +134,9 @@ impl Filling {
                         refill.item = 0;
                     }
                 },
-                ErrorCode::TooShort | ErrorCode::ItemUnknown => refill.item = 0,
+                ErrorCode::TooShort | ErrorCode::ItemUnknown | ErrorCode::Restricted => {
+                    refill.item = 0
+                }
                 // The person who started it may no longer add songs.
                 ErrorCode::NotAllowed | ErrorCode::NotMember => refill.ends = true,
                 _ => return Err(refusal),

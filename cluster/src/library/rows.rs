@@ -60,6 +60,7 @@ pub(crate) fn track(id: TrackId, track: &Track) -> Row {
             as u64,
         state: ItemState::Copied.as_str().to_owned(),
         track: id.to_string(),
+        explicit: track.explicit,
         ..Row::default()
     }
 }

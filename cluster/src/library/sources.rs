@@ -11,6 +11,7 @@ mod covers;
 mod folder;
 mod headers;
 mod identity;
+mod lyrics;
 mod monitor;
 mod notifications;
 mod overlap;
@@ -32,6 +33,7 @@ use jam_proto::library::SourceId;
 
 use self::folder::Folder;
 pub(crate) use self::folder::MusicFolder;
+pub(crate) use self::lyrics::to_wire as lyrics_to_wire;
 pub(crate) use self::monitor::MarkSourcesOffline;
 pub(crate) use self::status::summarize;
 use super::changes::Changes;

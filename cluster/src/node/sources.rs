@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use jam_proto::limits::REQUEST_BYTES_MAX;
+use jam_proto::wire::v1::lyrics_server::{Lyrics as _, LyricsServer};
+use jam_proto::wire::v1::regions_server::{Regions as _, RegionsServer};
 use jam_proto::wire::v1::sources_server::{Sources as _, SourcesServer};
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
@@ -31,6 +33,14 @@ impl Parts {
         let server = SourcesServer::from_arc(service.clone());
         grpc.add_service(server.max_decoding_message_size(REQUEST_BYTES_MAX));
         grpc.add_service(sources.peer_service());
+        let (lyrics, regions) =
+            (LyricsServer::from_arc(service.clone()), RegionsServer::from_arc(service.clone()));
+        grpc.add_service(
+            lyrics.max_decoding_message_size(jam_files::lyrics::BYTES_MAX + REQUEST_BYTES_MAX),
+        );
+        grpc.add_service(regions.max_decoding_message_size(REQUEST_BYTES_MAX));
+        http.push(JsonRoutes::new("Lyrics", &service).with("Get", |s, r| s.get(r)).router);
+        http.push(JsonRoutes::new("Regions", &service).with("Set", |s, r| s.set(r)).router);
         let json = JsonRoutes::new("Sources", &service)
             .with("Status", |service, request| service.status(request))
             .with("Scan", |service, request| service.scan(request));

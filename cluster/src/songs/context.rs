@@ -88,6 +88,7 @@ impl NodeContext for SongCluster {
         if level < FeatureLevel::NAMED {
             track.album_artist.clear();
         }
+        track.explicit &= level >= FeatureLevel::LIBRARY;
         let op = Op::RegisterTrack(RegisterTrack { track: Some(track), holders });
         match self.forwarder.propose(op, REGISTER_TIMEOUT).await? {
             Outcome::Track(track) => Ok(track),

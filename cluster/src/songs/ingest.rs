@@ -53,6 +53,12 @@ pub(crate) fn ingest_early(
     Some(taken(inspect_early(open, LIMITS)?, id, bytes, file_name))
 }
 
+/// Whether the tags of a whole file mark it as explicit. Blocks.
+pub(crate) fn is_explicit(file: Arc<dyn File>, bytes: u64) -> bool {
+    let header = jam_media::read_header(jam_media::source(Cursor::new(file), bytes), LIMITS);
+    header.is_ok_and(|header| header.details.explicit)
+}
+
 fn taken(mut info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> (Track, Found) {
     if info.missing_frames > 0 {
         let ms = info.missing_frames * 1000 / u64::from(info.sample_rate.max(1));
@@ -81,5 +87,6 @@ fn track(info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> Track {
         }),
         derived: Vec::new(),
         rendered: false,
+        explicit: false,
     }
 }

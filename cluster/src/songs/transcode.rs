@@ -12,8 +12,9 @@ use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::DERIVED_MAX;
 use jam_proto::quality::Quality;
 use jam_proto::shard::{Outcome, Shard};
-use jam_proto::wire::log::v1::SetDerived;
+use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{LibraryChange, SetDerived, SetLyrics};
 use jam_proto::wire::v1::{Derived, Track};
 use jam_world::{Cursor, File, World};
 use tokio::time::{Instant, sleep};
@@ -138,6 +139,11 @@ impl Rendering {
             // A lost cover that came from a folder is not found again in the song.
             is_here && (!is_rendition(one) || self.ladder.is_empty())
         };
+        for one in &track.derived {
+            if one.is_lyrics() && !stays(one) {
+                self.drop_lyrics(id, one.name.clone()).await?;
+            }
+        }
         let mut derived = track.derived.clone();
         derived.retain(stays);
         let found = self.found_again(id, &track, &lost).await?;
@@ -168,6 +174,14 @@ impl Rendering {
             Ok(other) => Err(Failure::Log(format!("{other:?}"))),
             Err(error) => Err(Failure::Log(error.to_string())),
         }
+    }
+
+    /// Lyrics that every node has lost can't be made from the song, and `SetDerived` leaves them alone.
+    async fn drop_lyrics(&self, id: TrackId, name: String) -> Result<(), Failure> {
+        let set = SetLyrics { track: id.to_wire(), name, ..SetLyrics::default() };
+        let change = LibraryChange { caller: None, kind: Some(Kind::SetLyrics(set)) };
+        let proposed = self.group.propose(Op::Library(Box::new(change)), PROPOSE_TIMEOUT).await;
+        proposed.map(drop).map_err(|error| Failure::Log(error.to_string()))
     }
 
     /// The bitrates that are clearly smaller than the original.

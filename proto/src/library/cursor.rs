@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use imbl::OrdSet;
 
-use super::Item;
+use super::{Item, Regions};
 use crate::author::Author;
 use crate::ids::EntryId;
 use crate::room::Room;
@@ -20,6 +20,10 @@ use crate::wire::log::v1::CursorPlan;
 pub struct RoomLibrary {
     /// Whether its guests search what its owner sees.
     pub guests_search: bool,
+    /// Whether it refuses songs that are tagged explicit.
+    pub excludes_explicit: bool,
+    /// One at most.
+    pub region: Regions,
     /// Oldest first. One at most is the background.
     pub cursors: Vec<Cursor>,
 }

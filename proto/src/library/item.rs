@@ -3,7 +3,7 @@
 use prost::Message;
 use prost::bytes::Bytes;
 
-use super::{DETAILS_BYTES_MAX, Group, GroupKind, ItemId, SourceId};
+use super::{DETAILS_BYTES_MAX, Group, GroupKind, ItemId, Regions, SourceId};
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
@@ -28,6 +28,10 @@ pub struct Item {
     pub track: Option<TrackId>,
     /// When its copy was made or last queued, by [`Shard::aged`](crate::shard::Shard::aged).
     pub used: SharedTime,
+    /// Where it is available, within the regions of its source.
+    pub regions: Regions,
+    /// As in its details, which the access check does not decode.
+    pub(crate) is_explicit: bool,
     /// Who shared an upload: an id without a name, or the name of somebody without a login.
     pub(crate) uploader: Option<Author>,
     /// Kept encoded, which takes a quarter of the memory, and snapshots share the bytes.
@@ -50,7 +54,20 @@ pub enum ItemState {
 impl Item {
     pub(crate) fn new(id: ItemId, details: Bytes, added_unix: i64) -> Self {
         let (source, is_missing, is_hidden, track, used, uploader) = Default::default();
-        Self { id, source, added_unix, is_missing, is_hidden, track, used, uploader, details }
+        let is_explicit = ItemDetails::decode(&details[..]).is_ok_and(|it| it.explicit);
+        Self {
+            id,
+            regions: Regions::default(),
+            is_explicit,
+            source,
+            added_unix,
+            is_missing,
+            is_hidden,
+            track,
+            used,
+            uploader,
+            details,
+        }
     }
 
     /// Its tags and its file. Each call decodes them.

@@ -2,15 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use super::{Item, SourceId};
+use super::{Item, Limits, Regions, SourceId};
 use crate::ids::PersonId;
 
 /// What one caller may see of the library. [`Shard::viewer`](crate::shard::Shard::viewer) makes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Viewer {
     pub(crate) person: Option<PersonId>,
+    pub(crate) scope: Scope,
+}
+
+/// All that decides which items a viewer sees.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Scope {
     /// `None` stands for the shared uploads.
     pub(crate) sources: BTreeSet<Option<SourceId>>,
+    pub(crate) limits: Limits,
 }
 
 impl Viewer {
@@ -21,16 +28,46 @@ impl Viewer {
 
     /// Whether an item may be shown to them.
     pub fn sees(&self, item: &Item) -> bool {
-        !item.is_hidden && self.sees_source(item.source)
+        !item.is_hidden
+            && self.has_access_to(item.source)
+            && self.scope.limits.on_item(item).is_none()
     }
 
     /// Whether they see the items of a source; `None`: the shared uploads.
     pub fn sees_source(&self, source: Option<SourceId>) -> bool {
-        self.sources.contains(&source)
+        self.has_access_to(source) && self.scope.limits.on_source(source).is_none()
     }
 
-    /// The sources that they see. Viewers with the same scope see the same items, so it can be the key of a cache.
-    pub fn scope(&self) -> &BTreeSet<Option<SourceId>> {
-        &self.sources
+    /// Whether they see the items that are limited to these regions.
+    pub fn is_in(&self, regions: &Regions) -> bool {
+        self.scope.limits.on_regions(regions).is_none()
+    }
+
+    /// The region of their account.
+    pub fn region(&self) -> &Regions {
+        &self.scope.limits.account
+    }
+
+    /// Viewers with the same scope see the same items, so it can be the key of a cache.
+    pub fn scope(&self) -> &Scope {
+        &self.scope
+    }
+
+    /// The same viewer, who sees at most this one source.
+    #[must_use]
+    pub fn within(mut self, source: Option<SourceId>) -> Self {
+        self.scope.sources.retain(|it| *it == source);
+        self
+    }
+
+    /// The same viewer without regions and a room's rules, for managing songs rather than hearing them.
+    #[must_use]
+    pub fn unlimited(&self) -> Self {
+        let scope = Scope { sources: self.scope.sources.clone(), limits: Limits::default() };
+        Self { person: self.person, scope }
+    }
+
+    pub(crate) fn has_access_to(&self, source: Option<SourceId>) -> bool {
+        self.scope.sources.contains(&source)
     }
 }

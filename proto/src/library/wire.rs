@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use prost::Message;
 
 use super::radio::Radio;
-use super::{Cursor, Item, ItemId, Library, RoomLibrary, Source, SourceId};
+use super::{Cursor, Item, ItemId, Library, Regions, RoomLibrary, Source, SourceId};
 use crate::author::Author;
 use crate::convert::{Malformed, instant};
 use crate::ids::{EntryId, PersonId, RoomCode, TrackId};
@@ -18,6 +18,8 @@ impl Library {
         let room = |(code, room): (&RoomCode, &RoomLibrary)| log::StoredRoomLibrary {
             room: code.to_string(),
             guests_search: room.guests_search,
+            exclude_explicit: room.excludes_explicit,
+            region: room.region.to_wire(),
             cursors: room.cursors.iter().map(Cursor::to_wire).collect(),
         };
         log::LibrarySnapshot {
@@ -34,6 +36,13 @@ impl Library {
                 .collect(),
             copy_budget_bytes: self.copy_budget_bytes,
             rooms: self.rooms.iter().map(room).collect(),
+            account_regions: self
+                .account_regions()
+                .map(|(id, region)| log::AccountRegion {
+                    account: id.to_wire(),
+                    region: region.to_wire(),
+                })
+                .collect(),
             revision: self.revision,
         }
     }
@@ -46,6 +55,11 @@ impl Library {
             copy_budget_bytes: wire.copy_budget_bytes,
             ..Self::default()
         };
+        for log::AccountRegion { account, region } in &wire.account_regions {
+            library
+                .account_regions
+                .insert(PersonId::from_wire(account)?, Regions::from_wire(region));
+        }
         for source in &wire.sources {
             library.sources.insert(SourceId(source.id), Source::from_wire(source)?);
         }
@@ -64,7 +78,12 @@ impl Library {
         }
         for room in &wire.rooms {
             let cursors = room.cursors.iter().map(Cursor::from_wire).collect::<Result<_, _>>()?;
-            let read = RoomLibrary { guests_search: room.guests_search, cursors };
+            let read = RoomLibrary {
+                guests_search: room.guests_search,
+                excludes_explicit: room.exclude_explicit,
+                region: Regions::from_wire(&room.region),
+                cursors,
+            };
             library.rooms.insert(RoomCode::parse(&room.room)?, read);
         }
         Ok(Self { revision: wire.revision, ..library })
@@ -82,6 +101,7 @@ impl Source {
             restricted: self.accounts.is_some(),
             accounts: self.accounts.iter().flatten().map(|id| id.to_wire()).collect(),
             batches: self.batches,
+            regions: self.regions.to_wire(),
         }
     }
 
@@ -95,6 +115,7 @@ impl Source {
             copies_all: wire.copy_all,
             accounts: wire.restricted.then_some(accounts),
             batches: wire.batches,
+            regions: Regions::from_wire(&wire.regions),
         })
     }
 }
@@ -110,13 +131,14 @@ impl Item {
             hidden: self.is_hidden,
             track: self.track.map(TrackId::to_wire).unwrap_or_default(),
             used: self.used.0,
+            regions: self.regions.to_wire(),
             uploader_id: self.uploader.as_ref().map(Author::id_to_wire).unwrap_or_default(),
             uploader: self.uploader.as_ref().map(Author::to_string).unwrap_or_default(),
         }
     }
 
     fn from_wire(wire: &log::StoredItem) -> Result<Self, Malformed> {
-        log::ItemDetails::decode(&wire.details[..])
+        let details = log::ItemDetails::decode(&wire.details[..])
             .map_err(|source| Malformed::Undecodable { what: "the details of an item", source })?;
         let has_uploader = !wire.uploader_id.is_empty() || !wire.uploader.is_empty();
         Ok(Self {
@@ -125,6 +147,8 @@ impl Item {
             added_unix: wire.added_unix,
             is_missing: wire.missing,
             is_hidden: wire.hidden,
+            regions: Regions::from_wire(&wire.regions),
+            is_explicit: details.explicit,
             track: TrackId::optional(&wire.track)?,
             used: instant("the last use of a copy", wire.used)?,
             uploader: has_uploader

@@ -140,7 +140,10 @@ impl Shard {
     ) -> Result<Vec<Event>, Rejection> {
         let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
         let song = match command {
-            Command::Enqueue { track, title, .. } => self.song(track, title),
+            Command::Enqueue { track, title, .. } => {
+                self.expect_available(*track, user, code)?;
+                self.song(track, title)
+            }
             _ => None,
         };
         let command = self.with_name(code, command)?;

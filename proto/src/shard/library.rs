@@ -1,14 +1,16 @@
 //! Where the library meets tracks, people and rooms.
 
 mod access;
+mod availability;
 mod copies;
+pub(super) mod lyrics;
 mod mixes;
 mod queueing;
 mod sources;
 mod uploads;
 
 use super::answers::{Answer, key_of};
-use super::{Applied, Shard, Times};
+use super::{Applied, Outcome, Shard, Times};
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -25,6 +27,9 @@ impl Shard {
     }
 
     pub(super) fn change_library(&mut self, change: &log::LibraryChange, times: Times) -> Applied {
+        if let Some(Kind::SetLyrics(set)) = &change.kind {
+            return self.set_lyrics(set).unwrap_or_else(|_| Applied::only(Outcome::Nothing));
+        }
         let mut applied =
             self.answer_once(change.caller.as_ref(), times, |shard, sender, applied| match change
                 .kind
@@ -34,6 +39,8 @@ impl Shard {
                 Kind::SetSource(set) => shard.set_source(set),
                 Kind::IndexFiles(batch) => shard.index_files(batch),
                 Kind::Configure(configure) => shard.configure_library(configure, sender),
+                Kind::SetRegions(set) => shard.set_regions(set, sender, times, applied),
+                Kind::SetLyrics(_) => unreachable!("it is applied above"),
                 Kind::SetCopy(copy) => shard.set_copy(copy, times),
                 Kind::EvictCopies(evict) => Ok(shard.evict_copies(evict, times, applied)),
                 Kind::KeepUpload(keep) => shard.keep_upload(keep, sender),
@@ -85,6 +92,9 @@ impl Shard {
         }
         if !now.is_forgotten() {
             return;
+        }
+        if let Some(id) = was.id() {
+            self.library.account_regions.remove(&id);
         }
         for id in self.library.uploads_of(&key_of(was)) {
             self.edit_item(id, |item| item.uploader = None);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::library::lyrics::keeping_lyrics;
 use super::{Applied, Outcome, Shard, derived};
 use crate::convert::{self, Malformed};
 use crate::event::Song;
@@ -65,7 +66,8 @@ impl Shard {
             return Ok(Applied::only(Outcome::Nothing));
         };
         let track = Arc::make_mut(track);
-        let before = std::mem::replace(&mut track.derived, set.derived.clone());
+        let derived = keeping_lyrics(&track.derived, &set.derived);
+        let before = std::mem::replace(&mut track.derived, derived);
         track.rendered = true;
         // What stays is never gone in between.
         self.derived.add(id, track);

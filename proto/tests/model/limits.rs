@@ -277,6 +277,7 @@ mod largest {
             loudness: Some(wire::Loudness { integrated: i32::MIN, true_peak: i32::MIN }),
             derived: vec![derived; limits::DERIVED_MAX],
             rendered: true,
+            explicit: true,
         }
     }
 

@@ -201,6 +201,7 @@ pub fn need(path: &str) -> Need {
         Some(("Speakers", "List" | "Watch") | ("Plays", "Recent" | "Stats" | "ListeningNow")) => {
             Need::Read
         }
+        Some(("Lyrics", "Get")) => Need::Read,
         Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
         Some(("Cluster", "Inspect")) => Need::Monitor,
         Some(("Cluster" | "Machines", _)) => Need::Operate,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use jam_proto::library::{Group, GroupKind, Item, SourceId, Viewer};
+use jam_proto::library::{Group, GroupKind, Item, Scope, Viewer};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Credit, ItemDetails};
 use jam_proto::wire::v1::Row;
@@ -14,9 +14,6 @@ use crate::library::rows::links;
 const CACHED_SONGS_MIN: u32 = 50;
 const CACHED_ROWS_MAX: usize = 4096;
 const VARIOUS_ARTISTS: &str = "Various Artists";
-
-/// As [`Viewer::scope`].
-pub(super) type Scope = BTreeSet<Option<SourceId>>;
 
 /// The rows of large groups. Its owner replaces it after a change that [`changes_lists`].
 #[derive(Default)]
@@ -46,7 +43,7 @@ pub(super) fn is_listed(item: &Item) -> bool {
 
 /// Whether the change of an item affects a list or a group. Copying or queueing it does not.
 pub(super) fn changes_lists(old: Option<&Arc<Item>>, new: Option<&Arc<Item>>) -> bool {
-    let facts = |item: &Item| (is_listed(item), item.source, item.added_unix);
+    let facts = |item: &Item| (is_listed(item), item.source, item.added_unix, item.regions.clone());
     old.zip(new).is_none_or(|(old, new)| facts(old) != facts(new) || !old.has_details_of(new))
 }
 

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 
-use jam_proto::library::{Group, GroupKind, Item, ItemId, Library, Selection, Viewer};
+use jam_proto::library::{Group, GroupKind, Item, ItemId, Library, Scope, Selection, Viewer};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::v1::{ListRequest, Listing, Row};
 use jam_search::fold;
 
-use super::groups::{GroupRows, Scope, changes_lists, credit, is_listed};
+use super::groups::{GroupRows, changes_lists, credit, is_listed};
 use crate::error::api_error::ApiError;
 use crate::library::rows;
 

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-use jam_proto::library::{Group, GroupKind, Item, ItemId, Library, SourceId, Viewer};
+use jam_proto::library::{Group, GroupKind, Item, ItemId, Library, Regions, SourceId, Viewer};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Credit, ItemDetails};
 use jam_proto::wire::v1::{Listing, Row, SearchRequest};
 use jam_search::{Document, Id, Index, Query};
 
-use super::groups::{GroupRows, Scope, album_artist, changes_lists, credit, is_listed};
+use super::groups::{GroupRows, album_artist, changes_lists, credit, is_listed};
 use crate::library::rows;
 
 /// Indexes of extras that are kept, so that typing does not rebuild one for each letter.
@@ -41,8 +41,8 @@ const KINDS: [Kind; 5] = [
 struct Class {
     /// `None`: songs.
     group: Option<GroupKind>,
-    /// A viewer must see one of them.
-    sources: Scope,
+    /// A viewer must see one of these sources, and be in the regions of its items.
+    sources: BTreeSet<(Option<SourceId>, Regions)>,
     /// The source of a song without a copy.
     needs: Option<SourceId>,
 }
@@ -123,7 +123,11 @@ impl Searcher {
 
     fn index_song(&mut self, item: &Item, details: &ItemDetails) {
         let needs = item.source.filter(|_| item.track.is_none());
-        let class = self.class(Class { group: None, sources: [item.source].into(), needs });
+        let class = self.class(Class {
+            group: None,
+            sources: [(item.source, item.regions.clone())].into(),
+            needs,
+        });
         let mut album = details.album.clone();
         for Credit { name, .. } in details.artists.iter().chain(&details.album_artists) {
             if !details.artist.contains(name.as_str()) {
@@ -142,7 +146,7 @@ impl Searcher {
         let first =
             items.peek().map(|item| item.details()).filter(|it| it.groups().contains(&group));
         let Some(details) = first else { return self.index.remove(id) };
-        let sources = items.map(|item| item.source).collect();
+        let sources = items.map(|item| (item.source, item.regions.clone())).collect();
         let class = self.class(Class { group: Some(group.kind), sources, needs: None });
         let (title, artist, album) = match credit(&details, group) {
             Some(credit) => (&credit.name, "", &credit.sort_name),
@@ -198,6 +202,10 @@ impl Class {
             _ if is_offline => OFFLINE_BIAS,
             _ => 0,
         };
-        (is_wanted && self.sources.iter().any(|source| viewer.sees_source(*source))).then_some(bias)
+        let is_seen = self
+            .sources
+            .iter()
+            .any(|(source, regions)| viewer.sees_source(*source) && viewer.is_in(regions));
+        (is_wanted && is_seen).then_some(bias)
     }
 }

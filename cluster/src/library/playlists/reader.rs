@@ -124,6 +124,9 @@ impl Reader {
         let missing = ItemState::Missing.as_str();
         match self.state.library().item(id) {
             Some(item) if self.state.may_use(&self.viewer, item) => rows::song(&self.state, item),
+            Some(item) if self.state.may_use(&self.viewer.unlimited(), item) => {
+                placeholder("Not available in your region", "restricted")
+            }
             // It was removed from a source that the caller sees.
             Some(item) if item.source.is_some() && self.viewer.sees_source(item.source) => Row {
                 state: missing.to_owned(),

@@ -97,7 +97,12 @@ impl Sources {
                         fingerprint: song.fingerprint(),
                     };
                     let copy = operation(None, Kind::SetCopy(copy));
-                    return self.changes.propose(copy).await.map(|_| track).map_err(unavailable);
+                    self.changes.propose(copy).await.map_err(unavailable)?;
+                    // Lyrics must not cost the song. The next request for them copies them.
+                    if let Err(error) = self.lyrics_here(item).await {
+                        tracing::debug!(song = %item, %error, "could not read a song's lyrics");
+                    }
+                    return Ok(track);
                 }
                 Err(Failure::Changed) => folder.rescan().await,
                 Err(Failure::Temporary(reason)) => return Err(unavailable(reason)),

@@ -11,7 +11,7 @@ use jam_proto::wire::peer::v1::source_files_server::{SourceFiles, SourceFilesSer
 use jam_proto::wire::peer::v1::{
     CopiedItem, ScanReportRequest, ScanReports, SoundChunk, SoundRequest, SourceItem, SourceItems,
 };
-use jam_proto::wire::v1::CoverReply;
+use jam_proto::wire::v1::{CoverReply, SongLyrics};
 use jam_world::World;
 use tokio::time::timeout;
 use tonic::transport::Channel;
@@ -108,6 +108,13 @@ impl SourceFiles for Service {
     ) -> Result<Response<CoverReply>, Status> {
         let SourceItem { item, size } = self.admit(request)?;
         Ok(Response::new(self.0.cover_here(ItemId(item), size).await?))
+    }
+
+    async fn read_lyrics(
+        &self,
+        request: Request<SourceItem>,
+    ) -> Result<Response<SongLyrics>, Status> {
+        Ok(Response::new(self.0.lyrics_here(ItemId(self.admit(request)?.item)).await?))
     }
 
     async fn report_scans(

@@ -65,6 +65,8 @@ pub(crate) fn summarize(
     operates: bool,
     reports: &Reports,
 ) -> LibraryStatus {
+    let region = viewer.region().to_string();
+    let viewer = if operates { viewer.unlimited() } else { viewer.clone() };
     let library = state.library();
     let seen = library.sources().filter(|(id, _)| viewer.sees_source(Some(*id)));
     let mut sources: BTreeMap<_, _> =
@@ -95,6 +97,7 @@ pub(crate) fn summarize(
         uploads: uploads.items,
         copied_bytes: copies.iter().map(|track| state.stored_bytes(track)).sum(),
         copy_budget_bytes: library.copy_budget_bytes(),
+        region,
         sources,
     }
 }

@@ -51,6 +51,17 @@ impl Blobs {
         Ok(kept)
     }
 
+    /// Returns once a majority holds these bytes durably.
+    pub(crate) async fn keep_on_majority(
+        self: &Arc<Self>,
+        name: &'static str,
+        bytes: Vec<u8>,
+    ) -> Result<(), SongError> {
+        let kept =
+            self.keep_found(Found { to_keep: vec![(name, bytes)], ..Found::default() }).await?;
+        self.spread(&kept).await
+    }
+
     /// Returns once a majority holds all of these durably.
     pub(crate) async fn spread(self: &Arc<Self>, derived: &[Derived]) -> Result<(), SongError> {
         let copies = derived.iter().map(|one| async move {

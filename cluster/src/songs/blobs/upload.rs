@@ -171,6 +171,10 @@ impl Blobs {
         if found.to_keep.iter().all(|(name, _)| *name != "cover") {
             found.to_keep.extend(cover.map(|cover| ("cover", cover.bytes.into_vec())));
         }
+        if let Some(file) = self.file(&start.id.into()).await {
+            let bytes = track.bytes;
+            track.explicit = self.blocking(move || Ok(ingest::is_explicit(file, bytes))).await?;
+        }
         let missing_frames = found.missing_frames;
         track.derived = self.keep_found(found).await?;
         let track = self.commit(start.id, track).await?;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
-use crate::library::{Item, ItemId, ItemState, Member, Selection, Source, SourceId, Viewer};
+use crate::library::{Item, ItemId, ItemState, Member, Scope, Selection, Source, SourceId, Viewer};
 use crate::people::Kind;
 use crate::shard::Shard;
 
@@ -14,15 +14,20 @@ impl Shard {
     /// What a caller may see. `person` is `None` without a login; then `operates` says whether they may operate the cluster.
     ///
     /// A guest sees what the owner of `room` sees, if the owner allows that. Without a room, each of the guest's rooms counts.
+    /// The room's region and its rule on explicit songs apply to everybody.
     pub fn viewer(
         &self,
         person: Option<PersonId>,
         operates: bool,
         room: Option<&RoomCode>,
     ) -> Viewer {
+        let limits = self.limits(person, operates, room);
         let guest = person.and_then(|id| self.people.get(id)).filter(|it| it.kind == Kind::Guest);
         let Some(guest) = guest else {
-            return Viewer { person, sources: self.own_sources(person, operates) };
+            return Viewer {
+                person,
+                scope: Scope { sources: self.own_sources(person, operates), limits },
+            };
         };
         let is_open = |code: &&RoomCode| {
             room.is_none_or(|room| room == *code)
@@ -30,10 +35,8 @@ impl Shard {
                 && self.may_enter(person, code).is_ok()
         };
         let owners = guest.rooms.keys().filter(is_open).filter_map(|code| self.room(code)?.owner());
-        Viewer {
-            person,
-            sources: owners.flat_map(|owner| self.own_sources(owner.id(), false)).collect(),
-        }
+        let sources = owners.flat_map(|owner| self.own_sources(owner.id(), false)).collect();
+        Viewer { person, scope: Scope { sources, limits } }
     }
 
     fn own_sources(&self, person: Option<PersonId>, operates: bool) -> BTreeSet<Option<SourceId>> {
@@ -54,19 +57,29 @@ impl Shard {
 
     /// Whether a viewer may look at an item and queue it: they see it, or it is an unshared upload of theirs or in their lists.
     pub fn may_use(&self, viewer: &Viewer, item: &Item) -> bool {
+        self.has_access(viewer, item) && viewer.scope.limits.on_item(item).is_none()
+    }
+
+    fn has_access(&self, viewer: &Viewer, item: &Item) -> bool {
         let uploaded = || {
             let person = viewer.person.and_then(|id| self.people.get(id));
             person.zip(item.track).is_some_and(|(person, track)| person.uploads.contains(&track))
         };
         let holds = || self.library.holds.contains_key(&(item.id, viewer.person));
         let is_shared = || self.is_shared_by_playlist(viewer, item.id);
-        viewer.sees(item) || item.source.is_none() && (holds() || uploaded() || is_shared())
+        !item.is_hidden && viewer.has_access_to(item.source)
+            || item.source.is_none() && (holds() || uploaded() || is_shared())
     }
 
-    /// An item that a viewer may use. The refusal does not tell whether it exists.
+    /// An item that a viewer may use. The refusal names a region or a room's rule, but without access to the item it does not tell
+    /// whether that exists.
     pub fn item_for(&self, viewer: &Viewer, id: ItemId) -> Result<&Arc<Item>, Rejection> {
-        let item = self.library.item(id).filter(|item| self.may_use(viewer, item));
-        item.ok_or_else(|| Rejection::item_unknown(&id))
+        let item = self.library.item(id).filter(|item| self.has_access(viewer, item));
+        let item = item.ok_or_else(|| Rejection::item_unknown(&id))?;
+        match viewer.scope.limits.on_item(item) {
+            Some(restriction) => Err(restriction.refuse(&item.details().title)),
+            None => Ok(item),
+        }
     }
 
     /// The songs of a selection that a viewer may use and that are not missing. With `is_ordered` they come in the selection's order,

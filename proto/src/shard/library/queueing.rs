@@ -62,7 +62,11 @@ impl Shard {
             }
         };
         let song = match TrackId::optional(&queue.track).map_err(Malformed::from)? {
-            Some(track) => self.heard_song(by, track)?,
+            Some(track) => {
+                let song = self.heard_song(by, track)?;
+                self.expect_available(track, by, code)?;
+                song
+            }
             None => self.item_song(
                 &self.viewer(by.id(), sender.operates, Some(code)),
                 ItemId(queue.item),
@@ -130,18 +134,24 @@ impl Shard {
         &mut self,
         change: &log::ChangeRoomLibrary,
         sender: &Sender,
+        times: Times,
+        applied: &mut Applied,
     ) -> Result<Answer, Rejection> {
         let (code, by) = (&RoomCode::parse(&change.room).map_err(Malformed::from)?, &sender.author);
         let stopped =
             self.cursors_of(code).iter().find(|it| it.id.0 == change.stop_cursor).cloned();
         let needed = match &stopped {
-            _ if change.guests_search.is_some() => Role::Owner,
+            _ if change.guests_search.or(change.exclude_explicit).is_some() => Role::Owner,
             Some(cursor) if cursor.by != *by => Role::Dj,
             _ => Role::Listener,
         };
         self.expect_role(code, by, needed)?;
         if let Some(is_on) = change.guests_search {
             self.edit_room_library(code, |room| room.guests_search = is_on);
+        }
+        if let Some(is_on) = change.exclude_explicit {
+            self.edit_room_library(code, |room| room.excludes_explicit = is_on);
+            self.remove_unavailable(code, by, times, applied);
         }
         if let Some(cursor) = stopped {
             self.put_cursor(code, Cursor { has_ended: true, ..cursor });

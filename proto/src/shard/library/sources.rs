@@ -29,10 +29,11 @@ impl Shard {
                 let namesake =
                     set.name.split_once('@').and_then(|(name, _)| self.library.source_named(name));
                 let accounts = namesake.and_then(|(_, source)| source.accounts.clone());
+                let regions = namesake.map(|(_, it)| it.regions.clone()).unwrap_or_default();
                 self.library.last_source += 1;
                 (
                     SourceId(self.library.last_source),
-                    Source { name: set.name.clone(), accounts, ..Source::default() },
+                    Source { name: set.name.clone(), accounts, regions, ..Source::default() },
                 )
             }
         };
@@ -81,6 +82,10 @@ impl Shard {
         self.edit_item(id, |item| {
             let copy = item.track.filter(|_| item.details().sound() == found.details().sound());
             item.track = found.track.or(copy);
+            item.is_explicit = found.is_explicit;
+            if item.regions.is_empty() {
+                item.regions = found.regions.clone();
+            }
             (item.source, item.details, item.is_missing) =
                 (found.source, found.details.clone(), found.is_missing);
         });
@@ -142,12 +147,12 @@ impl Shard {
         Ok(())
     }
 
-    fn expect_source(&self, id: u32) -> Result<(SourceId, Source), Rejection> {
+    pub(super) fn expect_source(&self, id: u32) -> Result<(SourceId, Source), Rejection> {
         let source = self.library.source(SourceId(id)).ok_or(Malformed::Missing("the source"))?;
         Ok((SourceId(id), source.clone()))
     }
 
-    fn put_source(&mut self, id: SourceId, source: Source) {
+    pub(super) fn put_source(&mut self, id: SourceId, source: Source) {
         self.library.revision += 1;
         self.library.sources.insert(id, source);
     }

@@ -32,6 +32,7 @@ impl Shard {
             return Ok(Answer::of(shared.id.0));
         }
         self.expect_uploader(sender, track)?;
+        let regions = known.as_ref().map(|item| item.regions.clone()).unwrap_or_default();
         let id = match known {
             Some(item) => item.id,
             None => self.expect_space_for(1).map(|()| self.next_item_id())?,
@@ -40,6 +41,7 @@ impl Shard {
         self.put_item(Item {
             track: Some(track),
             uploader,
+            regions,
             ..Item::new(id, details, keep.now_unix)
         });
         Ok(Answer::of(id.0))
@@ -68,7 +70,7 @@ impl Shard {
         remove: &log::RemoveItems,
         sender: &Sender,
     ) -> Result<Answer, Rejection> {
-        let viewer = self.viewer(sender.author.id(), sender.operates, None);
+        let viewer = self.viewer(sender.author.id(), sender.operates, None).unlimited();
         for id in remove.items.iter().copied().map(ItemId) {
             let item = self.library.item(id).filter(|item| viewer.sees(item));
             if item.ok_or_else(|| Rejection::item_unknown(&id))?.uploader != Some(sender.key())
@@ -109,6 +111,7 @@ impl Shard {
                 as u32,
             has_cover: track.derived.iter().any(|made| made.name == "cover"),
             codec: track.codec.clone(),
+            explicit: track.explicit,
             ..Default::default()
         };
         let details = details.to_stored()?;

@@ -103,7 +103,7 @@ impl Shard {
         } else if stops {
             self.expect_role(code, &sender.author, Role::Dj)?;
         }
-        let answer = self.change_room_library(change, sender)?;
+        let answer = self.change_room_library(change, sender, times, applied)?;
         if let Some(is_on) = change.autoplay {
             self.library.radio.room_mut(code).autoplay = is_on;
         }

@@ -1,0 +1,77 @@
+//! The part of the access check that is about availability: regions and explicit songs.
+
+use std::collections::BTreeMap;
+
+use super::{Item, Regions, SourceId};
+use crate::command::Rejection;
+use crate::error_code::ErrorCode;
+
+/// What keeps a viewer from songs of the sources that they have access to. The default keeps them from none.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Limits {
+    /// The sources that are limited to regions.
+    pub sources: BTreeMap<SourceId, Regions>,
+    pub account: Regions,
+    pub room: Regions,
+    /// If neither the account nor the room has a region, limited songs are refused.
+    pub needs_region: bool,
+    pub excludes_explicit: bool,
+}
+
+/// Why a song is not available, with the regions that it is limited to.
+pub(crate) enum Restriction<'a> {
+    Explicit,
+    Account { allowed: &'a Regions, region: &'a Regions },
+    Room { allowed: &'a Regions, region: &'a Regions },
+    NoRegion { allowed: &'a Regions },
+}
+
+impl Limits {
+    pub fn on_item<'a>(&'a self, item: &'a Item) -> Option<Restriction<'a>> {
+        self.on_source(item.source)
+            .or_else(|| self.on_regions(&item.regions))
+            .or_else(|| self.on_explicit(item.is_explicit))
+    }
+
+    pub fn on_source(&self, source: Option<SourceId>) -> Option<Restriction<'_>> {
+        self.on_regions(self.sources.get(&source?)?)
+    }
+
+    pub fn on_regions<'a>(&'a self, allowed: &'a Regions) -> Option<Restriction<'a>> {
+        if allowed.is_empty() {
+            None
+        } else if !allowed.includes(&self.room) {
+            Some(Restriction::Room { allowed, region: &self.room })
+        } else if !allowed.includes(&self.account) {
+            Some(Restriction::Account { allowed, region: &self.account })
+        } else {
+            let lacks_region = self.needs_region && self.room.is_empty() && self.account.is_empty();
+            lacks_region.then_some(Restriction::NoRegion { allowed })
+        }
+    }
+
+    pub fn on_explicit(&self, is_explicit: bool) -> Option<Restriction<'_>> {
+        (is_explicit && self.excludes_explicit).then_some(Restriction::Explicit)
+    }
+}
+
+impl Restriction<'_> {
+    pub fn refuse(&self, title: &str) -> Rejection {
+        let reason = match self {
+            Self::Explicit => "is tagged explicit, and this room excludes explicit songs; \
+                               choose another song, or ask the room's owner"
+                .to_owned(),
+            Self::Account { allowed, region } => format!(
+                "is not available in your region ({region}), only in {allowed}; choose another song"
+            ),
+            Self::Room { allowed, region } => format!(
+                "is not available in this room's region ({region}), only in {allowed}; choose another song"
+            ),
+            Self::NoRegion { allowed } => format!(
+                "is available only in {allowed}, and you have no region; \
+                 an operator can give your account or the room one with `jam region`"
+            ),
+        };
+        Rejection::other(ErrorCode::Restricted, format!("'{title}' {reason}"))
+    }
+}

@@ -1,0 +1,48 @@
+//! Lyrics that are stored beside a track. The log has only their hash and length.
+
+use std::sync::Arc;
+
+use crate::convert::{self, Malformed};
+use crate::ids::TrackId;
+use crate::library::{ATTACHED_LYRICS, SOURCE_LYRICS};
+use crate::limits::DERIVED_MAX;
+use crate::shard::{Applied, Outcome, Shard};
+use crate::wire::log::v1 as log;
+use crate::wire::v1::Derived;
+
+impl Derived {
+    /// Whether these bytes are an encoded `SongLyrics`.
+    pub fn is_lyrics(&self) -> bool {
+        self.name == ATTACHED_LYRICS || self.name == SOURCE_LYRICS
+    }
+}
+
+impl Shard {
+    /// The outcome is the track, so that every node fetches the bytes.
+    pub(super) fn set_lyrics(&mut self, set: &log::SetLyrics) -> Result<Applied, Malformed> {
+        let id = TrackId::from_wire(&set.track)?;
+        let lyrics = Derived { name: set.name.clone(), id: set.blob.clone(), bytes: set.bytes };
+        if !lyrics.is_lyrics() {
+            return Err(Malformed::Contradiction("the name of lyrics"));
+        }
+        let track = Arc::make_mut(self.tracks.get_mut(&id).ok_or(Malformed::Missing("the track"))?);
+        let mut derived = track.derived.clone();
+        derived.retain(|made| made.name != lyrics.name);
+        derived.extend((!set.blob.is_empty()).then_some(lyrics));
+        convert::check_derived(&derived)?;
+        let before = std::mem::replace(&mut track.derived, derived);
+        self.derived.add(id, track);
+        let gone = self.derived.drop_all(&before);
+        Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
+    }
+}
+
+/// What a track has after it was rendered. Its lyrics may have changed meanwhile, so they come from what it has `now`.
+pub(in crate::shard) fn keeping_lyrics(now: &[Derived], rendered: &[Derived]) -> Vec<Derived> {
+    let lyrics = now.iter().filter(|made| made.is_lyrics());
+    lyrics
+        .chain(rendered.iter().filter(|made| !made.is_lyrics()))
+        .take(DERIVED_MAX)
+        .cloned()
+        .collect()
+}
