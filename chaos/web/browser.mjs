@@ -50,7 +50,9 @@ export class Tab {
   }
 
   tap(selector) {
-    return this.page.locator(selector).click();
+    return this.page.locator(selector).click().catch(async (error) => {
+      assert.fail(`${selector} cannot be tapped (${error.message}):\n${await this.page.evaluate(() => document.body.innerText)}`);
+    });
   }
 
   /** Presses on the middle of an element, moves by so much, and lets go. */
