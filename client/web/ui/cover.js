@@ -8,6 +8,8 @@ import { icon } from './icons.js';
 
 const PIXELS = { small: 96, medium: 300, large: 600 };
 const SAMPLE_SIDE = 12;
+/** @type {Record<string, import('./dom.js').IconName>} */
+const GLYPHS = { artist: 'artist', podcasts: 'podcast' };
 
 /** @type {WeakMap<Element, () => void>} */
 const loaders = new WeakMap();
@@ -20,7 +22,7 @@ const observer = new IntersectionObserver((seen) => {
 
 /** @param {Row} row @param {keyof PIXELS} size @param {HTMLElement} [themed] Gets the cover's `--hue` and `--saturation`. */
 export function cover(row, size = 'small', themed) {
-  const glyph = row.id === 'likes' ? 'heart' : row.type === 'artist' ? 'artist' : 'song';
+  const glyph = row.id === 'likes' ? 'heart' : (GLYPHS[row.type] ?? 'song');
   const [element, seed] = [h('span', `cover of-${row.type}`, icon(glyph)), row.album || row.title];
   tint(element, seed);
   if (themed) tint(themed, seed);

@@ -3,8 +3,11 @@
 /** @param {number} count @param {string} one */
 export const counted = (count, one, many = `${one}s`) => `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
 
-/** As `3:07`. @param {number} ms */
-export const minutes = (ms) => `${Math.floor(ms / 60_000)}:${`${Math.floor(ms / 1000) % 60}`.padStart(2, '0')}`;
+/** As `3:07` or `1:03:07`. @param {number} ms */
+export function minutes(ms) {
+  const part = (/** @type {number} */ unitMs) => `${Math.floor(ms / unitMs) % 60}`.padStart(2, '0');
+  return `${ms < 3.6e6 ? Math.floor(ms / 60_000) : `${Math.floor(ms / 3.6e6)}:${part(60_000)}`}:${part(1000)}`;
+}
 
 /** As `1 h 12 min`. @param {number} ms */
 export function duration(ms) {

@@ -40,6 +40,10 @@ const PATHS = {
   down: 'M6 9l6 6 6-6',
   left: 'M15 6l-6 6 6 6',
   warning: 'M12 4l9 16H3zM12 10v4M12 17v.1',
+  radio: `${ring(12, 12, 1)}M16 9a5 5 0 0 1 0 6M19 6a9 9 0 0 1 0 12M8 15a5 5 0 0 1 0-6M5 18a9 9 0 0 1 0-12`,
+  lyrics: 'M4 5h16v12H9l-5 4zM8 9h8M8 13h5',
+  podcast: 'M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0zM18 11a6 6 0 0 1-12 0M12 17v4',
+  globe: `${ring(12, 12, 8.5)}M4 12h16M12 3.5q7 8.5 0 17q-7-8.5 0-17`,
   jam: 'M4 10.5v3M8 7v10M12 4v16M16 8v8M20 11v2',
 };
 

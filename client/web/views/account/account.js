@@ -13,6 +13,7 @@ import { downloadJson, showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
 import { showShortcuts } from '../player/shortcuts.js';
 import { inviteList } from '../room/invite.js';
+import { appPasswords } from './app-passwords.js';
 
 const LINK_DAYS = 7;
 
@@ -56,6 +57,7 @@ export function accountView() {
     ),
     section('Privacy', null, h('div', 'group', later(privacy))),
     hasAccount() && section('Logged-in devices', null, later(devices)),
+    hasAccount() && appPasswords(),
     hasAccount() &&
       section(
         'Invitations',
@@ -163,7 +165,7 @@ async function all(method, list, request) {
   const items = [];
   for (;;) {
     /** @type {Record<string, {row?: {id: string}, role?: string}[]>} */
-    const page = await rpc(method, { ...request, offset: items.length, limit: 500 });
+    const page = await rpc(method, { limit: 500, ...request, offset: items.length });
     if (page[list].length === 0) return items;
     items.push(...page[list]);
   }
@@ -175,10 +177,14 @@ async function exportAll() {
     ...(await account('export')),
     privacy: await rpc('Plays/Privacy'),
     plays: await all('Plays/Export', 'lines'),
+    positions: await all('Podcasts/List', 'episodes', { id: 'positions', limit: 100 }),
+    ...(await rpc('Radio/Mixes', { export: true })),
     likes: [],
     playlists: [],
   };
   if (hasAccount()) {
+    data.app_passwords = (await rpc('AppPasswords/Manage')).passwords;
+    data.episodes = await all('Podcasts/List', 'episodes', { limit: 100 });
     for (const type of ['song', 'album', 'artist', 'playlist', 'person'])
       data.likes = data.likes.concat(await all('Playlists/Likes', 'rows', { type }));
     for (const playlist of await all('Playlists/List', 'playlists')) {

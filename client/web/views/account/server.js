@@ -24,6 +24,7 @@ import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { figures } from '../library/stats.js';
 import { account, accountLink } from './account.js';
+import { editRegions, regionRules } from './regions.js';
 
 /** @import {Account} from '../../types.js' */
 /** @typedef {{id: number, address: string, role: string, alive: boolean, is_drained: boolean}} NodeStatus */
@@ -57,16 +58,15 @@ export async function serverView({ signal, id }) {
       link('/account', 'button', 'Your account'),
     );
   const tabs = chips(
-    { '/server': 'Library', '/server/nodes': 'Nodes', '/server/people': 'People' },
+    { '/server': 'Library', '/server/nodes': 'Nodes', '/server/people': 'People', '/server/regions': 'Regions' },
     id ? `/server/${id}` : '/server',
   );
-  const content =
-    id === 'people'
-      ? people()
-      : id === 'nodes'
-        ? polled(signal, 'Cluster/Status', cluster)
-        : polled(signal, 'Sources/Status', library);
-  return h('div', 'view narrow', heading('Server'), tabs, await content);
+  const content = () => {
+    if (id === 'people') return people();
+    if (id === 'regions') return regionRules();
+    return id === 'nodes' ? polled(signal, 'Cluster/Status', cluster) : polled(signal, 'Sources/Status', library);
+  };
+  return h('div', 'view narrow', heading('Server'), tabs, await content());
 }
 
 /** @template Status @param {AbortSignal} signal @param {string} method @param {(status: Status) => HTMLElement[]} build */
@@ -154,6 +154,7 @@ function folder({ name: source, ...status }, index) {
     : status.scanned_unix > 0 && `Scanned ${dateTime(status.scanned_unix)}`;
   /** @param {object} change */
   const configure = (change) => rpc('Library/Configure', { source, ...change });
+  const limit = () => attempt(() => editRegions({ type: 'source', id: source, title: source }));
   const showSkipped = () =>
     dialog('Skipped files', () =>
       status.skipped_files.map(({ path, reason }) => h('p', 'small', h('b', '', path), ': ', reason)),
@@ -194,6 +195,7 @@ function folder({ name: source, ...status }, index) {
         attempt(() => configure({ restricted: isOn })),
       ),
       status.restricted && setting(['Operators', ...status.accounts].join(', '), button('Change', editAccounts)),
+      setting('Limit to regions', button('Change', limit, { id: `regions-${index}` })),
     ),
   );
 }
@@ -240,7 +242,11 @@ function personRow({ id, name, kind }) {
     (await confirm(`Delete ${name}?`, 'Their playlists, likes and history go too. This cannot be undone.', 'Delete')) &&
     account('delete', { person: id }).then(reload);
   const open = (/** @type {MouseEvent} */ event) =>
-    menu(event, name, [kind !== 'guest' && ['edit', 'Reset the password', reset], ['close', 'Delete', erase]]);
+    menu(event, name, [
+      kind !== 'guest' && ['edit', 'Reset the password', reset],
+      kind !== 'guest' && ['globe', 'Set the region', () => editRegions({ type: 'account', id: name, title: name })],
+      ['close', 'Delete', erase],
+    ]);
   return h(
     'li',
     'row',

@@ -1,0 +1,74 @@
+// The passwords with which Subsonic apps log in.
+
+import { randomHex } from '../../net/random.js';
+import { rpc } from '../../state/app.js';
+import { isLoopback, publicLink } from '../../state/links.js';
+import { button, h, lines, section } from '../../ui/dom.js';
+import { dateTime } from '../../ui/format.js';
+import { ask, field } from '../../ui/forms.js';
+import { attempt, confirm, dialog, toast } from '../../ui/overlays.js';
+import { later } from '../../ui/states.js';
+
+/** @typedef {{id: string, name: string, created_unix: number}} AppPassword */
+
+/** @param {object} [request] @returns {Promise<{passwords: AppPassword[], user: string, password: string}>} */
+const manage = (request) => rpc('AppPasswords/Manage', request);
+
+export function appPasswords() {
+  let reload = async () => {};
+  const list = later(async (again) => {
+    reload = again;
+    const rows = (await manage()).passwords.map((password) => passwordRow(password, again));
+    return h('ul', { id: 'app-passwords' }, rows);
+  });
+  return section(
+    'App passwords',
+    button('Connect an app', () => create(reload), { id: 'new-app-password' }),
+    h('p', 'quiet', 'Each Subsonic app logs in with its own password. Your account’s password does not work there.'),
+    list,
+  );
+}
+
+/** @param {AppPassword} password @param {() => Promise<void>} reload */
+function passwordRow({ id, name, created_unix: created }, reload) {
+  const revoke = async () =>
+    (await confirm(`Revoke ${name}?`, 'The app that uses it is logged out.', 'Revoke')) &&
+    manage({ revoke: id }).then(reload);
+  return h(
+    'li',
+    'row',
+    lines(name, `Created ${dateTime(created)}`),
+    button('Revoke', () => attempt(revoke), { ariaLabel: `Revoke ${name}` }),
+  );
+}
+
+/** @param {() => Promise<void>} reload */
+function create(reload) {
+  /** By name, so that sending the form again after a lost answer gets the same password. @type {Map<string, string>} */
+  const requests = new Map();
+  ask('Connect an app', 'Create a password', [field('Name of the app or device', 'name')], async ({ name }) => {
+    if (!requests.has(name)) requests.set(name, randomHex(16));
+    const address = await publicLink('');
+    const { user, password } = await manage({ create: name.trim(), request: requests.get(name) });
+    reload();
+    dialog('Enter this in the app', () => [
+      copyField('Server address', 'app-server', address),
+      isLoopback(address) && h('p', 'problem small', 'This address works only on this computer.'),
+      copyField('User name', 'app-user', user),
+      copyField('Password or API key', 'app-password', password),
+      h('p', 'quiet', 'The password is shown only now.'),
+    ]);
+  });
+}
+
+/** @param {string} label @param {string} id @param {string} value */
+function copyField(label, id, value) {
+  const input = h('input', { id, value, readOnly: true });
+  const copy = () => {
+    input.select();
+    // Unlike the Clipboard API, this also works over plain HTTP.
+    toast(document.execCommand('copy') ? 'Copied' : 'The text is selected: copy it');
+  };
+  const row = h('div', 'inline', input, button('Copy', copy, { ariaLabel: `Copy: ${label}` }));
+  return h('div', 'field', h('label', { htmlFor: id }, label), row);
+}

@@ -1,0 +1,59 @@
+// For operators: where music is available, and the regions of accounts and rooms.
+
+import { reload } from '../../state/address.js';
+import { rpc } from '../../state/app.js';
+import { button, h, lines, link, section } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
+import { ask, field } from '../../ui/forms.js';
+import { toast } from '../../ui/overlays.js';
+import { empty } from '../../ui/states.js';
+
+/** @typedef {{type: string, id: string, title: string, regions?: string[]}} Rule */
+
+const GROUPS = { source: 'Music folders', account: 'Accounts', room: 'Rooms', item: 'Songs' };
+
+/** @returns {Promise<{rules: Rule[], total: number}>} */
+const loadRules = () => rpc('Regions/Set');
+
+/** Without `regions`, the current ones are looked up. @param {Rule} rule */
+export async function editRegions({ type, id, title, regions }) {
+  const before = regions ?? (await loadRules()).rules.find((rule) => rule.type === type && rule.id === id)?.regions;
+  const isLimit = type === 'source' || type === 'item';
+  const fields = [
+    field(isLimit ? 'Regions, such as DE, AT' : 'Region, such as DE', 'regions', {
+      value: before?.join(', ') ?? '',
+      required: false,
+      autocapitalize: 'characters',
+    }),
+    h('p', 'quiet small', `Leave it empty to remove the ${isLimit ? 'limit' : 'region'}.`),
+  ];
+  ask(isLimit ? `Limit ${title} to regions` : `Region of ${title}`, 'Save', fields, async (values) => {
+    await rpc('Regions/Set', { type, id, regions: values.regions.split(/[\s,]+/).filter(Boolean) });
+    reload();
+    toast('Saved');
+  });
+}
+
+export async function regionRules() {
+  const { rules, total } = await loadRules();
+  const how =
+    'Limit a folder under Library, and a song, an album or an artist in its menu. Accounts get a region under People, and rooms in their settings.';
+  if (total === 0)
+    return empty('globe', 'All music is available everywhere', how, link('/server', 'button', 'Library'));
+  const groups = Object.entries(GROUPS).map(([type, title]) => {
+    const rows = rules.filter((rule) => rule.type === type).map(ruleRow);
+    return rows.length > 0 && section(title, null, h('ul', '', rows));
+  });
+  return [
+    h('p', 'quiet', how),
+    ...groups,
+    total > rules.length && h('p', 'quiet', `and ${counted(total - rules.length, 'other')}`),
+  ];
+}
+
+/** @param {Rule} rule */
+function ruleRow(rule) {
+  const title = rule.title || rule.id;
+  const change = button('Change', () => editRegions({ ...rule, title }), { ariaLabel: `Change ${title}` });
+  return h('li', 'row', lines(title, rule.regions?.join(', ')), change);
+}
