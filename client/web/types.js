@@ -21,6 +21,7 @@
  * @property {string} [cover]
  * @property {string} [state]
  * @property {string} [track]
+ * @property {boolean} [explicit]
  */
 
 /** @template Item @typedef {{rows: Item[], total: number}} Page */
@@ -34,6 +35,23 @@
 /** @typedef {{purpose: string, name?: string, host?: string, room?: string, role?: string, uses_left: number, expires_unix: number}} LinkTarget */
 /** @typedef {{invite: LinkTarget | null, needs_setup: boolean, open_registration: boolean}} Preview */
 /** @typedef {import('./api.js').Entry & {index: number, before_ms: number}} TimedEntry */
+
+/** @typedef {{cursor: number, title: string, shuffle: boolean}} RoomCursor */
+/** @typedef {{guests_search: boolean, autoplay: boolean, exclude_explicit: boolean, region: string, cursors: RoomCursor[]}} RoomLibrary */
+/** @typedef {{synced: boolean, lines: {start_ms: number, text: string}[]}} Lyrics */
+/** @typedef {{start_ms: number, title: string}} Chapter */
+/** @typedef {{id: string, title: string, author: string, book: boolean, cover: string, episodes: number, unfinished: number, next: string}} Show */
+
+/**
+ * @typedef {object} Episode
+ * @property {Row} song Its album is the show.
+ * @property {boolean} book
+ * @property {number} published_unix
+ * @property {string} notes
+ * @property {Chapter[]} chapters
+ * @property {number} position_ms
+ * @property {boolean} finished
+ */
 
 /**
  * @typedef {object} RoomSummary

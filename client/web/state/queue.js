@@ -6,6 +6,7 @@ import { enqueue } from './adding.js';
 import { nodes } from './app.js';
 import { asRow, resolve } from './catalog.js';
 import { command } from './commands.js';
+import { isAutomatic } from './radio.js';
 import { visit } from './visit.js';
 
 /** @import {Entry} from '../api.js' */
@@ -49,7 +50,7 @@ export async function remove(entry, before) {
 
 export async function clear() {
   const [room, { rows: entries, total }] = [visit.room, await upcoming(0, UNDO_ENTRIES_MAX)];
-  const rows = total === entries.length && (await restorable(entries));
+  const rows = total === entries.length && (await restorable(entries.filter((entry) => !isAutomatic(entry))));
   if (!rows && !(await confirm(`Clear ${counted(total, 'song')}?`, 'This cannot be undone.', 'Clear'))) return;
   if (!(await command({ kind: 'clear' }))) return;
   toast(

@@ -29,6 +29,11 @@ const VIEWS = new Map(
     genre: item,
     song: item,
     playlist: async () => (await lazy.playlist()).playlistView,
+    similar: async () => (await lazy.similar()).similarView,
+    mix: async () => (await lazy.mixes()).mixView,
+    lyrics: async () => (await lazy.lyrics()).lyricsView,
+    podcasts: async () => (await lazy.shows()).podcastsView,
+    episode: async () => (await lazy.episode()).episodeView,
     history: async () => (await lazy.stats()).historyView,
     stats: async () => (await lazy.stats()).statsView,
     account: async () => (await lazy.account()).accountView,
@@ -118,6 +123,7 @@ function startBackgroundWork() {
     events.removeEventListener('tick', load);
     lazy.shortcuts().then(({ startShortcuts }) => startShortcuts());
     lazy.invite().then(({ watchWall }) => watchWall());
+    lazy.captions().then(({ startCaptions }) => startCaptions());
     loadAll();
   };
   events.addEventListener('tick', load);

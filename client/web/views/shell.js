@@ -48,6 +48,8 @@ function navigation() {
       visit.code && tab('queue', 'Queue', `/j/${visit.code}`),
       visit.isJam && tab('people', 'People', `/j/${visit.code}/people`),
       !isGuest() && tab('heart', 'Liked songs', '/playlist/likes', 'desktop apart'),
+      !isGuest() && tab('radio', 'Mixes', '/mix', 'desktop'),
+      !isGuest() && tab('podcast', 'Podcasts', '/podcasts', 'desktop'),
       !isGuest() && tab('history', 'History', '/history', 'desktop'),
       !isGuest() && tab('stats', 'Statistics', '/stats', 'desktop'),
       nodes.person?.kind === 'operator' && tab('server', 'Server', '/server', 'desktop'),
@@ -122,7 +124,7 @@ function header() {
   notices.append(trouble, listen);
   const back = iconButton('left', 'Back', () => history.back());
   watch(undefined, () => {
-    back.hidden = !/^\/(album|artist|genre|song|playlist)\//.test(currentPath());
+    back.hidden = !/^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode)\//.test(currentPath());
   });
   return h('header', '', h('div', 'bar', back, h('div', 'lines', name, step), actions), notices);
 }

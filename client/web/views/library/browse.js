@@ -26,13 +26,29 @@ const ORDERS = {
 };
 const seed = Math.floor(Math.random() * 2 ** 31);
 
+const types = () => Object.keys(ORDERS).filter((type) => type !== 'playlist' || !isGuest());
+
+/** @param {string} current A path. */
+export function libraryTabs(current) {
+  const labels = Object.fromEntries(types().map((type) => [`/library/${type}s`, `${capital(type)}s`]));
+  const tabs = chips({ ...labels, ...(!isGuest() && { '/mix': 'Mixes', '/podcasts': 'Podcasts' }) }, current);
+  // A phone has no room for all of them.
+  const observer = new ResizeObserver(() => {
+    const { right } = (tabs.querySelector('[aria-current]') ?? tabs).getBoundingClientRect();
+    if (right === 0) return;
+    tabs.scrollLeft = right - tabs.clientWidth;
+    observer.disconnect();
+  });
+  observer.observe(tabs);
+  return tabs;
+}
+
 export const shuffleLibrary = () =>
   add({ type: 'library', id: 'library', title: 'the library' }, { when: visit.isJam ? 'end' : 'now', shuffle: true });
 
 /** @param {import('../../types.js').Context} context */
 export async function browseView({ signal, id, query }) {
-  const types = Object.keys(ORDERS).filter((type) => type !== 'playlist' || !isGuest());
-  const type = types.find((type) => `${type}s` === id) ?? 'album';
+  const type = types().find((type) => `${type}s` === id) ?? 'album';
   const [order, within] = [query.get('order') ?? 'name', query.get('within') ?? ''];
   const row = type === 'song' ? (/** @type {Row} */ song) => songRow(song) : card;
   const list = await new VirtualList({
@@ -58,7 +74,7 @@ export async function browseView({ signal, id, query }) {
       create || (mayAdd('now') && list.total > 0 && button('Shuffle all', shuffleLibrary, { glyph: 'shuffle' })),
       !isGuest() && iconButton('share', 'Upload to the library', chooseForLibrary),
     ),
-    chips(Object.fromEntries(types.map((type) => [`/library/${type}s`, `${capital(type)}s`])), `/library/${type}s`),
+    libraryTabs(`/library/${type}s`),
     h('div', 'setting', h('span', { id: 'total', className: 'quiet' }, counted(list.total, type)), sort),
     list.total > 0 ? list.element : nothing(type, order),
   );

@@ -11,15 +11,18 @@ import { createRoom, isOwnPersonal, listRooms } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
-import { avatar, button, chips, h, heading, lines, link, section } from '../../ui/dom.js';
+import { avatar, button, chips, fill, h, heading, lines, link, section } from '../../ui/dom.js';
 import { ask, field, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { startedTiles } from '../podcasts/shows.js';
 import { emptyLibrary, shuffleLibrary } from './browse.js';
 import { likeButton } from './likes.js';
+import { mixShelf } from './mixes.js';
 import { openMenu, pathOf, shelf } from './rows.js';
 
 /** @import {Play, RoomSummary, Row} from '../../types.js' */
 
+const MIXES_WAIT_MS = 400;
 const seed = Math.floor(Math.random() * 2 ** 31);
 
 export async function homeView() {
@@ -29,15 +32,17 @@ export async function homeView() {
       ({ rows }) => rows,
       () => null,
     );
-  const [rooms, recent, people, added, random] = await Promise.all([
+  const [rooms, episodes, recent, mixes, people, added, random] = await Promise.all([
     listRooms(),
+    isGuest() ? [] : startedTiles().catch(() => []),
     isGuest() ? [] : recentAlbums().catch(() => []),
+    !isGuest() && madeForYou(),
     hasAccount() && friends().catch(() => null),
     albums('added'),
     albums('random'),
   ]);
   const [own, hour] = [rooms.find(isOwnPersonal), new Date().getHours()];
-  const resume = [...(own?.current ? [resumeTile(own.room, own.current)] : []), ...recent].slice(0, 6);
+  const resume = [...(own?.current ? [resumeTile(own.room, own.current)] : []), ...episodes, ...recent].slice(0, 6);
   const shared = rooms.filter((room) => room !== own).sort((a, b) => Number(b.playing) - Number(a.playing));
   const actions = h(
     'div',
@@ -56,7 +61,14 @@ export async function homeView() {
       !!added?.length && mayAdd('now') && button('Shuffle all', shuffleLibrary, { glyph: 'shuffle' }),
     ),
     !isGuest() &&
-      h('div', 'phone', chips({ '/playlist/likes': 'Liked songs', '/history': 'History', '/stats': 'Statistics' }, '')),
+      h(
+        'div',
+        'phone',
+        chips(
+          { '/playlist/likes': 'Liked songs', '/podcasts': 'Podcasts', '/history': 'History', '/stats': 'Statistics' },
+          '',
+        ),
+      ),
     resume.length > 0 && section('Continue listening', null, h('div', { id: 'continue', className: 'tiles' }, resume)),
     section(
       'Rooms',
@@ -64,10 +76,22 @@ export async function homeView() {
       shared.length > 0 ? h('div', { id: 'rooms', className: 'tiles' }, shared.map(roomTile)) : h('p', 'quiet', about),
     ),
     people,
+    mixes,
     added &&
       (shelf('Recently added', added, '/library/albums?order=added') || (!isGuest() && emptyLibrary('No albums yet'))),
     random?.length === 10 && shelf('Something different', random, '/library/albums?order=random'),
   );
+}
+
+/** The first request of a day makes the mixes. If that takes long, the page shows without waiting for them. */
+async function madeForYou() {
+  const root = h('div', { id: 'mixes', className: 'contents' });
+  const loaded = mixShelf().then(
+    (mixes) => fill(root, mixes),
+    () => {},
+  );
+  await Promise.race([loaded, new Promise((done) => setTimeout(done, MIXES_WAIT_MS))]);
+  return root;
 }
 
 async function recentAlbums() {

@@ -3,6 +3,7 @@
 import { add, mayAdd } from '../../state/adding.js';
 import { isGuest } from '../../state/app.js';
 import { catalog, listing } from '../../state/catalog.js';
+import { loadLyrics } from '../../state/current.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, dotted, fill, h, iconButton, link, section } from '../../ui/dom.js';
@@ -11,6 +12,7 @@ import { VirtualList } from '../../ui/list.js';
 import { empty, later } from '../../ui/states.js';
 import { likeButton } from './likes.js';
 import { openMenu, pathOf, shelf, songRow } from './rows.js';
+import { radioButton, similarPreview } from './similar.js';
 
 /** @import {Row} from '../../types.js' */
 /** @import {Child} from '../../ui/dom.js' */
@@ -37,7 +39,16 @@ export async function itemView({ signal, id }) {
     !isGuest() && row.type !== 'genre' && likeButton(row),
     iconButton('more', 'More', (event) => openMenu(event, row)),
   ]);
-  if (row.type === 'song') return h('div', 'view', head, h('ul', '', songRow(row)));
+  const similar = row.type !== 'genre' && later(() => similarPreview(row));
+  if (row.type === 'song')
+    return h(
+      'div',
+      'view',
+      head,
+      h('ul', '', songRow(row)),
+      similar,
+      later(() => words(id)),
+    );
   const isAlbum = row.type === 'album';
   /** @param {Row} song @param {number} index */
   const numbered = (song, index) => `${(song.disc ?? 0) > 1 ? `${song.disc}.` : ''}${song.number || index + 1}`;
@@ -48,7 +59,7 @@ export async function itemView({ signal, id }) {
   });
   if (!isAlbum) {
     const [albums] = await Promise.all([albumShelf('Albums', id, id), songs.start()]);
-    return h('div', 'view', head, albums, section('Songs', null, songs.element));
+    return h('div', 'view', head, albums, section('Songs', null, songs.element), similar);
   }
   const artist = row.artists?.[0];
   return h(
@@ -57,7 +68,14 @@ export async function itemView({ signal, id }) {
     head,
     (await songs.start()).element,
     artist && later(() => albumShelf(`More by ${artist.name}`, artist.id, id)),
+    similar,
   );
+}
+
+/** @param {string} id */
+async function words(id) {
+  const text = (await loadLyrics(id)).lines.map((line) => line.text).join('\n');
+  return text && section('Lyrics', null, h('p', { className: 'prose', dir: 'auto' }, text));
 }
 
 /** @param {string} title @param {string} within @param {string} except */
@@ -70,9 +88,8 @@ async function albumShelf(title, within, except) {
   );
 }
 
-/** The top of a page, in the colour of its cover. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions */
+/** A banner with the ways to play its row. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions */
 export function hero(row, kind, details, actions) {
-  const root = h('div', 'hero');
   const size = [!!row.songs && counted(row.songs, 'song'), !!row.length_ms && duration(row.length_ms)];
   const [isEmpty, when] = [
     row.type !== 'song' && !row.songs,
@@ -87,18 +104,17 @@ export function hero(row, kind, details, actions) {
       }),
       row.type !== 'song' && iconButton('shuffle', 'Shuffle', () => add(row, { when, shuffle: true })),
     ];
+  return banner(row, kind, [...details, ...size], [...(play || []), !isEmpty && radioButton(row, true), ...actions]);
+}
+
+/** The top of a page, in the colour of its cover. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions */
+export function banner(row, kind, details, actions) {
+  const root = h('div', 'hero');
   const title = h('h1', { dir: 'auto', className: row.title.length > LONG_TITLE_CHARS ? 'long' : '' }, row.title);
   fill(
     root,
     cover(row, 'large', root),
-    h(
-      'div',
-      'text',
-      h('p', 'eyebrow', kind),
-      title,
-      h('p', '', dotted([...details, ...size])),
-      h('div', 'actions', play, actions),
-    ),
+    h('div', 'text', h('p', 'eyebrow', kind), title, h('p', '', dotted(details)), h('div', 'actions', actions)),
   );
   return root;
 }

@@ -3,8 +3,11 @@
 import { randomHex } from '../../net/random.js';
 import { add, mayAdd } from '../../state/adding.js';
 import { go } from '../../state/address.js';
-import { events, isGuest, rpc } from '../../state/app.js';
+import { events, isGuest, nodes, rpc } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
+import { currentEpisode } from '../../state/current.js';
+import { startRadio } from '../../state/radio.js';
+import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, h, lines } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
@@ -12,6 +15,8 @@ import { ask, field } from '../../ui/forms.js';
 import { attempt, dialog, menu, toast } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
+import { editRegions } from '../account/regions.js';
+import { lazy } from '../lazy.js';
 import { isLiked, setLiked } from './likes.js';
 import { pathOf } from './rows.js';
 
@@ -29,6 +34,8 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
     row = await resolve(given);
     liked = mayLike && (await isLiked(row));
   };
+  const episode = visit.current?.track === given.track && !queueing && currentEpisode().value;
+  if (episode && !isGuest()) return (await lazy.episode()).episodeMenu(event, episode);
   await Promise.race([lookUp(), new Promise((done) => setTimeout(done, LOOKUP_MS))]);
   const verbs = { song: ['Like', 'Unlike'], album: ['Save', 'Remove from saved'] }[row.type] ?? ['Follow', 'Unfollow'];
   /** @type {MenuItem[]} */
@@ -42,17 +49,26 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
     .slice(0, 3)
     .map(({ id, name }) => id !== row.id && ['artist', `Go to ${name}`, () => go(pathOf({ type: 'artist', id }))]);
   const [likes, albumId] = [!liked, row.type === 'song' && row.album_id];
+  const isKnown = !!row.id && !row.id.startsWith('track-');
+  const isItem = isKnown && ['song', 'album', 'artist'].includes(row.type);
   menu(event, row.title, [
     ...ways,
+    isKnown && mayAdd('now') && ['radio', 'Start radio', () => startRadio(row)],
+    isItem && ['search', 'More like this', () => go(pathOf({ type: 'similar', id: row.id }))],
     !isGuest() && ['add', 'Add to a playlist', () => choosePlaylist(row)],
     mayLike && ['heart', verbs[Number(liked)], () => setLiked(row, likes)],
     albumId && ['album', 'Go to the album', () => go(pathOf({ type: 'album', id: albumId }))],
     ...artists,
-    row.type !== 'playlist' &&
-      !row.id.startsWith('track-') && [
-        'share',
-        'Share',
-        () => showLink(row.title, pathOf(row), 'For people who can use this library.'),
+    (isItem || row.type === 'genre') && [
+      'share',
+      'Share',
+      () => showLink(row.title, pathOf(row), 'For people who can use this library.'),
+    ],
+    isItem &&
+      nodes.person?.kind === 'operator' && [
+        'globe',
+        'Limit to regions',
+        () => editRegions({ type: 'item', id: row.id, title: row.title }),
       ],
     ...items,
   ]);

@@ -14,6 +14,10 @@ import { openMenu } from '../library/rows.js';
 import { activity } from '../room/status.js';
 import { timeline } from './timeline.js';
 
+const slot = () => h('div', 'contents');
+/** captions.js fills these. */
+export const slots = { caption: slot(), lyrics: slot(), rewind: slot(), forward: slot() };
+
 export const isExpanded = () => !!visit.state && new URLSearchParams(location.search).has('player');
 
 /** The full screen is a step in the history, so Back closes it. */
@@ -64,6 +68,7 @@ export function playerBar() {
   const parts = [
     iconButton('down', 'Close the player', toggleExpanded, { id: 'collapse' }),
     art,
+    slots.caption,
     h('div', 'song', names, extras),
     about,
     controls(),
@@ -77,7 +82,9 @@ export function playerBar() {
     write(title, current?.title ?? 'Nothing is playing');
     write(artist, current ? current.artist : visit.may('add') ? 'Add a song to begin' : '');
     const social =
-      current && visit.isJam ? [`added by ${visit.nameOf(current.added_by)}`, current.note, activity()] : [];
+      current && visit.isJam
+        ? [`added by ${visit.nameOf(current.added_by)}`, current.note, activity()]
+        : [current?.note];
     write(about, [current?.album, ...social].filter(Boolean).join(' · '));
   });
   return live(
@@ -110,6 +117,7 @@ function controls() {
       return [
         visit.may('move') && iconButton('shuffle', 'Shuffle the queue', shuffle, { id: 'shuffle', disabled }),
         visit.may('back') && iconButton('back', 'Previous song', () => control('back'), { id: 'back' }),
+        slots.rewind,
         visit.may('pause') &&
           iconButton(
             plays ? 'pause' : 'play',
@@ -117,6 +125,7 @@ function controls() {
             toggle,
             { id: 'toggle', disabled },
           ),
+        slots.forward,
         maySkip() && iconButton('skip', 'Next song', () => control('skip'), { id: 'skip', disabled }),
         !disabled &&
           !maySkip() &&
@@ -162,6 +171,7 @@ function output() {
   return h(
     'div',
     'output',
+    slots.lyrics,
     iconButton('speaker', 'Devices and sound', () => attempt(async () => (await lazy.devices()).openDevices()), {
       id: 'open-devices',
     }),

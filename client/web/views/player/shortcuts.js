@@ -26,6 +26,7 @@ const SHORTCUTS = {
   L: ['Like the current song', press('#player .like')],
   Z: ['Undo', press('#undo')],
   Q: ['Queue', () => events.dispatchEvent(new Event('panel'))],
+  Y: ['Lyrics, or an episode’s chapters', press('#open-lyrics')],
   F: ['Full-screen player', press('#expand')],
   '/': ['Search', () => go('/search')],
   '?': ['This list', showShortcuts],

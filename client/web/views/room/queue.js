@@ -1,15 +1,16 @@
 // The songs that wait, and those that were played.
 
-import { changes, isGuest, nodes, rpc, watch } from '../../state/app.js';
+import { changes, isGuest, nodes, watch } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { command, shuffle } from '../../state/commands.js';
 import { clear, remove, upcoming, upcomingCount } from '../../state/queue.js';
+import { changeRoom, isAutomatic, watchRoomLibrary } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, fill, h, iconButton, lines, link, live, section } from '../../ui/dom.js';
 import { grip, swipe } from '../../ui/drag.js';
 import { counted, minutes } from '../../ui/format.js';
-import { ask, field } from '../../ui/forms.js';
+import { ask, field, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { VirtualList } from '../../ui/list.js';
 import { attempt, menu, toast } from '../../ui/overlays.js';
@@ -46,20 +47,37 @@ export async function queue(signal) {
     ],
     h('div', 'heading'),
   );
+  const library = watchRoomLibrary(signal, () => [
+    visit.current?.entry,
+    visit.isDj ? upcomingCount() : upcomingCount() > 0,
+  ]);
   const none = live(
     signal,
-    () => [upcomingCount() === 0, !visit.current],
+    () => [upcomingCount() === 0, !visit.current, library()?.autoplay],
     () =>
       upcomingCount() === 0 &&
       empty(
         'queue',
         'Nothing is queued',
-        visit.current ? 'The music stops after this song.' : 'Songs that are added appear here.',
+        visit.current && !library()?.autoplay
+          ? 'The music stops after this song.'
+          : 'Songs that are added appear here.',
       ),
   );
   return [
     live(signal, () => [visit.current, visit.isJam], nowPlaying),
-    h('section', '', head, cursors(signal), list.element, none),
+    h(
+      'section',
+      '',
+      head,
+      live(
+        signal,
+        () => [library(), visit.room?.you],
+        () => continuation(library()),
+      ),
+      list.element,
+      none,
+    ),
   ];
 }
 
@@ -76,7 +94,7 @@ function nowPlaying() {
       'lines',
       h('span', 'eyebrow', 'Now playing'),
       lines(current.title, current.artist),
-      h('span', 'quiet small', current.note || addedBy || current.album),
+      h('span', 'quiet small wraps', current.note || addedBy || current.album),
     ),
   );
   return root;
@@ -91,28 +109,23 @@ function queueMenu(event) {
   ]);
 }
 
-/** The albums and playlists from which the room keeps taking songs. @param {AbortSignal} signal */
-function cursors(signal) {
-  const [root, isNew] = [h('div', ''), changes()];
-  const load = async () => {
-    /** The queue is complete without it. @type {{cursors: {cursor: number, title: string, shuffle: boolean}[]}} */
-    const shown = await rpc('Library/ShowRoom', { room: visit.code }).catch(() => ({ cursors: [] }));
-    fill(
-      root,
-      shown.cursors.map(({ cursor, title, shuffle }) => {
-        const stop = () =>
-          attempt(() => rpc('Library/ChangeRoom', { room: visit.code, stop_cursor: cursor }).then(load));
-        return h(
-          'p',
-          'setting quiet small',
-          h('span', '', `${shuffle ? 'Shuffling' : 'More follows from'} `, h('bdi', '', title)),
-          visit.isDj && button('Stop', stop, { className: 'plain' }),
-        );
-      }),
-    );
-  };
-  watch(signal, () => isNew([visit.current?.entry, visit.isDj && upcomingCount()]) && visit.room && load());
-  return root;
+/** What the room keeps taking songs from: albums, playlists, a radio and autoplay. @param {import('../../types.js').RoomLibrary | null} library */
+function continuation(library) {
+  if (!library) return null;
+  const cursors = library.cursors.map(({ cursor, title, shuffle }) =>
+    h(
+      'p',
+      'setting quiet small',
+      h('span', '', `${shuffle ? 'Shuffling' : 'More follows from'} `, h('bdi', '', title)),
+      visit.isDj && button('Stop', () => attempt(() => changeRoom({ stop_cursor: cursor })), { className: 'plain' }),
+    ),
+  );
+  const autoplay = visit.may('manage')
+    ? toggle('Autoplay when the queue ends', 'autoplay', library.autoplay, (autoplay) =>
+        attempt(() => changeRoom({ autoplay })),
+      )
+    : library.autoplay && h('p', 'setting', 'Autoplay is on. People’s songs go first.');
+  return h('div', 'continuation quiet small', autoplay, cursors);
 }
 
 /** @param {VirtualList<Entry>} list @param {Entry} item @param {number} index */
@@ -140,19 +153,18 @@ function entryRow(list, item, index) {
         isOwn && visit.isJam && ['edit', 'Write a note', note],
         !isOwn &&
           visit.isDj &&
+          !isAutomatic(item) &&
           item.note && ['edit', 'Delete the note', () => command({ kind: 'note', entry, text: '' })],
         mayRemove && ['close', 'Remove from the queue', drop],
       ],
     });
+  const who = (visit.isJam || isAutomatic(item)) && h('span', 'who', visit.nameOf(item.added_by));
+  const names = lines(title, who, item.artist);
+  if (item.note) names.append(h('small', { className: 'quiet', title: item.note }, h('bdi', '', item.note)));
   const row = h(
     'li',
     { className: 'row', oncontextmenu: more },
-    h(
-      'div',
-      'main',
-      cover(asRow(item)),
-      lines(title, visit.isJam && h('span', 'who', visit.nameOf(item.added_by)), item.artist, item.note),
-    ),
+    h('div', 'main', cover(asRow(item)), names),
     h('span', 'album quiet', item.album),
     h('span', 'length quiet', minutes(item.length_ms)),
     mayRemove && !visit.may('move') && iconButton('close', `Remove ${title}`, drop, { className: 'remove' }),

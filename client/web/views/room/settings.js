@@ -1,16 +1,19 @@
 // A room's name, rules and links, and the ways out of it.
 
 import { go } from '../../state/address.js';
-import { hasAccount, rpc } from '../../state/app.js';
+import { hasAccount, nodes, rpc } from '../../state/app.js';
 import { command } from '../../state/commands.js';
+import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
 import { button, h, lines, live, section } from '../../ui/dom.js';
 import { ROLES } from '../../ui/format.js';
 import { ask, field, select, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm } from '../../ui/overlays.js';
-import { later } from '../../ui/states.js';
+import { editRegions } from '../account/regions.js';
 import { inviteList } from './invite.js';
 import { roomTabs } from './status.js';
+
+/** @import {RoomLibrary} from '../../types.js' */
 
 const GUESTS_MAY = {
   'guests-add': 'Add songs',
@@ -23,7 +26,7 @@ const GUESTS_MAY = {
 };
 
 /** @param {import('../../types.js').Context} context */
-export function settingsView({ signal }) {
+export async function settingsView({ signal }) {
   const rename = () =>
     ask(
       'Rename the room',
@@ -31,20 +34,12 @@ export function settingsView({ signal }) {
       [field('Name', 'name', { value: visit.state?.name, maxLength: 100 })],
       ({ name }) => visit.room?.send({ kind: 'rename', name }),
     );
-  const searches = later(async () => {
-    const change = (/** @type {boolean} */ isOn) =>
-      attempt(() => rpc('Library/ChangeRoom', { room: visit.code, guests_search: isOn }));
-    return toggle(
-      'Search the library',
-      'guests-search',
-      (await rpc('Library/ShowRoom', { room: visit.code })).guests_search,
-      change,
-    );
-  });
+  const first = await rpc('Library/ShowRoom', { room: visit.code });
+  const library = watchRoomLibrary(signal, () => visit.code, first);
   const links = visit.may('invite') && section('Your links', null, inviteList(visit.code));
   const parts = live(
     signal,
-    () => [visit.state?.name, visit.state?.settings, visit.room?.you],
+    () => [visit.state?.name, visit.state?.settings, visit.room?.you, library()],
     () => [
       h(
         'div',
@@ -52,7 +47,8 @@ export function settingsView({ signal }) {
         lines(visit.state?.name, `Code ${visit.code}`),
         visit.may('manage') && button('Rename', rename, { id: 'rename-room' }),
       ),
-      h('fieldset', { disabled: !visit.may('manage') }, rules(searches)),
+      h('fieldset', { disabled: !visit.may('manage') }, rules(library() ?? first)),
+      region(first.region),
       links,
       h('div', 'actions', exits()),
     ],
@@ -63,8 +59,19 @@ export function settingsView({ signal }) {
 /** @param {string} title @param {...(HTMLElement | HTMLElement[] | false)} settings */
 const group = (title, ...settings) => section(title, null, h('div', 'group', ...settings));
 
-/** @param {HTMLElement} searches */
-function rules(searches) {
+/** @param {RoomLibrary} library @param {'guests_search' | 'autoplay' | 'exclude_explicit'} name @param {string} id @param {string} label */
+const libraryFlag = (library, name, id, label) =>
+  toggle(label, id, library[name], (isOn) => attempt(() => changeRoom({ [name]: isOn })));
+
+/** Only operators set it. @param {string} name */
+function region(name) {
+  const edit = () => editRegions({ type: 'room', id: visit.code, title: visit.state?.name ?? '', regions: [name] });
+  const change = nodes.person?.kind === 'operator' && button('Change', edit, { id: 'room-region' });
+  return (name || change) && group('Region', h('div', 'setting', h('span', '', name || 'None'), change));
+}
+
+/** @param {RoomLibrary} library */
+function rules(library) {
   const values = visit.state?.settings ?? {};
   /** @param {string} name @param {string} value */
   const set = (name, value) => command({ kind: 'configure', setting: name, value });
@@ -84,11 +91,13 @@ function rules(searches) {
   return [
     group(
       'Guests may',
-      searches,
+      libraryFlag(library, 'guests_search', 'guests-search', 'Search the library'),
       Object.entries(GUESTS_MAY).map(([name, label]) => flag(name, label)),
     ),
     group(
       'Queue',
+      libraryFlag(library, 'autoplay', 'setting-autoplay', 'Autoplay songs that suit who is here'),
+      libraryFlag(library, 'exclude_explicit', 'setting-explicit', 'Exclude songs tagged explicit'),
       flag('fair-turns', 'People take turns'),
       flag('listeners-vote', 'Listeners vote to skip'),
       choice('waiting', 'Waiting songs per guest', {

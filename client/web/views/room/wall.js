@@ -8,6 +8,7 @@ import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { avatar, button, fill, h, lines, live } from '../../ui/dom.js';
 import { qrCode } from '../../ui/share.js';
+import { wallLyrics } from '../player/lyrics.js';
 import { timeline } from '../player/timeline.js';
 import { activity } from './status.js';
 
@@ -45,6 +46,7 @@ export async function wallView({ signal, id }) {
           visit.current && [`added by ${visit.current.added_by.name}`, visit.current.note].filter(Boolean).join(' · '),
         h('p', 'quiet'),
       ),
+      wallLyrics(signal),
       timeline(signal),
     ),
     live(

@@ -1,0 +1,13 @@
+// Finding the current line of lyrics, or the current chapter. Pure.
+
+/**
+ * The cues from `first` up to `end` are current; those with the same start are so together. Before the first cue, none is.
+ * @param {{start_ms: number}[]} cues Sorted by start.
+ * @param {number} positionMs
+ */
+export function cuesAt(cues, positionMs) {
+  const next = cues.findIndex((cue) => cue.start_ms > positionMs);
+  const end = next < 0 ? cues.length : next;
+  const first = end && cues.findIndex((cue) => cue.start_ms === cues[end - 1].start_ms);
+  return { first, end };
+}

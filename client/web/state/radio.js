@@ -1,0 +1,51 @@
+// Starting a radio, and the room's settings that concern the library.
+
+import { toast } from '../ui/overlays.js';
+import { changed, changes, events, rpc, watch } from './app.js';
+import { ensureRoom } from './rooms.js';
+import { sound } from './sound.js';
+import { visit } from './visit.js';
+
+/** @import {RoomLibrary, Row} from '../types.js' */
+
+/** @param {import('../api.js').Entry} entry */
+export const isAutomatic = ({ added_by: by }) => by.id === null && ['radio', 'autoplay'].includes(by.name);
+
+/** Call it inside a tap. It interrupts neither a jam nor the song that it starts from. @param {Row} row */
+export async function startRadio({ id, title, track }) {
+  sound.listenIfAlone();
+  const { code } = await ensureRoom();
+  const now = !visit.current || !(visit.isJam || visit.current.track === track);
+  await rpc('Radio/Start', { room: code, id, now });
+  events.dispatchEvent(new Event('room-library'));
+  toast(now ? `Playing radio from ${title}` : `Radio from ${title} follows the queued songs`);
+}
+
+/** @param {object} change Fields of `ChangeRoomRequest`. */
+export async function changeRoom(change) {
+  await rpc('Library/ChangeRoom', { room: visit.code, ...change });
+  events.dispatchEvent(new Event('room-library'));
+}
+
+/**
+ * The socket does not carry these settings. They are fetched again after this page changes them, and when `key` changes.
+ * @param {AbortSignal} signal
+ * @param {() => unknown} key
+ * @param {RoomLibrary | null} known Saves the first request.
+ * @returns {() => RoomLibrary | null} The last that could be loaded.
+ */
+export function watchRoomLibrary(signal, key, known = null) {
+  let library = known;
+  let loads = 0;
+  const load = async () => {
+    const own = ++loads;
+    const shown = visit.room && (await rpc('Library/ShowRoom', { room: visit.code }).catch(() => null));
+    if (own === loads) library = shown ?? library;
+    changed();
+  };
+  const isNew = changes();
+  if (known) isNew([key()]);
+  watch(signal, () => isNew([key()]) && load());
+  events.addEventListener('room-library', load, { signal });
+  return () => library;
+}

@@ -1,0 +1,55 @@
+// The daily, weekly and new-arrivals mixes that the server makes for the user.
+
+import { rpc } from '../../state/app.js';
+import { h, heading, iconButton, link } from '../../ui/dom.js';
+import { dateTime } from '../../ui/format.js';
+import { empty } from '../../ui/states.js';
+import { libraryTabs } from './browse.js';
+import { hero } from './item.js';
+import { card, openMenu, shelf, songRow } from './rows.js';
+
+/** @import {Row} from '../../types.js' */
+/** @typedef {{id: string, kind: string, title: string, until_unix: number, songs: Row[]}} Mix */
+
+/** @type {Record<string, string>} */
+const ABOUT = { weekly: 'Songs that you have not played', new: 'From artists that you follow' };
+
+/** @returns {Promise<Mix[]>} */
+const loadMixes = async () => (await rpc('Radio/Mixes')).mixes;
+
+/** @param {Mix} mix @returns {Row} */
+const mixRow = ({ id, kind, title, songs }) => ({
+  type: 'mix',
+  id,
+  title,
+  artist: ABOUT[kind] ?? [...new Set(songs.map((song) => song.artist).filter(Boolean))].slice(0, 3).join(', '),
+  songs: songs.length,
+  length_ms: songs.reduce((sum, song) => sum + (song.length_ms ?? 0), 0),
+  cover: songs.find((song) => song.cover)?.cover,
+});
+
+export const mixShelf = async () => shelf('Made for you', (await loadMixes()).map(mixRow), '/mix');
+
+/** One mix, or without an id all of them. @param {import('../../types.js').Context} context */
+export async function mixView({ id }) {
+  const mixes = await loadMixes();
+  const about = 'Mixes follow what you play and like, and the artists that you follow.';
+  if (!id) {
+    const content =
+      mixes.length > 0
+        ? [h('p', 'quiet', about), h('ul', 'cards', mixes.map(mixRow).map(card))]
+        : empty('radio', 'No mixes yet', about, link('/search', 'button', 'Find songs'));
+    return h('div', 'view', heading('Library'), libraryTabs('/mix'), content);
+  }
+  const mix = mixes.find((mix) => mix.id === id);
+  if (!mix) return empty('radio', 'You have no such mix now', about, link('/mix', 'button primary', 'Your mixes'));
+  const row = mixRow(mix);
+  const more = iconButton('more', 'More', (event) => openMenu(event, row));
+  const songs = mix.songs.map((song) => songRow(song, { within: row }));
+  return h(
+    'div',
+    'view',
+    hero(row, 'Made for you', [row.artist, `Until ${dateTime(mix.until_unix)}`], [more]),
+    h('ul', { id: 'entries' }, songs),
+  );
+}

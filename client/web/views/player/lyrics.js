@@ -1,0 +1,111 @@
+// The words of the current song. An episode has its chapters and notes there.
+
+import { asRow } from '../../state/catalog.js';
+import { seek } from '../../state/commands.js';
+import { currentEpisode, currentLyrics } from '../../state/current.js';
+import { visit } from '../../state/visit.js';
+import { explain } from '../../texts.js';
+import { cover } from '../../ui/cover.js';
+import { h, lines, link } from '../../ui/dom.js';
+import { empty, loading } from '../../ui/states.js';
+import { episodeDetails } from '../podcasts/details.js';
+import { followCues, liveScope, markCurrent } from './cues.js';
+
+/** @import {Lyrics} from '../../types.js' */
+
+/** After the user scrolls, the pane stays where it is for this long. */
+const HOLD_MS = 5_000;
+
+/** @param {import('../../types.js').Context} context */
+export function lyricsView({ signal }) {
+  const root = h('div', 'stage');
+  const key = () => {
+    const { key, value, failure } = currentLyrics();
+    return [key, !value, !failure, !currentEpisode().value, visit.may('seek')];
+  };
+  const build = (/** @type {AbortSignal} */ signal) => {
+    const { current } = visit;
+    const isUntimed = currentLyrics().value?.lines.length && !currentLyrics().value?.synced;
+    return [
+      h('h1', 'unseen', currentEpisode().value ? 'Chapters and notes' : 'Lyrics'),
+      current &&
+        h(
+          'div',
+          'row',
+          cover(asRow(current), 'small', root),
+          lines(current.title, current.artist, !!isUntimed && 'These lyrics have no timing'),
+        ),
+      content(signal),
+    ];
+  };
+  return liveScope(signal, key, build, root);
+}
+
+/** @param {AbortSignal} signal */
+function content(signal) {
+  if (!visit.current)
+    return empty('lyrics', 'Nothing is playing', 'Lyrics appear here.', link('/search', 'button', 'Find songs'));
+  const [{ value: lyrics, failure }, episode] = [currentLyrics(), currentEpisode().value];
+  const onward = link(`/j/${visit.code}`, 'button', 'Show the queue');
+  if (episode) return scrollable('Chapters and notes', 'view', episodeDetails(signal, episode));
+  if (failure) return empty('warning', 'The lyrics could not be loaded', explain(failure), onward);
+  if (!lyrics) return loading();
+  if (lyrics.lines.length > 0) return lyricsPane(signal, lyrics);
+  return empty(
+    'lyrics',
+    'This song has no lyrics',
+    'Jam reads them from tags, or an .lrc file beside the song.',
+    onward,
+  );
+}
+
+/** @param {string} ariaLabel @param {string} className @param {import('../../ui/dom.js').Child[]} children */
+const scrollable = (ariaLabel, className, children) =>
+  h('div', { className: `scroller ${className}`, role: 'region', ariaLabel, tabIndex: 0 }, children);
+
+/** The current song's lyrics if it has any, and otherwise nothing. @param {AbortSignal} signal */
+export const wallLyrics = (signal) =>
+  liveScope(
+    signal,
+    () => [currentLyrics().key, !currentLyrics().value],
+    (signal) => {
+      const { value } = currentLyrics();
+      return !!value?.lines.length && lyricsPane(signal, value);
+    },
+  );
+
+/** @param {AbortSignal} signal @param {Lyrics} lyrics */
+function lyricsPane(signal, { synced, lines }) {
+  let [heldUntilMs, current] = [0, 0];
+  const rows = lines.map(({ start_ms: startMs, text }) => {
+    const onclick = () => {
+      heldUntilMs = 0;
+      seek(startMs);
+    };
+    const seeks = synced && text && visit.may('seek');
+    return h('p', { dir: 'auto' }, seeks ? h('button', { className: 'main', onclick }, text) : text || (synced && '♪'));
+  });
+  const pane = scrollable('Lyrics', synced ? 'lyrics synced' : 'lyrics', rows);
+  if (!synced) return pane;
+  /** @param {ScrollBehavior} behavior */
+  const centre = (behavior) => {
+    const { offsetTop, offsetHeight } = rows[current];
+    if (performance.now() >= heldUntilMs)
+      pane.scrollTo({ top: offsetTop + offsetHeight / 2 - 0.4 * pane.clientHeight, behavior });
+  };
+  const hold = () => {
+    heldUntilMs = performance.now() + HOLD_MS;
+  };
+  for (const type of ['wheel', 'touchmove', 'pointerdown', 'keydown'])
+    pane.addEventListener(type, hold, { passive: true });
+  followCues(signal, lines, (first, end) => {
+    markCurrent(rows, first, end);
+    current = first;
+    centre('auto');
+  });
+  // This also fires when the pane is first laid out.
+  const observer = new ResizeObserver(() => centre('instant'));
+  observer.observe(pane);
+  signal.addEventListener('abort', () => observer.disconnect());
+  return pane;
+}

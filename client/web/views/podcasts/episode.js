@@ -1,0 +1,124 @@
+// An episode or a part of a book: its row, its menu and its page.
+
+import { add, mayAdd } from '../../state/adding.js';
+import { go } from '../../state/address.js';
+import { changed, events } from '../../state/app.js';
+import { toggle } from '../../state/commands.js';
+import { loadEpisode } from '../../state/current.js';
+import { isCurrent, playEpisode, setPosition } from '../../state/episodes.js';
+import { visit } from '../../state/visit.js';
+import { cover } from '../../ui/cover.js';
+import { button, h, iconButton, lines, link, live } from '../../ui/dom.js';
+import { duration } from '../../ui/format.js';
+import { attempt, menu } from '../../ui/overlays.js';
+import { empty } from '../../ui/states.js';
+import { banner } from '../library/item.js';
+import { pathOf } from '../library/rows.js';
+import { episodeDetails } from './details.js';
+
+/** @import {Episode} from '../../types.js' */
+
+/** @param {Episode} episode */
+const showPath = ({ song }) => pathOf({ type: 'podcasts', id: song.album_id ?? '' });
+
+/** @param {Episode} episode */
+const published = ({ published_unix: unix }) =>
+  unix > 0 && new Date(unix * 1000).toLocaleDateString(undefined, { dateStyle: 'medium' });
+
+/** @param {Episode} episode */
+export function remaining({ song, finished, position_ms: positionMs }) {
+  const left = duration(Math.max(60_000, (song.length_ms ?? 0) - positionMs));
+  return finished ? 'Played' : positionMs > 0 ? `${left} left` : left;
+}
+
+/** @param {Episode} episode */
+const verb = (episode) => (visit.isJam ? 'Add' : episode.position_ms > 0 ? 'Resume' : 'Play');
+
+export const missing = () =>
+  empty(
+    'podcast',
+    'This is not among your podcasts',
+    'It was removed, or belongs to somebody else.',
+    link('/podcasts', 'button primary', 'Podcasts'),
+  );
+
+/** @param {MouseEvent} event @param {Episode} episode */
+export function episodeMenu(event, episode) {
+  const { song, finished, position_ms: positionMs } = episode;
+  event.preventDefault();
+  menu(event, song.title, [
+    mayAdd('now') && !isCurrent(episode) && ['play', 'Play now', () => add(song, { when: 'now' })],
+    mayAdd('next') && ['skip', 'Play next', () => add(song, { when: 'next' })],
+    mayAdd() && ['queue', 'Add to the queue', () => add(song)],
+    !finished && ['check', 'Mark as played', () => setPosition(song.id, { position_ms: song.length_ms })],
+    (finished || positionMs > 0) && ['history', 'Mark as unplayed', () => setPosition(song.id, { clear: true })],
+    ['podcast', episode.book ? 'Go to the book' : 'Go to the podcast', () => go(showPath(episode))],
+  ]);
+}
+
+/** @param {Episode} episode @param {boolean} namesShow */
+export function episodeRow(episode, namesShow) {
+  const { song, position_ms: value } = episode;
+  const more = (/** @type {MouseEvent} */ event) => episodeMenu(event, episode);
+  const play = () => attempt(() => playEpisode(episode));
+  const names = lines(song.title, remaining(episode), namesShow && song.album, published(episode));
+  if (value > 0) names.append(h('progress', { max: song.length_ms || 1, value, ariaHidden: 'true' }));
+  return h(
+    'li',
+    { className: episode.finished ? 'row quiet' : 'row', oncontextmenu: more },
+    link(pathOf({ type: 'episode', id: song.id }), 'main', cover({ ...song, type: 'podcasts' }), names),
+    mayAdd() && iconButton(visit.isJam ? 'add' : 'play', `${verb(episode)} ${song.title}`, play),
+    iconButton('more', `More about ${song.title}`, more),
+  );
+}
+
+/** The main button of a page. @param {AbortSignal} signal @param {() => Episode | null} read */
+export function playButton(signal, read) {
+  const label = () => {
+    const episode = read();
+    if (episode && isCurrent(episode)) return visit.may('pause') && (visit.isPlaying ? 'Pause' : 'Resume');
+    return episode && mayAdd() && verb(episode);
+  };
+  const press = () => {
+    const episode = read();
+    if (episode) attempt(() => (isCurrent(episode) ? toggle() : playEpisode(episode)));
+  };
+  return live(signal, label, () => {
+    const text = label();
+    const glyph = text === 'Pause' ? 'pause' : text === 'Add' ? 'add' : 'play';
+    return text && button(text, press, { id: 'play-all', className: 'primary large', glyph });
+  });
+}
+
+/**
+ * Loads something now, and again whenever this page saves a position. If that fails, the last value stays.
+ * @template Value
+ * @param {AbortSignal} signal
+ * @param {() => Promise<Value>} load
+ */
+export async function withPositions(signal, load) {
+  let value = await load();
+  const again = async () => {
+    value = await load().catch(() => value);
+    changed();
+  };
+  events.addEventListener('positions', again, { signal });
+  return () => value;
+}
+
+/** @param {import('../../types.js').Context} context */
+export async function episodeView({ signal, id }) {
+  const latest = await withPositions(signal, () => loadEpisode(id));
+  const episode = latest();
+  if (!episode) return missing();
+  const left = () => remaining(latest() ?? episode);
+  const { song, book } = episode;
+  const details = [song.album && link(showPath(episode), 'strong', song.album), published(episode)];
+  const head = banner(
+    { ...song, type: 'podcasts' },
+    book ? 'Audiobook' : 'Episode',
+    [...details, live(signal, left, left, h('span', ''))],
+    [playButton(signal, latest), iconButton('more', 'More', (event) => episodeMenu(event, latest() ?? episode))],
+  );
+  return h('div', 'view', head, episodeDetails(signal, episode));
+}

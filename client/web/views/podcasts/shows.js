@@ -1,0 +1,108 @@
+// The user's podcasts and audiobooks, and the page of one of them.
+
+import { reload } from '../../state/address.js';
+import { events, rpc } from '../../state/app.js';
+import { loadEpisode } from '../../state/current.js';
+import { cover } from '../../ui/cover.js';
+import { button, h, heading, lines, link, live, section } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
+import { VirtualList } from '../../ui/list.js';
+import { dialog } from '../../ui/overlays.js';
+import { empty } from '../../ui/states.js';
+import { libraryTabs } from '../library/browse.js';
+import { banner } from '../library/item.js';
+import { pathOf } from '../library/rows.js';
+import { episodeRow, missing, playButton, remaining, withPositions } from './episode.js';
+
+/** @import {Episode, Show} from '../../types.js' */
+
+/** @param {string} id @param {number} limit @returns {Promise<{shows: Show[], episodes: Episode[], total: number}>} */
+const list = (id, limit, offset = 0) => rpc('Podcasts/List', { id, offset, limit });
+
+/** @param {Show} show @returns {import('../../types.js').Row} */
+const showRow = ({ id, title, cover }) => ({ type: 'podcasts', id, title, cover });
+
+/** One show, or without an id all of them. @param {import('../../types.js').Context} context */
+export async function podcastsView({ signal, id }) {
+  /** @type {Show[]} */
+  let shows = [];
+  /** @type {import('../../types.js').Source<Episode>} */
+  const source = async (offset, limit) => {
+    const page = await list(id, limit, offset);
+    if (offset === 0) shows = page.shows;
+    return { rows: page.episodes, total: page.total };
+  };
+  const episodes = await new VirtualList({ signal, source, row: (episode) => episodeRow(episode, !id) }).start();
+  episodes.element.id = 'episodes';
+  events.addEventListener('positions', () => episodes.refresh(), { signal });
+  if (!id) return overview(signal, shows, episodes.element);
+  return shows[0] ? h('div', 'view', await showHead(signal, shows[0]), episodes.element) : missing();
+}
+
+/** @param {AbortSignal} signal @param {Show} show */
+async function showHead(signal, show) {
+  const next = await withPositions(signal, async () => {
+    const { shows, episodes } = await list(show.id, 1);
+    return shows[0]?.next ? loadEpisode(shows[0].next) : (episodes[0] ?? null);
+  });
+  const title = () => next()?.song.title;
+  return banner(
+    showRow(show),
+    show.book ? 'Audiobook' : 'Podcast',
+    [show.author, counted(show.episodes, show.book ? 'part' : 'episode')],
+    [playButton(signal, next), show.episodes > 1 && live(signal, title, title, h('bdi', 'small'))],
+  );
+}
+
+/** @param {AbortSignal} signal @param {Show[]} shows @param {HTMLElement} episodes */
+async function overview(signal, shows, episodes) {
+  const head = [heading('Library', button('Add', explainAdding, { glyph: 'add' })), libraryTabs('/podcasts')];
+  if (shows.length === 0) {
+    const actions = [button('Show me how', explainAdding, { className: 'primary' }), button('Check again', reload)];
+    const about = 'Add them with the jam command, and listen here.';
+    return h('div', 'view', head, empty('podcast', 'No podcasts or audiobooks yet', about, ...actions));
+  }
+  const started = await withPositions(signal, async () => (await list('started', 4)).episodes);
+  const resume = () => {
+    const rows = started().map((episode) => episodeRow(episode, true));
+    return rows.length > 0 && section('Continue listening', null, h('ul', { id: 'started' }, rows));
+  };
+  return h(
+    'div',
+    'view',
+    head,
+    live(signal, started, resume),
+    section('Podcasts and audiobooks', null, h('ul', 'cards', shows.map(showCard))),
+    section('Episodes', null, episodes),
+  );
+}
+
+/** @param {Show} show */
+function showCard(show) {
+  const state = show.unfinished === 0 ? 'Played' : show.book ? 'Audiobook' : `${show.unfinished} unplayed`;
+  const row = showRow(show);
+  return h('li', 'card', link(pathOf(row), '', cover(row, 'medium'), lines(show.title, state, show.author)));
+}
+
+/** Unfinished episodes, for the home page. */
+export const startedTiles = async () =>
+  (await list('started', 2)).episodes.map((episode) =>
+    link(
+      pathOf({ type: 'episode', id: episode.song.id }),
+      'tile',
+      cover({ ...episode.song, type: 'podcasts' }),
+      lines(episode.song.title, remaining(episode)),
+    ),
+  );
+
+function explainAdding() {
+  const commands = {
+    'Subscribe to a feed': 'jam podcast subscribe URL',
+    'Fetch new episodes': 'jam podcast refresh',
+    'Add an audiobook': 'jam podcast add FILE',
+  };
+  dialog('Add podcasts and audiobooks', () => [
+    h('p', 'quiet', 'A feed’s address can hold a secret, so it stays on your computer. Log in there with jam login.'),
+    ...Object.entries(commands).map(([label, command]) => h('p', 'field', label, h('code', '', command))),
+  ]);
+}
