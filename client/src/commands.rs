@@ -5,6 +5,7 @@ pub(crate) mod calibrate;
 mod catalog;
 mod certs;
 mod cluster;
+mod downloads;
 mod dry_run;
 mod edit;
 mod export;
@@ -30,6 +31,7 @@ mod wait;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
 use jam_proto::room::{Room, Sounding};
@@ -55,6 +57,23 @@ fn for_join() -> Commands {
     }
 }
 
+/// Runs this process's command. Meanwhile it renews the lease of the downloads.
+pub(crate) async fn run_main(
+    typed: &Options,
+    verb: AnyVerb,
+    output: Output,
+) -> Result<(), Failure> {
+    let ended = tokio::select! {
+        ended = run_any(typed, verb, output).boxed_local() => ended,
+        never = downloads::keep_renewing(typed) => match never {},
+    };
+    // The command may have used another login, so the downloads' own cluster is asked.
+    if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::LoggedOut) {
+        downloads::check_in(typed).await;
+    }
+    ended
+}
+
 /// Does what the command line says.
 pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), Failure> {
     match verb {
@@ -62,6 +81,7 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::Machines(verb) => {
             cluster::invite::run(&typed.logged_in(), verb.lifetime(), output).await
         }
+        AnyVerb::Offline(verb) => downloads::run(&typed.logged_in(), verb).boxed_local().await,
         AnyVerb::Core(verb) => run(typed, verb, output).await,
         AnyVerb::AddItems(args) => library::room::add(&typed.logged_in(), &args, output).await,
         AnyVerb::Collection(verb) => {

@@ -10,6 +10,7 @@ pub(crate) mod keys;
 mod line;
 mod listening;
 mod notices;
+mod offline;
 mod outage;
 mod plain;
 mod presence;
@@ -21,11 +22,13 @@ mod tui;
 mod unheard;
 mod volume;
 
+use futures_util::future::OptionFuture;
 use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::TrackId;
 use serde_json::json;
 use tokio::task::JoinSet;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::audio::{self, OutputSpec, PlayerConfig, Trims};
 use crate::cli::target::Target;
@@ -33,6 +36,7 @@ use crate::cli::{JoinArgs, Options};
 use crate::error::Failure;
 use crate::listener::speaker::{Speaker, Start};
 use crate::listener::{Listener, ListenerConfig};
+use crate::offline::source::Downloaded;
 use crate::print::output::Output;
 use crate::print::text;
 use crate::songs::disk::DiskCache;
@@ -42,7 +46,9 @@ pub(crate) use device::Identity;
 pub use keys::RoomKey;
 use listening::Listening;
 pub(crate) use notices::{event_json, event_text};
+use offline::OfflinePlayer;
 use plain::Plain;
+use signals::EndSignals;
 use tui::Tui;
 
 /// Lists the devices that `--output` takes.
@@ -94,6 +100,33 @@ pub(crate) async fn join_as(
         next = session.listen(next).await?;
     }
     Ok(())
+}
+
+/// Plays downloaded songs until the time is over, or a key or a signal ends it.
+pub(crate) async fn play_offline(
+    options: &Options,
+    args: &JoinArgs,
+    downloaded: Downloaded,
+    queue: &[TrackId],
+) -> Result<(), Failure> {
+    let spec = OutputSpec::parse(args.output.as_deref().unwrap_or("default"));
+    let spec = spec.map_err(|error| Failure::Usage(error.to_string()))?;
+    let mut end =
+        EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
+    let (config, output) = (player_config(spec, args, options.trims()?), options.output());
+    let mut player = OfflinePlayer::start(options.author()?, config, downloaded, queue)?;
+    let showing = async {
+        match !args.headless && !args.plain && screen::can_be_full(output) {
+            true => tui::offline::run(&mut player, args, output).await,
+            false => offline::lines::run(&mut player, args, output).await,
+        }
+    };
+    let ended = tokio::select! {
+        ended = showing => ended,
+        Some(()) = OptionFuture::from(args.stay.map(sleep)) => Ok(()),
+        () = end.recv() => Ok(()),
+    };
+    ended.and(player.stop())
 }
 
 /// What stays the same from room to room.

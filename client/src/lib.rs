@@ -43,6 +43,7 @@
 //! | `join` | The terminal of `jam join` |
 //! | `cli` | Flags, arguments and the config file |
 //! | `listener` | Follows a room and its clock, and drives the player |
+//! | `offline` | Encrypted downloads, their lease and their plays |
 //! | `songs` | Uploads, downloads and the cache |
 //! | `audio` | Decoding, mixing and sound devices |
 //! | `net` | Connections to nodes, sessions and logins |
@@ -57,6 +58,7 @@ pub mod error;
 mod join;
 pub mod listener;
 pub mod net;
+mod offline;
 pub mod print;
 pub mod songs;
 
@@ -105,7 +107,7 @@ pub fn run(commit: Option<&'static str>) -> ExitCode {
     let ended =
         match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
             Ok(runtime) => {
-                let ended = runtime.block_on(commands::run_any(&options, verb, output));
+                let ended = runtime.block_on(commands::run_main(&options, verb, output));
                 // A blocking read that hangs (a file on a dead network disk) must not keep the process.
                 runtime.shutdown_background();
                 ended

@@ -51,8 +51,10 @@ impl Options {
         servers: Vec<Address>,
         settles: Settles,
     ) -> Result<ClusterConnection, Failure> {
-        let found = self.find_any(servers, settles).await?;
+        let found = self.find_any(servers, settles).await;
+        let found = found.inspect_err(|failure| self.notice_logout(failure))?;
         self.save_members(found.status()).await;
+        Box::pin(self.check_in(&found)).await;
         if self.tls.is_wanted(&self.given_servers())?
             && let Ok(folder) = self.state_dir()
         {

@@ -11,6 +11,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         "Listening commands",
         &["join", "listen", "here", "speakers", "volume", "outputs", "calibrate"],
     ),
+    ("Offline commands", &["download", "downloads"]),
     ("History commands", &["recent", "stats", "friends", "privacy", "report"]),
     (
         "Queue commands",

@@ -5,6 +5,7 @@ pub(super) mod any;
 mod backup;
 mod certs;
 mod cluster;
+pub(super) mod downloads;
 pub(super) mod host;
 pub(super) mod library;
 mod listen;

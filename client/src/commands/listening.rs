@@ -15,7 +15,10 @@ pub(super) async fn run(
     commands: Commands,
 ) -> Result<(), Failure> {
     match verb {
-        ListeningVerb::Listen { player, silent } => {
+        ListeningVerb::Listen { player, offline: true, .. } => {
+            Box::pin(super::downloads::listen(options, &player.join)).await
+        }
+        ListeningVerb::Listen { player, silent, .. } => {
             speakers::listen(options, player, silent, commands).await
         }
         ListeningVerb::Here(args) => speakers::here(options, args, commands).await,

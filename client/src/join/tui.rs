@@ -23,6 +23,7 @@ mod keymap;
 mod library;
 mod messages;
 mod model;
+pub(super) mod offline;
 mod people;
 mod queue;
 mod rights;

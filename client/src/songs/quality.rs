@@ -25,7 +25,7 @@ pub enum QualityLimit {
 
 impl QualityLimit {
     /// The best one that it allows.
-    fn best(self) -> Quality {
+    pub(crate) fn best(self) -> Quality {
         let kbps = match self {
             Self::Low => 24,
             Self::Normal => 96,

@@ -6,6 +6,7 @@ use clap::{ArgMatches, Command, FromArgMatches, Subcommand};
 
 use super::Verb;
 use super::add_items::AddItems;
+use super::downloads::OfflineVerb;
 use super::host::HostArgs;
 use super::library::CatalogVerb;
 use super::listening::ListeningVerb;
@@ -27,6 +28,8 @@ pub(crate) enum AnyVerb {
     AddItems(AddItems),
     #[command(flatten)]
     Catalog(CatalogVerb),
+    #[command(flatten)]
+    Offline(OfflineVerb),
     #[command(flatten)]
     Collection(CollectionVerb),
     #[command(flatten)]
@@ -88,6 +91,7 @@ impl AnyVerb {
         match self {
             Self::Host(_) => false,
             Self::Machines(_) => true,
+            Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),
             Self::AddItems(args) => !args.dry_run,
             Self::Collection(verb) => verb.changes_something(),

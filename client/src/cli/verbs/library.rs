@@ -173,7 +173,7 @@ impl SourceArgs {
 }
 
 /// A unit is required: `50` meant as gigabytes would evict every copy.
-fn size(text: &str) -> Result<u64, String> {
+pub(super) fn size(text: &str) -> Result<u64, String> {
     let number = text.trim_end_matches(char::is_alphabetic);
     let unit: Option<u64> = match text[number.len()..].to_lowercase().as_str() {
         "" if number == "0" => Some(1),

@@ -125,7 +125,12 @@ pub(super) async fn end_login(options: &Options) -> Result<(), Failure> {
 /// Takes it off this machine.
 pub(super) async fn forget_login(options: &Options) -> Result<(), Failure> {
     let Some(login) = &options.login else { return Ok(()) };
-    login.remove().await.map_err(|error| Failure::local(format!("can't remove {login:?}"), error))
+    let downloads = options.remove_downloads();
+    login
+        .remove()
+        .await
+        .map_err(|error| Failure::local(format!("can't remove {login:?}"), error))?;
+    downloads
 }
 
 pub(super) async fn devices(options: &Options) -> Result<(), Failure> {

@@ -185,6 +185,7 @@ async fn admit(
     Saved::new(reach, token, reply, clock.unix_secs()).write(disk, &path).map_err(trouble)?;
     disk.remove(&pending).map_err(trouble)?;
     if is_other {
+        options.pass_downloads_to(&person.id, &token);
         // Without its file nobody has the old login, whether or not the cluster hears of that.
         let _ = end_login(options).await;
         forget_login(options).await?;

@@ -73,6 +73,7 @@ pub(super) enum Action {
     Search,
     Files,
     Parent,
+    Download,
     Like,
     Unlike,
     ToPlaylist,
@@ -97,7 +98,12 @@ impl Action {
         matches!(self, Self::Go(_) | Self::Mark | Self::Choose | Self::Add | Self::AddNext)
             || matches!(
                 self,
-                Self::Remove | Self::Shift(_) | Self::Like | Self::Unlike | Self::ToPlaylist
+                Self::Download
+                    | Self::Remove
+                    | Self::Shift(_)
+                    | Self::Like
+                    | Self::Unlike
+                    | Self::ToPlaylist
             )
     }
 }
@@ -148,6 +154,7 @@ const LISTS: &[Binding] = &[
     (Action::Cancel, "cancel", &["esc"], "clear marks and search"),
     (Action::Files, "files", &["f"], "files, or the cluster"),
     (Action::Parent, "parent", &["backspace"], "parent folder"),
+    (Action::Download, "download", &["D"], "download"),
     (Action::Like, "like", &["l"], "like or follow"),
     (Action::Unlike, "unlike", &["L"], "unlike or unfollow"),
     (Action::ToPlaylist, "to-playlist", &["P"], "add to a playlist"),

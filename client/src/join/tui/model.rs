@@ -90,6 +90,8 @@ pub(super) enum Target {
 /// The state of the screen.
 pub(super) struct Model {
     pub user: Author,
+    /// It plays downloads, without a node.
+    pub is_offline: bool,
     pub keymap: Keymap,
     pub theme: Theme,
     pub look: ListenerSnapshot,
@@ -136,6 +138,7 @@ impl Model {
         Self {
             edits: Edits::new(user.clone()),
             user,
+            is_offline: false,
             keymap,
             theme,
             look,

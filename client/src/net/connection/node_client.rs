@@ -21,7 +21,7 @@ use jam_proto::wire::v1::time_client::TimeClient;
 use jam_world::World;
 use tonic::body::Body;
 use tonic::codegen::Service;
-use tonic::codegen::http::Request;
+use tonic::codegen::http::{Request, Response};
 use tonic::transport::Channel;
 
 use super::signed::{Credential, Signed};
@@ -93,11 +93,17 @@ impl NodeClient {
 
     /// What the node serves at an HTTP path, such as a cover. `None`: it does not answer, refuses, or sends more than `bytes_max`.
     pub async fn page(&self, path: &str, bytes_max: usize) -> Option<Bytes> {
-        let (mut signed, request) = (self.0.clone(), Request::get(path).body(Body::empty()).ok()?);
-        poll_fn(|context| signed.poll_ready(context)).await.ok()?;
-        let response = signed.call(request).await.ok().filter(|it| it.status().is_success())?;
+        let request = Request::get(path).body(Body::empty()).ok()?;
+        let response = self.http(request).await.filter(|it| it.status().is_success())?;
         let body = Limited::new(response.into_body(), bytes_max).collect().await.ok()?;
         Some(body.to_bytes())
+    }
+
+    /// Sends any HTTP request with the token. `None`: the connection has failed.
+    pub(crate) async fn http(&self, request: Request<Body>) -> Option<Response<Body>> {
+        let mut signed = self.0.clone();
+        poll_fn(|context| signed.poll_ready(context)).await.ok()?;
+        signed.call(request).await.ok()
     }
 }
 

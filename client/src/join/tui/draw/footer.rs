@@ -88,7 +88,8 @@ fn status(canvas: &mut Canvas, model: &Model, mut row: Rect) {
         volume if volume.is_muted => "muted".to_owned(),
         volume => format!("vol {}%", volume.percent),
     };
-    let sync = model.sync().in_words().unwrap_or_else(|| "no clock yet".to_owned());
+    let no_clock = if model.is_offline { "offline" } else { "no clock yet" };
+    let sync = model.sync().in_words().unwrap_or_else(|| no_clock.to_owned());
     canvas.right(&mut row, &format!(" {}", joined([sync, volume])), canvas.theme.muted);
     let undo = model.edits.can_undo().then_some((Action::Undo, "undo"));
     let toggle = if model.sounding().playing { "pause" } else { "play" };
@@ -195,10 +196,14 @@ fn player(canvas: &mut Canvas, model: &Model, mut row: Rect) {
 
 fn upload(canvas: &mut Canvas, upload: &Upload, mut row: Rect) {
     let Upload { name, sent_bytes, bytes } = upload;
+    let is_download = name.starts_with('↓');
     let state = match sent_bytes < bytes {
+        true if is_download && *sent_bytes == 0 => " waiting".to_owned(),
         true => format!(" {}% of {}", 100 * sent_bytes / bytes, text::bytes(*bytes)),
+        false if is_download => " validating".to_owned(),
         false => " the nodes store it".to_owned(),
     };
     canvas.right(&mut row, &state, canvas.theme.warning);
-    canvas.text(row, &format!("↑ {name}"), canvas.theme.warning);
+    let mark = if is_download { "" } else { "↑ " };
+    canvas.text(row, &format!("{mark}{name}"), canvas.theme.warning);
 }

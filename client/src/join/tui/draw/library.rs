@@ -30,6 +30,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     canvas.right(&mut first, &place, model.theme.muted);
     let source = match library.shows_files {
         true => text::clean(&library.folder.to_string_lossy()),
+        false if model.is_offline => "downloaded songs".to_owned(),
         false => text::clean(library.path().as_deref().unwrap_or("songs of your rooms")),
     };
     let parts = [

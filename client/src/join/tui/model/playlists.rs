@@ -22,6 +22,12 @@ impl Model {
             Some(Content::Shelf(Shelf::Own(Collection::Playlist(_))))
         );
         match (action, self.library.collection().filter(|_| is_library).cloned()) {
+            (Action::Download, _) if is_library && is_likes => self.run("download likes"),
+            (Action::Download, _) => {
+                if let Some(ids) = self.chosen_ids() {
+                    self.run(&format!("download {ids}"));
+                }
+            }
             (Action::Like, _) => self.run_on_chosen("like"),
             (Action::Unlike, _) | (Action::Remove, Some(Collection::Likes(_))) => {
                 self.run_on_chosen("unlike")

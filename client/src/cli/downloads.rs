@@ -1,0 +1,104 @@
+//! Which downloads belong to a command's user, and what contact with their cluster does to them.
+
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::people::secrets::RefreshToken;
+use tokio::time::timeout;
+
+use super::Options;
+use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
+use crate::offline::ledger::{Contact, Ledger};
+use crate::offline::store::Store;
+
+const FOLDER: &str = "downloads";
+/// The longest that a command is held up. What is left waits for the next contact.
+const CHECK_IN_TIMEOUT: Duration = Duration::from_secs(3);
+
+impl Options {
+    /// The folder for downloads from a cluster.
+    pub(crate) fn downloads_from(&self, cluster: &ClusterConnection) -> Result<PathBuf, Failure> {
+        if let Some(folder) = self.downloads_of_login() {
+            return Ok(folder);
+        }
+        let hash = blake3::hash(&[cluster.id(), self.user()?.as_bytes()].concat());
+        Ok(self.state_dir()?.join(FOLDER).join(hex::encode(&hash.as_bytes()[..16])))
+    }
+
+    /// Finds the downloads without a node. Without a login, they are those that fit the flags and were renewed last.
+    pub(crate) fn downloads(&self) -> Result<Option<Store>, Failure> {
+        if let Some(folder) = self.downloads_of_login() {
+            return Store::exists(&folder).then(|| Store::open(&folder)).transpose();
+        }
+        let given: Vec<String> =
+            self.servers().unwrap_or_default().iter().map(ToString::to_string).collect();
+        let mut fitting = Vec::new();
+        let entries = fs::read_dir(self.state_dir()?.join(FOLDER)).into_iter().flatten().flatten();
+        for folder in entries.map(|entry| entry.path()).filter(|folder| Store::exists(folder)) {
+            let store = Store::open(&folder)?;
+            let ledger = Ledger::read(&store)?;
+            if self.user.as_ref().is_none_or(|user| *user == ledger.user)
+                && (given.is_empty() || given.iter().any(|it| ledger.servers.contains(it)))
+            {
+                fitting.push((ledger.renewed_unix, store));
+            }
+        }
+        Ok(fitting.into_iter().max_by_key(|it| it.0).map(|it| it.1))
+    }
+
+    pub(crate) fn contact(&self, cluster: &ClusterConnection) -> Result<Contact, Failure> {
+        let servers = cluster.addresses().iter().map(ToString::to_string).collect();
+        Ok(Contact { node: cluster.door(), user: self.user()?, servers })
+    }
+
+    /// Renews the lease and reports plays, if there are downloads from this cluster. It never fails the command.
+    pub(super) async fn check_in(&self, cluster: &ClusterConnection) {
+        let Ok(folder) = self.downloads_from(cluster) else { return };
+        if cluster.status().leader == 0 || !Store::exists(&folder) {
+            return;
+        }
+        let (Ok(store), Ok(contact)) = (Store::open(&folder), self.contact(cluster)) else {
+            return;
+        };
+        if let Ok(Err(failure)) = timeout(CHECK_IN_TIMEOUT, contact.check_in(&store)).await {
+            tracing::warn!(%failure, "could not renew the lease or report offline plays");
+            self.notice_logout(&failure);
+        }
+    }
+
+    /// Removes the login's downloads if a failure says that the login has ended.
+    pub(super) fn notice_logout(&self, failure: &Failure) {
+        if failure.code() == ErrorCode::LoggedOut
+            && let Err(failure) = self.remove_downloads()
+        {
+            self.output().remark(&format!("! {failure}"));
+        }
+    }
+
+    /// Removes the login's downloads, if it has any.
+    pub(crate) fn remove_downloads(&self) -> Result<(), Failure> {
+        if let Some(folder) = self.downloads_of_login().filter(|folder| folder.exists()) {
+            Store::remove(&folder)?;
+            self.output().remark("removed this login's downloads from this device");
+        }
+        Ok(())
+    }
+
+    /// Gives the login's downloads to the login that replaces it, if that is the same person's.
+    pub(crate) fn pass_downloads_to(&self, person: &[u8], token: &RefreshToken) {
+        if self.login.as_ref().is_some_and(|login| login.saved().person == person)
+            && let Some(old) = self.downloads_of_login().filter(|folder| folder.exists())
+            && let Err(error) = fs::rename(&old, old.with_file_name(hex::encode(token.device().0)))
+        {
+            tracing::warn!(%error, "could not keep the downloads for the new login");
+        }
+    }
+
+    fn downloads_of_login(&self) -> Option<PathBuf> {
+        let device = RefreshToken(self.login.as_ref()?.saved().refresh).device();
+        Some(self.state_dir().ok()?.join(FOLDER).join(hex::encode(device.0)))
+    }
+}

@@ -1,0 +1,189 @@
+//! `jam download`, `jam downloads` and `jam listen --offline`.
+
+mod listen;
+mod update;
+
+use std::convert::Infallible;
+use std::fs::{File, TryLockError};
+use std::time::{Duration, UNIX_EPOCH};
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::LeaseRequest;
+use jam_proto::wire::v1::offline_client::OfflineClient;
+use serde_json::{Value, json};
+use tokio::time::sleep;
+
+use crate::cli::{DownloadsVerb, OfflineVerb, Options};
+use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
+use crate::offline::ledger::Ledger;
+use crate::offline::lists::{List, Lists};
+use crate::offline::store::Store;
+use crate::print::text;
+pub(super) use listen::listen;
+
+const NONE: &str = "this device has no downloads; `jam download likes` keeps your liked songs";
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How often a command that keeps running renews the lease.
+const RENEW_INTERVAL: Duration = Duration::from_secs(600);
+const DAY_SECS: u32 = 24 * 3600;
+
+pub(super) async fn run(options: &Options, verb: OfflineVerb) -> Result<(), Failure> {
+    match verb {
+        OfflineVerb::Download(args) => update::download(options, &args).await,
+        OfflineVerb::Downloads { verb } => match verb {
+            None => show(options),
+            Some(DownloadsVerb::Remove { name }) => remove(options, Some(&name)).await,
+            Some(DownloadsVerb::Clear) => remove(options, None).await,
+            Some(DownloadsVerb::Lease { secs }) => lease(options, secs).await,
+        },
+    }
+}
+
+/// Runs beside every command.
+pub(super) async fn keep_renewing(typed: &Options) -> Infallible {
+    loop {
+        sleep(RENEW_INTERVAL).await;
+        check_in(typed).await;
+    }
+}
+
+/// Contacts the cluster if there are downloads.
+pub(super) async fn check_in(typed: &Options) {
+    let options = typed.logged_in();
+    if matches!(options.downloads(), Ok(Some(_))) {
+        try_contact(&options).await;
+    }
+}
+
+/// Finding a node renews the lease and reports the plays, or removes the downloads after a logout. Prints nothing.
+async fn try_contact(options: &Options) {
+    let options = Options { quiet: true, ..options.clone() };
+    if let Err(failure) = Box::pin(options.find()).await {
+        tracing::debug!(%failure, "no contact for the downloads");
+    }
+}
+
+fn show(options: &Options) -> Result<(), Failure> {
+    let output = options.output();
+    let Some(store) = options.downloads()? else {
+        output.remark(NONE);
+        return Ok(());
+    };
+    let (lists, ledger) = (Lists::read(&store)?, Ledger::read(&store)?);
+    for list in &lists.all {
+        let (mut object, words) = summary(&store, list);
+        object["locked"] = ledger.is_locked().into();
+        object["expires_unix"] = json!(ledger.expires_unix());
+        output.show(|| object, || format!("{}  {words}", text::pad(&text::clean(&list.id), 25)));
+    }
+    let lease = match ledger.expires_unix() {
+        None => "they never lock".to_owned(),
+        Some(_) if ledger.is_locked() => "locked until this device reaches its cluster".to_owned(),
+        Some(expires) => format!("without contact they play until {}", day(expires)),
+    };
+    let (used, most) = (text::bytes(store.used_bytes()), text::bytes(lists.bytes_max));
+    let state = format!("{used} of {most} used; {lease}");
+    output.remark(if lists.all.is_empty() { NONE } else { &state });
+    if ledger.unsent_plays() > 0 {
+        output.remark(&format!("{} to report", text::count(ledger.unsent_plays(), "play")));
+    }
+    Ok(())
+}
+
+/// Removes one download, or all. Plays that were not reported stay.
+async fn remove(options: &Options, name: Option<&str>) -> Result<(), Failure> {
+    let store = options.downloads()?.ok_or_else(no_downloads)?;
+    let _lock = lock(options, &store).await?;
+    let mut lists = Lists::read(&store)?;
+    let is_meant = |list: &mut List| name.is_none_or(|name| list.is_named(name));
+    let removed: Vec<List> = lists.all.extract_if(.., is_meant).collect();
+    if let Some(name) = name.filter(|_| removed.len() != 1) {
+        let which = if removed.is_empty() { "no download has" } else { "several downloads have" };
+        let why =
+            format!("{which} the name '{}'; give an id from `jam downloads`", text::clean(name));
+        return Err(Failure::refused(ErrorCode::ItemUnknown, why));
+    }
+    lists.save(&store)?;
+    for List { id, title, .. } in removed {
+        let words = format!("Removed {} from this device.", text::clean(&title));
+        options.output().show(|| json!({"removed": id, "title": title}), || words);
+    }
+    Ok(())
+}
+
+async fn lease(options: &Options, set_secs: Option<u32>) -> Result<(), Failure> {
+    let secs = renew(options, &mut options.find().await?, set_secs).await?;
+    let time = match secs % DAY_SECS {
+        0 => text::count((secs / DAY_SECS) as usize, "day"),
+        _ => humantime::format_duration(Duration::from_secs(secs.into())).to_string(),
+    };
+    let words = match secs {
+        0 => "The lease is off: downloads never lock.".to_owned(),
+        _ => format!("Downloads play for {time} after a device's last contact."),
+    };
+    options.output().show(|| json!({"lease_secs": secs}), || words);
+    Ok(())
+}
+
+/// Reads or sets the cluster's lease, and applies it to this device's downloads.
+async fn renew(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    set_secs: Option<u32>,
+) -> Result<u32, Failure> {
+    cluster.extend(options.deadline);
+    let asking = cluster.ask("the lease", async |node, _| {
+        node.service(OfflineClient::new).lease(LeaseRequest { set_secs }).await
+    });
+    let secs = asking.await?.lease_secs;
+    if let Some(folder) = options.downloads_from(cluster).ok().filter(|it| Store::exists(it)) {
+        Ledger::renew(&Store::open(&folder)?, &options.contact(cluster)?, secs)?;
+    }
+    Ok(secs)
+}
+
+/// Waits until no other command changes the downloads.
+async fn lock(options: &Options, store: &Store) -> Result<File, Failure> {
+    let (file, mut has_waited) = (store.lock_file("download")?, false);
+    loop {
+        match file.try_lock() {
+            Ok(()) => return Ok(file),
+            Err(TryLockError::Error(error)) => return Err(store.failure(error)),
+            Err(TryLockError::WouldBlock) if has_waited => sleep(LOCK_POLL_INTERVAL).await,
+            Err(TryLockError::WouldBlock) => {
+                options.output().remark("waiting for another `jam download` to finish");
+                has_waited = true;
+            }
+        }
+    }
+}
+
+/// How much of a list is here, for programs and for people.
+fn summary(store: &Store, list: &List) -> (Value, String) {
+    let mut files: Vec<&str> = list.songs.iter().filter_map(|song| song.playable(store)).collect();
+    let (here, songs) = (files.len(), list.songs.len());
+    files.sort_unstable();
+    files.dedup();
+    let bytes: u64 = files.iter().map(|file| store.size(file)).sum();
+    let kind = list.id.split_once('-').map_or("playlist", |(kind, _)| kind);
+    let object = json!({
+        "type": kind, "id": list.id, "title": list.title, "kbps": list.kbps, "songs": songs, "downloaded": here, "bytes": bytes,
+    });
+    let quality = match list.kbps {
+        0 => "original quality".to_owned(),
+        kbps => format!("up to {kbps} kbit/s"),
+    };
+    let (title, songs, bytes) =
+        (text::clean(&list.title), text::count(songs, "song"), text::bytes(bytes));
+    (object, format!("{title}: {here} of {songs}, {bytes}, {quality}"))
+}
+
+fn day(unix: i64) -> String {
+    let time = UNIX_EPOCH + Duration::from_secs(unix.unsigned_abs());
+    humantime::format_rfc3339_seconds(time).to_string().chars().take(10).collect()
+}
+
+fn no_downloads() -> Failure {
+    Failure::refused(ErrorCode::ItemUnknown, NONE)
+}

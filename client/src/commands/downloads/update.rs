@@ -1,0 +1,230 @@
+//! `jam download`: reads what each list holds now, deletes what none holds, and fetches what is not here.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use indicatif::{ProgressBar, ProgressStyle};
+use jam_proto::error_code::ErrorCode;
+use jam_proto::playlists::LIKES;
+use jam_proto::wire::v1::offline_client::OfflineClient;
+use jam_proto::wire::v1::{DownloadRequest, Row};
+use serde_json::json;
+
+use super::{NONE, lock, renew, summary};
+use crate::cli::{DownloadArgs, Options};
+use crate::commands::catalog::{Catalog, is_id};
+use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
+use crate::offline::fetch::Fetch;
+use crate::offline::lists::{List, ListedSong, Lists};
+use crate::offline::store::Store;
+use crate::print::output::{Capture, error_json};
+use crate::print::text;
+
+const BAR: &str = "{prefix} {spinner} [{bar:16}] {decimal_bytes}/{decimal_total_bytes}";
+const NAME_COLUMNS: usize = 36;
+const TICK: Duration = Duration::from_millis(200);
+const PAGE_BYTES_MAX: usize = 32 << 20;
+/// Search results among which a playlist or an album of the exact name is preferred.
+const CANDIDATES: u32 = 50;
+
+struct Update<'a> {
+    options: &'a Options,
+    cluster: ClusterConnection,
+    store: Store,
+    used_bytes: u64,
+    /// Songs and lists that were left out.
+    failed: usize,
+}
+
+pub(super) async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure> {
+    let mut catalog = Catalog::new(options, options.find().await?, String::new())?;
+    let mut ids = resolve(&mut catalog, &args.words).await?;
+    let mut cluster = catalog.cluster;
+    let store = Store::create(&options.downloads_from(&cluster)?)?;
+    renew(options, &mut cluster, None).await?;
+    let _lock = lock(options, &store).await?;
+    let mut lists = Lists::read(&store)?;
+    lists.bytes_max = args.max_size.unwrap_or(lists.bytes_max);
+    if ids.is_empty() {
+        ids = lists.all.iter().map(|list| list.id.clone()).collect();
+    }
+    if ids.is_empty() {
+        options.output().remark(NONE);
+    }
+    let mut update = Update { options, cluster, store, used_bytes: 0, failed: 0 };
+    for id in &ids {
+        let before = lists.get(id).map_or(0, |list| list.kbps);
+        let kbps = args.quality.map_or(before, |quality| quality.best().to_wire());
+        match update.read(id, kbps).await {
+            Ok(list) => lists.put(&update.store, list),
+            Err(failure) if args.words.is_empty() => update.leave_out(id, id, failure)?,
+            Err(failure) => return Err(failure),
+        }
+    }
+    lists.save(&update.store)?;
+    update.used_bytes = update.store.used_bytes();
+    for list in lists.all.iter().filter(|list| ids.contains(&list.id)) {
+        update.complete(&lists, list).await?;
+    }
+    if update.failed > 0 {
+        let failed = text::count(update.failed, "item");
+        let why = format!(
+            "{failed} could not be fetched, for the reasons above; `jam download` tries again"
+        );
+        return Err(Failure::refused(ErrorCode::SomeFailed, why));
+    }
+    Ok(())
+}
+
+/// Ids, or words that together name one thing.
+async fn resolve(catalog: &mut Catalog, words: &[String]) -> Result<Vec<String>, Failure> {
+    if words.iter().all(|word| word == LIKES || is_id(word)) {
+        let mut ids = words.to_vec();
+        for id in ids.iter_mut().filter(|id| id.starts_with("track-")) {
+            *id = catalog.resolve(id, "").await?.id;
+        }
+        return Ok(ids);
+    }
+    let words = words.join(" ");
+    let is_exact = |row: &Row| {
+        matches!(row.r#type.as_str(), "playlist" | "album")
+            && row.title.to_lowercase() == words.to_lowercase()
+    };
+    let exact = catalog.search(&words, "", 0, CANDIDATES).await?.rows.into_iter().find(is_exact);
+    match exact {
+        Some(row) => Ok(vec![row.id]),
+        None => Ok(vec![catalog.best_match(&words, "").await?.id]),
+    }
+}
+
+impl Update<'_> {
+    /// All pages of one revision.
+    async fn read(&mut self, id: &str, kbps: u32) -> Result<List, Failure> {
+        let (mut songs, mut revision) = (Vec::<ListedSong>::new(), String::new());
+        loop {
+            let (offset, user) = (songs.len() as u32, self.options.user()?);
+            let request = DownloadRequest { id: id.to_owned(), offset, user };
+            self.cluster.extend(self.options.deadline);
+            let asking = self.cluster.ask("the list", async |node, _| {
+                let client = node.service(OfflineClient::new);
+                client.max_decoding_message_size(PAGE_BYTES_MAX).list(request.clone()).await
+            });
+            let page = asking.await?;
+            if offset > 0 && page.revision != revision {
+                songs.clear();
+                continue;
+            }
+            revision = page.revision;
+            let is_empty = page.songs.is_empty();
+            songs.extend(page.songs.into_iter().map(|song| ListedSong::new(song, kbps)));
+            if is_empty || songs.len() >= page.total as usize {
+                return Ok(List { id: id.to_owned(), title: page.title, kbps, songs });
+            }
+        }
+    }
+
+    /// Fetches the songs that a list lacks, in its order, until one does not fit.
+    async fn complete(&mut self, lists: &Lists, list: &List) -> Result<(), Failure> {
+        let mut seen = BTreeSet::new();
+        let mut wanted: Vec<&ListedSong> = list.songs.iter().collect();
+        wanted.retain(|song| seen.insert(song.file.clone()) && !self.store.is_current(&song.file));
+        let (mut fetched, mut bytes, mut ended) = (0usize, 0u64, Ok(()));
+        for (index, song) in wanted.iter().enumerate() {
+            let name = text::song(&song.title, &song.artist);
+            let bar = self.bar(&format!("↓ {}/{} {name}", index + 1, wanted.len()));
+            let result = self.fetch(lists, list.kbps, song, &bar).await;
+            bar.finish_and_clear();
+            match result {
+                Ok(Some(received)) => (fetched, bytes) = (fetched + 1, bytes + received),
+                Ok(None) => ended = Err(over_limit(lists.bytes_max)),
+                Err(failure) => ended = self.leave_out(&song.id, &name, failure),
+            }
+            if ended.is_err() {
+                break;
+            }
+        }
+        let (mut object, words) = summary(&self.store, list);
+        object["fetched"] = fetched.into();
+        object["bytes_fetched"] = bytes.into();
+        let news = format!("fetched {} ({})", text::count(fetched, "song"), text::bytes(bytes));
+        let news = if wanted.is_empty() { "up to date" } else { &news };
+        self.options.output().show(|| object, || format!("{words}; {news}"));
+        ended
+    }
+
+    /// Returns how many bytes came. `None`: the song does not fit.
+    async fn fetch(
+        &mut self,
+        lists: &Lists,
+        kbps: u32,
+        song: &ListedSong,
+        bar: &ProgressBar,
+    ) -> Result<Option<u64>, Failure> {
+        if matches!(song.state.as_str(), "missing" | "offline") {
+            return Err(Failure::refused(
+                ErrorCode::NotCopied,
+                format!("its file is {}", song.state),
+            ));
+        }
+        let store = &self.store;
+        let replaced =
+            song.previous.as_deref().filter(|old| lists.songs().all(|it| it.file != *old));
+        let own_bytes = || store.size(&song.file) + replaced.map_or(0, |old| store.size(old));
+        let others = self.used_bytes.saturating_sub(own_bytes());
+        let bytes_max = lists.bytes_max.saturating_sub(others);
+        let mut fetch = Fetch { store, song, kbps, bytes_max, bar, received_bytes: 0 };
+        let fits = fetch.run(&mut self.cluster, self.options.deadline).await;
+        if matches!(fits, Ok(true)) {
+            replaced.map_or(Ok(()), |old| store.remove_song(old))?;
+            if self.options.json {
+                let ListedSong { id, title, artist, album, .. } = song;
+                let object = json!({
+                    "type": "song", "id": id, "title": title, "artist": artist, "album": album, "bytes_fetched": fetch.received_bytes,
+                });
+                self.options.output().line(object.to_string());
+            }
+        }
+        self.used_bytes = others + own_bytes();
+        Ok(fits?.then_some(fetch.received_bytes))
+    }
+
+    /// Reports why one song or list is left out. Returns a failure that all others would meet too.
+    fn leave_out(&mut self, id: &str, name: &str, failure: Failure) -> Result<(), Failure> {
+        if !matches!(failure, Failure::Refused { .. }) || failure.code() == ErrorCode::LoggedOut {
+            return Err(failure);
+        }
+        self.failed += 1;
+        let mut object = error_json(&failure);
+        object["id"] = id.into();
+        match self.options.json {
+            true => self.options.output().line(object.to_string()),
+            false => self.options.output().quiet(false).remark(&format!("! {name}: {failure}")),
+        }
+        Ok(())
+    }
+
+    /// Without a terminal, it prints one line instead.
+    fn bar(&self, name: &str) -> ProgressBar {
+        let capture = Capture::current();
+        let is_shown = capture.is_none() && !self.options.json && !self.options.quiet;
+        let bar = if is_shown { ProgressBar::new(1) } else { ProgressBar::hidden() };
+        let style = ProgressStyle::with_template(BAR).expect("the template is a constant");
+        let bar =
+            bar.with_style(style.progress_chars("━╸ ")).with_prefix(text::pad(name, NAME_COLUMNS));
+        match capture {
+            Some(capture) => capture.show_bar(bar.clone()),
+            None if bar.is_hidden() => self.options.output().remark(name),
+            None => bar.enable_steady_tick(TICK),
+        }
+        bar
+    }
+}
+
+fn over_limit(bytes_max: u64) -> Failure {
+    let why = format!(
+        "the next song does not fit into the size limit of {}; raise it with --max-size, choose a lower --quality, or free space with `jam downloads remove`",
+        text::bytes(bytes_max)
+    );
+    Failure::refused(ErrorCode::Limit, why)
+}

@@ -1,0 +1,106 @@
+//! The offline player with `--plain` or `--headless`.
+
+use std::time::Duration;
+
+use jam_proto::command::Command;
+use jam_proto::room::Sounding;
+use jam_proto::time::Flicks;
+use tokio::time::sleep;
+
+use super::OfflinePlayer;
+use crate::audio::PlayerState;
+use crate::cli::{JoinArgs, SeekTo};
+use crate::error::Failure;
+use crate::join::keys::{self, Key, RoomKey};
+use crate::join::line::LineView;
+use crate::join::notices::Notices;
+use crate::join::screen::{self, Screen};
+use crate::join::sync::Sync;
+use crate::join::volume::Volume;
+use crate::listener::ListenerSnapshot;
+use crate::print::output::{Output, error_json};
+
+const TICK: Duration = Duration::from_millis(200);
+
+/// Returns when the user quits or the queue ends. Cancel safe.
+pub(in crate::join) async fn run(
+    offline: &mut OfflinePlayer,
+    args: &JoinArgs,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut screen = Screen::open(output, args.headless);
+    let mut keys = keys::read(screen.may_be_live(), keys::meaning, || Key::Quit);
+    let mut notices = Notices::new(output.is_json());
+    let (mut volume, mut with_keys) = (Volume::new(args.volume), false);
+    let line = |problem: Failure| match output.is_json() {
+        true => error_json(&problem).to_string(),
+        false => format!("! {problem}"),
+    };
+    loop {
+        offline.step()?.into_iter().for_each(|problem| screen.tell(line(problem)));
+        let look = offline.look();
+        if look.status.state == PlayerState::Ended {
+            return Ok(());
+        }
+        // Until the first song begins, the room is paused, though nobody has paused it.
+        if look.status.state != PlayerState::Paused || look.status.frame > 0 {
+            let news = notices.of_status(&look.status, true, look.room.as_deref());
+            news.into_iter().for_each(|line| screen.tell(line));
+        }
+        if screen.come_alive() {
+            screen.draw(block(&look, volume, with_keys));
+        }
+        let key = tokio::select! {
+            Some(key) = keys.recv() => key,
+            () = sleep(TICK) => continue,
+        };
+        match key {
+            Key::Quit => return Ok(()),
+            Key::Suspend => screen.suspend().await,
+            Key::Room(key) => press(offline, key).unwrap_or_else(|why| screen.tell(line(why))),
+            Key::Louder => volume.raise(),
+            Key::Softer => volume.lower(),
+            Key::Mute => volume.toggle_mute(),
+            Key::Help => with_keys = !with_keys,
+            _ => {}
+        }
+        volume.apply_to(&offline.player);
+    }
+}
+
+fn press(offline: &mut OfflinePlayer, key: RoomKey) -> Result<(), Failure> {
+    let Sounding { entry: Some(entry), position, playing, .. } =
+        offline.room().at(offline.settled())
+    else {
+        return Ok(());
+    };
+    let command = match key {
+        RoomKey::Toggle if playing => Command::Pause { entry: Some(entry.id) },
+        RoomKey::Toggle => Command::Play { entry: Some(entry.id) },
+        RoomKey::Skip | RoomKey::Vote => Command::Skip { entry: entry.id },
+        RoomKey::Back => Command::Back { entry: Some(entry.id) },
+        RoomKey::Seek { secs } => {
+            let position = SeekTo::By(Flicks::from_secs(secs)).from(position, entry.length());
+            Command::Seek { entry: entry.id, position }
+        }
+    };
+    offline.apply(&command).map(drop)
+}
+
+fn block(look: &ListenerSnapshot, volume: Volume, with_keys: bool) -> Vec<String> {
+    let view = LineView {
+        room: look.room.as_deref(),
+        now: look.now,
+        followed: None,
+        unheard: None,
+        sync: Sync { clock: None, raw_ns: look.raw_ns, status: &look.status },
+        in_detail: false,
+        with_keys,
+        status: &look.status,
+        song_here: true,
+        here: &[],
+        volume: volume.percent,
+        muted: volume.is_muted,
+    };
+    view.lines(screen::width())
+}

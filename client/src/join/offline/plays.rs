@@ -1,0 +1,60 @@
+//! Measures how long each entry was heard, and saves that as it goes, so that a crash loses no play.
+
+use std::fs::File;
+use std::time::Duration;
+
+use jam_proto::ids::EntryId;
+use jam_proto::wire::v1::ReportedPlay;
+use tokio::time::Instant;
+
+use crate::audio::{PlayerState, PlayerStatus};
+use crate::error::Failure;
+use crate::offline::ledger::{Heard, Ledger, now_unix};
+use crate::offline::store::Store;
+
+/// Divides the time after which a play counts, so a play is saved as soon as it counts.
+const SAVE_EVERY_MS: u32 = 10_000;
+/// After a longer time between two steps, the process may have been stopped.
+const STEP_MAX: Duration = Duration::from_secs(1);
+
+pub(super) struct PlayCounter {
+    store: Store,
+    current: Option<(EntryId, Heard)>,
+    stepped_at: Instant,
+    _playing: File,
+}
+
+impl PlayCounter {
+    pub fn new(store: &Store) -> Result<Self, Failure> {
+        let _playing = Ledger::hold_open_plays(store)?;
+        Ok(Self { store: store.clone(), current: None, stepped_at: Instant::now(), _playing })
+    }
+
+    /// `song`: the library's id of the current entry.
+    pub fn step(&mut self, status: &PlayerStatus, song: Option<&str>) -> Result<(), Failure> {
+        let passed = std::mem::replace(&mut self.stepped_at, Instant::now()).elapsed();
+        if self.current.as_ref().map(|it| it.0) != status.entry {
+            self.close()?;
+        }
+        let sounds = status.state == PlayerState::Playing && status.trouble.is_none();
+        let Some((entry, song)) = status.entry.zip(song).filter(|_| sounds) else { return Ok(()) };
+        let (_, heard) = self.current.get_or_insert_with(|| {
+            let play = ReportedPlay { id: song.to_owned(), at_unix: now_unix(), heard_ms: 0 };
+            (entry, Heard { serial: rand::random(), is_open: true, play })
+        });
+        let before = heard.play.heard_ms;
+        heard.play.heard_ms = before.saturating_add(passed.min(STEP_MAX).as_millis() as u32);
+        if heard.play.heard_ms / SAVE_EVERY_MS > before / SAVE_EVERY_MS {
+            Ledger::note(&self.store, heard)?;
+        }
+        Ok(())
+    }
+
+    /// Ends the current play.
+    pub fn close(&mut self) -> Result<(), Failure> {
+        match self.current.take().filter(|(_, heard)| heard.play.heard_ms > 0) {
+            Some((_, heard)) => Ledger::note(&self.store, &Heard { is_open: false, ..heard }),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! The full screen for the offline player. Edits apply at once, and the Library view lists the downloaded songs.
+
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::event::EventKind;
+use jam_proto::wire::v1::SubmitReply;
+use ratatui::buffer::Buffer;
+use tokio::time::sleep;
+
+use super::desktop::Desktop;
+use super::jobs::{Ended, Purpose};
+use super::library::Item;
+use super::model::{Effect, Model};
+use super::{BUSY_PAUSE, Settings, draw, wanted};
+use crate::cli::JoinArgs;
+use crate::error::Failure;
+use crate::join::keys;
+use crate::join::offline::OfflinePlayer;
+use crate::join::screen::{self, Frame, Screen};
+use crate::join::volume::Volume;
+use crate::net::news::News;
+use crate::print::output::Output;
+
+const TICK: Duration = Duration::from_millis(250);
+
+/// Returns when the user quits. Cancel safe.
+pub(in crate::join) async fn run(
+    offline: &mut OfflinePlayer,
+    args: &JoinArgs,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut model = new_model(offline, args)?;
+    let mut desktop = Desktop::new(!args.no_media_keys, args.notify);
+    let (mut screen, mut is_fresh) = (Screen::open_full(output), true);
+    let mut events = keys::read(true, wanted, || None);
+    loop {
+        offline.step()?.into_iter().for_each(|problem| refuse(&mut model, problem));
+        model.see(offline.look());
+        desktop.tell(model.playing());
+        let is_shown = screen.come_alive() && show(&mut model, &screen, is_fresh);
+        is_fresh &= !is_shown;
+        let pause = if is_shown { model.until_tick(TICK) } else { BUSY_PAUSE };
+        tokio::select! {
+            Some(event) = events.recv() => {
+                let Some(event) = event else { return Ok(()) };
+                model.handle(&event);
+            }
+            Some(request) = desktop.next() => model.grant(request),
+            () = sleep(pause) => continue,
+        }
+        model.volume.apply_to(&offline.player);
+        apply_edits(&mut model, offline);
+        // Without a page from a node, a search filters the songs that are here.
+        if let Some(request) = model.library.wanted() {
+            model.library.take_page(request.offset, None);
+        }
+        for effect in model.take_effects() {
+            match effect {
+                Effect::Quit => return Ok(()),
+                Effect::Suspend => screen.suspend().await,
+                Effect::Redraw => is_fresh = true,
+                Effect::ListSongs(_) => {}
+                _ => {
+                    model.library.shows_files = false;
+                    let why = "that needs a node; run `jam listen` without --offline";
+                    refuse(&mut model, Failure::refused(ErrorCode::Unreachable, why));
+                }
+            }
+        }
+    }
+}
+
+fn new_model(offline: &OfflinePlayer, args: &JoinArgs) -> Result<Model, Failure> {
+    let (Settings { keymap, theme }, volume) = (Settings::read(args)?, Volume::new(args.volume));
+    let mut model =
+        Model::new(offline.user.clone(), keymap, theme, volume, "/".into(), offline.look());
+    model.is_offline = true;
+    let songs = offline.downloaded.songs.values();
+    let mut items: Vec<Item> = songs.map(|it| Item::song(it.song.clone())).collect();
+    items.sort_by_cached_key(|item| item.name.to_lowercase());
+    model.library.songs.fill(items);
+    Ok(model)
+}
+
+/// False: the terminal does not take the frame yet.
+fn show(model: &mut Model, screen: &Screen, is_fresh: bool) -> bool {
+    let mut cells = Buffer::empty(screen::area());
+    let (cursor, targets) = draw::draw(model, &mut cells);
+    model.targets = targets;
+    screen.show(Frame { cells, cursor, title: model.title(), is_fresh })
+}
+
+fn apply_edits(model: &mut Model, offline: &mut OfflinePlayer) {
+    while let Some(command) = model.edits.send() {
+        let applied = offline.apply(&command);
+        let mut reply =
+            SubmitReply { revision: offline.room().revision().0, ..SubmitReply::default() };
+        if let Ok(Some(event)) = &applied {
+            if let EventKind::Enqueued { entry, .. } = &event.kind {
+                reply.entry = entry.id.0;
+            }
+            model.hear(&News::Happened(event.clone()), &[], Some(offline.room()));
+        }
+        model.settle(applied.map(|_| reply));
+    }
+}
+
+fn refuse(model: &mut Model, failure: Failure) {
+    model.end_job(Ended { purpose: Purpose::Other, lines: Vec::new(), result: Err(failure) });
+}

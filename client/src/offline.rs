@@ -1,0 +1,17 @@
+//! Downloads: encrypted songs on this device, their lease, and the plays that wait to be reported.
+//!
+//! Each login has a folder under `downloads` in the state folder:
+//!
+//! | File | Contents |
+//! | --- | --- |
+//! | `key` | The device key. All other files are encrypted under it |
+//! | `lists` | What was downloaded, and the size limit |
+//! | `ledger` | The lease and the plays |
+//! | `songs/NAME.audio`, `songs/NAME.info` | A song, or its beginning, and what is known of it |
+
+pub(crate) mod fetch;
+pub(crate) mod ledger;
+pub(crate) mod lists;
+mod sealed;
+pub(crate) mod source;
+pub(crate) mod store;

@@ -1,0 +1,153 @@
+//! The lease, and the plays that no node has confirmed yet.
+//!
+//! A batch gets its number and is written to the disk before it is sent, and stays the same until a node confirms it. So a
+//! crash, a lost answer or a second process can only repeat it, and the cluster ignores a repeat.
+
+use std::fs::File;
+
+use jam_proto::plays::BATCH_SPANS_MAX;
+use jam_proto::wire::v1::offline_client::OfflineClient;
+use jam_proto::wire::v1::{LeaseRequest, PlayBatch, ReportedPlay};
+use jam_world::World;
+use serde::{Deserialize, Serialize};
+use tonic::Status;
+
+use super::store::Store;
+use crate::error::Failure;
+use crate::error::call_error::CallError;
+use crate::net::connection::NodeClient;
+
+const FILE: &str = "ledger";
+/// Each running player holds a shared lock on this file.
+const PLAYING: &str = "playing";
+/// About a year of daily listening. Beyond it the oldest play is dropped.
+const WAITING_MAX: usize = 20_000;
+
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Ledger {
+    /// The user and the nodes of the last contact. Without a login, they identify the folder.
+    pub user: String,
+    pub servers: Vec<String>,
+    /// By this machine's clock.
+    pub renewed_unix: i64,
+    lease_secs: u32,
+    /// The last batch. Its plays are dropped once it is confirmed.
+    batch: PlayBatch,
+    waiting: Vec<Heard>,
+}
+
+/// A play that is in no batch yet.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Heard {
+    /// Random.
+    pub serial: u64,
+    /// It may still grow, so it is sent only when no player runs.
+    pub is_open: bool,
+    pub play: ReportedPlay,
+}
+
+impl Ledger {
+    pub fn read(store: &Store) -> Result<Self, Failure> {
+        store.read(FILE)
+    }
+
+    /// `None`: the lease has no end.
+    pub fn expires_unix(&self) -> Option<i64> {
+        (self.lease_secs > 0).then(|| self.renewed_unix + i64::from(self.lease_secs))
+    }
+
+    pub fn is_locked(&self) -> bool {
+        self.expires_unix().is_some_and(|expires| now_unix() > expires)
+    }
+
+    pub fn unsent_plays(&self) -> usize {
+        self.batch.plays.len() + self.waiting.len()
+    }
+
+    /// Open plays are held back until the returned file is closed.
+    pub fn hold_open_plays(store: &Store) -> Result<File, Failure> {
+        let file = store.lock_file(PLAYING)?;
+        file.lock_shared().map_err(|error| store.failure(error))?;
+        Ok(file)
+    }
+
+    /// Adds a play, or updates it.
+    pub fn note(store: &Store, heard: &Heard) -> Result<(), Failure> {
+        let noted = Self::edit(store, |ledger| {
+            ledger.waiting.retain(|old| old.serial != heard.serial);
+            ledger.waiting.push(heard.clone());
+            if ledger.waiting.len() > WAITING_MAX {
+                ledger.waiting.remove(0);
+            }
+        });
+        noted.map(drop)
+    }
+
+    /// Starts the lease again, after a node has confirmed the login.
+    pub fn renew(store: &Store, contact: &Contact, lease_secs: u32) -> Result<Self, Failure> {
+        Self::edit(store, |ledger| {
+            (ledger.user, ledger.servers) = (contact.user.clone(), contact.servers.clone());
+            (ledger.renewed_unix, ledger.lease_secs) = (now_unix(), lease_secs);
+            ledger.close_batch(store);
+        })
+    }
+
+    fn edit(store: &Store, change: impl FnOnce(&mut Self)) -> Result<Self, Failure> {
+        let lock = store.lock_file(FILE)?;
+        lock.lock().map_err(|error| store.failure(error))?;
+        let mut ledger = Self::read(store)?;
+        change(&mut ledger);
+        store.write(FILE, &ledger)?;
+        Ok(ledger)
+    }
+
+    /// Moves waiting plays into the next batch, unless the last one is unconfirmed.
+    fn close_batch(&mut self, store: &Store) {
+        if self.batch.sender.is_empty() {
+            self.batch.sender = hex::encode(rand::random::<[u8; 16]>());
+        }
+        if self.batch.plays.is_empty() {
+            let is_idle = store.lock_file(PLAYING).is_ok_and(|file| file.try_lock().is_ok());
+            let ready = self.waiting.extract_if(.., |heard| is_idle || !heard.is_open);
+            self.batch.plays = ready.take(BATCH_SPANS_MAX).map(|heard| heard.play).collect();
+            self.batch.number += u64::from(!self.batch.plays.is_empty());
+        }
+    }
+}
+
+/// A node that has answered.
+pub(crate) struct Contact {
+    pub node: NodeClient,
+    pub user: String,
+    pub servers: Vec<String>,
+}
+
+impl Contact {
+    /// Renews the lease, and reports all plays. Cancel safe.
+    pub async fn check_in(&self, store: &Store) -> Result<(), Failure> {
+        let mut client = self.node.service(OfflineClient::new);
+        let lease = client.lease(LeaseRequest::default()).await.map_err(failure)?;
+        let mut batch = Ledger::renew(store, self, lease.into_inner().lease_secs)?.batch;
+        while !batch.plays.is_empty() {
+            let number = batch.number;
+            batch.user.clone_from(&self.user);
+            client.record(batch).await.map_err(failure)?;
+            let next = Ledger::edit(store, |ledger| {
+                if ledger.batch.number == number {
+                    ledger.batch.plays.clear();
+                }
+                ledger.close_batch(store);
+            });
+            batch = next?.batch;
+        }
+        Ok(())
+    }
+}
+
+pub(crate) fn now_unix() -> i64 {
+    World::real().clock.unix_secs()
+}
+
+fn failure(status: Status) -> Failure {
+    CallError::of(&status).into()
+}

@@ -1,0 +1,110 @@
+//! What was downloaded: playlists, albums and likes, each with its songs. Lists share the file of a song at one quality.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jam_proto::wire::v1::{DownloadSong, Row};
+use serde::{Deserialize, Serialize};
+
+use super::store::Store;
+use crate::error::Failure;
+
+const FILE: &str = "lists";
+const DEFAULT_BYTES_MAX: u64 = 10_000_000_000;
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Lists {
+    /// For all songs together.
+    pub bytes_max: u64,
+    pub all: Vec<List>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct List {
+    pub id: String,
+    pub title: String,
+    /// The highest bitrate; 0: the originals.
+    pub kbps: u32,
+    pub songs: Vec<ListedSong>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ListedSong {
+    pub id: String,
+    pub title: String,
+    pub artist: String,
+    pub album: String,
+    pub album_artist: String,
+    /// As the library last gave it.
+    pub state: String,
+    pub file: String,
+    /// An earlier version or quality, which plays until `file` is complete.
+    pub previous: Option<String>,
+}
+
+impl Default for Lists {
+    fn default() -> Self {
+        Self { bytes_max: DEFAULT_BYTES_MAX, all: Vec::new() }
+    }
+}
+
+impl Lists {
+    pub fn read(store: &Store) -> Result<Self, Failure> {
+        store.read(FILE)
+    }
+
+    /// Also deletes the files that no list needs. The caller holds the lock for downloading.
+    pub fn save(&self, store: &Store) -> Result<(), Failure> {
+        store.write(FILE, self)?;
+        let replaced = self.songs().filter(|song| song.previous.is_some());
+        let mut needed: BTreeSet<&str> = replaced.filter_map(|song| song.playable(store)).collect();
+        needed.extend(self.songs().map(|song| song.file.as_str()));
+        let mut unused = store.names().into_iter().filter(|name| !needed.contains(name.as_str()));
+        unused.try_for_each(|name| store.remove_song(&name))
+    }
+
+    pub fn get(&self, id: &str) -> Option<&List> {
+        self.all.iter().find(|list| list.id == id)
+    }
+
+    pub fn songs(&self) -> impl Iterator<Item = &ListedSong> {
+        self.all.iter().flat_map(|list| &list.songs)
+    }
+
+    /// Adds a list, or replaces its earlier state.
+    pub fn put(&mut self, store: &Store, mut list: List) {
+        let Some(index) = self.all.iter().position(|old| old.id == list.id) else {
+            return self.all.push(list);
+        };
+        let old = std::mem::take(&mut self.all[index].songs);
+        let files: BTreeMap<&str, &str> =
+            old.iter().filter_map(|song| Some((song.id.as_str(), song.playable(store)?))).collect();
+        for song in &mut list.songs {
+            let file = files.get(song.id.as_str()).copied().map(str::to_owned);
+            song.previous = file.filter(|file| *file != song.file);
+        }
+        self.all[index] = list;
+    }
+}
+
+impl List {
+    /// Whether a text is its id or its whole title.
+    pub fn is_named(&self, text: &str) -> bool {
+        self.id == text || self.title.to_lowercase() == text.to_lowercase()
+    }
+}
+
+impl ListedSong {
+    pub fn new(listed: DownloadSong, kbps: u32) -> Self {
+        let Row { id, title, artist, album, album_artist, state, .. } =
+            listed.song.unwrap_or_default();
+        let hash = blake3::hash(format!("{id} {} {kbps}", listed.version).as_bytes());
+        let file = hex::encode(&hash.as_bytes()[..16]);
+        Self { id, title, artist, album, album_artist, state, file, previous: None }
+    }
+
+    /// The file to play, if one is complete.
+    pub fn playable(&self, store: &Store) -> Option<&str> {
+        let mut files = [Some(self.file.as_str()), self.previous.as_deref()].into_iter().flatten();
+        files.find(|file| store.sound(file).is_some())
+    }
+}

@@ -1,0 +1,184 @@
+//! The folder of one login's downloads. All methods block.
+
+use std::collections::BTreeSet;
+use std::fs::{self, DirBuilder, File};
+use std::io;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use jam_world::{World, replace_secret};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::sealed::{Key, Reader, Writer, stored_bytes};
+use crate::error::Failure;
+
+const KEY: &str = "key";
+const SONGS: &str = "songs";
+
+#[derive(Clone)]
+pub(crate) struct Store {
+    folder: PathBuf,
+    key: Key,
+}
+
+/// What is known of a song's file.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Info {
+    pub etag: String,
+    pub bytes: u64,
+    /// `None` until the file is complete.
+    pub sound: Option<Sound>,
+}
+
+/// What decoding a complete file has shown.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Sound {
+    pub frames: u64,
+    pub sample_rate: u32,
+    pub gain_millibels: Option<i32>,
+    /// Of the file at that time. If it changes, the next download validates the file again.
+    pub modified: Option<SystemTime>,
+}
+
+impl Store {
+    /// Whether a folder holds downloads.
+    pub fn exists(folder: &Path) -> bool {
+        folder.join(KEY).exists()
+    }
+
+    pub fn open(folder: &Path) -> Result<Self, Failure> {
+        let key = fs::read(folder.join(KEY)).and_then(|bytes| Key::new(&bytes));
+        Ok(Self { folder: folder.to_owned(), key: key.map_err(|error| failure(folder, error))? })
+    }
+
+    /// Opens the folder, and gives it a key if it has none.
+    pub fn create(folder: &Path) -> Result<Self, Failure> {
+        let create = || -> io::Result<()> {
+            DirBuilder::new().recursive(true).mode(0o700).create(folder.join(SONGS))?;
+            let guard = File::open(folder)?;
+            guard.lock()?;
+            if !Self::exists(folder) {
+                replace(&folder.join(KEY), &rand::random::<[u8; 32]>())?;
+            }
+            Ok(())
+        };
+        create().map_err(|error| failure(folder, error))?;
+        Self::open(folder)
+    }
+
+    /// Deletes a folder, if there is one. The key goes first, so an interruption leaves nothing that plays.
+    pub fn remove(folder: &Path) -> Result<(), Failure> {
+        ignore_missing(fs::remove_file(folder.join(KEY)))
+            .and_then(|()| ignore_missing(fs::remove_dir_all(folder)))
+            .map_err(|error| Failure::local(format!("can't delete {}", folder.display()), error))
+    }
+
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    /// A file that processes lock. It is not locked yet.
+    pub fn lock_file(&self, name: &str) -> Result<File, Failure> {
+        File::create(self.folder.join(name).with_extension("lock")).map_err(|it| self.failure(it))
+    }
+
+    pub fn failure(&self, error: io::Error) -> Failure {
+        failure(&self.folder, error)
+    }
+
+    /// What all songs take on the disk.
+    pub fn used_bytes(&self) -> u64 {
+        self.names().iter().map(|name| self.size(name)).sum()
+    }
+
+    /// What one song takes on the disk.
+    pub fn size(&self, name: &str) -> u64 {
+        fs::metadata(self.audio(name)).map_or(0, |it| it.len())
+    }
+
+    /// Whether a song is complete, and its file has not been touched since.
+    pub fn is_current(&self, name: &str) -> bool {
+        self.sound(name).is_some_and(|sound| sound.modified == self.modified(name))
+    }
+
+    pub fn remove_song(&self, name: &str) -> Result<(), Failure> {
+        let remove =
+            |kind: &str| ignore_missing(fs::remove_file(self.audio(name).with_extension(kind)));
+        ["info", "tmp", "audio"].into_iter().try_for_each(remove).map_err(|it| self.failure(it))
+    }
+
+    /// Of all songs that have a file, complete or not.
+    pub(super) fn names(&self) -> BTreeSet<String> {
+        let entries = fs::read_dir(self.folder.join(SONGS)).into_iter().flatten().flatten();
+        entries.filter_map(|it| Some(it.path().file_stem()?.to_str()?.to_owned())).collect()
+    }
+
+    /// A missing file reads as the default.
+    pub(super) fn read<T: DeserializeOwned + Default>(&self, name: &str) -> Result<T, Failure> {
+        let plain = match fs::read(self.folder.join(name)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(T::default()),
+            sealed => sealed.and_then(|mut sealed| self.key.open(name, &mut sealed)),
+        };
+        let parse = |plain: Vec<u8>| serde_json::from_slice(&plain).map_err(io::Error::from);
+        plain.and_then(parse).map_err(|error| self.failure(error))
+    }
+
+    /// In one piece and durably.
+    pub(super) fn write(&self, name: &str, value: &impl Serialize) -> Result<(), Failure> {
+        serde_json::to_vec(value)
+            .map_err(io::Error::from)
+            .and_then(|plain| self.key.seal(name, &plain))
+            .and_then(|sealed| replace(&self.folder.join(name), &sealed))
+            .map_err(|error| self.failure(error))
+    }
+
+    /// A song whose info can't be read counts as not downloaded.
+    pub(super) fn info(&self, name: &str) -> Info {
+        self.read(&format!("{SONGS}/{name}.info")).unwrap_or_default()
+    }
+
+    pub(super) fn set_info(&self, name: &str, info: &Info) -> Result<(), Failure> {
+        self.write(&format!("{SONGS}/{name}.info"), info)
+    }
+
+    /// `None`: the song is not complete.
+    pub(super) fn sound(&self, name: &str) -> Option<Sound> {
+        let info = self.info(name);
+        info.sound.filter(|_| self.size(name) == stored_bytes(info.bytes))
+    }
+
+    pub(super) fn modified(&self, name: &str) -> Option<SystemTime> {
+        fs::metadata(self.audio(name)).ok()?.modified().ok()
+    }
+
+    pub(super) fn reader(&self, name: &str, bytes: u64) -> io::Result<Reader> {
+        Reader::open(&self.audio(name), self.key.clone(), name, bytes)
+    }
+
+    pub(super) fn writer(&self, name: &str, from: u64) -> io::Result<Writer> {
+        Writer::open(&self.audio(name), self.key.clone(), name, from)
+    }
+
+    fn audio(&self, name: &str) -> PathBuf {
+        self.folder.join(SONGS).join(name).with_extension("audio")
+    }
+}
+
+fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    replace_secret(World::real().disk.as_ref(), path, bytes)
+}
+
+fn ignore_missing(removed: io::Result<()>) -> io::Result<()> {
+    match removed {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    }
+}
+
+fn failure(folder: &Path, error: io::Error) -> Failure {
+    let is_damaged = error.kind() == io::ErrorKind::InvalidData;
+    let advice = if is_damaged { "; delete that folder, then download again" } else { "" };
+    Failure::local(format!("can't use the downloads in {}{advice}", folder.display()), error)
+}
