@@ -17,6 +17,7 @@ pub use self::ids::{Mark, User, Visibility};
 pub use self::playlist::Playlist;
 use crate::author::Author;
 use crate::library::{ItemId, PlaylistId};
+use crate::wire::v1::SavedPlayQueue;
 
 /// What a caller may say instead of the id of their list of liked songs.
 pub const LIKES: &str = "likes";
@@ -38,7 +39,7 @@ pub const NAME_BYTES_MAX: usize = 400;
 pub const DESCRIPTION_BYTES_MAX: usize = 2_000;
 /// Playlists in the cluster, and also people who have a collection.
 pub const PLAYLISTS_MAX: usize = 100_000;
-/// Entries, marks and editors in the cluster.
+/// Entries, marks, editors and songs of saved play queues in the cluster.
 pub const RECORDS_MAX: usize = 5_000_000;
 
 /// Everybody's playlists, likes and follows. A clone shares all of it.
@@ -46,6 +47,7 @@ pub const RECORDS_MAX: usize = 5_000_000;
 pub struct Playlists {
     pub(crate) lists: OrdMap<PlaylistId, Arc<Playlist>>,
     pub(crate) collections: OrdMap<User, Collection>,
+    pub(crate) play_queues: OrdMap<User, Arc<SavedPlayQueue>>,
     pub(crate) revision: u64,
     /// What counts towards [`RECORDS_MAX`].
     pub(crate) records: usize,
@@ -97,6 +99,11 @@ impl Playlists {
     /// Whether a person likes a song.
     pub fn likes(&self, user: &User, item: ItemId) -> bool {
         self.likes_of(user).is_some_and(|likes| likes.entries.contains(item.0))
+    }
+
+    /// When a person liked a song.
+    pub fn liked_unix(&self, user: &User, item: ItemId) -> Option<i64> {
+        self.likes_of(user)?.entries.starting_with(item.0).next().map(|entry| entry.added_unix)
     }
 
     /// What a person has saved or follows. An album or an artist may have been renamed since.
@@ -169,6 +176,15 @@ impl Playlists {
             self.records += 1;
         }
         self.lists.insert(list.id, Arc::new(list));
+    }
+
+    /// An empty queue deletes the saved one.
+    pub(crate) fn put_play_queue(&mut self, user: &User, queue: Arc<SavedPlayQueue>) {
+        self.records -= self.play_queues.remove(user).map_or(0, |old| old.items.len());
+        if !queue.items.is_empty() {
+            self.records += queue.items.len();
+            self.play_queues.insert(user.clone(), queue);
+        }
     }
 
     pub(crate) fn add_editor(&mut self, id: PlaylistId, editor: &User) {

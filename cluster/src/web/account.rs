@@ -114,6 +114,7 @@ fn me(me: &wire::MeReply) -> Value {
         "roles": Value::from_iter(me.roles.iter().map(|it| json!({"room": it.room, "role": it.role}))),
         "uploads": Value::from_iter(me.uploads.iter().map(hex::encode)),
         "rooms": Value::from_iter(rooms),
+        "play_queue": me.play_queue,
         "is_cut": me.is_cut,
     })
 }

@@ -19,7 +19,12 @@ impl Playlists {
             revision: own.revision,
             marks: own.marks.iter().map(mark).collect(),
         };
+        let play_queues = self.play_queues.iter().map(|(user, queue)| log::StoredPlayQueue {
+            person: user.to_string(),
+            queue: Some((**queue).clone()),
+        });
         log::PlaylistsSnapshot {
+            play_queues: play_queues.collect(),
             playlists: self.iter().map(|list| list.to_wire()).collect(),
             collections: self.collections.iter().map(collection).collect(),
             revision: self.revision,
@@ -48,6 +53,10 @@ impl Playlists {
                 all.mark(&user, &mark, Marked { revision: it.revision, added_unix: it.added_unix });
             }
             all.collection_mut(&user).revision = own.revision;
+        }
+        for stored in &wire.play_queues {
+            let queue = stored.queue.clone().unwrap_or_default();
+            all.put_play_queue(&user(&stored.person)?, Arc::new(queue));
         }
         Ok(all)
     }

@@ -6,6 +6,7 @@ mod access;
 mod entries;
 mod likes;
 mod mirrors;
+mod play_queue;
 mod settings;
 
 use std::sync::Arc;
@@ -75,6 +76,7 @@ impl Shard {
                 Kind::Create(create) => shard.create_playlist(create, &edit).map(|()| edit.id.0),
                 Kind::Configure(settings) => shard.configure_playlist(settings, &edit).map(|()| 0),
                 Kind::Delete(_) => shard.delete_playlist(&edit).map(|()| 0),
+                Kind::SavePlayQueue(queue) => shard.save_play_queue(queue, &edit.user).map(|()| 0),
                 Kind::Add(add) => shard
                     .add_entries(add, &edit)
                     .map(|it| (u64::from(it.first_entry) << 32) | u64::from(it.count)),
@@ -83,7 +85,9 @@ impl Shard {
                 Kind::Like(likes) => shard.set_likes(likes, &edit),
                 Kind::Mirror(mirror) => shard.mirror_playlist(mirror, &edit).map(|()| 0),
             };
-            shard.playlists.revision -= u64::from(value.is_err());
+            // Apps save their queue every few seconds, which must wake no watcher.
+            shard.playlists.revision -=
+                u64::from(value.is_err() || matches!(kind, Kind::SavePlayQueue(_)));
             Ok(Answer { revision: shard.playlists.revision, value: value? })
         })
     }
@@ -105,6 +109,7 @@ impl Shard {
     /// Deletes a person's playlists, likes and follows. What they added to others' playlists stays, without their name.
     pub(super) fn forget_in_playlists(&mut self, person: &Author) {
         let user = User::of(person);
+        self.playlists.put_play_queue(&user, Arc::default());
         let (own, followed) =
             (self.playlists.collections.get(&user).cloned(), Mark::Person(user.clone()));
         if own.is_none() && self.playlists.followers(followed.clone()).next().is_none() {

@@ -23,11 +23,13 @@ pub(super) async fn whoami(options: &Options) -> Result<(), Failure> {
 }
 
 pub(super) async fn export(options: &Options) -> Result<(), Failure> {
-    let MeReply { person, devices, roles, uploads, rooms, is_cut } = me(options, true).await?;
+    let MeReply { person, devices, roles, uploads, rooms, is_cut, play_queue } =
+        me(options, true).await?;
     let mut all = person_json(&person.unwrap_or_default());
     all["devices"] = devices.iter().map(device_json).collect();
     all["guest_of"] = roles.iter().map(|has| json!({"room": has.room, "role": has.role})).collect();
     all["invites"] = invites::open(options).await?.iter().map(invites::invite_json).collect();
+    all["play_queue"] = json!(play_queue);
     all["uploads"] = uploads.iter().map(hex::encode).collect();
     crate::commands::listening::export(options, &mut all).await?;
     let rooms = rooms.iter().map(|room| {

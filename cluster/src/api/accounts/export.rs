@@ -4,6 +4,7 @@ use jam_proto::author::Author;
 use jam_proto::ids::check_user_name;
 use jam_proto::people::secrets::digest;
 use jam_proto::people::{Actor, Denial};
+use jam_proto::playlists::User;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::{Device, MeReply, MeRequest, Mentions, Person};
 
@@ -47,6 +48,7 @@ pub(super) fn of(
     };
     if request.with_rooms {
         add_rooms(&mut reply, state, &author);
+        reply.play_queue = state.play_queue_of(&User::of(&author)).cloned();
     }
     Ok(reply)
 }
