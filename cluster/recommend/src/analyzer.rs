@@ -1,0 +1,129 @@
+//! Measures timbre from the mean spectrum, and tempo from the autocorrelation of spectral flux.
+
+use std::f32::consts::TAU;
+
+use realfft::RealFftPlanner;
+
+use crate::sound::Sound;
+
+const RATE_HZ: usize = 11_025;
+const SECS_MAX: usize = 90;
+const WINDOW: usize = 512;
+const HOP: usize = 128;
+const BINS: usize = WINDOW / 2 + 1;
+const HOPS_PER_MINUTE: f32 = 60.0 * RATE_HZ as f32 / HOP as f32;
+/// In bins: about 40, 150, 400, 1,000, 2,500 and 5,500 Hz.
+const BAND_EDGES: [usize; 6] = [2, 7, 19, 46, 116, BINS];
+/// Mean power, 80 dB below full scale.
+const SILENCE: f32 = 1e-8;
+/// A tempo must hold for this many beats.
+const BEATS: usize = 4;
+/// With a lower correlation there is no beat.
+const STRENGTH_MIN: f32 = 0.12;
+/// Added to the variance of the flux, so that the ripple of a steady tone is no beat.
+const RIPPLE: f32 = 4.0;
+
+/// Collects the start of a song, and measures its [`Sound`].
+#[derive(Debug)]
+pub struct Analyzer {
+    /// Of all channels together.
+    samples_per_sec: usize,
+    phase: usize,
+    sum: f32,
+    summed: u32,
+    mono: Vec<f32>,
+}
+
+impl Analyzer {
+    /// For samples of this rate and number of channels.
+    pub fn new(rate_hz: u32, channels: usize) -> Self {
+        let samples_per_sec = (rate_hz as usize).saturating_mul(channels).max(1);
+        Self { samples_per_sec, phase: 0, sum: 0.0, summed: 0, mono: Vec::new() }
+    }
+
+    /// Adds samples from -1 to 1, in pieces of any length.
+    pub fn push(&mut self, interleaved: &[f32]) {
+        for sample in interleaved {
+            if self.is_full() {
+                return;
+            }
+            self.sum += if sample.is_finite() { sample.clamp(-1.0, 1.0) } else { 0.0 };
+            (self.summed, self.phase) = (self.summed + 1, self.phase + RATE_HZ);
+            if self.phase >= self.samples_per_sec {
+                let (mean, count) =
+                    (self.sum / self.summed as f32, self.phase / self.samples_per_sec);
+                self.mono.extend(std::iter::repeat_n(mean, count));
+                (self.sum, self.summed, self.phase) = (0.0, 0, self.phase % self.samples_per_sec);
+            }
+        }
+    }
+
+    /// Whether it has the 90 seconds that it uses.
+    pub fn is_full(&self) -> bool {
+        self.mono.len() >= SECS_MAX * RATE_HZ
+    }
+
+    /// `None`: the song is silent, or shorter than a second.
+    pub fn finish(self) -> Option<Sound> {
+        let power = self.mono.iter().map(|it| it * it).sum::<f32>() / self.mono.len() as f32;
+        if self.mono.len() < RATE_HZ || power < SILENCE {
+            return None;
+        }
+        let (spectrum, flux) = spectrum_and_flux(&self.mono, power.sqrt().recip());
+        let audible = &spectrum[BAND_EDGES[0]..];
+        let (total, bins) = (audible.iter().sum::<f32>(), audible.len() as f32);
+        let below = |share: f32| (-30.0 * share.log10()).min(150.0);
+        let flatness = audible.iter().map(|it| below(it * bins / total)).sum::<f32>() / bins;
+        let (bpm, strength) = tempo(&flux);
+        let mut bytes = [bpm, (strength * 100.0) as u8, flatness as u8, 0, 0, 0, 0, 0];
+        for (byte, band) in bytes[3..].iter_mut().zip(BAND_EDGES.windows(2)) {
+            *byte = below(spectrum[band[0]..band[1]].iter().sum::<f32>() / total) as u8;
+        }
+        Some(Sound(bytes))
+    }
+}
+
+/// The power of each bin, and how much the spectrum rises with each hop.
+fn spectrum_and_flux(mono: &[f32], gain: f32) -> (Vec<f32>, Vec<f32>) {
+    let fft = RealFftPlanner::<f32>::new().plan_fft_forward(WINDOW);
+    let hann = |at| gain * (0.5 - 0.5 * (TAU * at as f32 / WINDOW as f32).cos());
+    let window: Vec<_> = (0..WINDOW).map(hann).collect();
+    let (mut input, mut output) = (Vec::new(), fft.make_output_vec());
+    let (mut spectrum, mut levels, mut flux) = (vec![0.0; BINS], [f32::MAX; BINS], Vec::new());
+    for frame in mono.windows(WINDOW).step_by(HOP) {
+        input.clear();
+        input.extend(frame.iter().zip(&window).map(|(sample, weight)| sample * weight));
+        fft.process(&mut input, &mut output).expect("the buffers have the planned lengths");
+        let mut rise = 0.0;
+        for ((bin, sum), level) in output.iter().zip(&mut spectrum).zip(&mut levels) {
+            let now = bin.norm_sqr().sqrt().ln_1p();
+            rise += (now - std::mem::replace(level, now)).max(0.0);
+            *sum += bin.norm_sqr();
+        }
+        flux.push(rise);
+    }
+    (spectrum, flux)
+}
+
+/// Beats per minute or 0, and the strength of the beat from 0 to 1.
+fn tempo(flux: &[f32]) -> (u8, f32) {
+    // Smoothed, and without the mean of the surrounding half second, so that a crescendo is no beat.
+    let mean = |part: &[f32]| part.iter().sum::<f32>() / part.len() as f32;
+    let onsets: Vec<_> = flux.windows(43).map(|near| mean(&near[20..23]) - mean(near)).collect();
+    let lags = 0..BEATS * RATE_HZ / HOP + 2;
+    let products: Vec<f32> =
+        lags.map(|lag| onsets.iter().skip(lag).zip(&onsets).map(|(a, b)| a * b).sum()).collect();
+    let correlation = |lag: f32| {
+        let (before, after) = (products[lag as usize], products[lag as usize + 1]);
+        (before + (after - before) * lag.fract()) / (products[0] + RIPPLE * onsets.len() as f32)
+    };
+    let strength = |bpm: u8| {
+        let lags = (1..=BEATS).map(|beats| beats as f32 * HOPS_PER_MINUTE / f32::from(bpm));
+        lags.map(correlation).sum::<f32>() / BEATS as f32
+    };
+    // Half a tempo correlates as well as the tempo, so usual ones are preferred.
+    let likelihood =
+        |bpm: u8| strength(bpm) * (-0.5 * (f32::from(bpm) / 125.0).log2().powi(2)).exp();
+    let best = (60..=200).max_by(|a, b| likelihood(*a).total_cmp(&likelihood(*b)));
+    best.map(|bpm| (bpm, strength(bpm))).filter(|it| it.1 >= STRENGTH_MIN).unwrap_or_default()
+}

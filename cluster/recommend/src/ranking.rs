@@ -1,0 +1,66 @@
+//! The best songs and artists for a taste, in order.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+use crate::model::{Allowed, Model, Pick, Reason};
+use crate::taste::Taste;
+
+impl Model {
+    /// The songs most like the seeds, without those. A song that has nothing in common with them is left out.
+    pub fn similar_songs(&self, seeds: &Taste, count: usize, allowed: Allowed) -> Vec<Pick> {
+        let profile = self.profile(&seeds.favoured(&self.catalog));
+        best_first(&profile.scores(seeds), |_| 0)
+            .map(|song| profile.explain(song))
+            .filter(|pick| is_related(pick) && !seeds.contains(pick.song) && allowed(pick.song))
+            .take(count)
+            .collect()
+    }
+
+    /// The artists most like one, among those who have an allowed song.
+    pub fn similar_artists(&self, artist: u64, count: usize, allowed: Allowed) -> Vec<u64> {
+        let (ids, artists) = (&self.catalog.ids, &self.catalog.artists);
+        let keys = |song| artists.of_song.row(song).map(|index| artists.keys[index]);
+        let own = (0..ids.len()).filter(|song| keys(*song).any(|key| key == artist));
+        let seeds = Taste::of(own.map(|song| ids[song]));
+        let profile = self.profile(&seeds.favoured(&self.catalog));
+        let mut is_listed: Vec<_> = artists.keys.iter().map(|key| *key == artist).collect();
+        best_first(&profile.scores(&seeds), |_| 0)
+            .filter(|song| is_related(&profile.explain(*song)) && allowed(ids[*song]))
+            .flat_map(|song| artists.of_song.row(song))
+            .filter(|index| !std::mem::replace(&mut is_listed[*index], true))
+            .map(|index| artists.keys[index])
+            .take(count)
+            .collect()
+    }
+
+    /// Multiplies each score by a factor from 0.5 to 1, which depends only on `random` and the song's id.
+    pub(crate) fn vary(&self, scores: &mut [f32], random: u64) {
+        for (score, id) in scores.iter_mut().zip(&self.catalog.ids) {
+            *score *= 0.5 + 0.5 * uniform(random, u64::from(*id));
+        }
+    }
+}
+
+fn is_related(pick: &Pick) -> bool {
+    !matches!(pick.reason, Reason::Popular | Reason::Variety)
+}
+
+/// Indexes by the lowest tier, then by the highest score. Only what is taken gets sorted.
+pub(crate) fn best_first<F: Fn(usize) -> u32>(
+    scores: &[f32],
+    tier: F,
+) -> impl Iterator<Item = usize> + use<F> {
+    // Floats that are not negative order as their bits do.
+    let key = |index: usize| u64::from(!tier(index)) << 32 | u64::from(scores[index].to_bits());
+    let mut heap: BinaryHeap<_> = (0..scores.len()).map(|at| (key(at), Reverse(at))).collect();
+    std::iter::from_fn(move || heap.pop().map(|(_, Reverse(index))| index))
+}
+
+/// Draw number `draw` of SplitMix64, from 0 to below 1.
+pub(crate) fn uniform(seed: u64, draw: u64) -> f32 {
+    let mut bits = seed.wrapping_add(draw.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+    bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    (bits >> 40) as f32 / (1 << 24) as f32
+}
