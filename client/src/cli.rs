@@ -35,7 +35,9 @@ pub(crate) use verbs::add_items::AddItems;
 pub(crate) use verbs::any::AnyVerb;
 pub(crate) use verbs::downloads::{DownloadArgs, DownloadsVerb, OfflineVerb};
 pub(crate) use verbs::host::HostArgs;
-pub(crate) use verbs::library::{CatalogVerb, LibraryVerb, ListArgs, SearchArgs, SourceArgs};
+pub(crate) use verbs::library::{
+    CatalogVerb, LibraryVerb, ListArgs, RegionArgs, SearchArgs, SourceArgs,
+};
 pub(crate) use verbs::listening::{
     HereArgs, ListeningVerb, PlayerArgs, ReportArgs, ReportVerb, SpeakersVerb, VolumeChange,
 };

@@ -3,6 +3,7 @@
 pub(crate) mod colour;
 pub mod fields;
 pub(crate) mod log;
+pub(crate) mod lyrics;
 pub(crate) mod output;
 pub(crate) mod rows;
 pub(crate) mod speakers;

@@ -9,6 +9,7 @@ mod downloads;
 pub(crate) mod fetch;
 pub(crate) mod local;
 mod locate;
+mod lyrics;
 mod manifests;
 pub(crate) mod order;
 pub mod plan;

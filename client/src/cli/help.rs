@@ -17,12 +17,12 @@ const GROUPS: &[(&str, &[&str])] = &[
         "Queue commands",
         &["add", "queue", "remove", "move", "shuffle", "clear", "note", "history", "export"],
     ),
-    ("Library commands", &["search", "songs", "albums", "artists", "genres", "library"]),
+    ("Library commands", &["search", "songs", "albums", "artists", "genres", "lyrics", "library"]),
     ("Playlist commands", &["playlist", "like", "unlike", "likes", "follow", "unfollow"]),
     ("Playback commands", &["play", "pause", "toggle", "seek", "skip", "vote", "back", "repeat"]),
     ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),
     ("Account commands", &["register", "login", "logout", "whoami", "passwd", "devices", "me"]),
-    ("Operator commands", &["people", "cluster"]),
+    ("Operator commands", &["people", "region", "cluster"]),
     ("Shell commands", &["wait", "completions", "man", "help"]),
 ];
 

@@ -149,6 +149,11 @@ impl Adding<'_> {
         let (bar, patience) = (bar.clone(), self.options.deadline);
         let told = move |at| bar.sent(at);
         let uploaded = upload(&mut self.target.cluster, &song, patience, told).await?;
+        if let Some(lyrics) = &song.lyrics
+            && let Err(warning) = lyrics.attach(&self.target.cluster, song.id, patience).await
+        {
+            self.progress.around(|| self.output.remark(&warning));
+        }
         Ok((song, uploaded))
     }
 

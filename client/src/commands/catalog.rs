@@ -24,7 +24,7 @@ const NAMED_MAX: usize = 5;
 pub(super) struct Catalog {
     pub cluster: ClusterConnection,
     /// May be empty.
-    room: String,
+    pub room: String,
     user: String,
     deadline: Duration,
 }

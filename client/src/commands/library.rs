@@ -2,8 +2,11 @@
 
 mod browse;
 mod keep;
+mod lyrics;
 mod manage;
+pub(super) mod regions;
 pub(super) mod room;
+pub(super) mod settings;
 mod status;
 
 use crate::cli::{CatalogVerb, LibraryVerb, Options};
@@ -21,6 +24,8 @@ pub(super) async fn run(
         CatalogVerb::Albums(args) => browse::list(options, "album", args, output).await,
         CatalogVerb::Artists(args) => browse::list(options, "artist", args, output).await,
         CatalogVerb::Genres(args) => browse::list(options, "genre", args, output).await,
+        CatalogVerb::Lyrics { words } => Box::pin(lyrics::show(options, &words, output)).await,
+        CatalogVerb::Region(args) => Box::pin(regions::run(options, args, output)).await,
         CatalogVerb::Library(verb) => match verb {
             LibraryVerb::Status => status::status(options, output).await,
             LibraryVerb::Scan { source, wait } => status::scan(options, source, wait, output).await,

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use super::View;
 use super::edit::Editor;
-use super::library::room::{self, GUESTS_SEARCH};
+use super::library::{room, settings};
 use crate::cli::target::Target;
 use crate::cli::{Options, RuleVerb};
 use crate::error::Failure;
@@ -34,8 +34,8 @@ pub(super) async fn run(options: &Options, verb: RuleVerb, output: Output) -> Re
         }
         RuleVerb::Room { words } => {
             let (room, name, value) = room_and_two(&words);
-            if name == GUESTS_SEARCH {
-                return room::set_guests_search(options, room, value, output).await;
+            if settings::NAMES.contains(&name) {
+                return settings::set(options, room, name, value, output).await;
             }
             let setting =
                 Setting::parse(name, value).map_err(|error| Failure::Usage(error.to_string()))?;
@@ -73,18 +73,15 @@ async fn show(options: &Options, room: Option<&String>, output: Output) -> Resul
     let mut target = Target::find(options, room.map(String::as_str)).await?;
     let view = View::of(&mut target).await?;
     let library = room::read(&mut target).await.ok();
-    let guests_search = library.map(|library| if library.guests_search { "on" } else { "off" });
-    output.show(
-        || rules_json(&view, guests_search),
-        || colour::lines(&rules_text(&view, guests_search), true),
-    );
+    let more = library.as_ref().map(settings::list).unwrap_or_default();
+    output.show(|| rules_json(&view, &more), || colour::lines(&rules_text(&view, &more), true));
     Ok(())
 }
 
-fn rules_json(View { room, reply }: &View, guests_search: Option<&str>) -> Value {
+fn rules_json(View { room, reply }: &View, more: &[[&str; 3]]) -> Value {
     let settings = room.settings().each().map(|it| (it.name().to_owned(), json!(it.value())));
     let settings =
-        settings.chain(guests_search.map(|value| (GUESTS_SEARCH.to_owned(), json!(value))));
+        settings.chain(more.iter().map(|&[name, value, _]| (name.to_owned(), json!(value))));
     let member = |(person, role): (&Author, Role)| json!({"name": person.name(), "id": text::id(person), "role": role.as_str()});
     let banned = |person: &Author| json!({"name": person.name(), "id": text::id(person)});
     json!({
@@ -98,11 +95,11 @@ fn rules_json(View { room, reply }: &View, guests_search: Option<&str>) -> Value
     })
 }
 
-fn rules_text(View { room, reply }: &View, guests_search: Option<&str>) -> String {
+fn rules_text(View { room, reply }: &View, more: &[[&str; 3]]) -> String {
     let setting =
         |it: Setting| vec![format!("  {}", it.name()), it.value(), meaning(it).to_owned()];
-    let guests_search = guests_search.map(|value| {
-        vec![format!("  {GUESTS_SEARCH}"), value.to_owned(), "guests search the library".to_owned()]
+    let more = more.iter().map(|&[name, value, meaning]| {
+        vec![format!("  {name}"), text::clean(value), meaning.to_owned()]
     });
     let members = room.members().into_iter().map(|(person, role)| (person, role.as_str()));
     let people = members.chain(room.banned().map(|person| (person, "banned")));
@@ -115,7 +112,7 @@ fn rules_text(View { room, reply }: &View, guests_search: Option<&str>) -> Strin
         text::clean(room.name()),
         room.code(),
         text::expiry_line(reply.expires_in_secs),
-        text::table(&room.settings().each().map(setting).chain(guests_search).collect::<Vec<_>>()),
+        text::table(&room.settings().each().map(setting).chain(more).collect::<Vec<_>>()),
         text::table(&people.map(person).collect::<Vec<_>>()),
     )
 }

@@ -21,6 +21,7 @@ mod health;
 mod jobs;
 mod keymap;
 mod library;
+mod lyrics;
 mod messages;
 mod model;
 pub(super) mod offline;
@@ -224,7 +225,9 @@ impl<'a> Tui<'a> {
         // In the background there is no screen, and a shell may have brought this process back.
         let is_behind = self.screen.come_alive() && !self.draw();
         self.draw_at = now + if is_behind { BUSY_PAUSE } else { FRAME_GAP };
-        Ok(if is_behind { self.draw_at } else { self.tick_at })
+        let line_at =
+            now + self.model.lyrics.until_next_line(&self.model.sounding()).unwrap_or(TICK);
+        Ok(if is_behind { self.draw_at } else { self.tick_at.min(line_at) })
     }
 
     fn tick(&mut self, listening: &mut Listening) {

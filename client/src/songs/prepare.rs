@@ -17,6 +17,7 @@ use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX, SONG_SECS_MAX};
 use tempfile::NamedTempFile;
 
 use super::locate::names_in;
+use super::lyrics::Sidecar;
 use super::order::Plan;
 use super::steady::{Steady, changed};
 use crate::error::Failure;
@@ -39,6 +40,7 @@ pub(crate) struct Prepared {
     pub details: Result<Details, Refusal>,
     /// A picture, if the bytes to send have none.
     pub cover: Option<Bytes>,
+    pub lyrics: Option<Sidecar>,
     /// The user must become its uploader, also if they may hear it already.
     pub as_own: bool,
     _temporary: Option<Arc<NamedTempFile>>,
@@ -102,7 +104,10 @@ impl Preparer {
         }
         let name = names::display(original.file_name().unwrap_or_default());
         let details = header.map(|header| titled(header.details, &name));
-        Ok(Prepared { as_own: false, path, name, id, file, details, cover, _temporary: temporary })
+        let lyrics = Sidecar::beside(original, track);
+        // Only its uploader may give a song lyrics.
+        let as_own = lyrics.is_some();
+        Ok(Prepared { as_own, lyrics, path, name, id, file, details, cover, _temporary: temporary })
     }
 
     fn convert(

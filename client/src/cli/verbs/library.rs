@@ -25,9 +25,35 @@ pub(crate) enum CatalogVerb {
     /// List the genres of the library
     #[command(after_help = "Example:\n  jam genres")]
     Genres(ListArgs),
+    /// Show the lyrics of a song
+    #[command(
+        after_help = "Examples:\n  jam lyrics\n  jam lyrics blue monday\n\nOn the screen of `jam join`, the lyrics follow the music."
+    )]
+    Lyrics {
+        /// The song's id, or words [default: the room's current song]
+        #[arg(value_name = "ID")]
+        words: Vec<String>,
+    },
+    /// Limit songs to regions, and give accounts and rooms a region
+    #[command(
+        after_help = "Examples:\n  jam region                         list all rules\n  jam region source Music DE AT\n  jam region item song-12 US\n  jam region account ann DE\n  jam region room Party none         remove a rule"
+    )]
+    Region(RegionArgs),
     /// Inspect, scan and change the library
     #[command(subcommand, after_help = "Example:\n  jam library status")]
     Library(LibraryVerb),
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct RegionArgs {
+    /// What the rule is for
+    #[arg(value_name = "TYPE", value_parser = ["source", "item", "account", "room"], requires_all = ["name", "regions"])]
+    pub kind: Option<String>,
+    /// Its name. An item is a song, an album or an artist: its id, or its exact name
+    pub name: Option<String>,
+    /// Such as DE or US-CA, or `none`. An account or a room has one
+    #[arg(value_name = "REGION", value_delimiter = ',', value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub regions: Vec<String>,
 }
 
 #[derive(Args, Debug)]
@@ -157,6 +183,7 @@ impl CatalogVerb {
             Self::Library(LibraryVerb::Status | LibraryVerb::Budget { size: None }) => false,
             Self::Library(LibraryVerb::Source(args)) => args.changes_something(),
             Self::Library(_) => true,
+            Self::Region(args) => args.kind.is_some(),
             _ => false,
         }
     }

@@ -111,15 +111,21 @@ async fn send(
     let mut song = preparer.prepare(plan, index).await?;
     song.as_own = true;
     bar.resize(song.file.size());
-    loop {
+    let uploaded = loop {
         let bar = bar.clone();
         match upload(cluster, &song, options.deadline, move |at| bar.sent(at)).await {
             Err(failure) if failure.code() == ErrorCode::TooFast => {
                 tokio::time::sleep(THROTTLED_PAUSE).await
             }
-            uploaded => return Ok((song.id, uploaded?.bytes_sent)),
+            uploaded => break uploaded?,
         }
+    };
+    if let Some(lyrics) = &song.lyrics
+        && let Err(warning) = lyrics.attach(cluster, song.id, options.deadline).await
+    {
+        options.output().remark(&warning);
     }
+    Ok((song.id, uploaded.bytes_sent))
 }
 
 async fn keep(

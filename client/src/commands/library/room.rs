@@ -1,4 +1,4 @@
-//! What a room takes from the library: `jam add --item`, its cursors, and whether its guests search.
+//! What a room takes from the library: `jam add --item`, and its cursors.
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
@@ -15,9 +15,6 @@ use crate::commands::once::{self, RequestId};
 use crate::error::Failure;
 use crate::print::output::Output;
 use crate::print::{rows, text};
-
-/// The name of the setting in `jam room`.
-pub const GUESTS_SEARCH: &str = "guests-search";
 
 /// `jam add --find`, `--item` and `--all`
 pub async fn add(options: &Options, args: &AddItems, output: Output) -> Result<(), Failure> {
@@ -139,26 +136,6 @@ pub(super) async fn stop(
     Ok(())
 }
 
-/// `jam room guests-search`
-pub async fn set_guests_search(
-    options: &Options,
-    room: Option<&str>,
-    value: &str,
-    output: Output,
-) -> Result<(), Failure> {
-    if !["on", "off"].contains(&value) {
-        return Err(Failure::Usage(format!("{GUESTS_SEARCH} must be on or off")));
-    }
-    let mut target = Target::find(options, room).await?;
-    let request = ChangeRoomRequest { guests_search: Some(value == "on"), ..Default::default() };
-    change(options, &mut target, request).await?;
-    output.show(
-        || json!({"room": target.room.as_str(), "setting": GUESTS_SEARCH, "value": value}),
-        || format!("set {GUESTS_SEARCH} to {value}"),
-    );
-    Ok(())
-}
-
 /// Fails at a node of a release without a library.
 pub async fn read(target: &mut Target) -> Result<RoomLibrary, Failure> {
     let request = ShowRoomRequest { room: target.room.to_string() };
@@ -178,7 +155,7 @@ pub fn cursor_text(cursor: &RoomCursor) -> String {
     )
 }
 
-async fn change(
+pub(super) async fn change(
     options: &Options,
     target: &mut Target,
     request: ChangeRoomRequest,

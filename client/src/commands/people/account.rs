@@ -37,6 +37,7 @@ pub(super) async fn export(options: &Options) -> Result<(), Failure> {
     });
     all["rooms"] = rooms.collect();
     crate::commands::playlists::add_to_export(options, &mut all).await?;
+    crate::commands::library::regions::add_to_export(options, &mut all).await?;
     all["complete"] = (!is_cut).into();
     options.output().show(|| all.clone(), || format!("{all:#}"));
     Ok(())

@@ -5,6 +5,7 @@ mod cover;
 mod footer;
 mod health;
 mod library;
+mod lyrics;
 mod now;
 mod overlay;
 mod people;
@@ -39,6 +40,7 @@ pub(super) fn draw(model: &Model, cells: &mut Buffer) -> (Option<Position>, Vec<
         (View::Health, _) => health::draw(&mut canvas, model, area),
         (View::Library, _) => library::draw(&mut canvas, model, area),
         (_, None) => canvas.text(area, "joining: waiting for the room", model.theme.muted),
+        (View::Now, _) if model.lyrics.is_enlarged => lyrics::draw(&mut canvas, model, area),
         (View::Now, Some(room)) => now::draw(&mut canvas, model, room, area),
         (View::Queue, Some(room)) => queue::draw(&mut canvas, model, room, area),
         (View::People, Some(room)) => people::draw(&mut canvas, model, room, area),

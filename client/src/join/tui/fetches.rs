@@ -18,6 +18,7 @@ use super::collection;
 use super::details::{self, Details};
 use super::health::Node;
 use super::library::Item;
+use super::lyrics;
 use super::shelf::{PageRequest, Shelf, ShelfPage, ShelfReader};
 use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
@@ -34,6 +35,7 @@ const LIVE_BYTES_MAX: usize = 64;
 /// What has come.
 pub(super) enum Fetched {
     Details(Box<Details>),
+    Lyrics(TrackId, wire::SongLyrics),
     Songs(Vec<Item>),
     Folder(PathBuf, std::io::Result<Vec<Item>>),
     Page(PageRequest, Result<ShelfPage, String>),
@@ -93,7 +95,11 @@ impl Fetches {
         if self.track.replace(id) != Some(id) {
             let (nodes, covers, tell) = (self.nodes.clone(), self.covers.clone(), self.teller());
             let found = move |details| tell(Fetched::Details(Box::new(details)));
-            self.details = alone(async move { details::fetch(&nodes, id, covers, found).await });
+            let tell = self.teller();
+            self.details = alone(async move {
+                let lyrics = async { tell(Fetched::Lyrics(id, lyrics::fetch(&nodes, id).await)) };
+                tokio::join!(details::fetch(&nodes, id, covers, found), lyrics);
+            });
         }
     }
 

@@ -29,6 +29,7 @@ use super::health::Health;
 use super::jobs::Upload;
 use super::keymap::Keymap;
 use super::library::Library;
+use super::lyrics::LyricsPane;
 use super::messages::{Log, Toasts, Tone};
 use super::people::{self, Person};
 use super::queue::QueueList;
@@ -106,6 +107,7 @@ pub(super) struct Model {
     pub overlay: Option<Overlay>,
     pub queue: QueueList,
     pub library: Library,
+    pub lyrics: LyricsPane,
     pub people_cursor: Cursor,
     pub health: Health,
     pub toasts: Toasts,
@@ -152,6 +154,7 @@ impl Model {
             overlay: None,
             queue: QueueList::default(),
             library: Library::new(folder),
+            lyrics: LyricsPane::default(),
             people_cursor: Cursor::default(),
             health: Health::default(),
             toasts: Toasts::default(),

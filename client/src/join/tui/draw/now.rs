@@ -23,6 +23,7 @@ const COVER_ROWS_MAX: u16 = 18;
 const WITH_LATELY: u16 = 76;
 const WITH_PEOPLE: u16 = 136;
 const HERE_COLUMNS_MIN: u16 = 32;
+const LYRICS_COLUMNS_MAX: u16 = 70;
 const GAP: u16 = 3;
 
 const NEXT: [Column; 3] =
@@ -60,6 +61,14 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
                 canvas.text(below, &listeners(model), model.theme.muted);
             }
         }
+    }
+    if model.lyrics.of(&sounding).is_some_and(|lyrics| !lyrics.lines.is_empty()) {
+        if area.width < WITH_LATELY {
+            return super::lyrics::draw(canvas, model, area);
+        }
+        let width = (area.width / 5 * 3).min(LYRICS_COLUMNS_MAX);
+        super::lyrics::draw(canvas, model, take_left(&mut area, width));
+        take_left(&mut area, GAP);
     }
     lists(canvas, model, room, area);
 }

@@ -42,6 +42,8 @@ impl Model {
             (Action::Softer, _) => self.volume.lower(),
             (Action::Mute, _) => self.volume.toggle_mute(),
             (Action::Speakers, _) => self.pick_speaker(),
+            (Action::Lyrics, _) => self.toggle_lyrics(),
+            (Action::Cancel, View::Now) if self.lyrics.is_enlarged => self.toggle_lyrics(),
             (Action::Command, _) => self.ask(false, ""),
             (Action::Help, _) => self.open(Page::Help),
             (Action::Redraw, _) => self.effects.push(Effect::Redraw),
@@ -73,7 +75,8 @@ impl Model {
             View::Queue => self.queue.len(),
             View::Library => self.library.picker().len(),
             View::People => self.people().len(),
-            View::Now | View::Health => return,
+            View::Now => return self.lyrics.scroll(motion, self.look.raw_ns),
+            View::Health => return,
         };
         match self.view {
             View::Queue => self.queue.cursor.go(motion, len),
@@ -87,6 +90,11 @@ impl Model {
         if view == View::Library {
             self.refresh_library();
         }
+    }
+
+    fn toggle_lyrics(&mut self) {
+        self.lyrics.is_enlarged = self.view != View::Now || !self.lyrics.is_enlarged;
+        self.show(View::Now);
     }
 
     fn pick_speaker(&mut self) {

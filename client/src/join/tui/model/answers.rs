@@ -85,6 +85,7 @@ impl Model {
     pub fn take(&mut self, fetched: Fetched) {
         match fetched {
             Fetched::Details(details) => self.details = Some(details),
+            Fetched::Lyrics(track, lyrics) => self.lyrics.fill(track, lyrics),
             Fetched::Songs(items) => self.library.songs.fill(items),
             Fetched::Folder(folder, Ok(items)) => self.library.enter(folder, items),
             Fetched::Folder(folder, Err(error)) => {

@@ -1,0 +1,60 @@
+//! `jam lyrics`
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::library::Selection;
+use jam_proto::wire::v1::lyrics_client::LyricsClient;
+use jam_proto::wire::v1::{LyricsRequest, Row};
+use serde_json::json;
+
+use crate::cli::Options;
+use crate::cli::target::Target;
+use crate::commands::View;
+use crate::commands::catalog::Catalog;
+use crate::error::Failure;
+use crate::print::output::Output;
+use crate::print::{lyrics, text};
+
+pub(super) async fn show(
+    options: &Options,
+    words: &[String],
+    output: Output,
+) -> Result<(), Failure> {
+    let (mut catalog, song, position) = if words.is_empty() {
+        let mut target = Target::find(options, None).await?;
+        let sounding = View::of(&mut target).await?.sounding();
+        let silent = "nothing is playing; name a song, as in `jam lyrics blue monday`";
+        let entry =
+            sounding.entry.ok_or_else(|| Failure::refused(ErrorCode::EntryUnknown, silent))?;
+        let (title, artist) = (entry.title.clone(), entry.artist.clone());
+        let song =
+            Row { id: Selection::Track(entry.track).to_string(), title, artist, ..Row::default() };
+        (Catalog::of(options, &target)?, song, Some(sounding.position))
+    } else {
+        let mut catalog = Catalog::open(options).await?;
+        let song = catalog.resolve(&words.join(" "), "song").await?;
+        (catalog, song, None)
+    };
+    let request = LyricsRequest { id: song.id.clone(), room: catalog.room.clone() };
+    let asking = catalog.cluster.ask("the lyrics", async |node, _| {
+        node.service(LyricsClient::new).get(request.clone()).await
+    });
+    let (found, name) = (asking.await?, text::song(&song.title, &song.artist));
+    let current = position.map_or(0..0, |position| lyrics::current(&found, position));
+    let object = json!({
+        "type": "lyrics",
+        "id": song.id,
+        "title": song.title,
+        "artist": song.artist,
+        "synced": found.synced,
+        "lines": found.lines,
+        "current": (!current.is_empty()).then_some(current.start),
+    });
+    let page = || match found.lines.is_empty() {
+        true => {
+            format!("{name} has no lyrics; they come from its tags, or from an .lrc file beside it")
+        }
+        false => format!("{name}\n\n{}", lyrics::page(&found, &current)),
+    };
+    output.show(|| object, page);
+    Ok(())
+}

@@ -1,0 +1,77 @@
+//! `jam region`
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::RegionRule;
+use jam_proto::wire::v1::regions_client::RegionsClient;
+use serde_json::{Value, json};
+
+use super::status;
+use crate::cli::target::Target;
+use crate::cli::{Options, RegionArgs};
+use crate::commands::catalog::{Catalog, is_id};
+use crate::commands::once;
+use crate::error::Failure;
+use crate::print::output::Output;
+use crate::print::text;
+
+/// The word that removes a rule.
+pub const NONE: &str = "none";
+
+pub async fn run(options: &Options, args: RegionArgs, output: Output) -> Result<(), Failure> {
+    let (kind, name, mut regions) =
+        (args.kind.unwrap_or_default(), args.name.unwrap_or_default(), args.regions);
+    if regions.iter().any(|region| region.eq_ignore_ascii_case(NONE)) {
+        if regions.len() > 1 {
+            return Err(Failure::Usage(format!("give either regions or `{NONE}`")));
+        }
+        regions.clear();
+    }
+    regions.iter_mut().for_each(|region| region.make_ascii_uppercase());
+    let mut catalog = Catalog::new(options, options.find_for_operator().await?, String::new())?;
+    let id = match kind.as_str() {
+        "room" => Target::find(options, Some(&name)).await?.room.to_string(),
+        "item" if !is_id(&name) => catalog.resolve_exactly(&name, "").await?.id,
+        _ => name.clone(),
+    };
+    let rule = RegionRule { r#type: kind, id, regions, title: name };
+    let sending = once::send(options, &mut catalog.cluster, "the regions", async |node| {
+        node.service(RegionsClient::new).set(rule.clone()).await
+    });
+    let all = sending.await?;
+    if !rule.r#type.is_empty() {
+        output.show(|| json!(rule), || rule_text(&rule));
+        return Ok(());
+    }
+    for rule in &all.rules {
+        output.show(|| json!(rule), || rule_text(rule));
+    }
+    match all.total as usize {
+        0 => output.remark("no regions are set, so every song is available everywhere"),
+        total if total > all.rules.len() => {
+            output.remark(&format!("these are the first {} of {total} rules", all.rules.len()))
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Adds the account's region to `jam me export`.
+pub async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
+    match status::read(options, &mut options.find().await?).await {
+        // A node of an earlier release stores none.
+        Err(failure) if failure.code() == ErrorCode::Unimplemented => {}
+        status => all["region"] = status?.region.into(),
+    }
+    Ok(())
+}
+
+fn rule_text(RegionRule { r#type: kind, id, regions, title }: &RegionRule) -> String {
+    let state = match (kind.as_str(), regions.join(", ")) {
+        ("source" | "item", list) if list.is_empty() => "is not limited to regions".to_owned(),
+        ("source" | "item", list) => format!("is limited to {list}"),
+        (_, list) if list.is_empty() => "has no region".to_owned(),
+        (_, list) => format!("is in {list}"),
+    };
+    let name = if id == title { id.clone() } else { format!("{title} ({id})") };
+    text::clean(&format!("{kind} {name} {state}"))
+}

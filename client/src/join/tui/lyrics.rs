@@ -1,0 +1,91 @@
+//! The lyrics of the current song, and where they are scrolled to.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use jam_proto::ids::TrackId;
+use jam_proto::library::Selection;
+use jam_proto::room::Sounding;
+use jam_proto::wire::v1::lyrics_client::LyricsClient;
+use jam_proto::wire::v1::{LyricsRequest, SongLyrics};
+use tokio::time::{sleep, timeout};
+
+use super::action::Motion;
+use super::cursor::moved;
+use crate::net::connection::nodes::NodeDirectory;
+use crate::print::lyrics::current;
+
+/// Synchronised lyrics return to the current line this long after the last scroll.
+const FOLLOW_AFTER_NS: i64 = 5_000_000_000;
+const TRY_TIMEOUT: Duration = Duration::from_secs(10);
+const PAUSE_MIN: Duration = Duration::from_millis(500);
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+
+#[derive(Default)]
+pub(super) struct LyricsPane {
+    /// It fills the Now view.
+    pub is_enlarged: bool,
+    song: Option<(TrackId, SongLyrics)>,
+    /// The first row in sight, and how many fit. Drawing sets them.
+    top: Cell<usize>,
+    height: Cell<usize>,
+    scrolled_ns: Option<i64>,
+}
+
+impl LyricsPane {
+    pub fn fill(&mut self, track: TrackId, lyrics: SongLyrics) {
+        *self =
+            Self { is_enlarged: self.is_enlarged, song: Some((track, lyrics)), ..Self::default() };
+    }
+
+    /// Those of the current song, once they have come.
+    pub fn of(&self, sounding: &Sounding) -> Option<&SongLyrics> {
+        let (track, lyrics) = self.song.as_ref()?;
+        (sounding.entry.as_ref()?.track == *track).then_some(lyrics)
+    }
+
+    pub fn scroll(&mut self, motion: Motion, now_ns: i64) {
+        self.top.set(moved(self.top.get(), motion, self.height.get()));
+        self.scrolled_ns = Some(now_ns);
+    }
+
+    /// The first row to draw, of `len`. `current` is the row to follow, if the lyrics have times.
+    pub fn top(&self, current: Option<usize>, len: usize, height: usize, now_ns: i64) -> usize {
+        let follows = self.scrolled_ns.is_none_or(|at| now_ns - at > FOLLOW_AFTER_NS);
+        let top = current
+            .filter(|_| follows)
+            .map_or(self.top.get(), |row| row.saturating_sub(height / 3));
+        self.top.set(top.min(len.saturating_sub(height)));
+        self.height.set(height);
+        self.top.get()
+    }
+
+    /// How long until another line is current.
+    pub fn until_next_line(&self, sounding: &Sounding) -> Option<Duration> {
+        let lyrics = self.of(sounding).filter(|lyrics| lyrics.synced && sounding.playing)?;
+        let next = lyrics.lines.get(current(lyrics, sounding.position).end)?;
+        let played = Duration::from_nanos(sounding.position.as_nanos().unsigned_abs());
+        Duration::from_millis(next.start_ms.into()).checked_sub(played)
+    }
+}
+
+/// Asks one node after another until one answers. A node of an earlier release has no lyrics.
+pub(super) async fn fetch(nodes: &NodeDirectory, track: TrackId) -> SongLyrics {
+    let mut pause = PAUSE_MIN;
+    loop {
+        if let Ok(Some(lyrics)) = timeout(TRY_TIMEOUT, ask(nodes, track)).await {
+            return lyrics;
+        }
+        sleep(pause).await;
+        pause = PAUSE_MAX.min(pause * 2);
+    }
+}
+
+async fn ask(nodes: &NodeDirectory, track: TrackId) -> Option<SongLyrics> {
+    let request = LyricsRequest { id: Selection::Track(track).to_string(), room: String::new() };
+    let mut client = nodes.dial_next().await?.service(LyricsClient::new);
+    match client.get(request).await {
+        Ok(reply) => Some(reply.into_inner()),
+        Err(status) => (status.code() == tonic::Code::Unimplemented).then(SongLyrics::default),
+    }
+}
