@@ -1,0 +1,62 @@
+//! Writes an answer as XML 1.0.
+
+use super::{Element, Value};
+
+/// The field that is an element's text.
+const CONTENT: &str = "value";
+
+pub(super) fn document(name: &str, root: &Element) -> String {
+    let mut out = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n".to_owned();
+    write_element(&mut out, name, root);
+    out
+}
+
+fn write_element(out: &mut String, name: &str, element: &Element) {
+    let is_attribute = |(name, value): &&(&str, Value)| {
+        *name != CONTENT && !matches!(value, Value::Child(_) | Value::List(_))
+    };
+    out.extend(["<", name]);
+    for (name, value) in element.0.iter().filter(is_attribute) {
+        out.extend([" ", name, "=\""]);
+        write_value(out, name, value);
+        out.push('"');
+    }
+    let mut content = element.0.iter().filter(|field| !is_attribute(field)).peekable();
+    if content.peek().is_none() {
+        return out.push_str("/>");
+    }
+    out.push('>');
+    content.for_each(|(name, value)| write_value(out, name, value));
+    out.extend(["</", name, ">"]);
+}
+
+fn write_value(out: &mut String, name: &str, value: &Value) {
+    match value {
+        Value::Text(text) => write_text(out, text),
+        Value::Integer(number) => out.push_str(&number.to_string()),
+        Value::Decimal(number) => out.push_str(&number.to_string()),
+        Value::Flag(flag) => out.push_str(if *flag { "true" } else { "false" }),
+        Value::Child(child) => write_element(out, name, child),
+        Value::List(members) => members.iter().for_each(|member| match member {
+            Value::Child(child) => write_element(out, name, child),
+            single => write_element(out, name, &Element::new().with(CONTENT, single.clone())),
+        }),
+    }
+}
+
+/// A parser turns literal line breaks in attributes into spaces, and rejects the whole document for one forbidden character.
+fn write_text(out: &mut String, text: &str) {
+    for letter in text.chars() {
+        match letter {
+            '&' => out.push_str("&amp;"),
+            '<' => out.push_str("&lt;"),
+            '>' => out.push_str("&gt;"),
+            '"' => out.push_str("&quot;"),
+            '\t' => out.push_str("&#9;"),
+            '\n' => out.push_str("&#10;"),
+            '\r' => out.push_str("&#13;"),
+            ..' ' | '\u{fffe}' | '\u{ffff}' => out.push(char::REPLACEMENT_CHARACTER),
+            _ => out.push(letter),
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! The protocol's errors. They travel in an ordinary answer, with HTTP status 200.
+
+/// Why a request failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+#[non_exhaustive]
+pub struct Error {
+    /// For programs.
+    pub code: Code,
+    /// For people.
+    pub message: String,
+}
+
+/// The error codes that Jam sends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Code {
+    /// Anything that has no code of its own.
+    Generic = 0,
+    /// A required parameter is missing.
+    MissingParameter = 10,
+    /// The user name or the password is wrong.
+    WrongPassword = 40,
+    /// The request logs in in several ways.
+    ConflictingLogins = 43,
+    /// The API key is wrong.
+    WrongApiKey = 44,
+    /// The user lacks the right.
+    Forbidden = 50,
+    /// There is no such thing, or the user may not see it.
+    NotFound = 70,
+}
+
+impl Error {
+    /// From its parts.
+    pub fn new(code: Code, message: impl Into<String>) -> Self {
+        Self { code, message: message.into() }
+    }
+
+    /// A required parameter is missing.
+    pub fn missing(name: &str) -> Self {
+        Self::new(Code::MissingParameter, format!("the parameter `{name}` is required"))
+    }
+
+    /// A parameter has a wrong value. The message leaves the value out, since it may be a secret.
+    pub fn invalid(name: &str, expected: &str) -> Self {
+        Self::new(Code::Generic, format!("the parameter `{name}` must be {expected}"))
+    }
+}
