@@ -31,6 +31,8 @@ const ARTISTS = [
 ];
 const GENRES = ['Indie', 'Soul', 'Electronic', 'Classical', 'Ambient', 'Jazz', 'Folk', 'Funk'];
 
+const EXPLICIT_TAG = Buffer.from('ID3\x04\0\0\0\0\0\x1bTXXX\0\0\0\x11\0\0\0ITUNESADVISORY\x001');
+
 /** From gzip's trailer, since Node.js 18 has no `zlib.crc32`. */
 const crc32 = (data) => gzipSync(data, { level: 0 }).subarray(-8).readUInt32LE();
 const name = (n) => `${FIRST[n % FIRST.length]} ${SECOND[n % SECOND.length]}`;
@@ -38,7 +40,7 @@ const words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
 const chunk = (id, data) => Buffer.concat([Buffer.from(id), words(data.length), data, Buffer.alloc(data.length % 2)]);
 
 /** After `soundSecs` the file is a hole, so a large collection takes little space. */
-export function writeSong(path, { secs = 200, soundSecs = 0.2, ...tags }) {
+export function writeSong(path, { secs = 200, soundSecs = 0.2, explicit = false, ...tags }) {
   const seed = crc32(JSON.stringify(tags));
   const ids = { title: 'INAM', artist: 'IART', album: 'IPRD', number: 'IPRT', genre: 'IGNR', year: 'ICRD' };
   const info = Object.entries(tags).map(([key, value]) => chunk(ids[key], Buffer.from(`${value}\0`)));
@@ -52,6 +54,7 @@ export function writeSong(path, { secs = 200, soundSecs = 0.2, ...tags }) {
     Buffer.from('WAVE'),
     format,
     chunk('LIST', Buffer.concat([Buffer.from('INFO'), ...info])),
+    ...(explicit ? [chunk('id3 ', EXPLICIT_TAG)] : []),
     Buffer.from('data'),
     words(2 * RATE * secs),
   ]);

@@ -5,6 +5,7 @@ import { launch } from './browsers.js';
 import { writeCollection } from './collection.js';
 import { Server } from './server.js';
 import { SIZES, Tab } from './tab.js';
+import { subscribe, writeLyrics } from './words.js';
 
 const [folder, pattern = ''] = process.argv.slice(2);
 const server = new Server();
@@ -28,26 +29,26 @@ async function shoot(tab, view) {
   }
 }
 
-const go = (tab, path) => tab.run(async (path) => (await import('/web/app/state/address.js')).go(path), path);
-const rpc = (tab, ...call) => tab.run(async (call) => (await import('/web/app/state/app.js')).rpc(...call), call);
-
 try {
   writeCollection(server.music, 300, 8);
+  writeLyrics(`${server.music}/0/1.lrc`);
   await server.start();
   server.claimAndScan();
+  for (const title of ['Amber', 'Velvet', 'Paper', 'Salt', 'Neon']) server.jam('like', title);
+  await subscribe(server);
   const [ann, sam] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
   await ann.logIn(server.url, 'Ann');
-  const { rows: songs } = await rpc(ann, 'Catalog/List', { type: 'song', order: 'random', seed: 3 });
-  const [album] = (await rpc(ann, 'Catalog/Search', { words: 'Amber Harbour', type: 'album' })).rows;
+  const { rows: songs } = await ann.rpc('Catalog/List', { type: 'song', order: 'random', seed: 3 });
+  const [album] = (await ann.rpc('Catalog/Search', { words: 'Amber Harbour', type: 'album' })).rows;
   let playlist;
   for (const [at, name] of ['Kitchen dancing', 'Late trains', 'Slow Sunday'].entries()) {
-    ({ playlist } = await rpc(ann, 'Playlists/Create', { name, ids: songs.slice(10 * at + 10).map(({ id }) => id) }));
+    ({ playlist } = await ann.rpc('Playlists/Create', { name, ids: songs.slice(10 * at + 10).map(({ id }) => id) }));
   }
   await ann.load(server.url);
   await ann.tap('#new-room');
   await ann.fill('#name', 'Friday night\n');
   await ann.says('#search');
-  await go(ann, `/album/${album.id}`);
+  await ann.go(`/album/${album.id}`);
   await ann.says('.hero');
   await ann.tap('#view .plus');
   await ann.tap('#open-invite');
@@ -57,11 +58,14 @@ try {
   await sam.load(link);
   await shoot(sam, 'entry');
   await sam.enter(link, 'Sam');
-  for (const [at, { id }] of songs.slice(0, 10).entries()) await rpc(at % 3 ? sam : ann, 'Library/Queue', { room, id });
+  for (const [at, { id }] of songs.slice(0, 10).entries())
+    await (at % 3 ? sam : ann).rpc('Library/Queue', { room, id });
   server.jam('repeat', room, 'one');
   server.jam('seek', room, '1:00');
   await sam.tap('#found .plus');
   await shoot(sam, 'guest');
+  const { shows, episodes } = await ann.rpc('Podcasts/List');
+  await ann.rpc('Podcasts/SetPosition', { id: episodes[0].song.id, position_ms: 200_000 });
   const views = {
     albums: '/library',
     artists: '/library/artists',
@@ -72,6 +76,14 @@ try {
     artist: `/artist/${album.artists[0].id}`,
     playlist: `/playlist/${playlist.row.id}`,
     likes: '/playlist/likes',
+    song: `/song/${songs[0].id}`,
+    similar: `/similar/${album.id}`,
+    mixes: '/mix',
+    mix: `/mix/${(await ann.rpc('Radio/Mixes')).mixes[0].id}`,
+    lyrics: '/lyrics',
+    podcasts: '/podcasts',
+    show: `/podcasts/${shows[0].id}`,
+    episode: `/episode/${episodes[0].song.id}`,
     search: '/search?q=night',
     queue: `/j/${room}`,
     played: `/j/${room}/played`,
@@ -81,6 +93,7 @@ try {
     server: '/server',
     nodes: '/server/nodes',
     accounts: '/server/people',
+    regions: '/server/regions',
     history: '/history',
     stats: '/stats',
     home: '/',
@@ -89,7 +102,7 @@ try {
     wall: `/j/${room}/screen${new URL(link).hash}`,
   };
   for (const [view, path] of Object.entries(views).filter(([view]) => view.match(pattern))) {
-    await go(ann, path);
+    await ann.go(path);
     await shoot(ann, view);
   }
   assert.deepEqual([...ann.problems, ...sam.problems], []);

@@ -1,11 +1,12 @@
 // One real node on loopback that requires logins. JAM_BIN names the folder with the programs.
 
-import { execFileSync, spawn } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
+import { promisify } from 'node:util';
 
 export const PASSWORD = 'correct horse';
 const TIMEOUT_MS = Number(process.env.WAIT_SECS ?? 90) * 1000;
@@ -81,17 +82,25 @@ export class Server {
     return until('the login link', () => existsSync(file) && readFileSync(file, 'utf8').trim());
   }
 
-  /** Runs `jam`, and returns its last line. */
-  jam(...words) {
-    const env = {
+  get #env() {
+    return {
       JAM_SERVERS: this.address,
       JAM_STATE_DIR: `${this.dir}/state`,
       JAM_CACHE_DIR: `${this.dir}/cache`,
       HOME: this.dir,
       USER: 'ann',
     };
+  }
+
+  /** For a command that talks to a server in this process. */
+  jamAsync(...words) {
+    return promisify(execFile)(`${programs}/jam`, words, { env: this.#env });
+  }
+
+  /** Runs `jam`, and returns its last line. */
+  jam(...words) {
     const output = execFileSync(`${programs}/jam`, ['--json', ...words], {
-      env,
+      env: this.#env,
       input: PASSWORD,
       encoding: 'utf8',
       stdio: 'pipe',

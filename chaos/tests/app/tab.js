@@ -29,6 +29,15 @@ export class Tab {
     return this.page.evaluate(code, ...values);
   }
 
+  /** Navigates inside the app. */
+  go(path) {
+    return this.run(async (path) => (await import('/web/app/state/address.js')).go(path), path);
+  }
+
+  rpc(...call) {
+    return this.run(async (call) => (await import('/web/app/state/app.js')).rpc(...call), call);
+  }
+
   async waitFor(what, code, ...values) {
     // While it loads, a page answers with errors.
     return until(what, () => this.run(code, ...values).catch(() => null)).catch(async (error) => {

@@ -1,0 +1,217 @@
+// Lyrics, radio, mixes, podcasts, availability and app passwords, for an operator on a desktop and a guest on a phone.
+
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { after, before, test } from 'node:test';
+import { launch } from './browsers.js';
+import { writeCollection, writeSong } from './collection.js';
+import { Server, until } from './server.js';
+import { Tab } from './tab.js';
+import { HOSTILE, LINES, subscribe, writeLyrics } from './words.js';
+
+const server = new Server();
+let browser, ann, sam;
+
+const find = async (words, type = 'song') => (await ann.rpc('Catalog/Search', { words, type })).rows[0];
+const visited = (tab, name) => tab.run(async (name) => (await import('/web/app/state/visit.js')).visit[name], name);
+
+/** Ann listens alone, with nothing queued. */
+async function alone() {
+  await ann.run(async () => (await import('/web/app/state/visit.js')).visit.leave());
+  server.jam('close', (await ann.rpc('Speakers/PersonalRoom')).room);
+}
+
+/** Ann and Sam are in a new room, which has these songs and is paused. */
+async function party(...titles) {
+  const { room } = server.jam('create', 'Party');
+  server.jam('room', room, 'guests-search', 'on');
+  for (const title of titles) server.jam('add', room, '--find', title);
+  const { link } = server.jam('invite', room);
+  for (const tab of [ann, sam]) {
+    if (tab.page.url() === 'about:blank') await tab.load(link);
+    else await tab.go(`/j/${room}${tab === sam ? new URL(link).hash : ''}`);
+    await tab.tap('#as-remote');
+    await tab.says('#step');
+  }
+  return room;
+}
+
+const showsLine = (tab, text) =>
+  tab.waitFor(
+    `"${text}" to be current and in view`,
+    (text) => {
+      const line = document.querySelector('.lyrics [aria-current]');
+      const [inner, outer] = [line, line.parentNode].map((it) => it.getBoundingClientRect());
+      return line.textContent === text && inner.top >= outer.top && inner.bottom <= outer.bottom;
+    },
+    text,
+  );
+
+before(async () => {
+  writeCollection(server.music, 12, 3, { covers: 1 });
+  writeLyrics(`${server.music}/0/1.lrc`, [...LINES, HOSTILE]);
+  writeFileSync(`${server.music}/0/2.lrc`, [...LINES, ...LINES, ...LINES].join('\n'));
+  writeSong(`${server.music}/rude/1.wav`, { title: 'Rude Words', artist: 'Sailors', explicit: true });
+  await server.start();
+  server.claimAndScan();
+  browser = await launch('chromium');
+  [ann, sam] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
+  await ann.logIn(server.url, 'Ann');
+});
+after(() => Promise.all([browser?.close(), server.remove()]));
+
+test('lyrics follow the room in the app and on the wall, and untimed ones scroll freely', async () => {
+  const room = await party('Velvet Gardens', 'Northern Signals', 'Paper Rivers');
+  await ann.tap('#open-lyrics');
+  await ann.tap('.lyrics button', LINES[10]);
+  await showsLine(ann, LINES[10]);
+  await ann.audit('lyrics');
+  await sam.tap('#expand');
+  await sam.tap('.caption', LINES[10]);
+  await showsLine(sam, LINES[10]);
+  await sam.lacks('.lyrics button');
+  await sam.go(`/j/${room}/screen`);
+  await sam.says('#wall');
+  await showsLine(sam, LINES[10]);
+  server.jam('seek', room, '2:09.500');
+  server.jam('play', room);
+  for (const tab of [ann, sam]) await showsLine(tab, HOSTILE);
+  await sam.audit('wall');
+
+  await ann.tap('#skip');
+  await ann.says('.stage', 'no timing');
+  await ann.page.mouse.move(...(await ann.point('.lyrics')));
+  await ann.page.mouse.wheel({ deltaY: 300 });
+  await ann.waitFor('the scroll', () => document.querySelector('.lyrics').scrollTop === 300);
+  server.jam('seek', room, '2:00');
+  await ann.says('.timeline', '2:0');
+  assert.equal(await ann.run(() => document.querySelector('.lyrics').scrollTop), 300);
+  await ann.tap('#skip');
+  await ann.says('.stage', 'no lyrics');
+  await sam.lacks('.lyrics');
+});
+
+test('autoplay says why, and a guest’s song goes first', async () => {
+  const room = await party('Velvet Gardens');
+  await ann.tap('#toggle');
+  await ann.tap('#autoplay');
+  await sam.go(`/j/${room}`);
+  await sam.says('#queue .who', 'autoplay');
+  await sam.says('#queue small', (await visited(sam, 'entries'))[1].note);
+  await sam.says('#view', 'Autoplay is on');
+  await sam.audit('autoplay');
+  await sam.rpc('Library/Queue', { room, id: (await find('Paper Rivers')).id });
+  await sam.says('#queue li:first-child .who', 'you');
+});
+
+test('explicit songs and other regions are refused with the reason', async () => {
+  const room = await party();
+  await ann.go(`/j/${room}/settings`);
+  await ann.tap('#setting-explicit');
+  await ann.tap('#room-region');
+  await ann.fill('#regions', 'de\n');
+  await ann.says('.group', 'DE');
+  await ann.says('#setting-explicit:checked');
+  await ann.go('/search?q=rude');
+  await ann.tap('#found .plus', 'Rude Words');
+  await ann.says('#toast', 'explicit');
+
+  await ann.go(`/song/${(await find('Electric Weather')).id}`);
+  await ann.choose('More', 'Limit to regions', '.hero');
+  await ann.fill('#regions', '?!\n');
+  await ann.says('dialog [role=alert]', 'region');
+  await ann.fill('#regions', 'US, CA\n');
+  await ann.says('#toast', 'Saved');
+  await ann.tap('#play-all');
+  await ann.says('#toast', 'DE');
+  await ann.go('/server/regions');
+  await ann.says('#view li', 'CA, US');
+  await ann.audit('regions');
+  await ann.tap('#view button', 'Change Electric Weather');
+  await ann.fill('#regions', ' \n');
+  await ann.lists('#view', ['Party']);
+});
+
+test('similar songs lead to a radio, and likes to a mix', async () => {
+  await alone();
+  await ann.go(`/album/${(await find('Amber Harbour', 'album')).id}`);
+  await ann.says('#view h2', 'Similar artists');
+  await ann.choose('More about Paper Rivers', 'Like');
+  await ann.choose('More about Paper Rivers', 'More like this');
+  // The only other album of the same genre.
+  await ann.says('#similar li', 'Fern Arcade');
+  await ann.audit('similar');
+  await ann.tap('#start-radio');
+  await ann.says('#queue .who', 'radio');
+  await ann.says('#step', 'step ±');
+  await ann.tap('.continuation button', 'Stop');
+  await ann.lacks('.continuation button');
+
+  const [mix] = (await ann.rpc('Radio/Mixes')).mixes;
+  await ann.tap('#tab-home');
+  await ann.tap('#mixes a', mix.title);
+  await ann.lists(
+    '#entries',
+    mix.songs.map(({ title }) => title),
+  );
+  await ann.audit('mix');
+  await ann.tap('#entries .main', mix.songs[1].title);
+  await ann.says('#title', mix.songs[1].title);
+  await ann.says('#queue', mix.songs[2].title);
+});
+
+test('an episode plays from a chapter, and resumes there in a jam', async () => {
+  await alone();
+  await ann.tap('#tab-podcast');
+  await ann.says('.empty', 'No podcasts');
+  await subscribe(server);
+  await ann.tap('.empty button', 'Check again');
+  await ann.tap('.card a', 'Field Notes');
+  await ann.says('h1', 'Field Notes');
+  await ann.tap('#episodes a', 'The lighthouse keeper');
+  await ann.says('#notes', 'on a rock in the sea');
+  await ann.says('#notes', HOSTILE);
+  await ann.tap('#chapters button', 'The storm');
+  await ann.says('#chapters [aria-current]', 'The storm');
+  await ann.tap('#chapters button', 'Going home');
+  await ann.says('#chapters [aria-current]', 'Going home');
+  await ann.says('#step', 'step ±');
+  const fromMs = await visited(ann, 'positionMs');
+  await until('some listening', async () => (await visited(ann, 'positionMs')) > fromMs + 2_500);
+  await ann.tap('#play-all', 'Pause');
+  await ann.says('.hero', '4 min left');
+  await ann.audit('episode');
+
+  await party();
+  await ann.tap('#tab-podcast');
+  await ann.tap('#started button', 'Add The lighthouse keeper');
+  await sam.tap('#expand');
+  await sam.tap('.caption', 'Going home');
+  await sam.says('#notes', 'on a rock');
+  await ann.tap('#rewind');
+  await until('the jump back', async () => (await visited(sam, 'positionMs')) < fromMs);
+  await ann.choose('More about The lighthouse keeper', 'Mark as played', '#started');
+  await ann.says('#episodes li', 'Played');
+  await ann.audit('podcasts');
+});
+
+test('an app password works at /rest until it is revoked', async () => {
+  await ann.go('/account');
+  await ann.tap('#new-app-password');
+  await ann.fill('#name', 'Car\n');
+  const [url, u, p] = await ann.waitFor('the password', () =>
+    ['server', 'user', 'password'].map((name) => document.getElementById(`app-${name}`).value),
+  );
+  assert.equal(url, server.url);
+  await ann.audit('app password');
+  const query = new URLSearchParams({ u, p, v: '1.16.1', c: 'test', f: 'json' });
+  const ping = async () => (await (await fetch(`${url}/rest/ping?${query}`)).json())['subsonic-response'].status;
+  assert.equal(await ping(), 'ok');
+  await ann.tap('#close-dialog');
+  await ann.tap('#app-passwords button', 'Revoke Car');
+  await ann.tap('#confirm');
+  await ann.lacks('#app-passwords li');
+  assert.equal(await ping(), 'failed');
+});
+
+test('nothing went wrong meanwhile', () => assert.deepEqual([...ann.problems, ...sam.problems], []));
