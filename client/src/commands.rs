@@ -78,6 +78,9 @@ pub(crate) async fn run_main(
 pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), Failure> {
     match verb {
         AnyVerb::Host(args) => Box::pin(host::run(typed, args)).await,
+        AnyVerb::AppPassword { verb } => {
+            Box::pin(people::app_passwords::run(&typed.logged_in(), verb)).await
+        }
         AnyVerb::Machines(verb) => {
             cluster::invite::run(&typed.logged_in(), verb.lifetime(), output).await
         }

@@ -21,7 +21,10 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Playlist commands", &["playlist", "like", "unlike", "likes", "follow", "unfollow"]),
     ("Playback commands", &["play", "pause", "toggle", "seek", "skip", "vote", "back", "repeat"]),
     ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),
-    ("Account commands", &["register", "login", "logout", "whoami", "passwd", "devices", "me"]),
+    (
+        "Account commands",
+        &["register", "login", "logout", "whoami", "passwd", "devices", "app-password", "me"],
+    ),
     ("Operator commands", &["people", "region", "cluster"]),
     ("Shell commands", &["wait", "completions", "man", "help"]),
 ];

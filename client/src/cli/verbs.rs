@@ -2,6 +2,7 @@
 
 pub(super) mod add_items;
 pub(super) mod any;
+pub(super) mod app_passwords;
 mod backup;
 mod certs;
 mod cluster;

@@ -2,6 +2,7 @@
 
 mod account;
 mod admit;
+pub(super) mod app_passwords;
 pub(super) mod calls;
 pub(super) mod invites;
 mod others;

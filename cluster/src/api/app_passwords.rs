@@ -66,7 +66,8 @@ impl AppPasswords {
         let no_account = || ApiError::Forbidden(no_account.to_owned());
         let id = who.person().ok_or_else(no_account)?;
         self.changes.people.limits.account.take(Some(id))?;
-        let state = self.changes.current().await?;
+        self.changes.people.catch_up().await?;
+        let state = self.changes.group.read(Shard::clone);
         let person = state.people().get(id).ok_or(Denial::LoggedOut)?;
         let caller = self.changes.caller(who, "", &asked.request)?;
         let created = match (asked.create, asked.revoke) {
@@ -104,6 +105,8 @@ impl AppPasswords {
     /// Returns the short id.
     async fn create(&self, who: &Requester, caller: Caller, name: &str) -> Result<u64, ApiError> {
         check_text("an app password's name", USER_NAME_BYTES_MAX, name)?;
+        // Before the feature level is in force, other nodes may not take keys.
+        self.changes.current().await?;
         let key = self.keys.replicated_key().await?;
         let salt: [u8; 16] = rand::random();
         let new = StoredAppPassword {

@@ -6,6 +6,7 @@ use clap::{ArgMatches, Command, FromArgMatches, Subcommand};
 
 use super::Verb;
 use super::add_items::AddItems;
+use super::app_passwords::AppPasswordVerb;
 use super::downloads::OfflineVerb;
 use super::host::HostArgs;
 use super::library::CatalogVerb;
@@ -22,6 +23,12 @@ pub(crate) enum AnyVerb {
         after_help = "Examples:\n  jam host ~/Music\n  jam host --join TOKEN     on a second or third machine\n\nCtrl-C stops the party, and the same command resumes it."
     )]
     Host(HostArgs),
+    /// Create, list or revoke passwords for Subsonic apps
+    #[command(after_help = "Examples:\n  jam app-password create phone\n  jam app-password list")]
+    AppPassword {
+        #[command(subcommand)]
+        verb: Option<AppPasswordVerb>,
+    },
     #[command(skip)]
     Machines(MachinesVerb),
     #[command(skip)]
@@ -91,6 +98,7 @@ impl AnyVerb {
         match self {
             Self::Host(_) => false,
             Self::Machines(_) => true,
+            Self::AppPassword { verb } => !matches!(verb, None | Some(AppPasswordVerb::List)),
             Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),
             Self::AddItems(args) => !args.dry_run,

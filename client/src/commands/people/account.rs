@@ -27,6 +27,7 @@ pub(super) async fn export(options: &Options) -> Result<(), Failure> {
         me(options, true).await?;
     let mut all = person_json(&person.unwrap_or_default());
     all["devices"] = devices.iter().map(device_json).collect();
+    all["app_passwords"] = super::app_passwords::export(options).await?;
     all["guest_of"] = roles.iter().map(|has| json!({"room": has.room, "role": has.role})).collect();
     all["invites"] = invites::open(options).await?.iter().map(invites::invite_json).collect();
     all["play_queue"] = json!(play_queue);
@@ -84,7 +85,8 @@ pub(super) async fn set_password(options: &Options, device: &DeviceArgs) -> Resu
         SetPasswordRequest { old: passwords.read("Old password")?, password: passwords.choose()? };
     change(options, "the new password", async |mut node| node.set_password(request.clone()).await)
         .await?;
-    let text = || "Your password is changed, and your other devices are logged out.".to_owned();
+    let text =
+        || "Your password is changed, and your other devices and apps are logged out.".to_owned();
     options.output().show(|| json!({"changed": "password"}), text);
     Ok(())
 }

@@ -84,7 +84,7 @@ pub(super) async fn make(
 }
 
 /// What the answering node advertises, or another one if that is drained. The first of `--servers` may be down, or an admin port.
-fn address_for_guests(cluster: &ClusterConnection) -> Result<String, Failure> {
+pub(super) fn address_for_guests(cluster: &ClusterConnection) -> Result<String, Failure> {
     let status = cluster.status();
     let running = status.nodes.iter().filter(|node| node.alive || node.id == status.answered_by);
     let node = running.min_by_key(|node| (node.is_drained, node.id != status.answered_by));

@@ -1,0 +1,96 @@
+//! Creates, lists and revokes the passwords of Subsonic apps.
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::app_passwords_client::AppPasswordsClient;
+use jam_proto::wire::v1::{AppPassword, AppPasswordsReply, AppPasswordsRequest};
+use serde_json::{Value, json};
+use tonic::{Response, Status};
+
+use super::calls::{day, show_all};
+use super::invites::address_for_guests;
+use crate::cli::{AppPasswordVerb, Options};
+use crate::commands::once;
+use crate::error::Failure;
+use crate::net::connection::{ClusterConnection, NodeClient};
+use crate::print::text;
+
+pub(in crate::commands) async fn run(
+    options: &Options,
+    verb: Option<AppPasswordVerb>,
+) -> Result<(), Failure> {
+    match verb {
+        Some(AppPasswordVerb::Create { name }) => create(options, name).await?,
+        Some(AppPasswordVerb::Revoke { name }) => {
+            let asked = AppPasswordsRequest { revoke: Some(name.clone()), ..Default::default() };
+            change(options, &mut options.find().await?, asked).await?;
+            let said = || format!("The app password '{}' is revoked.", text::clean(&name));
+            options.output().show(|| json!({"revoked": name}), said);
+        }
+        Some(AppPasswordVerb::List) | None => {
+            show_all(options, &list(options).await?, password_json, password_row);
+        }
+    }
+    Ok(())
+}
+
+/// For `jam me export`.
+pub(super) async fn export(options: &Options) -> Result<Value, Failure> {
+    let all = match list(options).await {
+        // A node of an earlier release, or somebody without a login.
+        Err(it) if matches!(it.code(), ErrorCode::Unimplemented | ErrorCode::Forbidden) => {
+            Vec::new()
+        }
+        listed => listed?,
+    };
+    Ok(all.iter().map(password_json).collect())
+}
+
+async fn create(options: &Options, name: String) -> Result<(), Failure> {
+    let mut cluster = options.find().await?;
+    let scheme = if options.reach()?.tls { "https" } else { "http" };
+    let node = format!("{scheme}://{}", address_for_guests(&cluster)?);
+    let asked = AppPasswordsRequest { create: Some(name.clone()), ..Default::default() };
+    let AppPasswordsReply { user, password, id, public_url, .. } =
+        change(options, &mut cluster, asked).await?;
+    let server = if public_url.is_empty() { node } else { public_url };
+    let rows = [("Server", &server), ("User", &user), ("Password", &password)];
+    let rows = rows.map(|(label, value)| format!("{label:<10}{}", text::clean(value)));
+    let object = json!({"id": id, "name": name.trim(), "server": server, "user": user, "password": password});
+    options.output().show(|| object, || rows.join("\n"));
+    options.output().remark("enter these in your Subsonic app; the password is not shown again");
+    Ok(())
+}
+
+async fn list(options: &Options) -> Result<Vec<AppPassword>, Failure> {
+    let mut cluster = options.find().await?;
+    let asked = async |node: NodeClient, _| manage(node, AppPasswordsRequest::default()).await;
+    Ok(cluster.ask("the lookup", asked).await?.passwords)
+}
+
+async fn change(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    asked: AppPasswordsRequest,
+) -> Result<AppPasswordsReply, Failure> {
+    once::change(options, cluster, "the app password", &asked, async |node, request| {
+        manage(node, AppPasswordsRequest { request, ..asked.clone() }).await
+    })
+    .await
+}
+
+async fn manage(
+    node: NodeClient,
+    asked: AppPasswordsRequest,
+) -> Result<Response<AppPasswordsReply>, Status> {
+    node.service(AppPasswordsClient::new).manage(asked).await
+}
+
+fn password_json(password: &AppPassword) -> Value {
+    let AppPassword { id, name, created_unix } = password;
+    json!({"type": "app_password", "id": id, "title": name, "name": name, "created_unix": created_unix})
+}
+
+fn password_row(password: &AppPassword) -> Vec<String> {
+    let created = format!("created {}", day(password.created_unix));
+    vec![password.id.clone(), password.name.clone(), created]
+}
