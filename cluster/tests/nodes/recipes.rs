@@ -34,8 +34,12 @@ fn recipe(machine: &Machine, start: &str, changes: &[(&str, &str)]) -> String {
 
 fn nginx(machine: &Machine, port: u16, base: &str) -> Running {
     let (listen, location) = (format!("listen 127.0.0.1:{port}"), format!("location {base}/ "));
-    let changes =
-        [("listen 443", &*listen), ("/etc/nginx/jam", "site"), ("location / ", &location)];
+    let changes = [
+        ("listen 443", &*listen),
+        ("/var/log/nginx/jam.log", "log"),
+        ("/etc/nginx/jam", "site"),
+        ("location / ", &location),
+    ];
     let server = recipe(machine, "nginx", &changes);
     let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
         .map(|it| format!("{it}_temp_path .;"))
@@ -49,15 +53,18 @@ fn nginx(machine: &Machine, port: u16, base: &str) -> Running {
 }
 
 fn caddy(machine: &Machine, port: u16, base: &str) -> Running {
-    let site = format!("{HOST}:{port} {{\nbind 127.0.0.1\ntls site.pem site-key.pem");
+    let site = format!("{HOST}:{port} {{\nbind 127.0.0.1\nlog\ntls site.pem site-key.pem");
     let page = format!("reverse_proxy {base}/* 127");
     let site = recipe(
         machine,
         "caddyfile",
-        &[("host1.example.net {", &site), ("reverse_proxy /* 127", &page)],
+        &[
+            ("\tlog {", "admin off\nauto_https off\nlog {"),
+            ("host1.example.net {", &site),
+            ("reverse_proxy /* 127", &page),
+        ],
     );
-    fs::write(machine.path("Caddyfile"), format!("{{\nadmin off\nauto_https off\n}}{site}"))
-        .expect("a file");
+    fs::write(machine.path("Caddyfile"), site).expect("a file");
     machine.background(machine.program("caddy").args(["run", "--config", "Caddyfile"]))
 }
 
@@ -80,7 +87,7 @@ async fn party_behind(proxy: Proxy, base: &str, slow_secs: usize) {
     let (url, port) = (format!("https://{HOST}{base}"), free_ports(1)[0]);
     let flags =
         ["--found", "--advertise", SITE, "--public-url", &url, "--trusted-proxies=127.0.0.1"];
-    let machine = Machine::started(&flags).await;
+    let mut machine = Machine::started(&flags).await;
     let detour = format!("{SITE}=127.0.0.1:{port}");
     let world = certify(
         &machine,
@@ -130,6 +137,19 @@ async fn party_behind(proxy: Proxy, base: &str, slow_secs: usize) {
     let mut start = [0; 12];
     stream.read_exact(&mut start).await.expect("a response");
     assert_eq!(status(&String::from_utf8_lossy(&start)), "200");
+    keeps_app_passwords_out_of_logs(&mut machine, &world, base).await;
+}
+
+/// A proxy also logs the request when its node is down.
+async fn keeps_app_passwords_out_of_logs(machine: &mut Machine, world: &World, base: &str) {
+    let request = format!("GET {base}/rest/ping?v=1.16.1&c=test&u=ann&p=sesame");
+    let answer = http(world, SITE, &request, "", "").await.expect("a response");
+    assert!(answer.contains("subsonic-response"), "{answer}");
+    machine.kill();
+    let before = machine.read("log").len();
+    assert_eq!(status(&http(world, SITE, &request, "", "").await.expect("a response")), "502");
+    wait("a log line", async || machine.read("log")[before..].contains("502").then_some(())).await;
+    assert!(!machine.read("log").contains("sesame"));
 }
 
 #[tokio::test]
