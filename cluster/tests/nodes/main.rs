@@ -3,6 +3,7 @@
 #![allow(missing_docs)]
 
 mod admission;
+mod app_passwords;
 mod backups;
 mod browsers;
 mod clock_files;

@@ -8,4 +8,5 @@ mod folder;
 mod identity;
 mod node;
 mod outages;
+mod relay;
 mod scans;

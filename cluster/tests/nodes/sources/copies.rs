@@ -14,7 +14,7 @@ use super::folder::{Music, PICTURE, song};
 use super::node::{Node, skipped, until};
 use crate::cluster::{Cluster, Session, channel, create, wait};
 
-async fn start(size: usize, music: &Music) -> (Cluster, RoomCode) {
+pub async fn start(size: usize, music: &Music) -> (Cluster, RoomCode) {
     let mut cluster = Cluster::of_nodes(size, &[]);
     cluster.set_flags(1, &[&music.flag()]);
     (1..=size).for_each(|node| cluster.run(node));
@@ -24,7 +24,7 @@ async fn start(size: usize, music: &Music) -> (Cluster, RoomCode) {
 }
 
 /// Through the last node, until the outcome is final.
-async fn queue(cluster: &Cluster, room: &RoomCode, item: u32) -> Result<QueueReply, Status> {
+pub async fn queue(cluster: &Cluster, room: &RoomCode, item: u32) -> Result<QueueReply, Status> {
     let client = LibraryClient::new(cluster.channel(cluster.up().pop().expect("a node")));
     let (id, user) = (format!("song-{item}"), "user 1".to_owned());
     let request = QueueRequest {
