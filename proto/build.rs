@@ -9,6 +9,7 @@ const JSON_FILES: &[&str] = &[
     "offline.proto",
     "playlists.proto",
     "plays.proto",
+    "podcasts.proto",
     "radio.proto",
     "regions.proto",
     "sources.proto",

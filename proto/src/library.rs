@@ -8,8 +8,10 @@ mod cursor;
 mod ids;
 mod item;
 mod limits;
+mod positions;
 pub mod radio;
 mod regions;
+mod spoken;
 mod viewer;
 mod wire;
 
@@ -23,6 +25,7 @@ pub use self::cursor::{Cursor, Member, RoomLibrary, in_play_order};
 pub use self::ids::{Group, GroupKind, ItemId, PlaylistId, Selection, SourceId};
 pub use self::item::{Item, ItemState};
 pub(crate) use self::limits::Limits;
+pub use self::positions::Positions;
 pub use self::regions::Regions;
 pub use self::viewer::{Scope, Viewer};
 use crate::author::Author;
@@ -62,6 +65,8 @@ pub struct Library {
     groups: [OrdSet<(u64, ItemId)>; 3],
     by_track: OrdSet<(TrackId, ItemId)>,
     by_uploader: OrdSet<(Author, ItemId)>,
+    spoken: OrdSet<ItemId>,
+    pub(crate) positions: Positions,
     /// How often a person's playlists and likes name an item. Those rebuild it when a snapshot is read.
     pub(crate) holds: OrdMap<(ItemId, Option<PersonId>), usize>,
 }
@@ -201,7 +206,10 @@ impl Library {
 
     /// The track that an item keeps from being collected.
     pub(crate) fn pinned_by(&self, id: ItemId) -> Option<TrackId> {
-        self.items.get(&id).filter(|item| !item.is_hidden || self.is_held(id))?.track
+        self.items
+            .get(&id)
+            .filter(|item| !item.is_hidden || item.is_episode() || self.is_held(id))?
+            .track
     }
 
     /// Adds, replaces or deletes an item, and keeps the indexes true.
@@ -225,8 +233,12 @@ impl Library {
             if self.radio.is_analyzed(id) && sound(&old) != sound(&new) {
                 self.radio.features.remove(&id);
             }
-            let [was, is] = [old, new].map(|item| item.map(|it| it.groups()).unwrap_or_default());
-            self.regroup(id, &was, &is);
+            let [was, is] = [old, new].map(|item| item.map(|it| it.details()).unwrap_or_default());
+            match is.spoken {
+                Some(_) => self.spoken.insert(id),
+                None => self.spoken.remove(&id),
+            };
+            self.regroup(id, &was.groups(), &is.groups());
         }
     }
 

@@ -69,6 +69,7 @@ pub(super) fn of_header(header: Header, path: &Path) -> ItemDetails {
         date: cut_tag(tags.date),
         length_ms: header.length_ms,
         file: None,
+        spoken: None,
         has_cover: header.has_cover,
         compilation: tags.compilation,
         sort_title: cut_tag(tags.sort_title),

@@ -36,7 +36,7 @@ const OPUS_RATE: u32 = 48_000;
 /// A container, opened at its first packet.
 pub(crate) struct Demux {
     /// `None` only while it is opened anew.
-    reader: Option<Box<dyn FormatReader>>,
+    pub(crate) reader: Option<Box<dyn FormatReader>>,
     allowance: Allowance,
     pub(crate) format: FormatId,
     pub(crate) params: AudioCodecParameters,

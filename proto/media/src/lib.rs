@@ -21,6 +21,7 @@ mod aiff;
 mod allowance;
 mod cached;
 mod caf;
+mod chapters;
 mod codec;
 mod codec_names;
 mod cover;
@@ -72,6 +73,7 @@ use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 
+pub use chapters::{Chapter, read_chapters};
 pub use cover::{COVER_BYTES_MAX, Cover};
 pub use decoder::Decoder;
 pub use details::{Artist, Details};

@@ -26,6 +26,7 @@ impl Library {
             sources: self.sources().map(|(id, source)| source.to_wire(id)).collect(),
             items: self.items().map(|item| item.to_wire()).collect(),
             radio: self.radio.to_wire(),
+            positions: self.positions.to_wire(),
             last_item: self.last_item,
             last_source: self.last_source,
             item_aliases: self.item_aliases.iter().map(item_alias).collect(),
@@ -49,6 +50,7 @@ impl Library {
 
     pub(crate) fn from_wire(wire: &log::LibrarySnapshot) -> Result<Self, Malformed> {
         let mut library = Self {
+            positions: super::Positions::from_wire(&wire.positions)?,
             last_item: wire.last_item,
             last_source: wire.last_source,
             group_aliases: wire.group_aliases.iter().map(|alias| (alias.from, alias.to)).collect(),

@@ -161,7 +161,7 @@ impl Shard {
             invite.into_iter().for_each(|invite| self.people.end_invite(invite, times.aged));
         }
         self.record_feedback(code, &kind, user, times);
-        Ok(vec![self.append(code, kind, user, times)])
+        Ok(self.append_command(code, kind, user, times))
     }
 
     pub(super) fn expect_within_limits(

@@ -3,8 +3,10 @@
 mod access;
 mod availability;
 mod copies;
+mod episodes;
 pub(super) mod lyrics;
 mod mixes;
+mod positions;
 mod queueing;
 mod sources;
 mod uploads;
@@ -51,6 +53,10 @@ impl Shard {
                 Kind::RevokeAppPassword(id) => {
                     shard.people.revoke_app_password(sender.author.id(), *id).map(Answer::of)
                 }
+                Kind::KeepEpisode(keep) => shard.keep_episode(keep, sender),
+                Kind::RemoveEpisodes(remove) => Ok(shard.remove_episodes(remove, sender)),
+                Kind::SetPosition(set) => shard.set_position(set, sender, times),
+                Kind::ResumeEntry(resume) => shard.resume_entry(resume, times, applied),
                 Kind::QueueItem(queue) => shard.queue_item(queue, sender, times, applied),
                 Kind::Refill(refill) => shard.refill(refill, times, applied),
                 Kind::ChangeRoom(change) => {
@@ -96,6 +102,7 @@ impl Shard {
         if let Some(id) = was.id() {
             self.library.account_regions.remove(&id);
         }
+        self.forget_episodes(was);
         for id in self.library.uploads_of(&key_of(was)) {
             self.edit_item(id, |item| item.uploader = None);
         }

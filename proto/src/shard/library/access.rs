@@ -65,7 +65,10 @@ impl Shard {
             let person = viewer.person.and_then(|id| self.people.get(id));
             person.zip(item.track).is_some_and(|(person, track)| person.uploads.contains(&track))
         };
-        let holds = || self.library.holds.contains_key(&(item.id, viewer.person));
+        let holds = || {
+            self.library.holds.contains_key(&(item.id, viewer.person))
+                || item.is_episode_for(viewer.person)
+        };
         let is_shared = || self.is_shared_by_playlist(viewer, item.id);
         !item.is_hidden && viewer.has_access_to(item.source)
             || item.source.is_none() && (holds() || uploaded() || is_shared())

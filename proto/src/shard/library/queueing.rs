@@ -81,6 +81,7 @@ impl Shard {
         if queue.now {
             events.extend(self.edit(code, &Command::Jump { entry }, by, times).unwrap_or_default());
         }
+        events.extend(self.start_at_position(code, entry, by, times));
         if let Some(plan) = queue.plan.clone() {
             let (by, taken) = (by.clone(), OrdSet::unit(queue.member));
             let cursor =

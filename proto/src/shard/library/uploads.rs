@@ -27,7 +27,10 @@ impl Shard {
         if sender.kind == Some(Kind::Guest) {
             return Err(Denial::NeedsAccount.into());
         }
-        let known = self.library.items_of(track).find(|item| item.source.is_none()).cloned();
+        // The item of somebody's episode stays theirs.
+        let is_free = |item: &Item| item.details().spoken.is_none_or(|spoken| spoken.key == 0);
+        let known =
+            self.library.items_of(track).find(|it| it.source.is_none() && is_free(it)).cloned();
         if let Some(shared) = known.as_ref().filter(|item| !item.is_hidden) {
             return Ok(Answer::of(shared.id.0));
         }
@@ -48,7 +51,7 @@ impl Shard {
     }
 
     /// Uploads without a login have no recorded uploader, so anybody without a login may share those.
-    fn expect_uploader(&self, sender: &Sender, track: TrackId) -> Result<(), Rejection> {
+    pub(super) fn expect_uploader(&self, sender: &Sender, track: TrackId) -> Result<(), Rejection> {
         let is_own = match sender.author.id().and_then(|id| self.people.get(id)) {
             Some(person) => person.uploads.contains(&track),
             None => {

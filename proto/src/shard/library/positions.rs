@@ -1,0 +1,211 @@
+//! Saves where people stop in spoken items, and starts their queue entries there.
+//!
+//! Players report what they hear. A person's own pause, seek or skip also counts, since their device may be only a remote control.
+
+use crate::author::Author;
+use crate::command::{Command, Rejection};
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::event::{Event, EventKind};
+use crate::ids::{EntryId, RoomCode};
+use crate::library::{Item, ItemId};
+use crate::shard::answers::{Answer, Sender};
+use crate::shard::{Applied, Shard, Times};
+use crate::time::{Flicks, SharedTime};
+use crate::wire::log::v1 as log;
+
+const COMMENT_BYTES_MAX: usize = 500;
+/// An episode is finished when no more than this is left of it, and no more than a twentieth.
+const CREDITS_MS: u32 = 15_000;
+
+impl Shard {
+    /// A person's last position in an item. For a spoken one, other items with the same sound count too.
+    pub fn position_in(&self, person: &Author, item: &Item) -> Option<&log::StoredPosition> {
+        let positions = self.library.positions();
+        let own = self.with_twins(item).into_iter().filter_map(|id| positions.get(person, id));
+        own.max_by_key(|position| position.changed)
+    }
+
+    /// For each entry that was to start at a position and is no longer waiting at `now`, the change that settles it.
+    pub fn due_resumes(&self, now: SharedTime) -> Vec<log::ResumeEntry> {
+        let due = self.library.positions().waiting().filter(|it| !self.is_ahead(it, now));
+        due.map(|it| log::ResumeEntry {
+            person_id: it.person_id.clone(),
+            person: it.person.clone(),
+            item: it.item,
+            room: it.room.clone(),
+        })
+        .collect()
+    }
+
+    pub(super) fn set_position(
+        &mut self,
+        set: &log::SetPosition,
+        sender: &Sender,
+        times: Times,
+    ) -> Result<Answer, Rejection> {
+        let (person, id) = (&sender.author, ItemId(set.item));
+        if *person == Author::default() {
+            return Err(Denial::NeedsLogin.into());
+        }
+        if set.clear {
+            let twins = self.library.item(id).map(|item| self.with_twins(item)).unwrap_or_default();
+            twins.into_iter().chain([id]).for_each(|id| self.library.positions.remove(person, id));
+            return Ok(Answer::default());
+        }
+        if set.comment.as_ref().is_some_and(|comment| comment.len() > COMMENT_BYTES_MAX) {
+            let message = format!("a comment may have {COMMENT_BYTES_MAX} bytes; shorten it");
+            return Err(Rejection::other(ErrorCode::Limit, message));
+        }
+        // Somebody else's episode, heard in a room.
+        let heard = self.library.item(id).filter(|item| {
+            let mut rooms = item.track.into_iter().flat_map(|track| self.uses.rooms_with(track));
+            self.library.is_spoken(id)
+                && rooms.any(|code| self.may_enter(person.id(), code).is_ok())
+        });
+        let item = match heard {
+            Some(item) => item,
+            None => self.item_for(&self.viewer(person.id(), sender.operates, None), id)?,
+        };
+        let mut position = self.moved(person, item, set.position_ms, set.now_unix, times);
+        if let Some(comment) = &set.comment {
+            (position.comment, position.bookmark) = (comment.clone(), true);
+            (position.position_ms, position.finished) = (set.position_ms, false);
+        }
+        self.library.positions.put(person, position)?;
+        Ok(Answer::default())
+    }
+
+    /// Appends the event of a person's command, with what follows from it for spoken entries.
+    pub(in crate::shard) fn append_command(
+        &mut self,
+        code: &RoomCode,
+        kind: EventKind,
+        by: &Author,
+        times: Times,
+    ) -> Vec<Event> {
+        if self.library.spoken().next().is_none() {
+            return vec![self.append(code, kind, by, times)];
+        }
+        if let Some(position) = self.position_set_by(code, &kind, by, times) {
+            // A limit on positions must not refuse the command.
+            self.library.positions.put(by, position).ok();
+        }
+        let episodes = match kind {
+            EventKind::Shuffled { .. } => self.waiting_episodes(code, times),
+            _ => Vec::new(),
+        };
+        let mut events = vec![self.append(code, kind, by, times)];
+        events.extend(self.unshuffle(code, &episodes, by, times));
+        events
+    }
+
+    /// Makes a new entry start at the position of the person who added it: now if it is current, else when its turn comes.
+    pub(super) fn start_at_position(
+        &mut self,
+        code: &RoomCode,
+        entry: EntryId,
+        by: &Author,
+        times: Times,
+    ) -> Option<Event> {
+        let item = self.spoken_item_of(by, self.room(code)?.entry(entry)?.track)?;
+        let saved = self.position_in(by, item).filter(|it| !it.finished && it.position_ms > 0)?;
+        let saved = log::StoredPosition { room: code.to_string(), entry: entry.0, ..saved.clone() };
+        let id = ItemId(saved.item);
+        self.library.positions.put(by, saved).ok()?;
+        self.resume(by, id, times).map(|(_, event)| event)
+    }
+
+    pub(super) fn resume_entry(
+        &mut self,
+        resume: &log::ResumeEntry,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<Answer, Rejection> {
+        let person =
+            Author::from_wire(&resume.person_id, &resume.person).map_err(Malformed::from)?;
+        let resumed = self.resume(&person, ItemId(resume.item), times);
+        applied.events.extend(resumed.map(|(code, event)| (code, vec![event])));
+        Ok(Answer::default())
+    }
+
+    fn resume(&mut self, person: &Author, id: ItemId, times: Times) -> Option<(RoomCode, Event)> {
+        let saved = self.library.positions.get(person, id);
+        let saved = saved.filter(|it| !self.is_ahead(it, times.audible))?.clone();
+        let settled = log::StoredPosition { room: String::new(), entry: 0, ..saved.clone() };
+        self.library.positions.put(person, settled).ok()?;
+        let code = RoomCode::parse(&saved.room).ok().filter(|_| !saved.finished)?;
+        let (room, entry) = (self.room(&code)?, EntryId(saved.entry));
+        let by = room.entry(entry)?.added_by.clone();
+        let seek = Command::Seek { entry, position: Flicks::from_millis(saved.position_ms.into()) };
+        let kind = room.judge(self.level, &seek, &by, None, times.effective_in(room)).ok()??;
+        let event = self.append(&code, kind, &by, times);
+        Some((code, event))
+    }
+
+    /// Whether the entry that is to start at a position is still waiting.
+    fn is_ahead(&self, position: &log::StoredPosition, now: SharedTime) -> bool {
+        let room = RoomCode::parse(&position.room).ok().and_then(|code| self.room(&code));
+        let entry = EntryId(position.entry);
+        room.and_then(|room| room.position_at(entry, now.max(room.last_effective())))
+            .is_some_and(|index| index > 0)
+    }
+
+    fn position_set_by(
+        &self,
+        code: &RoomCode,
+        kind: &EventKind,
+        by: &Author,
+        times: Times,
+    ) -> Option<log::StoredPosition> {
+        let room = self.room(code)?;
+        let current = room.at(times.effective_in(room));
+        let entry = current.entry?;
+        let item = self.spoken_item_of(by, entry.track)?;
+        let has_resumed = self
+            .position_in(by, item)
+            .is_none_or(|it| it.entry != entry.id.0 || it.room != code.as_str());
+        let at = match kind {
+            EventKind::Sought { position, .. } => *position,
+            // A room that was paused long ago says nothing about where the person is now.
+            EventKind::Paused { .. } | EventKind::Skipped { .. } | EventKind::Jumped { .. }
+                if current.playing && has_resumed =>
+            {
+                current.position
+            }
+            _ => return None,
+        };
+        let position_ms = ((at.as_nanos() + 500_000) / 1_000_000) as u32;
+        // Commands carry no date.
+        Some(self.moved(by, item, position_ms, item.added_unix, times))
+    }
+
+    fn moved(
+        &self,
+        person: &Author,
+        item: &Item,
+        position_ms: u32,
+        now_unix: i64,
+        times: Times,
+    ) -> log::StoredPosition {
+        let length_ms = item.details().length_ms;
+        let new = log::StoredPosition { created_unix: now_unix, ..Default::default() };
+        let old = self.library.positions.get(person, item.id).cloned().unwrap_or(new);
+        log::StoredPosition {
+            item: item.id.0,
+            position_ms: position_ms.min(length_ms),
+            finished: position_ms >= length_ms - CREDITS_MS.min(length_ms / 20),
+            changed: times.stamp.0,
+            changed_unix: now_unix.max(old.changed_unix),
+            ..old
+        }
+    }
+
+    fn with_twins(&self, item: &Item) -> Vec<ItemId> {
+        match item.track.filter(|_| self.library.is_spoken(item.id)) {
+            Some(track) => self.library.items_of(track).map(|twin| twin.id).collect(),
+            None => vec![item.id],
+        }
+    }
+}
