@@ -1,7 +1,9 @@
 //! Searching, browsing and queueing from the library, with `jam` and on its screen.
 
+mod availability;
 mod collection;
 mod files;
+mod lyrics;
 
 use std::fs;
 

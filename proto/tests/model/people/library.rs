@@ -1,5 +1,6 @@
 //! The catalog: identity, access, copies and uploads. Each song lasts ten minutes.
 
+mod availability;
 mod cursors;
 
 use jam_proto::command::Command;
