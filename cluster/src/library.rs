@@ -6,6 +6,7 @@ pub(crate) mod changes;
 pub(crate) mod details;
 pub(crate) mod playlists;
 pub(crate) mod queueing;
+pub(crate) mod radio;
 pub(crate) mod refill;
 pub(crate) mod rows;
 pub(crate) mod sources;

@@ -16,6 +16,7 @@ pub mod observer;
 mod parts;
 mod playlists;
 pub(crate) mod ports;
+mod radio;
 pub mod record;
 pub(crate) mod routing;
 pub(crate) mod scheduled_backups;

@@ -29,6 +29,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.Playlists",
     "jam.v1.Plays",
     "jam.v1.Regions",
+    "jam.v1.Radio",
     "jam.v1.Sources",
     "jam.v1.Speakers",
     "jam.peer.v1.AppKeys",

@@ -212,7 +212,7 @@ fn seed(request: &str) -> u64 {
     u64::from_le_bytes(seed).max(1)
 }
 
-fn title(state: &Shard, viewer: &Viewer, selection: Selection, member: &Item) -> String {
+pub(super) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member: &Item) -> String {
     let group = match selection {
         Selection::Group(group) => state.library().resolve(group),
         Selection::Playlist(id) => {
@@ -220,6 +220,10 @@ fn title(state: &Shard, viewer: &Viewer, selection: Selection, member: &Item) ->
                 .playlist_seen_by(viewer, id)
                 .map(|it| it.name.clone())
                 .unwrap_or_default();
+        }
+        Selection::Mix(id) => {
+            let mix = state.library().radio().mix(viewer, id);
+            return mix.map(|mix| mix.title.clone()).unwrap_or_default();
         }
         _ => return "All songs".to_owned(),
     };
@@ -250,7 +254,7 @@ fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejection> {
 }
 
 /// The song of a new entry, unless that has left the room again.
-fn describe(
+pub(super) fn describe(
     state: &Shard,
     viewer: &Viewer,
     room: &RoomCode,

@@ -62,6 +62,12 @@ impl Job for RefillCursors {
     }
 }
 
+/// Whether a cursor of a room still has a song that it can queue.
+pub(super) fn has_songs_left(state: &Shard, room: &RoomCode) -> bool {
+    let mut cursors = state.library().room(room).into_iter().flat_map(|it| &it.cursors);
+    cursors.any(|it| !it.has_ended && Picks::of(state, room, it).next.iter().any(|next| !next.ends))
+}
+
 /// One round for one cursor.
 struct Filling {
     queueing: Queueing,

@@ -17,6 +17,7 @@ use crate::library::budget::KeepBudget;
 use crate::library::catalog::CatalogService;
 use crate::library::changes::Changes;
 use crate::library::queueing::Queueing;
+use crate::library::radio::Recommender;
 use crate::library::refill::RefillCursors;
 use crate::web::json::JsonRoutes;
 
@@ -76,6 +77,8 @@ impl Parts {
         let (_app_passwords, _relay) =
             self.open_apps(&changes, &sources, (&mut routes.grpc, &mut routes.http), tasks);
         let queueing = Queueing { changes, sources };
+        let recommender = Recommender::new(queueing.clone());
+        self.open_radio(joined, &queueing.changes, &recommender, &mut routes, tasks);
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));
         tasks.spawn(self.leader(joined.group).repeat(KeepBudget::new(queueing.clone())));
         routes.add_library(Arc::new(LibraryService { queueing, blobs: joined.blobs.clone() }));

@@ -186,6 +186,13 @@ impl Presence {
         listeners.map(|present| present.listener.clone()).collect()
     }
 
+    /// The people who listen to `room`, once for each device.
+    pub(crate) fn authors(&self, room: &RoomCode) -> Vec<Author> {
+        let inner = self.lock();
+        let listeners = inner.rooms.get(room).into_iter().flat_map(Heard::present);
+        listeners.map(|it| Author::new(it.measured.person, &it.listener.user)).collect()
+    }
+
     /// How many listen to `room`.
     pub fn count(&self, room: &RoomCode) -> usize {
         self.lock().rooms.get(room).map_or(0, |heard| heard.listeners.len())

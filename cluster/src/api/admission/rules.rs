@@ -203,6 +203,7 @@ pub fn need(path: &str) -> Need {
         }
         Some(("Lyrics", "Get")) => Need::Read,
         Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
+        Some(("Radio", "Similar")) => Need::Read,
         Some(("Cluster", "Inspect")) => Need::Monitor,
         Some(("Cluster" | "Machines", _)) => Need::Operate,
         _ => Need::Write,

@@ -1,0 +1,81 @@
+//! What plays, likes, playlists, follows and skips say about tastes.
+
+use jam_proto::author::Author;
+use jam_proto::event::Entry;
+use jam_proto::library::ItemId;
+use jam_proto::playlists::{Mark, Playlist, User};
+use jam_proto::plays::{History, Play};
+use jam_proto::shard::Shard;
+use jam_recommend::Taste;
+
+/// A followed artist or a saved album counts as so many of its songs.
+const SONGS_PER_MARK: usize = 5;
+
+/// The sets of songs that go together: what one person has played in one room, each list of likes, and each playlist.
+pub(super) fn of_everybody(state: &Shard) -> Vec<Taste> {
+    let mut tastes = Vec::new();
+    for history in state.plays().rooms().flat_map(|(_, room)| room.histories()) {
+        let mut taste = Taste::default();
+        add_plays(state, &mut taste, history);
+        tastes.push(taste);
+    }
+    for list in state.playlists().iter() {
+        let mut taste = Taste::default();
+        add_list(state, &mut taste, list);
+        tastes.push(taste);
+    }
+    tastes
+}
+
+/// Whether a person has played, liked, listed or followed anything. Much cheaper than their taste.
+pub(super) fn is_known(state: &Shard, person: &Author) -> bool {
+    let has_plays = |history: &History| history.iter().any(|play| play.counts());
+    state.playlists().revision_for(&User::of(person)) > 0
+        || state.plays().of(person).into_iter().any(|(_, history)| has_plays(history))
+}
+
+pub(super) fn of_person(state: &Shard, person: &Author) -> Taste {
+    let (mut taste, user, playlists) = (Taste::default(), User::of(person), state.playlists());
+    for (_, history) in state.plays().of(person) {
+        add_plays(state, &mut taste, history);
+    }
+    for list in playlists.of(&user).into_iter().chain(playlists.likes_of(&user)) {
+        add_list(state, &mut taste, list);
+    }
+    for (mark, _) in playlists.marks_of(&user) {
+        if let Mark::Group(group) = mark {
+            let items = state.library().items_in(*group).take(SONGS_PER_MARK);
+            items.for_each(|item| taste.list(item.id.0));
+        }
+    }
+    if let Some(profile) = state.library().radio().profile(&user) {
+        add_skips(state, &mut taste, &profile.skipped);
+    }
+    taste
+}
+
+pub(super) fn add_skips(state: &Shard, taste: &mut Taste, skipped: &[ItemId]) {
+    skipped.iter().for_each(|item| taste.skip(current_id(state, *item), 1));
+}
+
+/// The songs of queue entries. Identical files share a track, so an entry may stand for several.
+pub(super) fn songs_of<'a>(state: &Shard, entries: impl Iterator<Item = &'a Entry>) -> Vec<u32> {
+    entries.flat_map(|entry| state.library().items_of(entry.track)).map(|item| item.id.0).collect()
+}
+
+fn add_plays(state: &Shard, taste: &mut Taste, history: &History) {
+    for play in history.iter().filter(Play::counts) {
+        taste.play(current_id(state, play.item), play.listeners);
+    }
+}
+
+fn add_list(state: &Shard, taste: &mut Taste, list: &Playlist) {
+    for song in list.entries.iter().map(|entry| current_id(state, entry.item)) {
+        if list.is_likes { taste.like(song) } else { taste.list(song) }
+    }
+}
+
+/// An item may have been merged into another.
+fn current_id(state: &Shard, id: ItemId) -> u32 {
+    state.library().item(id).map_or(id.0, |item| item.id.0)
+}
