@@ -49,6 +49,7 @@ pub(crate) use verbs::playlists::{
     CollectionVerb, FollowArgs, ImportArgs, LikeArgs, Page, PlayListArgs, PlaylistVerb, ShareArgs,
     Which,
 };
+pub(crate) use verbs::radio::{MixArgs, RadioArgs, RadioVerb, SimilarArgs};
 pub use verbs::{
     AddArgs, BackupArgs, BackupPlace, BackupVerb, CalibrateArgs, CertsArgs, ClusterVerb,
     HistoryArgs, JoinArgs, LevelVerb, LookArgs, MoveArgs, QueueArgs, RoomArg, RoomsArgs, RuleVerb,

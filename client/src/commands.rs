@@ -21,6 +21,7 @@ mod play;
 mod playlists;
 mod progress;
 mod queue;
+mod radio;
 mod remarks;
 mod remove;
 mod rooms;
@@ -90,6 +91,7 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::Collection(verb) => {
             Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
         }
+        AnyVerb::Radio(verb) => Box::pin(radio::run(&typed.logged_in(), verb, output)).await,
         AnyVerb::Catalog(verb) => library::run(&typed.logged_in(), verb, output).await,
         AnyVerb::Listening(verb) => listening::run(&typed.logged_in(), verb, for_join()).await,
     }

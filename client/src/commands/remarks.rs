@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
+use jam_proto::library::radio::{AUTOPLAY, RADIO};
 use jam_proto::room::{Room, Turn};
 use serde_json::{Value, json};
 
@@ -38,6 +39,9 @@ impl<'a> Remarks<'a> {
         let (mut value, votes) = (entry_json(entry), self.room.votes(entry.id));
         if let Some(note) = self.room.note(entry.id) {
             value["note"] = json!(note);
+            if entry.added_by.id().is_none() && [AUTOPLAY, RADIO].contains(&entry.added_by.name()) {
+                value["reason"] = json!(note);
+            }
         }
         if let Some(turn) = self.turns.get(&entry.id) {
             value["turn"] = json!({"lap": turn.lap().map(|lap| lap + 1), "why": text::turn(*turn)});

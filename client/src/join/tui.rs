@@ -27,6 +27,7 @@ mod model;
 pub(super) mod offline;
 mod people;
 mod queue;
+mod recommended;
 mod rights;
 mod shelf;
 mod speakers;

@@ -12,6 +12,7 @@ use super::host::HostArgs;
 use super::library::CatalogVerb;
 use super::listening::ListeningVerb;
 use super::playlists::CollectionVerb;
+use super::radio::RadioVerb;
 
 #[derive(Subcommand, Debug)]
 #[allow(clippy::large_enum_variant, reason = "a process has one")]
@@ -35,6 +36,8 @@ pub(crate) enum AnyVerb {
     AddItems(AddItems),
     #[command(flatten)]
     Catalog(CatalogVerb),
+    #[command(flatten)]
+    Radio(RadioVerb),
     #[command(flatten)]
     Offline(OfflineVerb),
     #[command(flatten)]
@@ -103,6 +106,7 @@ impl AnyVerb {
             Self::Core(verb) => verb.changes_something(),
             Self::AddItems(args) => !args.dry_run,
             Self::Collection(verb) => verb.changes_something(),
+            Self::Radio(verb) => verb.changes_something(),
             Self::Catalog(verb) => verb.changes_something(),
             Self::Listening(verb) => verb.changes_something(),
         }

@@ -150,6 +150,7 @@ impl<'a> Party<'a> {
             let request = wire::ChangeRoomRequest {
                 room: self.room.to_string(),
                 guests_search: Some(true),
+                autoplay: Some(true),
                 ..Default::default()
             };
             let asked = target.cluster.ask("the guests' search", async |node, _| {

@@ -37,6 +37,7 @@ pub(super) async fn export(options: &Options) -> Result<(), Failure> {
         json!({"room": room.room, "name": room.name, "created": room.created, "added": room.added, "last_action": room.last_action})
     });
     all["rooms"] = rooms.collect();
+    crate::commands::radio::add_to_export(options, &mut all).await?;
     crate::commands::playlists::add_to_export(options, &mut all).await?;
     crate::commands::library::regions::add_to_export(options, &mut all).await?;
     all["complete"] = (!is_cut).into();

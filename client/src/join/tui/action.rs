@@ -77,6 +77,9 @@ pub(super) enum Action {
     Like,
     Unlike,
     ToPlaylist,
+    Radio,
+    Similar,
+    Mixes,
     Cancel,
     Show(View),
     NextView,
@@ -97,6 +100,7 @@ impl Action {
     /// Whether its effect depends on the rows of the view's list.
     pub fn needs_rows(self) -> bool {
         matches!(self, Self::Go(_) | Self::Mark | Self::Choose | Self::Add | Self::AddNext)
+            || matches!(self, Self::Radio | Self::Similar)
             || matches!(
                 self,
                 Self::Download
@@ -139,6 +143,7 @@ const QUEUE: &[Binding] = &[
     (Action::Shift(Shift::Next), "move-next", &["t"], "move to the top"),
     (Action::Choose, "choose", &["enter"], "play now, add, or open"),
     (Action::Control(Control::Shuffle), "shuffle", &["S"], "shuffle"),
+    (Action::Radio, "radio", &["R"], "start a radio"),
     (Action::Undo, "undo", &["u"], "undo your last edit"),
     (Action::Invite, "invite", &["i"], "invite guests"),
 ];
@@ -156,6 +161,8 @@ const LISTS: &[Binding] = &[
     (Action::Files, "files", &["f"], "files, or the cluster"),
     (Action::Parent, "parent", &["backspace"], "parent folder"),
     (Action::Download, "download", &["D"], "download"),
+    (Action::Similar, "similar", &["~"], "similar music"),
+    (Action::Mixes, "mixes", &["M"], "your mixes"),
     (Action::Like, "like", &["l"], "like or follow"),
     (Action::Unlike, "unlike", &["L"], "unlike or unfollow"),
     (Action::ToPlaylist, "to-playlist", &["P"], "add to a playlist"),

@@ -72,7 +72,10 @@ fn is_for_screen(verb: &AnyVerb) -> bool {
         return !verb.plays();
     }
     let AnyVerb::Core(verb) = verb else {
-        return matches!(verb, AnyVerb::Offline(_) | AnyVerb::AddItems(_) | AnyVerb::Catalog(_));
+        return matches!(
+            verb,
+            AnyVerb::Offline(_) | AnyVerb::AddItems(_) | AnyVerb::Radio(_) | AnyVerb::Catalog(_)
+        );
     };
     match verb {
         Verb::Person(verb) => {

@@ -10,6 +10,7 @@ use tokio::time::timeout;
 use tonic::Status;
 
 use super::collection::{Collection, Line, Query};
+use super::recommended::{MIX, Recommended};
 use crate::error::call_error::CallError;
 use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
@@ -25,6 +26,7 @@ const ATTEMPTS: usize = 3;
 pub(super) enum Shelf {
     Search(String),
     Own(Collection),
+    Recommended(Recommended),
     /// As in [`ListRequest`].
     List {
         kind: &'static str,
@@ -51,6 +53,7 @@ impl Shelf {
     /// What a row opens. `None`: it is a song.
     pub fn inside(row: &Row) -> Option<Self> {
         let (kind, order) = match row.r#type.as_str() {
+            MIX => return Some(Self::Recommended(Recommended::Mix(row.id.clone()))),
             "artist" if row.albums > 0 => ("album", "year"),
             "genre" if row.albums > 0 => ("album", "name"),
             "artist" | "genre" | "album" => ("song", ""),
@@ -124,6 +127,10 @@ impl ShelfReader {
             Shelf::Own(own) => {
                 let now_unix = self.nodes.dialer().world().clock.unix_secs();
                 return own.page(node, Query { user, room, offset, limit, now_unix }).await;
+            }
+            Shelf::Recommended(list) => {
+                let lines = list.lines(node, room, user).await?;
+                return Ok((lines.len() as u32, lines));
             }
             Shelf::Search(words) => {
                 let request =

@@ -49,6 +49,13 @@ impl Library {
         self.collection().is_some() && (self.is_editing || self.wanted().is_some())
     }
 
+    /// Opens a shelf on top of the others.
+    pub fn open_shelf(&mut self, title: &str, shelf: Shelf) {
+        self.shows_files = false;
+        let is_open = self.levels.last().is_some_and(|level| level.shelf == shelf);
+        self.opening = (!is_open).then(|| (title.to_owned(), shelf));
+    }
+
     /// Opens the selected row. False if it is no shelf.
     pub fn open_selected(&mut self) -> bool {
         let Some(item) = self.picker().row(self.picker().cursor.at()) else { return false };

@@ -12,6 +12,8 @@ use crate::join::tui::cursor::moved;
 use crate::join::tui::edits::{Edit, PENDING_MAX};
 use crate::join::tui::library::Content;
 use crate::join::tui::messages::Tone;
+use crate::join::tui::recommended::Recommended;
+use crate::join::tui::shelf::Shelf;
 
 /// Lines that an overlay scrolls by a page.
 const PAGE_LINES: usize = 10;
@@ -34,6 +36,8 @@ impl Model {
                 undone.unwrap_or_else(|why| self.tell(Tone::Refused, why));
             }
             (Action::Invite, _) => self.run("invite"),
+            (Action::Radio | Action::Similar, _) => self.recommend_from_chosen(action),
+            (Action::Mixes, _) => self.show_recommended("Mixes", Recommended::Mixes),
             (Action::Go(motion), _) => self.go(motion),
             (Action::Show(view), _) => self.show(view),
             (Action::NextView, view) => self.show(view.ahead(1)),
@@ -95,6 +99,22 @@ impl Model {
     fn toggle_lyrics(&mut self) {
         self.lyrics.is_enlarged = self.view != View::Now || !self.lyrics.is_enlarged;
         self.show(View::Now);
+    }
+
+    /// Of several marked rows, the first counts.
+    fn recommend_from_chosen(&mut self, action: Action) {
+        let Some(ids) = self.chosen_ids() else { return };
+        let id = ids.split(' ').next().unwrap_or_default();
+        if action == Action::Radio {
+            self.run(&format!("radio {id}"));
+        } else {
+            self.show_recommended("Similar", Recommended::Similar(id.to_owned()));
+        }
+    }
+
+    fn show_recommended(&mut self, title: &str, list: Recommended) {
+        self.library.open_shelf(title, Shelf::Recommended(list));
+        self.show(View::Library);
     }
 
     fn pick_speaker(&mut self) {

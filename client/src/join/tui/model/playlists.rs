@@ -98,7 +98,7 @@ impl Model {
     }
 
     /// What is chosen in the view's list, or else the current song, as words of a command.
-    fn chosen_ids(&mut self) -> Option<String> {
+    pub(super) fn chosen_ids(&mut self) -> Option<String> {
         let of_track = |track| Selection::Track(track).to_string();
         let id = |content: Content| match content {
             Content::Row(row) | Content::Entry(_, row) => Some(quoted(&row.id)),

@@ -1,0 +1,176 @@
+//! `jam similar`, `jam radio` and `jam mix`.
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::playlists::LIKES;
+use jam_proto::wire::v1::radio_client::RadioClient;
+use jam_proto::wire::v1::{
+    Mix, MixList, MixesRequest, Row, SimilarReply, SimilarRequest, StartRadioRequest,
+};
+use serde_json::{Value, json};
+
+use super::catalog::{Catalog, is_id};
+use super::library::room;
+use super::once;
+use crate::cli::target::Target;
+use crate::cli::{AddItems, MixArgs, Options, RadioArgs, RadioVerb, SimilarArgs};
+use crate::error::Failure;
+use crate::print::output::Output;
+use crate::print::{rows, text};
+
+/// In a list of both, one row in so many is an artist.
+const ROWS_PER_ARTIST: usize = 5;
+/// The overview of all mixes shows so many songs of each.
+const PREVIEW_SONGS: usize = 5;
+
+pub(super) async fn run(options: &Options, verb: RadioVerb, output: Output) -> Result<(), Failure> {
+    match verb {
+        RadioVerb::Similar(args) => similar(options, &args, output).await,
+        RadioVerb::Radio(args) => radio(options, &args, output).await,
+        RadioVerb::Mix(args) => mix(options, &args, output).await,
+    }
+}
+
+/// Adds the user's stored mixes and skips to `jam me export`.
+pub(super) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
+    match mixes(options, "", true).await {
+        Ok(list) => {
+            all["mixes"] = json!(list.mixes);
+            all["skips"] = json!(list.skipped);
+            Ok(())
+        }
+        // A node of an earlier release stores none.
+        Err(failure) if failure.code() == ErrorCode::Unimplemented => Ok(()),
+        Err(failure) => Err(failure),
+    }
+}
+
+/// The id that words stand for. It says what a search has found.
+async fn seed(catalog: &mut Catalog, words: &[String], output: Output) -> Result<String, Failure> {
+    let typed = words.join(" ");
+    if words.is_empty() || typed == LIKES || is_id(&typed) {
+        return Ok(typed);
+    }
+    let row = catalog.best_match(&typed, "").await?;
+    output.remark(&format!("like the {} {}", text::clean(&row.r#type), rows::name(&row)));
+    Ok(row.id)
+}
+
+async fn similar(options: &Options, args: &SimilarArgs, output: Output) -> Result<(), Failure> {
+    let mut catalog = Catalog::open(options).await?;
+    let id = seed(&mut catalog, &args.words, output).await?;
+    let request =
+        SimilarRequest { id, room: String::new(), limit: args.limit, user: options.user()? };
+    let asking = catalog.cluster.ask("similar songs", async |node, _| {
+        node.service(RadioClient::new).similar(request.clone()).await
+    });
+    let SimilarReply { mut songs, mut artists } = asking.await?;
+    let limit = args.limit as usize;
+    match args.kind.as_deref() {
+        Some("song") => artists.clear(),
+        Some(_) => songs.clear(),
+        None => artists.truncate((limit / ROWS_PER_ARTIST).max(limit.saturating_sub(songs.len()))),
+    }
+    songs.truncate(limit.saturating_sub(artists.len()));
+    let songs = songs.into_iter().map(|it| (it.song.unwrap_or_default(), it.reason));
+    let all = songs.chain(artists.into_iter().map(|row| (row, "A similar artist".to_owned())));
+    if output.is_json() {
+        for (row, reason) in all {
+            let mut object = rows::json(&row);
+            object["reason"] = reason.into();
+            output.show(|| object, String::new);
+        }
+    } else {
+        let listed: Vec<Row> = all.map(|(row, reason)| Row { album: reason, ..row }).collect();
+        rows::show(output, &listed, "nothing is similar yet; genre tags, plays and playlists help");
+    }
+    Ok(())
+}
+
+async fn radio(options: &Options, args: &RadioArgs, output: Output) -> Result<(), Failure> {
+    let (mut target, words) = Target::find_in(options, &args.words, |word| is_id(word)).await?;
+    let asked = StartRadioRequest {
+        room: target.room.to_string(),
+        id: seed(&mut Catalog::of(options, &target)?, words, output).await?,
+        now: args.now,
+        request: String::new(),
+        user: options.user()?,
+    };
+    let starting =
+        once::change(options, &mut target.cluster, "the radio", &asked, async |node, request| {
+            let asked = StartRadioRequest { request, ..asked.clone() };
+            node.service(RadioClient::new).start(asked).await
+        });
+    room::show_queued(starting.await?, output);
+    output.remark("the radio plays on from this song; `jam library stop` ends it");
+    target.used(None);
+    Ok(())
+}
+
+async fn mix(options: &Options, args: &MixArgs, output: Output) -> Result<(), Failure> {
+    let kind = args.kind.as_deref().unwrap_or_default();
+    let mut found = mixes(options, kind, false).await?.mixes;
+    let none = match kind {
+        "new" => {
+            "no artist that you follow has new songs; `jam follow --type artist NAME` adds one"
+        }
+        "weekly" => "the library has no songs that you have not played; add some music",
+        _ => "the library has no songs for you yet; see `jam library status`",
+    };
+    if let Some(number) = args.number.filter(|_| !found.is_empty()) {
+        if number as usize > found.len() {
+            let message = format!("there is no {kind} mix {number}; `jam mix` lists yours");
+            return Err(Failure::refused(ErrorCode::ItemUnknown, message));
+        }
+        found = vec![found.swap_remove(number as usize - 1)];
+    }
+    if args.play {
+        let first =
+            found.first().ok_or_else(|| Failure::refused(ErrorCode::NoSongs, none.to_owned()))?;
+        let mut items = AddItems::default();
+        items.flags.item.push(first.id.clone());
+        items.flags.now = true;
+        return room::add(options, &items, output).await;
+    }
+    if found.is_empty() {
+        output.remark(none);
+    }
+    let is_overview = kind.is_empty() && args.limit.is_none() && !output.is_json();
+    let mut left = args.limit.unwrap_or(usize::MAX);
+    for mix in &found {
+        let count = mix.songs.len().min(if is_overview { PREVIEW_SONGS } else { left });
+        show_mix(mix, &mix.songs[..count], output);
+        left -= count;
+    }
+    if is_overview && !found.is_empty() {
+        output.remark("`jam mix daily 1` lists a whole mix, and `--play` plays it");
+    }
+    Ok(())
+}
+
+fn show_mix(mix: &Mix, songs: &[Row], output: Output) {
+    if output.is_json() {
+        for song in songs {
+            let mut object = rows::json(song);
+            object["mix"] = json!(mix.title);
+            object["mix_id"] = json!(mix.id);
+            object["kind"] = json!(mix.kind);
+            object["until_unix"] = json!(mix.until_unix);
+            output.show(|| object, String::new);
+        }
+    } else if !songs.is_empty() {
+        let count = text::count(mix.songs.len(), "song");
+        output.line(text::clean(&format!("{} ({count}, {})", mix.title, mix.id)));
+        rows::show(output, songs, "");
+        output.line(String::new());
+    }
+}
+
+async fn mixes(options: &Options, kind: &str, export: bool) -> Result<MixList, Failure> {
+    let request = MixesRequest { kind: kind.to_owned(), user: options.user()?, export };
+    let mut cluster = options.find().await?;
+    cluster.allow_slow_answers();
+    let asking = cluster.ask("your mixes", async |node, _| {
+        node.service(RadioClient::new).mixes(request.clone()).await
+    });
+    asking.await
+}

@@ -1,0 +1,61 @@
+//! Recommendations in the Library view: the user's mixes, and what is similar to a row.
+
+use jam_proto::wire::v1::radio_client::RadioClient;
+use jam_proto::wire::v1::{Mix, MixesRequest, Row, SimilarRequest};
+use tonic::Status;
+
+use super::collection::Line;
+use crate::net::connection::NodeClient;
+use crate::print::text;
+
+/// The type of the row that stands for a mix.
+pub(super) const MIX: &str = "mix";
+
+/// One of these lists. Each fits on one page.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Recommended {
+    Mixes,
+    /// The songs of the mix with this id.
+    Mix(String),
+    /// What is like this id.
+    Similar(String),
+}
+
+impl Recommended {
+    pub async fn lines(
+        self,
+        node: NodeClient,
+        room: String,
+        user: String,
+    ) -> Result<Vec<Line>, Status> {
+        let mut radio = node.service(RadioClient::new);
+        if let Self::Similar(id) = self {
+            let found =
+                radio.similar(SimilarRequest { id, room, limit: 0, user }).await?.into_inner();
+            let songs = found
+                .songs
+                .into_iter()
+                .map(|it| Line::Noted(it.song.unwrap_or_default(), text::clean(&it.reason)));
+            return Ok(songs.chain(found.artists.into_iter().map(Line::Row)).collect());
+        }
+        let list = radio.mixes(MixesRequest { user, ..Default::default() }).await?.into_inner();
+        let mixes = list.mixes.into_iter();
+        Ok(match self {
+            Self::Mix(id) => {
+                mixes.filter(|mix| mix.id == id).flat_map(|mix| mix.songs).map(Line::Row).collect()
+            }
+            _ => mixes.map(row).map(Line::Row).collect(),
+        })
+    }
+}
+
+fn row(mix: Mix) -> Row {
+    Row {
+        r#type: MIX.to_owned(),
+        id: mix.id,
+        title: mix.title,
+        songs: mix.songs.len() as u32,
+        length_ms: mix.songs.iter().map(|song| song.length_ms).sum(),
+        ..Row::default()
+    }
+}
