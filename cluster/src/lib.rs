@@ -41,6 +41,7 @@
 //! | Layer | Job |
 //! | --- | --- |
 //! | `node` | Starts and stops a node, and wires its parts together |
+//! | `subsonic` | The OpenSubsonic API at `/rest` |
 //! | `web` | The web page and its API |
 //! | `api` | gRPC services, HTTP routes and admission |
 //! | `config` | Flags, certificates and allowed origins |
@@ -76,6 +77,7 @@ pub mod raft;
 mod rooms;
 pub mod server;
 pub mod songs;
+mod subsonic;
 mod task;
 pub mod time;
 pub mod web;

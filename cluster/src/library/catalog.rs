@@ -20,7 +20,7 @@ use jam_proto::wire::v1::{GetRequest, ListRequest, Listing, Row, SearchRequest};
 use tokio::sync::Mutex;
 use tonic::{Request, Response, Status};
 
-pub(crate) use self::groups::group_row;
+pub(crate) use self::groups::{changes_lists, group_row, is_listed};
 use self::lists::{ListKey, Lists};
 use self::search::Searcher;
 use super::changes::{Changes, browsing_viewer};
@@ -62,6 +62,23 @@ impl CatalogService {
         }
     }
 
+    /// The best matches of one type in the catalog itself, without playlists and the uploads of rooms.
+    pub async fn find(
+        &self,
+        viewer: Viewer,
+        words: &str,
+        kind: &str,
+        page: Range<usize>,
+    ) -> Result<Vec<Row>, ApiError> {
+        expect_few_words(words)?;
+        let asked =
+            SearchRequest { words: words.into(), r#type: kind.into(), ..SearchRequest::default() };
+        self.with(&self.searcher, move |it, state| {
+            it.search(state, &viewer, &asked, &[], page).rows
+        })
+        .await
+    }
+
     /// Works on a view, off the threads that serve clients. The state is read under the lock, so a view never moves backwards.
     async fn with<View: Send + 'static, T: Send + 'static>(
         &self,
@@ -78,11 +95,7 @@ impl CatalogService {
 impl Catalog for CatalogService {
     async fn search(&self, request: Request<SearchRequest>) -> Result<Response<Listing>, Status> {
         let (who, request) = (Requester::of(request.extensions()), request.into_inner());
-        if request.words.len() > WORDS_BYTES_MAX {
-            return Err(invalid(format!(
-                "a search may have {WORDS_BYTES_MAX} bytes; use fewer words"
-            )));
-        }
+        expect_few_words(&request.words)?;
         if !["", "song", "album", "artist", "genre", "playlist"].contains(&request.r#type.as_str())
         {
             return Err(invalid(
@@ -147,6 +160,14 @@ fn row(
         }
         _ => None,
     }
+}
+
+fn expect_few_words(words: &str) -> Result<(), ApiError> {
+    if words.len() > WORDS_BYTES_MAX {
+        let message = format!("a search may have {WORDS_BYTES_MAX} bytes; use fewer words");
+        return Err(ApiError::Invalid(message));
+    }
+    Ok(())
 }
 
 fn page(offset: u32, limit: u32) -> Range<usize> {

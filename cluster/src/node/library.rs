@@ -13,12 +13,15 @@ use tonic::service::RoutesBuilder;
 use super::Parts;
 use super::joined::Joined;
 use crate::api::library::LibraryService;
+use crate::api::rooms::RoomsService;
+use crate::api::sources::SourcesService;
 use crate::library::budget::KeepBudget;
 use crate::library::catalog::CatalogService;
 use crate::library::changes::Changes;
 use crate::library::queueing::Queueing;
 use crate::library::radio::Recommender;
 use crate::library::refill::RefillCursors;
+use crate::subsonic;
 use crate::web::json::JsonRoutes;
 
 /// The routes that the services add to.
@@ -43,7 +46,7 @@ impl LibraryRoutes {
         );
     }
 
-    fn add_catalog(&mut self, changes: &Changes, tasks: &mut JoinSet<()>) {
+    fn add_catalog(&mut self, changes: &Changes, tasks: &mut JoinSet<()>) -> Arc<CatalogService> {
         let catalog = CatalogService::new(changes.clone());
         tasks.spawn(catalog.clone().follow());
         let json = JsonRoutes::new("Catalog", &catalog)
@@ -51,7 +54,8 @@ impl LibraryRoutes {
             .with("List", |s, r| s.list(r))
             .with("Get", |s, r| s.get(r));
         self.http.push(json.router);
-        self.grpc.add_service(CatalogServer::from_arc(catalog));
+        self.grpc.add_service(CatalogServer::from_arc(catalog.clone()));
+        catalog
     }
 }
 
@@ -59,6 +63,7 @@ impl Parts {
     pub(super) fn open_library(
         &self,
         joined: &Joined,
+        rooms: RoomsService,
         tasks: &mut JoinSet<()>,
     ) -> io::Result<LibraryRoutes> {
         let changes = Changes {
@@ -69,18 +74,30 @@ impl Parts {
             people: joined.people.clone(),
         };
         let mut routes = LibraryRoutes::default();
-        routes.add_catalog(&changes, tasks);
-        routes.http.push(self.open_playlists(joined, &changes, &mut routes.grpc));
+        let catalog = routes.add_catalog(&changes, tasks);
+        let (playlists, json) = self.open_playlists(joined, &changes, &mut routes.grpc);
+        routes.http.push(json);
         let sources =
             self.open_sources(&changes, &joined.blobs, (&mut routes.grpc, &mut routes.http), tasks);
         routes.http.extend(self.open_listening(&changes, &joined.blobs, &mut routes.grpc, tasks));
-        let (_app_passwords, _relay) =
+        let (app_passwords, relay) =
             self.open_apps(&changes, &sources, (&mut routes.grpc, &mut routes.http), tasks);
         let queueing = Queueing { changes, sources };
         let recommender = Recommender::new(queueing.clone());
         self.open_radio(joined, &queueing.changes, &recommender, &mut routes, tasks);
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));
         tasks.spawn(self.leader(joined.group).repeat(KeepBudget::new(queueing.clone())));
+        let Queueing { changes, sources } = queueing.clone();
+        routes.http.push(subsonic::router(subsonic::Services {
+            app_passwords,
+            catalog,
+            playlists,
+            sources: Arc::new(SourcesService { changes, sources }),
+            queueing: queueing.clone(),
+            recommender,
+            relay,
+            rooms,
+        }));
         routes.add_library(Arc::new(LibraryService { queueing, blobs: joined.blobs.clone() }));
         Ok(routes)
     }

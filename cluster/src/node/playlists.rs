@@ -13,13 +13,13 @@ use crate::library::playlists::PlaylistService;
 use crate::web::json::JsonRoutes;
 
 impl Parts {
-    /// Returns the routes for the page.
+    /// Returns it, and its routes for the page.
     pub(super) fn open_playlists(
         &self,
         joined: &Joined,
         changes: &Changes,
         grpc: &mut RoutesBuilder,
-    ) -> axum::Router {
+    ) -> (Arc<PlaylistService>, axum::Router) {
         let (applied, intake) = (self.applied.playlists(), joined.intake.subscribe());
         let service = Arc::new(PlaylistService {
             changes: changes.clone(),
@@ -30,7 +30,7 @@ impl Parts {
         grpc.add_service(
             PlaylistsServer::from_arc(service.clone()).max_decoding_message_size(REQUEST_BYTES_MAX),
         );
-        JsonRoutes::new("Playlists", &service)
+        let json = JsonRoutes::new("Playlists", &service)
             .with("Create", |it, asked| it.create(asked))
             .with("Change", |it, asked| it.change(asked))
             .with("Delete", |it, asked| it.delete(asked))
@@ -43,7 +43,7 @@ impl Parts {
             .with("Identify", |it, asked| it.identify(asked))
             .with("Like", |it, asked| it.like(asked))
             .with("Likes", |it, asked| it.likes(asked))
-            .with("Liked", |it, asked| it.liked(asked))
-            .router
+            .with("Liked", |it, asked| it.liked(asked));
+        (service, json.router)
     }
 }

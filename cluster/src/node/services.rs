@@ -79,9 +79,9 @@ impl Parts {
         let web = Web::new(settings, rooms.clone(), time.clone(), people.clone(), blobs.clone());
         tasks.spawn(web.clone().relay());
         let time = TimeServer::new(time).max_decoding_message_size(limit);
+        let library = self.open_library(joined, rooms.clone(), tasks)?;
         let rooms = RoomsServer::new(rooms).max_decoding_message_size(limit);
         let pages = Arc::new(self.pages(joined, reporter, receipt.clone()));
-        let library = self.open_library(joined, tasks)?;
         let router = library
             .grpc
             .routes()

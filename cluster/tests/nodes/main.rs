@@ -41,6 +41,7 @@ mod ports;
 mod proxy;
 mod recipes;
 mod releases;
+mod rest;
 mod rooms;
 mod settings;
 mod sources;

@@ -4,7 +4,7 @@ mod access;
 mod albums;
 mod copies;
 mod disk;
-mod folder;
+pub mod folder;
 mod identity;
 mod node;
 mod outages;

@@ -37,12 +37,12 @@ impl GroupRows {
 }
 
 /// Whether lists and searches have an item, for those who see its source.
-pub(super) fn is_listed(item: &Item) -> bool {
+pub(crate) fn is_listed(item: &Item) -> bool {
     !item.is_hidden && (item.track.is_some() || item.source.is_some() && !item.is_missing)
 }
 
 /// Whether the change of an item affects a list or a group. Copying or queueing it does not.
-pub(super) fn changes_lists(old: Option<&Arc<Item>>, new: Option<&Arc<Item>>) -> bool {
+pub(crate) fn changes_lists(old: Option<&Arc<Item>>, new: Option<&Arc<Item>>) -> bool {
     let facts = |item: &Item| (is_listed(item), item.source, item.added_unix, item.regions.clone());
     old.zip(new).is_none_or(|(old, new)| facts(old) != facts(new) || !old.has_details_of(new))
 }

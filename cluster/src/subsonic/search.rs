@@ -1,0 +1,120 @@
+//! Finding songs by words, and by similarity.
+
+use std::ops::Range;
+
+use jam_proto::library::{Group, ItemId, Selection};
+use jam_proto::wire::v1::Row;
+use jam_subsonic::Element;
+
+use super::call::{Call, Reply};
+use super::elements::{self, Style};
+use super::failure::Failure;
+use super::lists::{SIZE_MAX, page, song_list};
+use super::view::View;
+
+const COUNT_DEFAULT: usize = 20;
+const COUNT_MAX: usize = 10_000;
+
+pub(super) async fn search(call: &Call, style: Style) -> Reply {
+    let (artists, albums, songs) =
+        (range(call, "artist")?, range(call, "album")?, range(call, "song")?);
+    // To list everything, apps send nothing, `""` or `*`.
+    let words =
+        call.parameters.get("query").unwrap_or_default().trim_matches(['"', '\'', '*', ' ']);
+    if words.is_empty() {
+        let everything = move |view: &View| {
+            // A sync of songs needs no index of tags.
+            let tags = (artists.len() + albums.len() > 0).then(|| view.tags());
+            let artists = tags.map(|it| page(&it.artists_by_name, artists.start, artists.len()));
+            let albums = tags.map(|it| page(&it.albums_by_age, albums.start, albums.len()));
+            let songs = page(view.all_songs(), songs.start, songs.len());
+            Ok(result(view, style, artists.unwrap_or_default(), albums.unwrap_or_default(), songs))
+        };
+        return call.show(Box::new(everything)).await;
+    }
+    let artists = keys(&find(call, words, "artist", artists).await?);
+    let albums = keys(&find(call, words, "album", albums).await?);
+    let songs = find(call, words, "song", songs).await?;
+    let songs: Vec<_> = songs.iter().filter_map(|row| ItemId::parse(&row.id)).collect();
+    call.show(Box::new(move |view: &View| Ok(result(view, style, &artists, &albums, &songs)))).await
+}
+
+pub(super) async fn find(
+    call: &Call,
+    words: &str,
+    kind: &str,
+    page: Range<usize>,
+) -> Result<Vec<Row>, Failure> {
+    if page.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut view = call.view();
+    view.narrow_to_folder()?;
+    Ok(call.services().catalog.find(view.viewer, words, kind, page).await?)
+}
+
+pub(super) async fn similar_songs(call: &Call, name: &'static str) -> Reply {
+    let (songs, _) = similar(call, 50).await?;
+    call.show(Box::new(move |view: &View| Ok(song_list(view, &songs, name)))).await
+}
+
+/// Has the similar artists, and no biography.
+pub(super) async fn artist_info(call: &Call, style: Style) -> Reply {
+    let (_, artists) = similar(call, COUNT_DEFAULT).await?;
+    let info = move |view: &View| {
+        let info = Element::new().list("similarArtist", elements::artists(view, &artists, style));
+        Ok(info.named(style.pick("artistInfo", "artistInfo2")))
+    };
+    call.show(Box::new(info)).await
+}
+
+/// Songs, and the keys of artists.
+async fn similar(call: &Call, count: usize) -> Result<(Vec<ItemId>, Vec<u64>), Failure> {
+    let count = SIZE_MAX.min(call.parameters.number("count")?.unwrap_or(count));
+    let Some(seed) = call.compute(Box::new(seed)).await?.filter(|_| count > 0) else {
+        return Ok(Default::default());
+    };
+    let viewer = call.view().viewer;
+    let found = call.services().recommender.similar(viewer, seed, count).await?;
+    Ok((
+        found.songs.iter().map(|song| song.0.id).collect(),
+        found.artists.iter().map(|it| it.key).collect(),
+    ))
+}
+
+/// A folder, an album or an artist that the library itself does not have stands for its first song, if it has one.
+fn seed(view: &View) -> Result<Option<Selection>, Failure> {
+    let id = view.library_id(view.parameters.required("id")?);
+    let first = match (view.album(&id), view.artist(&id)) {
+        (Some(album), _) => album.songs().first().copied(),
+        (_, Some(artist)) => artist.songs.first().copied(),
+        _ if id.starts_with("folder-") => view
+            .folders()
+            .get(&id)
+            .ok_or_else(|| Failure::not_found("folder"))?
+            .songs
+            .first()
+            .copied(),
+        _ => Some(view.item(&id)?.id),
+    };
+    let group = Group::parse(&id).filter(|it| view.state.library().items_in(*it).next().is_some());
+    Ok(group.map(Selection::Group).or(first.map(Selection::Song)))
+}
+
+fn range(call: &Call, kind: &str) -> Result<Range<usize>, Failure> {
+    let count = call.parameters.number(&format!("{kind}Count"))?.unwrap_or(COUNT_DEFAULT);
+    let offset = call.parameters.number::<u32>(&format!("{kind}Offset"))?.unwrap_or(0) as usize;
+    Ok(offset..offset.saturating_add(COUNT_MAX.min(count)))
+}
+
+fn keys(rows: &[Row]) -> Vec<u64> {
+    rows.iter().filter_map(|row| Group::parse(&row.id)).map(|group| group.key).collect()
+}
+
+fn result(view: &View, style: Style, artists: &[u64], albums: &[u64], songs: &[ItemId]) -> Element {
+    Element::new()
+        .list("artist", elements::artists(view, artists, style))
+        .list("album", elements::albums(view, albums, style))
+        .list("song", elements::songs(view, songs))
+        .named(style.pick("searchResult2", "searchResult3"))
+}

@@ -1,0 +1,216 @@
+//! The state as one caller sees it, and what their ids name.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use jam_proto::author::Author;
+use jam_proto::command::Rejection;
+use jam_proto::ids::TrackId;
+use jam_proto::library::{Group, GroupKind, Item, ItemId, Selection, SourceId, Viewer};
+use jam_proto::playlists::{Mark, User};
+use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
+use jam_subsonic::Parameters;
+
+use super::failure::Failure;
+use super::index::folders::{self, Folders};
+use super::index::tags::{Album, Credited, Tags, artist_id, named};
+use super::index::{Index, Indexes};
+use crate::library::catalog::is_listed;
+use crate::people::Requester;
+
+pub(super) struct View {
+    pub state: Shard,
+    pub user: User,
+    pub viewer: Viewer,
+    pub operates: bool,
+    pub parameters: Arc<Parameters>,
+    pub now: SharedTime,
+    pub now_unix: i64,
+    indexes: Arc<Indexes>,
+    index: OnceLock<Arc<Index>>,
+    stars: OnceLock<BTreeMap<Group, i64>>,
+    plays: OnceLock<BTreeMap<ItemId, Played>>,
+}
+
+/// The caller's own plays of some songs.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Played {
+    pub count: u64,
+    pub last_unix: Option<i64>,
+}
+
+impl Played {
+    fn with(self, other: Self) -> Self {
+        Self { count: self.count + other.count, last_unix: self.last_unix.max(other.last_unix) }
+    }
+}
+
+impl View {
+    pub fn new(
+        state: Shard,
+        who: &Requester,
+        parameters: Arc<Parameters>,
+        indexes: Arc<Indexes>,
+        (now, now_unix): (SharedTime, i64),
+    ) -> Self {
+        let (user, operates) = (User::new(who.person(), ""), who.operates(&state));
+        let viewer = state.viewer(who.person(), operates, None);
+        let (index, stars, plays) = Default::default();
+        Self {
+            state,
+            user,
+            viewer,
+            operates,
+            parameters,
+            now,
+            now_unix,
+            indexes,
+            index,
+            stars,
+            plays,
+        }
+    }
+
+    /// Applies the parameter `musicFolderId`. Some apps send -1 for all folders.
+    pub fn narrow_to_folder(&mut self) -> Result<(), Failure> {
+        if let Some(id) = self.parameters.number::<i32>("musicFolderId")?.filter(|id| *id >= 0) {
+            let source = (id != 0).then_some(SourceId(id as u32));
+            if !self.viewer.sees_source(source) {
+                return Err(Failure::not_found("music folder"));
+            }
+            self.viewer = self.viewer.clone().within(source);
+        }
+        Ok(())
+    }
+
+    pub fn name(&self) -> &str {
+        self.state.name_of(&self.user)
+    }
+
+    pub fn author(&self) -> Author {
+        Author::new(self.user.id(), self.name())
+    }
+
+    /// The ids and names of the sources that the caller sees, and of the shared uploads if there are any.
+    pub fn music_folders(&self) -> Vec<(u32, &str)> {
+        let library = self.state.library();
+        let seen = library.sources().filter(|(id, _)| self.viewer.sees_source(Some(*id)));
+        let mut all: Vec<_> = seen.map(|(id, source)| (id.0, source.name.as_str())).collect();
+        if all.is_empty()
+            || library.copies().any(|(_, it)| it.source.is_none() && self.viewer.sees(it))
+        {
+            all.push((0, "Uploads"));
+        }
+        all
+    }
+
+    /// This, [`Self::tags`] and [`Self::folders`] may look at every item.
+    pub fn all_songs(&self) -> &[ItemId] {
+        let listed =
+            self.state.library().items().filter(|it| self.viewer.sees(it) && is_listed(it));
+        self.index().songs.get_or_init(|| listed.map(|item| item.id).collect()).as_slice()
+    }
+
+    pub fn tags(&self) -> &Tags {
+        self.index().tags.get_or_init(|| Tags::new(&self.state, &self.viewer, self.all_songs()))
+    }
+
+    pub fn folders(&self) -> &Folders {
+        self.index().folders.get_or_init(|| folders::build(&self.state, self.all_songs()))
+    }
+
+    pub fn item(&self, id: &str) -> Result<&Arc<Item>, Failure> {
+        match Selection::parse(id) {
+            Some(Selection::Song(id)) => Ok(self.state.item_for(&self.viewer, id)?),
+            Some(Selection::Track(track)) => {
+                self.item_of(track).ok_or_else(|| Rejection::item_unknown(&"such song").into())
+            }
+            _ => Err(Failure::not_found("song")),
+        }
+    }
+
+    pub fn usable(&self, id: ItemId) -> Option<&Arc<Item>> {
+        self.state.library().item(id).filter(|item| self.state.may_use(&self.viewer, item))
+    }
+
+    pub fn item_of(&self, track: TrackId) -> Option<&Arc<Item>> {
+        self.state.library().items_of(track).find(|item| self.state.may_use(&self.viewer, item))
+    }
+
+    /// The track that a song has in queues; `None` while it has no copy.
+    pub fn track_of(&self, id: &str) -> Result<Option<TrackId>, Failure> {
+        match Selection::parse(id) {
+            Some(Selection::Track(track)) => Ok(Some(track)),
+            _ => Ok(self.item(id)?.track),
+        }
+    }
+
+    /// Also by the id of a folder that holds one album.
+    pub fn album(&self, id: &str) -> Option<&Album> {
+        let key = match id.starts_with("folder-") {
+            true => self.folders().get(id)?.album?,
+            false => self.key(id, GroupKind::Album)?,
+        };
+        self.tags().albums.get(&key)
+    }
+
+    /// Also by the id of a folder that has the artist's name.
+    pub fn artist(&self, id: &str) -> Option<&Credited> {
+        if id.starts_with("folder-") {
+            return named(&self.tags().artists, &self.folders().get(id)?.name);
+        }
+        let key = self.key(id, GroupKind::Artist)?;
+        self.tags().artists.get(&key)
+    }
+
+    /// The library's own id for the album or the artist that a folder stands for; any other id as it is.
+    pub fn library_id(&self, id: &str) -> String {
+        let artist = || self.artist(id).map(|it| artist_id(it.credit.key).to_string());
+        self.album(id)
+            .map(|album| album.row.id.clone())
+            .or_else(artist)
+            .unwrap_or_else(|| id.to_owned())
+    }
+
+    /// When the caller saved albums and followed artists.
+    pub fn stars(&self) -> &BTreeMap<Group, i64> {
+        self.stars.get_or_init(|| {
+            let marks = self.state.playlists().marks_of(&self.user);
+            let groups = marks.filter_map(|(mark, marked)| match mark {
+                Mark::Group(group) => {
+                    Some((self.state.library().resolve(*group), marked.added_unix))
+                }
+                _ => None,
+            });
+            groups.collect()
+        })
+    }
+
+    pub fn played(&self, songs: &[ItemId]) -> Played {
+        let plays = self.plays.get_or_init(|| {
+            let mut all = BTreeMap::<ItemId, Played>::new();
+            for (_, history) in self.state.plays().of(&self.author()) {
+                for play in history.iter().filter(|play| play.counts()) {
+                    let id = self.state.library().item(play.item).map_or(play.item, |item| item.id);
+                    let sum = all.entry(id).or_default();
+                    *sum = sum.with(Played {
+                        count: play.listeners.into(),
+                        last_unix: Some(play.at_unix.into()),
+                    });
+                }
+            }
+            all
+        });
+        songs.iter().filter_map(|id| plays.get(id).copied()).fold(Played::default(), Played::with)
+    }
+
+    fn key(&self, id: &str, kind: GroupKind) -> Option<u64> {
+        let group = Group::parse(id).filter(|group| group.kind == kind)?;
+        Some(self.state.library().resolve(group).key)
+    }
+
+    fn index(&self) -> &Arc<Index> {
+        self.index.get_or_init(|| self.indexes.of(self.state.library(), self.viewer.scope()))
+    }
+}

@@ -1,0 +1,6 @@
+//! The OpenSubsonic API, spoken as apps do.
+
+mod app;
+mod browsing;
+mod personal;
+mod rooms;
