@@ -4,6 +4,7 @@ mod availability;
 mod collection;
 mod files;
 mod lyrics;
+mod radio;
 
 use std::fs;
 

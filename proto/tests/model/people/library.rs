@@ -2,6 +2,7 @@
 
 mod availability;
 mod cursors;
+mod radio;
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
