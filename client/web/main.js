@@ -1,8 +1,10 @@
 // Starts the app: resumes the login, builds the shell, and shows the view of the address.
 
+import { recall } from './kept.js';
 import { nodes } from './state/app.js';
 import { startLockScreen } from './state/lock-screen.js';
 import { failed } from './ui/states.js';
+import { lazy } from './views/lazy.js';
 import { startRoutes } from './views/routes.js';
 import { shell } from './views/shell.js';
 
@@ -11,12 +13,16 @@ for (const link of document.querySelectorAll('link')) {
   if (link.rel !== 'stylesheet') link.setAttribute('href', link.href);
 }
 
-try {
-  await nodes.renew();
+function start() {
   const { root, outlet } = shell();
   document.body.replaceChildren(root);
   startLockScreen();
   startRoutes(outlet);
+}
+
+try {
+  if (recall('downloads')) await (await lazy.offline()).startWithDownloads(start);
+  else await nodes.renew().then(start);
 } catch (failure) {
   document.getElementById('boot')?.replaceChildren(failed(failure, () => location.reload()));
 }

@@ -24,7 +24,7 @@ export function startLockScreen() {
     }
     const song = { title: current?.title ?? 'Nothing is playing', artist: current?.artist, album: state?.name };
     const [sounds, maySkip] = [visit.isPlaying && !sound.isMuted, visit.may('skip', current)];
-    if (!isNew([song, cover, sounds, visit.room?.you, maySkip])) return;
+    if (!isNew([song, cover, sounds, visit.room?.you, maySkip, sound.state === 'remote'])) return;
     document.title = [current?.title, state?.name ?? 'Jam'].filter(Boolean).join(' · ');
     showOnLockScreen({ ...song, artwork: cover ? [{ src: cover }] : [] }, sounds, {
       // Android sends the same action when headphones are unplugged, which must not pause a party.

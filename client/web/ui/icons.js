@@ -33,6 +33,7 @@ const PATHS = {
   speaker: `M6 3h12v18H6z${ring(12, 14.5, 3)}M12 7v.1`,
   screen: 'M3 5h18v11H3zM8 20h8',
   share: 'M12 15V4M8 8l4-4 4 4M5 13v7h14v-7',
+  download: 'M12 4v11l4-4M8 11l4 4M5 13v7h14v-7',
   history: `${ring(12, 12, 8.5)}M12 7.5V12l3 2`,
   stats: 'M5 20v-7M12 20V4M19 20V9',
   server: 'M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.1M8 16.5h.1',

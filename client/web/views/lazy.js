@@ -21,6 +21,7 @@ export const lazy = {
   mixes: () => import('./library/mixes.js'),
   shows: () => import('./podcasts/shows.js'),
   episode: () => import('./podcasts/episode.js'),
+  offline: () => import('../offline/app.js'),
   stats: () => import('./library/stats.js'),
   server: () => import('./account/server.js'),
   wall: () => import('./room/wall.js'),

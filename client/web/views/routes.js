@@ -34,6 +34,7 @@ const VIEWS = new Map(
     lyrics: async () => (await lazy.lyrics()).lyricsView,
     podcasts: async () => (await lazy.shows()).podcastsView,
     episode: async () => (await lazy.episode()).episodeView,
+    downloads: async () => (await lazy.offline()).downloadsView,
     history: async () => (await lazy.stats()).historyView,
     stats: async () => (await lazy.stats()).statsView,
     account: async () => (await lazy.account()).accountView,

@@ -50,6 +50,7 @@ function navigation() {
       !isGuest() && tab('heart', 'Liked songs', '/playlist/likes', 'desktop apart'),
       !isGuest() && tab('radio', 'Mixes', '/mix', 'desktop'),
       !isGuest() && tab('podcast', 'Podcasts', '/podcasts', 'desktop'),
+      !isGuest() && tab('download', 'Downloads', '/downloads', 'desktop'),
       !isGuest() && tab('history', 'History', '/history', 'desktop'),
       !isGuest() && tab('stats', 'Statistics', '/stats', 'desktop'),
       nodes.person?.kind === 'operator' && tab('server', 'Server', '/server', 'desktop'),

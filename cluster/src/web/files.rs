@@ -23,13 +23,25 @@ struct File {
 /// Names and contents, as the build script found them.
 static SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/web_files.rs"));
 const DOCUMENT: &str = "index.html";
+/// Lists all files, for a browser that keeps a copy of the app.
+const INDEX: &str = "files.json";
+const WORKER: &str = "offline/worker.js";
 /// The most folders in the path of a view.
 const DEPTH_MAX: usize = 4;
 
 /// All but the document.
 static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
     let sources = SOURCES.iter().filter(|(name, _)| *name != DOCUMENT);
-    sources.map(|(name, bytes)| File::new(name, Bytes::from_static(bytes))).collect()
+    let mut files: Vec<File> =
+        sources.map(|(name, bytes)| File::new(name, Bytes::from_static(bytes))).collect();
+    let mut hasher = blake3::Hasher::new();
+    for file in &files {
+        hasher.update(&file.bytes);
+    }
+    let names: Vec<&str> = files.iter().map(|file| file.name).collect();
+    let index = serde_json::json!({"version": hasher.finalize().to_string(), "names": names});
+    files.push(File::new(INDEX, index.to_string().into()));
+    files
 });
 
 /// The document for each depth of a path. Its URLs are relative, so that it also works under a proxy's prefix.
@@ -57,6 +69,10 @@ pub async fn page(State(web): State<Arc<Web>>, uri: Uri, headers: HeaderMap) -> 
 /// A script, the style sheet or the icon. The document is never served without its policies.
 pub async fn file(Path(name): Path<String>, headers: HeaderMap) -> Response {
     match FILES.iter().find(|file| file.name == name) {
+        // Otherwise its scope would be limited to its own folder.
+        Some(file) if file.name == WORKER => {
+            ([("service-worker-allowed", "/")], file.respond(&headers)).into_response()
+        }
         Some(file) => file.respond(&headers),
         None => (StatusCode::NOT_FOUND, "the page has no such file\n").into_response(),
     }
@@ -116,6 +132,7 @@ impl File {
             Some("html") => "text/html; charset=utf-8",
             Some("css") => "text/css; charset=utf-8",
             Some("svg") => "image/svg+xml",
+            Some("json") => "application/json",
             Some("png") => "image/png",
             Some("webmanifest") => "application/manifest+json",
             _ => "text/javascript; charset=utf-8",

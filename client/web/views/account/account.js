@@ -1,6 +1,6 @@
 // The user's name, password, devices, privacy and data.
 
-import { keep } from '../../kept.js';
+import { keep, recall } from '../../kept.js';
 import { BASE } from '../../net/base.js';
 import { randomHex } from '../../net/random.js';
 import { reload } from '../../state/address.js';
@@ -11,6 +11,7 @@ import { ask, field, passwordField, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
 import { downloadJson, showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
+import { lazy } from '../lazy.js';
 import { showShortcuts } from '../player/shortcuts.js';
 import { inviteList } from '../room/invite.js';
 import { appPasswords } from './app-passwords.js';
@@ -83,7 +84,7 @@ export function accountView() {
 /** A new document forgets everything that the old login has loaded. @param {() => Promise<unknown>} end */
 async function endLogin(end) {
   visit.leave();
-  await end();
+  await (recall('downloads') ? (await lazy.offline()).endWithDownloads(end) : end());
   keep('name', '');
   location.assign(`${BASE}/`);
 }

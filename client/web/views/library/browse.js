@@ -31,7 +31,10 @@ const types = () => Object.keys(ORDERS).filter((type) => type !== 'playlist' || 
 /** @param {string} current A path. */
 export function libraryTabs(current) {
   const labels = Object.fromEntries(types().map((type) => [`/library/${type}s`, `${capital(type)}s`]));
-  const tabs = chips({ ...labels, ...(!isGuest() && { '/mix': 'Mixes', '/podcasts': 'Podcasts' }) }, current);
+  const tabs = chips(
+    { ...labels, ...(!isGuest() && { '/mix': 'Mixes', '/podcasts': 'Podcasts', '/downloads': 'Downloads' }) },
+    current,
+  );
   // A phone has no room for all of them.
   const observer = new ResizeObserver(() => {
     const { right } = (tabs.querySelector('[aria-current]') ?? tabs).getBoundingClientRect();

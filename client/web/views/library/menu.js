@@ -57,6 +57,12 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
     isItem && ['search', 'More like this', () => go(pathOf({ type: 'similar', id: row.id }))],
     !isGuest() && ['add', 'Add to a playlist', () => choosePlaylist(row)],
     mayLike && ['heart', verbs[Number(liked)], () => setLiked(row, likes)],
+    !isGuest() &&
+      (isItem || /^(likes$|playlist-)/.test(row.id)) && [
+        'download',
+        'Download',
+        async () => (await lazy.offline()).askToDownload(row),
+      ],
     albumId && ['album', 'Go to the album', () => go(pathOf({ type: 'album', id: albumId }))],
     ...artists,
     (isItem || row.type === 'genre') && [

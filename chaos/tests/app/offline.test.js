@@ -1,0 +1,109 @@
+// Downloads in Chromium, with a node that is really gone in between.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { after, before, test } from 'node:test';
+import { launch } from './browsers.js';
+import { writeCollection } from './collection.js';
+import { Server, until } from './server.js';
+import { Tab } from './tab.js';
+
+const server = new Server();
+let browser, tab;
+
+before(async () => {
+  writeCollection(server.music, 2, 3, { secs: 60 });
+  const tone = ['-v', 'error', '-f', 'lavfi', '-i', 'sine=d=20', '-c:a', 'alac'];
+  execFileSync('ffmpeg', [...tone, `${server.music}/Lossless.m4a`]);
+  await server.start(process.env.BASE_PATH);
+  server.claimAndScan();
+  browser = await launch('chromium');
+  tab = await Tab.open(browser, 'phone');
+  await tab.page.evaluateOnNewDocument(unreliableNetwork);
+  await tab.logIn(server.url, 'Ann');
+});
+after(() => Promise.all([browser?.close(), server.remove()]));
+
+/** Notes each transfer. A page's first one breaks off, and the answer to its first batch of plays is lost. */
+function unreliableNetwork() {
+  const real = window.fetch;
+  Object.assign(window, { transfers: [], batches: [] });
+  window.fetch = async (url, request) => {
+    const answer = await real(url, request);
+    if (url.endsWith('Offline/Record') && window.batches.push((await answer.clone().json()).recorded) === 1) {
+      throw new TypeError('lost');
+    }
+    if (!url.includes('/web/sound/') || window.transfers.push(answer.status) > 1) return answer;
+    return new Response((await answer.blob()).slice(0, 10_000), answer);
+  };
+}
+
+async function download(kbps) {
+  await tab.choose('More', 'Download');
+  await tab.says('#download-quality');
+  await tab.page.select('#download-quality', kbps);
+  await tab.tap('#submit');
+}
+
+const hears = (secs) =>
+  tab.waitFor(`second ${secs}`, (secs) => document.getElementById('download-audio').currentTime > secs, secs);
+
+test('a download resumes, and stops at the size limit until that is raised', async () => {
+  await tab.run(() => localStorage.setItem('jam.download-limit', 2e6));
+  await tab.tap('#tab-library');
+  await tab.tap('.card a', 'Amber Harbour');
+  await download('0');
+  await tab.says('#view', 'does not fit');
+  await tab.says('#view', '1 of 3 songs');
+  await tab.page.select('#download-limit', `${1e9}`);
+  await tab.says('#view', '3 of 3 songs');
+  assert.deepEqual(await tab.run(() => window.transfers), [200, 206, 200, 200, 200]);
+  await tab.audit('downloads');
+});
+
+test('an update fetches only what is new, in a format that the browser plays', async () => {
+  server.jam('like', 'Velvet Gardens');
+  await tab.load(`${server.url}/playlist/likes`);
+  await download('0');
+  await tab.says('#download-likes', '1 of 1 song');
+  assert.deepEqual(await tab.run(() => window.transfers), []);
+  server.jam('like', 'Lossless');
+  await tab.tap('#update-downloads', 'Update');
+  await tab.says('#download-likes', '2 of 2 songs');
+  await tab.tap('#view button', 'Play Liked songs');
+  await hears(0.2);
+  await tab.says('#download-player', 'Lossless');
+});
+
+test('the app starts and plays without its node, and the play counts once when the node is back', async () => {
+  await tab.load('about:blank');
+  await server.kill();
+  await tab.load(`${server.url}/library/albums`);
+  await tab.says('#offline');
+  await tab.tap('#view .main', 'Amber Harbour');
+  await tab.tap('#view li .main', 'Velvet Gardens');
+  await hears(0);
+  await tab.run(() => Object.assign(document.getElementById('download-audio'), { playbackRate: 8 }));
+  await hears(32);
+  await tab.tap('#download-player button', 'Next song');
+  await tab.says('#download-player', 'Northern Signals');
+  await tab.audit('offline');
+
+  await server.start(process.env.BASE_PATH);
+  await tab.says('#open-account');
+  await hears(0.5 + (await tab.run(() => document.getElementById('download-audio').currentTime)));
+  await tab.waitFor('the repeated batch', () => window.batches[0] > 0 && window.batches[1] === 0);
+  assert.equal(server.jam('stats').plays, 1);
+  assert.equal(server.jam('recent').title, 'Velvet Gardens');
+});
+
+test('a device that learns of its logout removes its downloads', async () => {
+  server.jam('logout', '--everywhere');
+  await tab.load(`${server.url}/`);
+  const left = async (url) => {
+    const { result, transact } = await import(`${url}/web/app/offline/store.js`);
+    return (await transact(({ parts }) => result(parts.count()))) + (await caches.keys()).length;
+  };
+  await until('the removal', async () => (await tab.run(left, server.url)) === 0);
+  assert.deepEqual(tab.problems, []);
+});

@@ -1,0 +1,122 @@
+// Adds, updates and removes downloads. One page at a time changes their files.
+
+import { keep, recall } from '../kept.js';
+import { changed, rpc } from '../state/app.js';
+import { explain } from '../texts.js';
+import { load, playable, prune, removeFiles, stored, transact, usedBytes } from './store.js';
+import { FULL, fetchSong } from './transfer.js';
+
+/** @import {List, Song} from './store.js' */
+
+const DEFAULT_BYTES_MAX = 2e9;
+
+export const progress = {
+  isRunning: false,
+  /** The connection was lost, so the update goes on when it is back. */
+  isInterrupted: false,
+  /** @type {Song | null} */
+  song: null,
+  /** The last problem of each list, by its id. @type {Map<string, string>} */
+  problems: new Map(),
+};
+let running = new AbortController();
+
+export const bytesMax = () => Number(recall('download-limit') ?? DEFAULT_BYTES_MAX);
+/** @param {string} bytes */
+export const setBytesMax = (bytes) => keep('download-limit', bytes);
+export const pause = () => running.abort();
+
+/** Stops this page's update, and waits for those of other pages. @param {(signal: AbortSignal) => Promise<unknown>} work */
+export async function exclusively(work) {
+  pause();
+  running = new AbortController();
+  const { signal } = running;
+  await navigator.locks.request('jam.downloads', async () => {
+    await load();
+    await work(signal);
+    await prune();
+  });
+}
+
+/** Resolves once the list is saved. Its songs come in the background. @param {string} id @param {number} kbps */
+export async function add(id, kbps) {
+  await exclusively(() => refresh(id, kbps));
+  update();
+}
+
+/** @param {string} id */
+export async function remove(id) {
+  const wasRunning = progress.isRunning;
+  await exclusively(() => transact(({ lists }) => lists.delete(id)));
+  if (wasRunning) update();
+}
+
+/** Reads what each list holds now, and fetches what is not here. */
+export const update = () =>
+  exclusively(async (signal) => {
+    Object.assign(progress, { isRunning: true, isInterrupted: false, problems: new Map() });
+    /** @param {(list: List) => Promise<void>} step */
+    const forEachList = async (step) => {
+      for (const list of stored.lists) {
+        if (signal.aborted || progress.isInterrupted) return;
+        await step(list).catch((failure) => signal.aborted || report(list, failure));
+      }
+    };
+    try {
+      await forEachList(({ id, kbps }) => refresh(id, kbps));
+      await prune();
+      await forEachList((list) => complete(list, signal));
+    } finally {
+      [progress.isRunning, progress.song] = [false, null];
+      changed();
+    }
+  });
+
+/** @param {List} list @param {{name?: string, code?: string}} failure */
+function report(list, failure, about = '') {
+  const isFull = failure.name === 'QuotaExceededError';
+  progress.problems.set(list.id, isFull ? 'This browser has no space left.' : about + explain(failure));
+  progress.isInterrupted = failure.code === 'unreachable';
+}
+
+/** @param {string} id @param {number} kbps */
+async function refresh(id, kbps) {
+  const before = new Map(stored.lists.find((list) => list.id === id)?.songs.map((it) => [it.id, playable(it)?.name]));
+  /** @type {List} */
+  const list = { id, title: '', kbps, songs: [] };
+  for (let revision = '', total = 1; list.songs.length < total; ) {
+    const page = await rpc('Offline/List', { id, offset: list.songs.length });
+    if (list.songs.length > 0 && page.revision !== revision) {
+      list.songs = [];
+      continue;
+    }
+    [list.title, revision, total] = [page.title, page.revision, page.total];
+    for (const { song, version } of page.songs) {
+      const { id, title, artist, album, state } = song;
+      list.songs.push({ id, title, artist, album, state, file: `${id} ${version} ${kbps}`, previous: before.get(id) });
+    }
+  }
+  await transact(({ lists }) => lists.put(list));
+}
+
+/** @param {List} list @param {AbortSignal} signal */
+async function complete(list, signal) {
+  const current = new Set(stored.lists.flatMap(({ songs }) => songs.map((song) => song.file)));
+  for (const song of list.songs) {
+    if (stored.files.get(song.file)?.isComplete) continue;
+    const replaced = song.previous && !current.has(song.previous) ? [song.previous] : [];
+    const ownBytes = [song.file, ...replaced].reduce((sum, name) => sum + (stored.files.get(name)?.stored ?? 0), 0);
+    progress.song = song;
+    changed();
+    try {
+      if (['missing', 'offline'].includes(song.state)) throw { message: `its file is ${song.state}` };
+      await fetchSong({ song, kbps: list.kbps, bytesMax: bytesMax() - usedBytes() + ownBytes, signal });
+      await removeFiles(replaced);
+    } catch (caught) {
+      const failure = /** @type {{code?: string}} */ (caught);
+      const meetsAll = ['unreachable', 'logged_out'].includes(failure.code ?? '');
+      if (meetsAll || caught === FULL || caught instanceof Error) throw caught;
+      report(list, failure, `${song.title}: `);
+    }
+  }
+}

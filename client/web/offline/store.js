@@ -1,0 +1,100 @@
+// Downloads in IndexedDB. A song is stored in parts, so that an interrupted transfer keeps what has come.
+
+import { BASE } from '../net/base.js';
+import { changed } from '../state/app.js';
+
+/** @typedef {{id: string, title: string, artist: string, album: string, state: string, file: string, previous?: string}} Song `previous` plays until `file` is complete. */
+/** @typedef {{id: string, title: string, kbps: number, songs: Song[]}} List */
+/** @typedef {{name: string, etag: string, type: string, bytes: number, stored: number, isConverted: boolean, isComplete: boolean}} FileInfo */
+/** @typedef {Record<'lists' | 'files' | 'parts' | 'plays', IDBObjectStore>} Tables */
+
+/** Each table's key path. */
+const TABLES = { lists: 'id', files: 'name', parts: null, plays: null };
+
+/** What is stored, as of the last `load` and this page's own changes. */
+export const stored = {
+  /** @type {List[]} */
+  lists: [],
+  /** @type {Map<string, FileInfo>} */
+  files: new Map(),
+};
+
+/** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
+export const result = (request) =>
+  new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error);
+  });
+
+/** Resolves when the transaction is committed. @template T @param {(tables: Tables) => T} work */
+export async function transact(work) {
+  // Safari closes the connections of a page in the background, so none is kept.
+  const opening = indexedDB.open(`jam${BASE}`, 1);
+  opening.onupgradeneeded = () => {
+    for (const [name, keyPath] of Object.entries(TABLES)) opening.result.createObjectStore(name, { keyPath });
+  };
+  const [database, names] = [await result(opening), Object.keys(TABLES)];
+  const transaction = database.transaction(names, 'readwrite', { durability: 'strict' });
+  const committed = new Promise((resolve, reject) => {
+    transaction.oncomplete = resolve;
+    transaction.onabort = () => reject(transaction.error);
+  }).finally(() => database.close());
+  const tables = /** @type {Tables} */ (Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)])));
+  return (await Promise.all([work(tables), committed]))[0];
+}
+
+export async function load() {
+  /** @type {[List[], FileInfo[]]} */
+  const [lists, files] = await transact((tables) =>
+    Promise.all([result(tables.lists.getAll()), result(tables.files.getAll())]),
+  );
+  stored.lists = lists.sort((a, b) => a.title.localeCompare(b.title));
+  stored.files = new Map(files.map((info) => [info.name, info]));
+  changed();
+}
+
+/** The file to play, if one is complete. @param {Song} song */
+export const playable = (song) =>
+  [song.file, song.previous ?? ''].map((name) => stored.files.get(name)).find((info) => info?.isComplete);
+
+export const usedBytes = () => [...stored.files.values()].reduce((sum, info) => sum + info.stored, 0);
+
+/** @param {string} name */
+const partsOf = (name) => IDBKeyRange.bound([name, 0], [name, Infinity]);
+
+/** Saves a file's info with its next part. Its first part replaces all earlier ones. @param {FileInfo} before @param {Blob} [part] */
+export async function append(before, part) {
+  const info = { ...before, stored: before.stored + (part?.size ?? 0) };
+  await transact(({ files, parts }) => {
+    if (before.stored === 0) parts.delete(partsOf(info.name));
+    if (part?.size) parts.put(part, [info.name, before.stored]);
+    files.put(info);
+  });
+  stored.files.set(info.name, info);
+  changed();
+  return info;
+}
+
+/** The caller revokes the URL. @param {FileInfo} info */
+export async function urlOf({ name, type }) {
+  return URL.createObjectURL(new Blob(await transact(({ parts }) => result(parts.getAll(partsOf(name)))), { type }));
+}
+
+/** @param {string[]} names */
+export function removeFiles(names) {
+  changed();
+  return transact(({ files, parts }) => {
+    for (const name of names) {
+      files.delete(name);
+      parts.delete(partsOf(name));
+      stored.files.delete(name);
+    }
+  });
+}
+
+/** Deletes the files that no list needs. */
+export async function prune() {
+  await load();
+  const needed = new Set(stored.lists.flatMap((list) => list.songs).flatMap((it) => [it.file, playable(it)?.name]));
+  await removeFiles([...stored.files.keys()].filter((name) => !needed.has(name)));
+}

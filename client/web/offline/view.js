@@ -1,0 +1,131 @@
+// The Downloads view. It needs no node.
+
+import { changed, watch } from '../state/app.js';
+import { button, h, heading, iconButton, lines, live, write } from '../ui/dom.js';
+import { counted } from '../ui/format.js';
+import { select, setting } from '../ui/forms.js';
+import { icon } from '../ui/icons.js';
+import { VirtualList } from '../ui/list.js';
+import { attempt, confirm } from '../ui/overlays.js';
+import { empty, later } from '../ui/states.js';
+import { bytesMax, pause, progress, remove, setBytesMax, update } from './downloads.js';
+import { currentSong, play } from './player.js';
+import { load, playable, stored, usedBytes } from './store.js';
+
+/** @import {List, Song} from './store.js' */
+
+const LIMITS = [1e8, 5e8, 1e9, 2e9, 5e9, 1e10, 2e10, 5e10, 1e11];
+export const UNSUPPORTED = 'Downloads need an HTTPS address, and a browser window that is not private.';
+
+export const isSupported = () => 'serviceWorker' in navigator && 'locks' in navigator;
+
+/** The id of the list whose songs are shown. */
+let opened = '';
+
+/** @param {number} bytes */
+const size = (bytes) => (bytes < 1e9 ? `${+(bytes / 1e6).toFixed(1)} MB` : `${+(bytes / 1e9).toFixed(1)} GB`);
+
+/** @param {{signal: AbortSignal}} context */
+export async function downloadsView({ signal }) {
+  if (!isSupported()) return h('div', 'view', heading('Downloads'), empty('download', 'Not available', UNSUPPORTED));
+  await load();
+  let life = new AbortController();
+  signal.addEventListener('abort', () => life.abort());
+  const lists = live(
+    signal,
+    () => [opened, stored.lists.map(({ id, title, songs }) => [id, title, songs.map((song) => song.file)])],
+    () => {
+      life.abort();
+      life = new AbortController();
+      if (stored.lists.length > 0) return stored.lists.map((list) => listSection(list, life.signal));
+      return empty('download', 'No downloads', 'Choose “Download” in the menu of an album, a playlist or your likes.');
+    },
+  );
+  const action = button('', () => attempt(progress.isRunning ? pause : update), { id: 'update-downloads' });
+  watch(signal, () => {
+    write(action, progress.isRunning ? 'Pause' : 'Update');
+    action.hidden = stored.lists.length === 0;
+  });
+  return h('div', 'view narrow', heading('Downloads', action), status(signal), lists);
+}
+
+/** @param {AbortSignal} signal */
+function status(signal) {
+  const [text, bar] = [h('p', { id: 'download-status', className: 'quiet' }), h('progress', { ariaLabel: 'Download' })];
+  const limit = select(Object.fromEntries(LIMITS.map((bytes) => [bytes, size(bytes)])), `${bytesMax()}`, {
+    id: 'download-limit',
+  });
+  limit.onchange = () => [setBytesMax(limit.value), attempt(update)];
+  watch(signal, () => {
+    const { song } = progress;
+    const file = song && stored.files.get(song.file);
+    write(text, `${size(usedBytes())} on this device${song ? ` · downloading ${song.title}` : ''}`);
+    [bar.hidden, bar.value] = [!song, file ? file.stored / file.bytes : 0];
+  });
+  return [h('div', 'group', setting('Size limit', limit)), h('div', '', text, bar)];
+}
+
+/** @param {List} list @param {AbortSignal} signal */
+function listSection({ id, title, kbps, songs }, signal) {
+  const [count, problem] = [h('span', ''), h('p', { className: 'problem', role: 'status' })];
+  const onclick = () => {
+    opened = opened === id ? '' : id;
+    changed();
+  };
+  const erase = async () => {
+    if (await confirm(`Remove ${title}?`, 'It is removed from this device only.', 'Remove')) await remove(id);
+  };
+  const starts = [
+    iconButton('play', `Play ${title}`, () => attempt(() => play(songs))),
+    iconButton('shuffle', `Shuffle ${title}`, () => attempt(() => play(shuffled(songs)))),
+  ];
+  watch(signal, () => {
+    const here = songs.filter(playable).length;
+    write(count, `${here} of ${counted(songs.length, 'song')}`);
+    write(problem, progress.problems.get(id) ?? '');
+    for (const start of starts) start.disabled = here === 0;
+  });
+  const main = h(
+    'button',
+    { className: 'main', id: `download-${id}`, ariaExpanded: `${opened === id}`, onclick },
+    h('span', 'cover', icon(id === 'likes' ? 'heart' : id.startsWith('album') ? 'album' : 'queue')),
+    lines(title, count, kbps ? `${kbps} kbit/s` : 'original'),
+  );
+  const row = h(
+    'div',
+    'row',
+    main,
+    starts,
+    iconButton('close', `Remove ${title}`, () => attempt(erase)),
+  );
+  return h('div', '', row, problem, opened === id && later(() => songList(songs, signal)));
+}
+
+/** @param {Song[]} songs @param {AbortSignal} signal */
+async function songList(songs, signal) {
+  /** @type {VirtualList<Song>} */
+  const list = new VirtualList({
+    signal,
+    source: async (offset, limit) => ({ rows: songs.slice(offset, offset + limit), total: songs.length }),
+    row: (song, index) => {
+      const onclick = () => attempt(() => play(songs, song));
+      const name = [h('span', 'number quiet', `${index + 1}`), lines(song.title, song.artist)];
+      return h('li', 'row', h('button', { className: 'main', disabled: !playable(song), onclick }, name));
+    },
+  });
+  watch(signal, () => {
+    for (const { element, item } of list.rows.values()) {
+      if (!item) continue;
+      element.classList.toggle('current', item.id === currentSong()?.id);
+      element.querySelector('button')?.toggleAttribute('disabled', !playable(item));
+    }
+  });
+  return (await list.start()).element;
+}
+
+/** @param {Song[]} songs */
+const shuffled = (songs) =>
+  songs
+    .map((song) => ({ song, rank: Math.random() }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ song }) => song);

@@ -1,0 +1,50 @@
+// The service worker. It answers from the copy that shell-copy.js keeps, and only when the node does not.
+
+/** @typedef {Event & {request: Request, clientId: string, resultingClientId: string, respondWith: (answer: Promise<Response>) => void}} FetchEvent */
+
+const ROOT = new URL('../../../', location.href).href;
+const DOWNLOADS = `${ROOT}downloads`;
+const START_TIMEOUT_MS = 3_000;
+/** Pages that started from the copy. They take all files from it, so that versions do not mix. */
+const copied = new Set();
+
+addEventListener('fetch', (any) => {
+  const event = /** @type {FetchEvent} */ (any);
+  const { request } = event;
+  // A request without a destination is a script's own, as when the copy is renewed.
+  if (request.method !== 'GET' || !request.destination) return;
+  if (request.mode === 'navigate') event.respondWith(navigate(event));
+  else if (request.url.startsWith(`${ROOT}web/app/`)) event.respondWith(loadFile(event));
+});
+
+/** @param {FetchEvent} event */
+async function navigate({ request, resultingClientId }) {
+  const [asked, copy] = [fetch(request), await saved(DOWNLOADS)];
+  if (!copy) return asked;
+  // The copy's relative URLs fit only these two. Other links wait for a slow node, since they may hold an invite.
+  if (![ROOT, DOWNLOADS].includes(request.url.split(/[?#]/)[0])) {
+    return (await fromNode(asked)) ?? Response.redirect(DOWNLOADS);
+  }
+  /** @type {Promise<null>} */
+  const late = new Promise((resolve) => setTimeout(resolve, START_TIMEOUT_MS, null));
+  const answer = await Promise.race([fromNode(asked), late]);
+  if (!answer) copied.add(resultingClientId);
+  return answer ?? copy;
+}
+
+/** @param {FetchEvent} event */
+async function loadFile({ request, clientId }) {
+  const answer = copied.has(clientId) ? null : await fromNode(fetch(request));
+  return answer ?? (await saved(request.url)) ?? fetch(request);
+}
+
+/** Null if the request fails, or a proxy answers that the node is down. @param {Promise<Response>} asked */
+async function fromNode(asked) {
+  const answer = await asked.catch(() => null);
+  return answer && answer.status < 500 ? answer : null;
+}
+
+/** @param {string} url */
+function saved(url) {
+  return caches.match(url, { ignoreVary: true });
+}
