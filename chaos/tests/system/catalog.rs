@@ -4,6 +4,7 @@ mod availability;
 mod collection;
 mod files;
 mod lyrics;
+mod offline;
 mod radio;
 
 use std::fs;

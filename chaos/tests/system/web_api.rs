@@ -2,6 +2,7 @@
 
 mod app;
 mod doors;
+mod offline;
 mod party;
 mod site;
 mod songs;

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::web_api::site::{Guest, SONG, Site};
 
-fn register(site: &Site) -> Result<Guest> {
+pub(super) fn register(site: &Site) -> Result<Guest> {
     let link = site.cluster.jam(&["people", "invite"])?["link"].clone();
     let (_, secret) = link.as_str().and_then(|link| link.split_once('#')).context("a link")?;
     let action = json!({"action": "register", "name": "Bea", "password": "correct horse", "invite": secret, "attempt": secret.repeat(2)});

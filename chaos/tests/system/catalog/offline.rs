@@ -1,0 +1,195 @@
+//! `jam download` and `jam listen --offline`, with a node that is really gone in between.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use jam_chaos::coded_noise::{position_coded, wav};
+use jam_chaos::harness::cluster::{Terminal, wait_until};
+use jam_chaos::sound::alignment::{Recording, Reference, listen, read_song};
+use serde_json::Value;
+
+use super::collection::Collection;
+
+const CHUNK_BYTES: u64 = 64 << 10;
+const LISTEN: &str = "listen --offline --output virtual";
+
+/// Adds a song that the user likes. Returns its size.
+fn like_noise(site: &Collection, user: &str, secs: f64) -> Result<u64> {
+    let bytes = wav(&position_coded(1, 44_100, secs), 1, 44_100);
+    fs::write(site.path("Music/Noise.wav"), &bytes)?;
+    site.jam(user, "library scan --wait")?;
+    site.jam(user, "like noise")?;
+    Ok(bytes.len() as u64)
+}
+
+fn folder(site: &Collection, user: &str) -> Result<PathBuf> {
+    let mut folders = fs::read_dir(site.path(&format!("{user}/state/downloads")))?;
+    Ok(folders.next().context("a folder")??.path())
+}
+
+fn audio_files(site: &Collection, user: &str) -> Result<Vec<PathBuf>> {
+    let paths = fs::read_dir(folder(site, user)?.join("songs"))?.flatten().map(|it| it.path());
+    Ok(paths.filter(|path| path.extension().is_some_and(|kind| kind == "audio")).collect())
+}
+
+/// The last line of one of Ann's commands.
+fn summary(site: &Collection, line: &str) -> Result<Value> {
+    site.jam("ann", line)?.pop().context("a line")
+}
+
+fn restart(site: &mut Collection) -> Result<()> {
+    site.cluster.start_node(1)?;
+    site.cluster.wait_for_all()
+}
+
+#[test]
+fn a_download_fetches_only_what_changed_within_its_limit() -> Result<()> {
+    let site = Collection::start(1)?;
+    assert_eq!(site.refusal("ann", "download crossing --max-size 10kB")?, "limit");
+    assert_eq!(summary(&site, "downloads")?["downloaded"], 1);
+    assert_eq!(site.refusal("ann", "download")?, "limit", "the limit is remembered");
+    assert_eq!(site.titles("ann", "download --max-size 1MB")?, ["Anchor", "Crossing"]);
+    assert_eq!(summary(&site, "library status")?["copied"], 0);
+    for path in audio_files(&site, "ann")? {
+        assert!(!fs::read(path)?.windows(8).any(|bytes| bytes == b"Crossing"), "it is encrypted");
+    }
+
+    site.jam("ann", "playlist create Trip anchor")?;
+    assert_eq!(site.titles("ann", "download trip")?, ["Trip"], "lists share their files");
+    site.jam("ann", "playlist add Trip secret")?;
+    site.write("Music/a/2.mp3", ["Anchor", "Søren", "Crossing", "2", "2002"])?;
+    fs::remove_file(site.path("Music/a/1.mp3"))?;
+    site.jam("ann", "library scan --wait")?;
+    assert_eq!(site.titles("ann", "download")?, ["Crossing", "Secret", "Trip"]);
+    assert_eq!(audio_files(&site, "ann")?.len(), 3, "a missing song keeps its download");
+
+    assert_eq!(site.refusal("ann", "downloads remove cross")?, "item_unknown");
+    site.jam("ann", "downloads remove crossing")?;
+    site.jam("ann", "playlist remove Trip 1")?;
+    assert_eq!(summary(&site, "download")?["bytes_fetched"], 0);
+    assert_eq!(audio_files(&site, "ann")?.len(), 1);
+    Ok(())
+}
+
+#[test]
+fn a_cut_or_damaged_download_resumes_and_a_new_quality_replaces_it() -> Result<()> {
+    let site = Collection::start(1)?;
+    let bytes = like_noise(&site, "ann", 3.0)?;
+    assert_eq!(summary(&site, "download likes")?["bytes_fetched"], bytes);
+    let file = File::options().write(true).open(&audio_files(&site, "ann")?[0])?;
+    file.set_len(2 * CHUNK_BYTES + 999)?;
+    assert_eq!(site.refusal("ann", LISTEN)?, "item_unknown");
+    assert_eq!(summary(&site, "download")?["bytes_fetched"], bytes - 2 * CHUNK_BYTES);
+
+    file.write_all_at(b"damaged", CHUNK_BYTES + 999)?;
+    assert!(Value::from(site.jam("ann", LISTEN)?).to_string().contains("skipped Noise"));
+    assert_eq!(summary(&site, "download")?["bytes_fetched"], bytes - CHUNK_BYTES);
+
+    let low = summary(&site, "download likes --quality low")?;
+    assert!(low["downloaded"] == 1 && low["bytes"].as_u64() < Some(bytes / 10), "{low}");
+    assert_eq!(audio_files(&site, "ann")?.len(), 1);
+    assert_eq!(summary(&site, "download")?["fetched"], 0);
+    Ok(())
+}
+
+/// Plays a song without a node, and loses the answer to its batch. Returns the play as the cluster has it.
+fn play_without_node(secs: f64) -> Result<Value> {
+    let mut site = Collection::start(1)?;
+    like_noise(&site, "ann", secs)?;
+    site.jam("ann", "download likes")?;
+    site.cluster.kill(1)?;
+    site.jam("ann", "listen --offline --no-normalize --output wav:heard.wav")?;
+    let reference = Reference::new(vec![read_song(&site.path("Music/Noise.wav"))?], 48_000);
+    let heard = listen(&reference, Recording::open(&site.path("heard.wav"))?);
+    heard.span_ns().context("the song is not in the recording")?;
+
+    let ledger = folder(&site, "ann")?.join("ledger");
+    let unconfirmed = fs::read(&ledger)?;
+    restart(&mut site)?;
+    let plays = wait_until("the play", || {
+        Ok(Some(summary(&site, "me export")?["plays"].take()).filter(|it| it[0].is_object()))
+    })?;
+    fs::write(&ledger, unconfirmed)?;
+    assert_eq!(summary(&site, "me export")?["plays"], plays);
+    assert!(plays[0]["title"] == "Noise" && plays[1].is_null(), "{plays}");
+    Ok(plays[0].clone())
+}
+
+#[test]
+fn a_song_plays_without_a_node_and_is_reported_once() -> Result<()> {
+    assert_eq!(play_without_node(3.0)?["listeners"], 0, "it is too short to count");
+    Ok(())
+}
+
+#[test]
+#[ignore = "a play counts after 30 s"]
+fn an_offline_play_counts_once() -> Result<()> {
+    assert_eq!(play_without_node(40.0)?["listeners"], 1);
+    Ok(())
+}
+
+#[test]
+fn an_expired_lease_locks_and_a_logout_removes() -> Result<()> {
+    const TRY: &str = "listen --offline --output none --for 0.01";
+    let mut site = Collection::start(1)?;
+    let claim = wait_until("a claim", || Ok(fs::read_to_string(site.path("node1/claim")).ok()))?;
+    site.jam("desk", &format!("register ann --invite {claim}"))?;
+    site.jam("ann", "login ann --device laptop")?;
+    assert_eq!(summary(&site, "downloads lease")?["lease_secs"], 30 * 24 * 3600);
+    assert_eq!(site.refusal("stranger", "downloads lease off")?, "forbidden");
+    site.jam("desk", "downloads lease 1s")?;
+    for machine in ["ann", "desk"] {
+        site.jam(machine, "download crossing")?;
+    }
+    site.jam("desk", "downloads lease off")?;
+    site.cluster.kill(1)?;
+    wait_until("the lock", || Ok((summary(&site, "downloads")?["locked"] == true).then_some(())))?;
+    assert_eq!(site.refusal("ann", TRY)?, "lease_expired");
+    site.jam("desk", TRY)?;
+
+    restart(&mut site)?;
+    site.jam("ann", TRY)?;
+    site.jam("ann", "login ann --device laptop")?;
+    let renewed = summary(&site, "downloads")?;
+    assert!(renewed["downloaded"] == 2 && renewed["expires_unix"].is_null(), "{renewed}");
+
+    let folders = [folder(&site, "ann")?, folder(&site, "desk")?];
+    site.jam("desk", "logout --everywhere")?;
+    assert!(folders[0].exists() && !folders[1].exists());
+    assert_eq!(site.refusal("ann", "rooms")?, "logged_out");
+    assert!(!folders[0].exists());
+    Ok(())
+}
+
+#[test]
+fn the_screen_downloads_an_album_and_plays_it_without_a_node() -> Result<()> {
+    let mut site = Collection::start(1)?;
+    let room = site.text("ann", "create Party", "room")?;
+    let mut online = Terminal::open(
+        site.cluster.command("ann").args(["join", &room, "--output", "none"]),
+        100,
+        24,
+    )?;
+    online.shows("Party")?;
+    online.press("/crossing\r")?;
+    online.shows("Crossing/")?;
+    online.press("D")?;
+    online.shows("Crossing: 2 of 2 songs")?;
+    drop(online);
+    like_noise(&site, "ann", 60.0)?;
+    site.jam("ann", "download likes")?;
+    site.cluster.kill(1)?;
+
+    let mut ann =
+        Terminal::open(site.cluster.command("ann").args(LISTEN.split(' ')).arg("likes"), 100, 24)?;
+    ann.wait_for("the song", |text| text.contains("▶ Noise") && text.contains("offline"))?;
+    ann.press(" /anch\ra")?;
+    ann.shows("downloaded songs")?;
+    ann.press("1n")?;
+    ann.shows("⏸ Søren — Anchor")?;
+    ann.press("l")?;
+    ann.shows("that needs a node")?;
+    Ok(())
+}
