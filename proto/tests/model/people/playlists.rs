@@ -8,6 +8,7 @@ use jam_proto::error_code::ErrorCode::{
 use jam_proto::playlists::{BATCH_MAX, ENTRIES_MAX, NAME_BYTES_MAX, OWN_PLAYLISTS_MAX};
 use jam_proto::shard::Outcome;
 use jam_proto::wire::log::v1 as log;
+use jam_proto::wire::v1::SavedPlayQueue;
 use log::library_change::Kind as Library;
 use log::log_entry::Op;
 use log::people_change::Kind as People;
@@ -45,6 +46,23 @@ fn a_retry_gets_the_first_answer_also_after_its_entry_was_removed() {
     assert_eq!(lists.send(BOB, LIST.0, &id(9), add(&[1, 2], 0)), first);
     assert_eq!(first.map(|it| (it.first_entry, it.count)), Ok((1, 2)));
     assert_eq!(lists.order(), [2]);
+}
+
+#[test]
+fn a_saved_play_queue_is_in_snapshots_and_goes_with_its_person() {
+    let mut lists = Lists::new();
+    let save = |items, current| {
+        Kind::SavePlayQueue(SavedPlayQueue { items, current, ..Default::default() })
+    };
+    let revision = lists.0.shard.playlists().revision();
+    lists.done(CAT, save(vec![1, 2, 3], 0));
+    lists.done(CAT, save(vec![2, 1], 1));
+    assert_eq!(lists.edit(CAT, save(vec![1], 1)), Err(Invalid));
+    assert_eq!(lists.edit(CAT, save(vec![1; BATCH_MAX + 1], 0)), Err(Limit));
+    assert_eq!(lists.0.shard.play_queue_of(&user(CAT)).expect("a queue").items, [2, 1]);
+    assert_eq!(lists.0.shard.playlists().revision(), revision);
+    lists.0.grant(by(CAT), People::Forget(id(CAT)));
+    assert_eq!(lists.0.shard.play_queue_of(&user(CAT)), None);
 }
 
 #[test]
