@@ -67,12 +67,12 @@ class Server:
 
 
 class Jam(Server):
-    def start(self, programs: Path, peers: list["Jam"], music: Path | None) -> None:
+    def start(self, programs: Path, peers: list["Jam"], music: Path | None, *more: str) -> None:
         self.client = [str(programs / "jam"), f"--servers={self.address}", "--json", "--deadline=120"]
         self.client += [f"--state-dir={self.folder}/state", f"--cache-dir={self.folder}/cache"]
         members = ",".join(f"{number}={peer.address}" for number, peer in enumerate(peers, 1))
         flags = [f"--id={peers.index(self) + 1}", f"--listen={self.address}", f"--peers={members}", "--data=data"]
-        self.spawn(str(programs / "jamd"), *flags, *([f"--music={music}"] if music else []))
+        self.spawn(str(programs / "jamd"), *flags, *more, *([f"--music={music}"] if music else []))
 
     def stop(self) -> None:
         self.http.close()
