@@ -1,6 +1,7 @@
 //! The Subsonic protocol: its requests, its answers in XML and JSON, and a client.
 
 mod answer;
+pub mod client;
 mod error;
 mod parameters;
 #[cfg(test)]
