@@ -14,6 +14,7 @@ mod music;
 pub(crate) mod node_file;
 pub(crate) mod origins;
 mod startup;
+mod subsonic;
 mod tls;
 mod values;
 

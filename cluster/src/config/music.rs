@@ -10,6 +10,7 @@ use jam_files::names;
 use jam_proto::ids::check_text;
 use jam_proto::library::{ITEMS_MAX, SOURCES_MAX};
 
+use super::subsonic::SubsonicFlags;
 use super::values::grace;
 use crate::library::sources::MusicFolder;
 
@@ -23,7 +24,9 @@ pub(super) struct MusicFlags {
     #[arg(long, value_name = "[NAME=]DIR", help_heading = HEADING)]
     #[arg(value_parser = OsStringValueParser::new().try_map(parse))]
     music: Vec<MusicFolder>,
-    /// How often music folders are scanned for changes that the system did not report, as on a network share
+    #[command(flatten)]
+    servers: SubsonicFlags,
+    /// How often sources are scanned for changes that the system did not report, as on a network share
     #[arg(long, value_name = "1d|1h|30m", default_value = "1h", value_parser = grace, help_heading = HEADING)]
     scan_every: Duration,
     /// Scans add no more songs once the library has this many; each takes memory on every node
@@ -34,7 +37,7 @@ pub(super) struct MusicFlags {
 
 impl MusicFlags {
     /// Does not touch the folders: a hung mount must not hold up the start.
-    pub fn check(self) -> Result<Vec<MusicFolder>, String> {
+    pub fn check(mut self) -> Result<Vec<MusicFolder>, String> {
         if self.music.len() > SOURCES_MAX {
             return Err(format!("a cluster may have {SOURCES_MAX} --music folders; use fewer"));
         }
@@ -52,6 +55,22 @@ impl MusicFlags {
                 }
             }
         }
+        for (name, account) in self.servers.check()? {
+            let has_chosen_name = name.is_some() || !account.is_loopback();
+            let name = name.map_or_else(|| default_name(OsStr::new(account.host())), str::to_owned);
+            check_name(&name)?;
+            if self.music.iter().any(|other| other.name == name) {
+                return Err(format!(
+                    "two sources are named '{name}'; write --subsonic NAME=URL with another name"
+                ));
+            }
+            self.music.push(MusicFolder {
+                name,
+                has_chosen_name,
+                server: Some(account),
+                ..MusicFolder::default()
+            });
+        }
         let (scan_every, items_max) = (self.scan_every, self.index_max as usize);
         Ok(self.music.into_iter().map(|it| MusicFolder { scan_every, items_max, ..it }).collect())
     }
@@ -63,6 +82,7 @@ pub(super) fn folder(name: &str, path: std::path::PathBuf) -> MusicFolder {
         name: name.to_owned(),
         has_chosen_name: true,
         path,
+        server: None,
         scan_every: Duration::from_secs(3600),
         items_max: ITEMS_MAX,
     }
@@ -78,11 +98,16 @@ fn parse(value: OsString) -> Result<MusicFolder, String> {
         Some(at) => String::from_utf8_lossy(&bytes[..at]).into_owned(),
         None => default_name(path.file_name().unwrap_or_default()),
     };
-    check_text("the name of a source", NAME_BYTES_MAX, &name).map_err(|error| error.to_string())?;
+    check_name(&name)?;
+    Ok(MusicFolder { name, has_chosen_name: split.is_some(), path, ..MusicFolder::default() })
+}
+
+fn check_name(name: &str) -> Result<(), String> {
+    check_text("the name of a source", NAME_BYTES_MAX, name).map_err(|error| error.to_string())?;
     if name.contains('@') {
         return Err("the name of a source can't contain '@'".to_owned());
     }
-    Ok(MusicFolder { name, has_chosen_name: split.is_some(), path, ..MusicFolder::default() })
+    Ok(())
 }
 
 fn default_name(folder: &OsStr) -> String {

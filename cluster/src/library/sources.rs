@@ -3,6 +3,7 @@
 //! The log names the one node that reads each source. That node probes the folder (`monitor`), lists it (`walk`), reads the headers of
 //! changed files (`headers`), matches them to items (`identity`) and commits the result (`scan`). Other nodes reach it through `peers`.
 //! Every access to a folder goes through `root`, so a hung mount holds only a few threads of its own.
+//! A source may also be a Subsonic server (`remote`).
 
 mod batch;
 mod claim;
@@ -18,6 +19,7 @@ mod overlap;
 mod peers;
 mod prepare;
 mod relay;
+mod remote;
 mod root;
 mod scan;
 mod stamp;
@@ -78,6 +80,9 @@ impl Sources {
     }
 
     async fn run_folder(&self, folder: &Folder) {
+        if let Some(server) = &folder.server {
+            return Box::pin(self.run_remote(folder, server)).await;
+        }
         tokio::join!(self.monitor(folder), scan::run(&self.changes, folder), folder.schedule());
     }
 

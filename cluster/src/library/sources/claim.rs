@@ -113,6 +113,10 @@ impl Claim {
         library: &Library,
         (id, source): (SourceId, &Source),
     ) -> Result<Verdict, ApiError> {
+        if folder.server.is_some() {
+            // Only servers on loopback get here, and each machine has its own.
+            return Ok(Verdict::Different);
+        }
         let mut is_scanning = false;
         if source.is_online {
             let reports = sources.reports_of(source.node, ScanReportRequest::default()).await?;

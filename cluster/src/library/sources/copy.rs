@@ -24,7 +24,7 @@ use tonic::Status;
 use super::folder::Folder;
 use super::peers::answer;
 use super::prepare::{Failure, Prepared, prepare};
-use super::root::{Lane, Root, not_responding};
+use super::root::{Lane, not_responding};
 use super::{Sources, lock, stamp, walk};
 use crate::error::api_error::ApiError;
 use crate::library::changes::operation;
@@ -86,7 +86,7 @@ impl Sources {
             drop(state);
             let copied = tokio::select! {
                 biased;
-                copied = self.ingest(&folder.root, song.clone()) => copied,
+                copied = self.ingest(folder, song.clone()) => copied,
                 () = folder.until(|state| state.active.is_none()) => return Err(not_responding()),
             };
             match copied {
@@ -112,15 +112,24 @@ impl Sources {
         Err(unavailable("the song's file is being changed; try again in a moment"))
     }
 
-    async fn ingest(&self, root: &Arc<Root>, song: ItemDetails) -> Result<TrackId, Failure> {
-        let path = song.file.as_ref().map_or(&[][..], |file| &file.path);
-        let file_name = cut_tag(names::display(walk::name(stamp::path(path))));
+    async fn prepare_copy(&self, folder: &Folder, song: ItemDetails) -> Result<Prepared, Failure> {
+        if let Some(server) = &folder.server {
+            let mut prepared = Box::pin(self.download(folder, server, &song)).await?;
+            prepared.cover = self.remote_cover(server, &song.file.unwrap_or_default()).await;
+            return Ok(prepared);
+        }
         let blobs = self.blobs.clone();
         let prepared =
-            root.clone().run(Lane::Serve, move |root| prepare(root, &blobs, &song)).await;
+            folder.root.clone().run(Lane::Serve, move |root| prepare(root, &blobs, &song));
+        prepared.await.map_err(|error| Failure::Temporary(error.to_string()))?
+    }
+
+    async fn ingest(&self, folder: &Folder, song: ItemDetails) -> Result<TrackId, Failure> {
+        let path = song.file.as_ref().map_or(&[][..], |file| &file.path);
+        let file_name = cut_tag(names::display(walk::name(stamp::path(path))));
         let Prepared { file, bytes, id, cover, scratch: _scratch } =
-            prepared.map_err(|error| Failure::Temporary(error.to_string()))??;
-        let root = root.clone();
+            self.prepare_copy(folder, song).await?;
+        let root = folder.root.clone();
         let chunks = stream::iter((0..bytes).step_by(CHUNK_BYTES_MAX)).then(move |at| {
             let file = file.clone();
             let read = root.clone().run(Lane::Serve, move |_| {
@@ -173,6 +182,11 @@ impl Sources {
         let (state, mut items) = (self.changes.current().await?, Vec::new());
         for item in asked.items {
             let Ok((folder, song)) = self.locate_here(&state, ItemId(item)) else { continue };
+            if let Some(server) = &folder.server {
+                let is_present = Self::open_remote(server, &song).await.is_ok();
+                items.extend(is_present.then_some(item));
+                continue;
+            }
             let file = song.file.unwrap_or_default();
             let is_current = folder.root.clone().run(Lane::Serve, move |root| {
                 root.open(stamp::path(&file.path))

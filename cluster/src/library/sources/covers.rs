@@ -16,6 +16,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::copy::locate;
+use super::folder::Folder;
 use super::peers::answer;
 use super::prepare::read_cover;
 use super::root::{Lane, not_responding};
@@ -133,17 +134,32 @@ impl Sources {
 
     pub(super) async fn cover_here(&self, item: ItemId, side: u32) -> Result<CoverReply, ApiError> {
         let (source, _, song) = self.changes.group.read(|state| locate(state, item))?;
-        let root = self.folder_of(source).ok_or_else(not_responding)?.root.clone();
+        let folder = self.folder_of(source).ok_or_else(not_responding)?;
         let file = song.file.unwrap_or_default();
         let key = key(source, &file, side);
         let make = async {
             let _permit = self.thumbnails.from_folders.acquire().await;
-            let read = root
-                .run(Lane::Serve, move |root| scaled(read_cover(root, &file).ok()??.bytes, side));
+            let read = self.read_scaled(folder, file, side);
             // The songs of an album share a picture, so another request may have made it meanwhile.
             self.thumbnails.cached(key, async { read.await?.ok_or_else(no_cover) }).await
         };
         self.thumbnails.cached(key, make).await
+    }
+
+    async fn read_scaled(
+        &self,
+        folder: &Folder,
+        file: ItemFile,
+        side: u32,
+    ) -> Result<Option<CoverReply>, ApiError> {
+        let root = folder.root.clone();
+        let Some(server) = &folder.server else {
+            return root
+                .run(Lane::Serve, move |root| scaled(read_cover(root, &file).ok()??.bytes, side))
+                .await;
+        };
+        let cover = Box::pin(self.remote_cover(server, &file)).await;
+        root.run(Lane::Serve, move |_| scaled(cover?.bytes, side)).await
     }
 }
 

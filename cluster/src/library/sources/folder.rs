@@ -8,6 +8,7 @@ use std::time::Duration;
 use jam_files::names;
 use jam_proto::library::SourceId;
 use jam_proto::wire::v1::{SkippedFile, SourceStatus};
+use jam_subsonic::client::{Account, Client};
 use jam_world::World;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
@@ -18,13 +19,15 @@ use super::root::Root;
 /// A status lists this many skipped files of a source, and counts the rest.
 const SKIPPED_LISTED_MAX: usize = 1000;
 
-/// A `--music` flag.
+/// A `--music` or `--subsonic` flag.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MusicFolder {
     pub name: String,
     /// The operator chose the name, so it means the same folder on every node.
     pub has_chosen_name: bool,
+    /// Empty for a server.
     pub path: PathBuf,
+    pub server: Option<Account>,
     pub scan_every: Duration,
     /// Of the whole library.
     pub items_max: usize,
@@ -33,6 +36,8 @@ pub(crate) struct MusicFolder {
 pub(super) struct Folder {
     pub settings: MusicFolder,
     pub root: Arc<Root>,
+    /// With one, `root` has no files.
+    pub server: Option<Client>,
     pub notifications: Arc<Notifications>,
     pub state: watch::Sender<State>,
     pub probe_now: Notify,
@@ -66,6 +71,7 @@ impl Folder {
         Self {
             settings: settings.clone(),
             root: Arc::new(Root::new(world, &settings.path, data)),
+            server: settings.server.clone().map(|account| Client::new(account, rand::random())),
             notifications: Arc::new(Notifications::new(world)),
             state: watch::Sender::new(State { requested: 1, ..State::default() }),
             probe_now: Notify::new(),

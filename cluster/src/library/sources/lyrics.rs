@@ -21,6 +21,7 @@ use prost::Message;
 use tokio::time::timeout;
 
 use super::copy::locate;
+use super::folder::Folder;
 use super::peers::answer;
 use super::root::{Lane, Root, not_responding};
 use super::{Sources, stamp};
@@ -44,7 +45,12 @@ impl Sources {
     ) -> Result<SongLyrics, ApiError> {
         let track = item.track.and_then(|id| state.track(&id));
         let within = if track.is_some() { COPIED_TIMEOUT } else { SOURCE_TIMEOUT };
+        let is_remote = item.details().file.is_some_and(|file| !file.remote_id.is_empty());
         match (self.lyrics_from_source(state, item.id, within).await, track) {
+            // Not every server reports the lyrics in a song's tags.
+            (Ok(lyrics), Some(track)) if is_remote && !lyrics.synced => {
+                Ok(better(lyrics, self.lyrics_of_copy(track).await?))
+            }
             (Ok(lyrics), Some(track)) if !lyrics.synced => {
                 Ok(better(lyrics, self.stored_lyrics(track, ATTACHED_LYRICS).await?))
             }
@@ -101,9 +107,8 @@ impl Sources {
         let state = self.changes.group.read(Shard::clone);
         let (folder, song) = self.locate_here(&state, item)?;
         let file = song.file.unwrap_or_default();
-        let read = folder.root.clone().run(Lane::Serve, move |root| read(root, &file));
-        let read = timeout(SOURCE_TIMEOUT, read).await.map_err(|_| not_responding())??;
-        let lyrics = to_wire(read.map_err(unavailable)?);
+        let read = timeout(SOURCE_TIMEOUT, read_source(folder, file)).await;
+        let lyrics = to_wire(read.map_err(|_| not_responding())??);
         if let Some(track) = state.library().item(item).and_then(|item| item.track)
             && let Err(error) = self.store_lyrics(track, SOURCE_LYRICS, &lyrics).await
         {
@@ -170,6 +175,14 @@ pub(crate) fn to_wire(lyrics: Lyrics) -> SongLyrics {
 /// As [`Lyrics::or`].
 fn better(first: SongLyrics, second: SongLyrics) -> SongLyrics {
     if first.lines.is_empty() || second.synced && !first.synced { second } else { first }
+}
+
+async fn read_source(folder: &Folder, file: ItemFile) -> Result<Lyrics, ApiError> {
+    if let Some(server) = &folder.server {
+        let text = Box::pin(server.lyrics(&file.remote_id)).await.map_err(unavailable)?;
+        return Ok(Lyrics::parse(&text).unwrap_or_default());
+    }
+    folder.root.clone().run(Lane::Serve, move |root| read(root, &file)).await?.map_err(unavailable)
 }
 
 /// Fails if the song itself is not there, so that an unmounted folder does not count as having no lyrics. Blocks.

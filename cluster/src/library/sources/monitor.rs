@@ -14,9 +14,9 @@ use super::folder::Folder;
 use crate::group::shard::Group;
 use crate::time::leader_jobs::{Job, Leader, Needs};
 
-const INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 /// While a new cluster raises its feature level, the first songs should not wait for a whole interval.
-const RETRY_FIRST: Duration = Duration::from_millis(25);
+pub(super) const RETRY_FIRST: Duration = Duration::from_millis(25);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A new leader has heard of nobody yet, so one silent round proves nothing.
 const SILENT_ROUNDS: u32 = 3;
@@ -70,12 +70,15 @@ impl Sources {
 }
 
 /// `request` is the last request for a scan before the probe.
-fn publish(folder: &Folder, role: Role, problem: Option<String>, request: u64) {
+pub(super) fn publish(folder: &Folder, role: Role, problem: Option<String>, request: u64) {
     let active =
         if let (Role::Reader(source), None) = (role, &problem) { Some(source) } else { None };
     folder.state.send_modify(|state| {
         if let Some(problem) = problem.as_ref().filter(|it| **it != state.offline_reason) {
-            tracing::warn!(path = %folder.settings.path.display(), "a music folder is offline: {problem}");
+            match folder.server {
+                Some(_) => tracing::warn!(source = folder.settings.name, "a source is offline: {problem}"),
+                None => tracing::warn!(path = %folder.settings.path.display(), "a music folder is offline: {problem}"),
+            }
         }
         if active.is_some() && active != state.active {
             state.requested += 1;

@@ -121,6 +121,9 @@ impl Root {
     }
 
     pub fn open(&self, path: &Path) -> io::Result<(Arc<dyn File>, Stat)> {
+        if self.path.as_os_str().is_empty() {
+            return Err(io::ErrorKind::NotFound.into());
+        }
         self.world.disk.open_within(&self.path, path)
     }
 

@@ -106,7 +106,7 @@ fn describe(state: &Shard, source: &Source, operates: bool, reports: &Reports) -
     let node = source.node;
     let report = match reports.get(&node) {
         Some(Ok(all)) => all.iter().find(|it| it.name == source.name).cloned().ok_or_else(|| {
-            format!("node {node} runs without its --music flag; add the flag, or forget the source")
+            format!("node {node} runs without its --music flag or --subsonic URL; add it, or forget the source")
         }),
         Some(Err(error)) => Err(error.to_string()),
         None => Err(format!("node {node} is not a member of the cluster")),

@@ -181,6 +181,11 @@ impl Sources {
                 };
                 self.changes.compute(move || Opened::new((file, None), &codec)).await
             }
+            Origin::Source(folder @ Folder { server: Some(server), .. }, song) => {
+                let download = Box::pin(self.download(folder, server, song)).await?;
+                let (files, codec) = ((download.file, download.scratch), song.codec.clone());
+                self.changes.compute(move || Opened::new(files, &codec)).await
+            }
             Origin::Source(folder, song) => {
                 let (blobs, song) = (self.blobs.clone(), song.clone());
                 let open = folder.root.clone().run(Lane::Serve, move |root| {

@@ -1,0 +1,53 @@
+//! A Subsonic server as a source. It has a [`Folder`] for its state, and is claimed, copied and reported like one.
+
+mod entry;
+mod files;
+mod playlists;
+mod scan;
+
+use std::time::Duration;
+
+use jam_subsonic::client::{Client, Error};
+use tokio::time::{Instant, timeout};
+
+use super::Sources;
+use super::claim::Claim;
+use super::folder::Folder;
+use super::monitor::{INTERVAL, RETRY_FIRST, publish};
+
+const PING_INTERVAL: Duration = Duration::from_secs(5);
+/// Servers lock out an address that keeps sending a wrong password.
+const LOGIN_INTERVAL: Duration = Duration::from_secs(300);
+
+impl Sources {
+    pub(super) async fn run_remote(&self, folder: &Folder, server: &Client) {
+        let scans = scan::run(&self.changes, folder, server);
+        tokio::join!(self.monitor_remote(folder, server), scans, folder.schedule());
+    }
+
+    async fn monitor_remote(&self, folder: &Folder, server: &Client) {
+        let (mut claim, mut pause) = (Claim::default(), RETRY_FIRST);
+        loop {
+            let request = folder.state.borrow().requested;
+            let error = match server.ping().await {
+                // One lost request must not abort the copies that are running.
+                Err(error) if error != Error::Login => server.ping().await.err(),
+                pinged => pinged.err(),
+            };
+            let interval = if error == Some(Error::Login) { LOGIN_INTERVAL } else { PING_INTERVAL };
+            let (due, problem) = (Instant::now() + interval, error.map(|it| it.to_string()));
+            while Instant::now() < due {
+                match claim.update(self, folder, problem.is_none()).await {
+                    Ok(role) => publish(folder, role, problem.clone(), request),
+                    Err(error) => {
+                        folder.state.send_modify(|it| it.offline_reason = error.to_string())
+                    }
+                }
+                pause = (pause * 5 / 4).min(INTERVAL);
+                if timeout(pause, folder.probe_now.notified()).await.is_ok() {
+                    break;
+                }
+            }
+        }
+    }
+}
