@@ -10,6 +10,7 @@ mod folder;
 mod music;
 mod node;
 mod party;
+mod subsonic;
 mod watch;
 
 use std::pin::pin;
@@ -36,10 +37,12 @@ pub(super) async fn run(typed: &Options, args: HostArgs) -> Result<(), Failure> 
     let output = args.output.as_deref().map(OutputSpec::parse).transpose();
     output.map_err(|error| Failure::Usage(error.to_string()))?;
     let music = args.folders.iter().map(|it| music::validate(it)).collect::<Result<Vec<_>, _>>()?;
+    let server = subsonic::ask(&args)?;
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
     let folder = Folder::open(&folder::path(typed, &args)?)?;
-    if !music.is_empty() {
+    if !music.is_empty() || server.is_some() {
+        subsonic::save(&folder, server)?;
         folder.update(|state| state.music = music.into_iter().map(Into::into).collect())?;
     }
     let mut node = Node::start(&folder, &args).await?;

@@ -13,6 +13,15 @@ pub(crate) struct HostArgs {
     /// Folders with music, which Jam only reads [default: those of the last run]
     #[arg(value_name = "DIR")]
     pub folders: Vec<PathBuf>,
+    /// Play the songs and playlists of a Subsonic server, such as Navidrome; asks for the password
+    #[arg(long, value_name = "URL", hide_env_values = true)]
+    pub subsonic: Option<String>,
+    /// The account at that server, unless the URL contains USER@HOST
+    #[arg(long, value_name = "USER", requires = "subsonic")]
+    pub subsonic_user: Option<String>,
+    /// Read that account's password from a file instead of asking for it
+    #[arg(long, value_name = "FILE", requires = "subsonic")]
+    pub subsonic_password_file: Option<PathBuf>,
     /// The address to listen on; port 0 picks a free one
     #[arg(long, value_name = "HOST:PORT", default_value = "0.0.0.0:7700", value_parser = socket)]
     pub listen: SocketAddr,

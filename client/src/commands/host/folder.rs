@@ -17,6 +17,7 @@ use crate::error::Failure;
 
 /// Also marks the folder as created by `jam host`.
 const STATE: &str = "host.json";
+pub(super) const SUBSONIC_PASSWORD: &str = "subsonic-password";
 /// What an unused folder may hold: it may be a mount point, or the first write may have been interrupted.
 const LEFTOVERS: [&str; 2] = ["lost+found", "host.tmp"];
 
@@ -25,6 +26,7 @@ const LEFTOVERS: [&str; 2] = ["lost+found", "host.tmp"];
 #[serde(default)]
 pub(super) struct State {
     pub music: Vec<OsString>,
+    pub subsonic: Option<Server>,
     /// The mDNS name, without `.local`.
     pub name: String,
     /// The node joined another machine's cluster.
@@ -40,6 +42,13 @@ pub(super) struct State {
     pub invite: [u8; 16],
     /// Sources that were set to copy everything. An operator may have turned that off since.
     pub copied_sources: Vec<String>,
+}
+
+/// A Subsonic server, without its password.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Server {
+    pub url: String,
+    pub user: Option<String>,
 }
 
 impl State {

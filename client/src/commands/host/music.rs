@@ -54,9 +54,10 @@ pub(super) async fn start(party: &Party<'_>) {
             let is_scanned =
                 |it: &wire::SourceStatus| it.scanned_unix > 0 || !it.problem.is_empty();
             let scanned = status.sources.iter().filter(|source| is_scanned(source)).count();
-            if !is_reported && !status.scanning && (scanned > 0 || state.music.is_empty()) {
+            let has_no_source = state.music.is_empty() && state.subsonic.is_none();
+            if !is_reported && !status.scanning && (scanned > 0 || has_no_source) {
                 is_reported = true;
-                notice(&party.user, "library", &summary(&status)).await;
+                notice(&party.user, "library", &summary(&status, state.subsonic.is_some())).await;
             }
             Ok::<(), Failure>(())
         };
@@ -104,11 +105,12 @@ fn is_paused_by_hand(view: &View) -> bool {
     view.room.stopped().is_some_and(|action| action.by.id().is_some())
 }
 
-fn summary(status: &wire::LibraryStatus) -> String {
+fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {
     let mut text = match (status.items, status.sources.len()) {
         (0, 0) => {
             "There is no music yet. Run `jam add FILE`, or start with `jam host DIR`.".to_owned()
         }
+        (0, _) if has_server => "The library has no songs yet.".to_owned(),
         (0, _) => {
             "No songs were found in the music folder. The music starts when you put some there."
                 .to_owned()

@@ -12,7 +12,7 @@ use std::time::Duration;
 use jam_proto::error_code::ErrorCode;
 use tokio::time::{sleep, timeout};
 
-use super::folder::{Folder, unusable};
+use super::folder::{Folder, SUBSONIC_PASSWORD, unusable};
 use crate::cli::{HostArgs, Options, Servers, TlsArgs};
 use crate::error::Failure;
 use crate::print::text;
@@ -125,6 +125,11 @@ fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) ->
     }
     for music in &state.music {
         command.arg("--music").arg(music);
+    }
+    if let Some(server) = &state.subsonic {
+        command.arg(format!("--subsonic={}", server.url));
+        command.args(server.user.iter().map(|user| format!("--subsonic-user={user}")));
+        command.arg("--subsonic-password-file").arg(folder.path.join(SUBSONIC_PASSWORD));
     }
     // In a group of its own it gets neither Ctrl-C, so that the player stops first, nor Ctrl-Z.
     command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::null());
