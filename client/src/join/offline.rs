@@ -18,6 +18,7 @@ use jam_proto::sync::SharedMap;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_world::World;
 
+use super::volume::Volume;
 use crate::audio::clocks::slept_ns;
 use crate::audio::{
     ClockStanding, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, PlayerState,
@@ -101,7 +102,7 @@ impl OfflinePlayer {
     }
 
     /// To be called a few times a second. Returns the problems that the music goes on after.
-    pub fn step(&mut self) -> Result<Vec<Failure>, Failure> {
+    pub fn step(&mut self, volume: Volume) -> Result<Vec<Failure>, Failure> {
         if !Store::exists(self.downloaded.store.folder()) {
             let why = "this device was logged out, and its downloads were removed; run `jam login`";
             return Err(Failure::refused(ErrorCode::LoggedOut, why));
@@ -120,6 +121,7 @@ impl OfflinePlayer {
         if let Some(plays) = &mut self.plays {
             let entry = status.entry.and_then(|entry| self.room.entry(entry));
             let song = entry.and_then(|entry| self.downloaded.songs.get(&entry.track));
+            let song = song.filter(|_| !volume.is_muted && volume.percent > 0);
             problems.extend(plays.step(&status, song.map(|song| song.id.as_str())).err());
         }
         Ok(problems)

@@ -98,7 +98,7 @@ audio.onseeking = () => {
 audio.ontimeupdate = () => {
   if (!current?.atUnix || audio.seeking) return;
   const before = current.heardMs;
-  current.heardMs += Math.max(0, audio.currentTime - current.positionSecs) * 1000;
+  if (!audio.muted && audio.volume > 0) current.heardMs += Math.max(0, audio.currentTime - current.positionSecs) * 1000;
   current.positionSecs = audio.currentTime;
   if (Math.floor(current.heardMs / SAVE_EVERY_MS) > Math.floor(before / SAVE_EVERY_MS)) save(true);
   if (navigator.mediaSession?.metadata?.title !== current.song.title) describe();

@@ -37,7 +37,7 @@ pub(in crate::join) async fn run(
         false => format!("! {problem}"),
     };
     loop {
-        offline.step()?.into_iter().for_each(|problem| screen.tell(line(problem)));
+        offline.step(volume)?.into_iter().for_each(|problem| screen.tell(line(problem)));
         let look = offline.look();
         if look.status.state == PlayerState::Ended {
             return Ok(());

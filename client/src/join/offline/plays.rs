@@ -30,7 +30,7 @@ impl PlayCounter {
         Ok(Self { store: store.clone(), current: None, stepped_at: Instant::now(), _playing })
     }
 
-    /// `song`: the library's id of the current entry.
+    /// `song`: the library's id of the current entry; `None` while it is muted.
     pub fn step(&mut self, status: &PlayerStatus, song: Option<&str>) -> Result<(), Failure> {
         let passed = std::mem::replace(&mut self.stepped_at, Instant::now()).elapsed();
         if self.current.as_ref().map(|it| it.0) != status.entry {

@@ -35,7 +35,7 @@ pub(in crate::join) async fn run(
     let (mut screen, mut is_fresh) = (Screen::open_full(output), true);
     let mut events = keys::read(true, wanted, || None);
     loop {
-        offline.step()?.into_iter().for_each(|problem| refuse(&mut model, problem));
+        offline.step(model.volume)?.into_iter().for_each(|problem| refuse(&mut model, problem));
         model.see(offline.look());
         desktop.tell(model.playing());
         let is_shown = screen.come_alive() && show(&mut model, &screen, is_fresh);
