@@ -9,7 +9,7 @@ use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::plays_change::Kind;
 use jam_proto::wire::log::v1::{self as log, people_change};
-use jam_proto::wire::v1::{HeardSpan, PrivacyRequest};
+use jam_proto::wire::v1::{HeardSpan, PrivacyRequest, ReportedPlay};
 
 use super::steps::{Cluster, DAY, ENQUEUE, TRACK, by, id, room};
 use super::{BOB, GUEST, OPERATOR};
@@ -158,5 +158,29 @@ fn a_set_list_outlives_its_guests_and_its_room() -> Result<(), Rejection> {
     assert_eq!(cluster.set_list(), [(1, 1, 100)]);
     let may = |(who, operates)| cluster.shard.may_report(&person(who), operates, &room()).is_ok();
     assert_eq!([(BOB, false), (GUEST, false), (OPERATOR, true)].map(may), [true, false, true]);
+    Ok(())
+}
+
+#[test]
+fn plays_outside_rooms_count_once_and_go_with_their_person() -> Result<(), Rejection> {
+    let mut cluster = Cluster::playing();
+    cluster.now_secs = 200;
+    cluster.grant(by(BOB), people_change::Kind::Uploaded(TRACK.to_wire()));
+    // This gives the track an item, and is too short to count.
+    cluster.hears(BOB, 1, 100, 101)?;
+    cluster.change_plays(OPERATOR, Kind::SetLease(0))?;
+    let numbered = [(1, 0, 40_000, 1), (1, 0, 40_000, 1), (2, 40, 29_000, 1)];
+    let unnumbered = [(0, 1_000, 0, 2), (0, 1_300, 0, 2), (0, 700, 0, 2), (0, 1_599, 0, 3)];
+    for (number, secs, heard_ms, counted) in numbered.into_iter().chain(unnumbered) {
+        let plays =
+            vec![ReportedPlay { id: "song-1".into(), at_unix: START_UNIX + secs, heard_ms }];
+        let report = log::ReportPlays { sender: 7, number, plays, now_unix: START_UNIX + DAY };
+        cluster.change_plays(BOB, Kind::Report(report))?;
+        assert_eq!(cluster.set_list().len(), counted, "at second {secs}");
+    }
+    cluster.fold(500, Caps::default())?;
+    assert_eq!(cluster.set_list(), [(0, 3, 1240)]);
+    cluster.grant(by(BOB), people_change::Kind::Forget(id(BOB)));
+    assert!(cluster.set_list().is_empty());
     Ok(())
 }
