@@ -5,5 +5,6 @@
 pub(crate) mod heartbeats;
 pub(crate) mod offline;
 pub(crate) mod plays;
+pub(crate) mod podcasts;
 pub(crate) mod retention;
 pub(crate) mod speakers;

@@ -15,6 +15,7 @@ mod managed;
 pub mod observer;
 mod parts;
 mod playlists;
+mod podcasts;
 pub(crate) mod ports;
 mod radio;
 pub mod record;

@@ -28,6 +28,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.Offline",
     "jam.v1.Playlists",
     "jam.v1.Plays",
+    "jam.v1.Podcasts",
     "jam.v1.Regions",
     "jam.v1.Radio",
     "jam.v1.Sources",

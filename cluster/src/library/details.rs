@@ -1,5 +1,7 @@
 //! Turns a song's tags and folder into its catalog entry, and decides which album, artists and genres it belongs to.
 
+pub(crate) mod spoken;
+
 use std::path::Path;
 use std::sync::Arc;
 
@@ -20,8 +22,8 @@ const CREDITS_BYTES_MAX: usize = DETAILS_BYTES_MAX / 8;
 
 /// The entry of an upload. `folder` is where its file was on the uploader's machine. Blocks.
 pub(crate) fn of_upload(file: Arc<dyn File>, track: &Track, folder: &str) -> ItemDetails {
-    let source = jam_media::source(Cursor::new(file), track.bytes);
-    let mut header = jam_media::read_header(source, LIMITS).unwrap_or_default();
+    let source = || jam_media::source(Cursor::new(file.clone()), track.bytes);
+    let mut header = jam_media::read_header(source(), LIMITS).unwrap_or_default();
     let tags = &mut header.details;
     for (tag, known) in [
         (&mut tags.title, &track.title),
@@ -33,12 +35,13 @@ pub(crate) fn of_upload(file: Arc<dyn File>, track: &Track, folder: &str) -> Ite
             tag.clone_from(known);
         }
     }
-    ItemDetails {
+    let details = ItemDetails {
         length_ms: (track.frames * 1000 / u64::from(track.sample_rate.max(1))) as u32,
         has_cover: track.derived.iter().any(|made| made.name == "cover"),
         codec: track.codec.clone(),
         ..of_header(header, &Path::new(folder).join("Untitled"))
-    }
+    };
+    spoken::with_chapters(details, || Some(source()))
 }
 
 /// The entry of the song at `path`, without its `file`.
@@ -54,7 +57,7 @@ pub(super) fn of_header(header: Header, path: &Path) -> ItemDetails {
     let folder = path.parent().and_then(Path::file_name).unwrap_or_default();
     let disc_folder =
         names::disc_number(folder).or_else(|| split_disc(&fold(&folder.to_string_lossy())).1);
-    ItemDetails {
+    let details = ItemDetails {
         album_key: album_key(&tags, names::album_folder(path)),
         artists: artists(tags.artists, &tags.artist),
         album_artists: artists(tags.album_artists, &tags.album_artist),
@@ -81,7 +84,8 @@ pub(super) fn of_header(header: Header, path: &Path) -> ItemDetails {
         release_mbid: cut_tag(tags.release_mbid),
         release_track_mbid: cut_tag(tags.release_track_mbid),
         codec: header.codec,
-    }
+    };
+    spoken::classify(details, path)
 }
 
 /// The date and the song's own artist are left out, since they vary within an album.

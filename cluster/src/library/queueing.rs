@@ -151,7 +151,7 @@ impl Start {
         selection: Selection,
         queue: &QueueItem,
     ) -> Result<Self, ApiError> {
-        let members = state.members(viewer, selection, !request.shuffle);
+        let members = state.members_to_play(viewer, selection, request.shuffle);
         let nothing = || {
             state
                 .restriction_in(viewer, selection)

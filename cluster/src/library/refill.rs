@@ -157,7 +157,8 @@ impl Picks {
         let (selection, is_shuffled) =
             (Selection::parse(&cursor.plan.selection), cursor.plan.seed != 0);
         let viewer = state.viewer(cursor.by.id(), false, Some(room));
-        let members = selection.map(|selection| state.members(&viewer, selection, !is_shuffled));
+        let members =
+            selection.map(|selection| state.members_to_play(&viewer, selection, is_shuffled));
         let mut left = in_play_order(&cursor.plan, members.unwrap_or_default());
         left.retain(|member| !cursor.has_taken(member));
         // The whole library never ends: a scan may still find songs.

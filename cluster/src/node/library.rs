@@ -79,6 +79,7 @@ impl Parts {
         routes.http.push(json);
         let sources =
             self.open_sources(&changes, &joined.blobs, (&mut routes.grpc, &mut routes.http), tasks);
+        routes.http.push(self.open_podcasts(&changes, &joined.blobs, &mut routes.grpc, tasks));
         routes.http.extend(self.open_listening(&changes, &joined.blobs, &mut routes.grpc, tasks));
         let (app_passwords, relay) =
             self.open_apps(&changes, &sources, (&mut routes.grpc, &mut routes.http), tasks);

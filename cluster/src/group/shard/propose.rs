@@ -358,6 +358,7 @@ fn queued_item(op: &Op) -> Option<(&str, bool)> {
     let Op::Library(change) = op else { return None };
     match change.kind.as_ref()? {
         library_change::Kind::QueueItem(queue) => Some((&queue.room, queue.now)),
+        library_change::Kind::ResumeEntry(resume) => Some((&resume.room, true)),
         library_change::Kind::Refill(refill) => Some((&refill.room, false)),
         _ => None,
     }

@@ -80,7 +80,11 @@ fn entries(root: &Root, source: &str, file: &Changed) -> Result<Vec<ItemDetails>
         Some(tracks) => {
             tracks.iter().map(|it| Ok(entry(it.header(&whole)?, it.start, it.end))).collect()
         }
-        None => Ok(vec![entry(whole, 0, 0)]),
+        None => {
+            let (song, open) = (entry(whole, 0, 0), || root.media(&file.path).ok());
+            let read = root.guarded(&file.path, || Ok(details::spoken::with_chapters(song, open)));
+            Ok(vec![read.map_err(unreadable)?])
+        }
     }
 }
 

@@ -1,0 +1,104 @@
+//! The catalog entries of episodes and audiobooks.
+
+use std::path::Path;
+
+use jam_media::{Source, clean};
+use jam_proto::author::Author;
+use jam_proto::convert::cut_tag;
+use jam_proto::wire::log::v1::{ItemDetails, Spoken};
+use jam_proto::wire::v1::{Chapter, NewEpisode};
+use jam_search::fold;
+
+use super::hash;
+
+const NOTES_BYTES_MAX: usize = 4_000;
+const CHAPTERS_MAX: usize = 300;
+/// For the titles of all chapters together, so that the entry stays within its limit.
+const CHAPTER_TITLES_BYTES_MAX: usize = 7_200;
+const BOOK_GENRES: [&str; 6] =
+    ["audiobook", "audiobooks", "audio book", "horbuch", "livre audio", "audiolibro"];
+
+/// Marks the entry of a file as spoken if its extension or its genre says so.
+pub(super) fn classify(mut details: ItemDetails, path: &Path) -> ItemDetails {
+    let genres: Vec<String> = details.genres.iter().map(|genre| fold(&genre.name)).collect();
+    let has = |names: &[&str]| genres.iter().any(|genre| names.contains(&genre.as_str()));
+    let book =
+        path.extension().is_some_and(|it| it.eq_ignore_ascii_case("m4b")) || has(&BOOK_GENRES);
+    if book || has(&["podcast", "podcasts"]) {
+        details.spoken = Some(Spoken { book, ..Spoken::default() });
+        if details.album_key == 0 {
+            details.album.clone_from(&details.title);
+            details.album_key =
+                hash(&[b"book", details.title.as_bytes(), details.artist.as_bytes()]);
+        }
+    }
+    details
+}
+
+/// Reads the chapters of a spoken entry from its file. Blocks.
+pub(crate) fn with_chapters(
+    mut details: ItemDetails,
+    open: impl FnOnce() -> Option<Source>,
+) -> ItemDetails {
+    if let Some(spoken) = &mut details.spoken {
+        let read = open().map(jam_media::read_chapters).unwrap_or_default().into_iter();
+        let chapters = read.map(|it| Chapter { start_ms: it.start_ms, title: it.title }).collect();
+        spoken.chapters = bounded(chapters, details.length_ms);
+    }
+    details
+}
+
+/// The entry of a person's episode. `file` is that of its upload. `None`: a key is invalid.
+pub(crate) fn of_episode(
+    new: NewEpisode,
+    owner: &Author,
+    file: ItemDetails,
+) -> Option<ItemDetails> {
+    let parse =
+        |key: &str| u64::from_str_radix(key, 16).ok().filter(|it| *it != 0 && key.len() == 16);
+    let (show_key, key) = (parse(&new.show_key)?, parse(&new.key)?);
+    let name = if owner.id().is_none() { owner.name() } else { "" };
+    let [title, album, artist] = [new.title, new.show, new.author].map(|it| cut_tag(clean(&it)));
+    let notes = new.notes.replace(|c: char| c.is_control() && c != '\n', " ");
+    Some(ItemDetails {
+        title: if title.is_empty() { file.title } else { title },
+        album,
+        album_key: hash(&[b"show", &owner.id_to_wire(), name.as_bytes(), &show_key.to_le_bytes()]),
+        artist,
+        number: new.number,
+        length_ms: file.length_ms,
+        has_cover: file.has_cover,
+        codec: file.codec,
+        explicit: file.explicit || new.explicit,
+        spoken: Some(Spoken {
+            show_key,
+            key,
+            book: new.book,
+            published_unix: new.published_unix.clamp(0, u32::MAX.into()),
+            notes: cut(&notes, NOTES_BYTES_MAX),
+            chapters: bounded(new.chapters, file.length_ms),
+        }),
+        ..ItemDetails::default()
+    })
+}
+
+/// Those that can be sought to, by start, each with a title.
+fn bounded(mut chapters: Vec<Chapter>, length_ms: u32) -> Vec<Chapter> {
+    chapters.retain(|chapter| chapter.start_ms < length_ms);
+    chapters.sort_by_key(|chapter| chapter.start_ms);
+    chapters.dedup_by_key(|chapter| chapter.start_ms);
+    chapters.truncate(CHAPTERS_MAX);
+    let share = CHAPTER_TITLES_BYTES_MAX / chapters.len().max(1);
+    for (index, chapter) in chapters.iter_mut().enumerate() {
+        chapter.title = cut(&cut_tag(clean(&chapter.title)), share);
+        if chapter.title.is_empty() {
+            chapter.title = format!("Chapter {}", index + 1);
+        }
+    }
+    chapters
+}
+
+fn cut(text: &str, bytes_max: usize) -> String {
+    let mut ends = (0..=bytes_max.min(text.len())).rev();
+    ends.find_map(|end| text.get(..end)).unwrap_or_default().to_owned()
+}
