@@ -1,1 +1,25 @@
-//! Podcast feeds and OPML files, and fetching them within limits.
+//! Podcast feeds and OPML files, fetching them within limits, and splitting long audiobooks.
+//!
+//! Only the client links this crate: a node never fetches a URL that a user supplies. URLs can hold secrets, so no error here
+//! contains more of one than its host, and no type that holds one implements `Debug`.
+
+pub mod chapters;
+mod error;
+pub mod feed;
+pub mod fetch;
+pub mod opml;
+mod secrets;
+pub mod split;
+pub mod target;
+#[cfg(test)]
+mod tests;
+mod text;
+mod xml;
+
+pub use error::Error;
+pub use url::Url;
+
+/// A key for a show or an episode: 16 hex digits that do not reveal `parts`. Keys are stored, so this must not change.
+pub fn key(parts: &[&str]) -> String {
+    blake3::hash(parts.join("\0").as_bytes()).to_hex()[..16].to_owned()
+}

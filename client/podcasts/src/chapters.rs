@@ -1,0 +1,37 @@
+//! Chapters as feeds give them.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::{text, xml};
+
+/// Of one episode.
+pub const CHAPTERS_MAX: usize = 300;
+
+/// A point to seek to.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Chapter {
+    /// From the start of the episode.
+    pub start_ms: u32,
+    /// May be empty.
+    pub title: String,
+}
+
+/// From the JSON file that a `podcast:chapters` element links to. What can't be read is left out.
+pub fn of_json(bytes: &[u8]) -> Vec<Chapter> {
+    let file: Value = serde_json::from_str(&xml::decode(bytes)).unwrap_or_default();
+    let listed = file["chapters"].as_array().into_iter().flatten().filter(|it| it["toc"] != false);
+    let read = listed.filter_map(|it| {
+        let start_ms = time_ms(it["startTime"].to_string().trim_matches('"'))?;
+        Some(Chapter { start_ms, title: text::one_line(it["title"].as_str().unwrap_or_default()) })
+    });
+    read.take(CHAPTERS_MAX).collect()
+}
+
+/// From `SS`, `MM:SS` or `HH:MM:SS`, each with an optional fraction.
+pub(crate) fn time_ms(text: &str) -> Option<u32> {
+    let mut parts = text.trim().split(':');
+    let secs = parts.try_fold(0.0, |sum, part| Some(sum * 60.0 + part.parse::<f64>().ok()?))?;
+    let ms = (secs * 1000.0).round();
+    (0.0..=f64::from(u32::MAX)).contains(&ms).then_some(ms as u32)
+}

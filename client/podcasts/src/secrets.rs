@@ -1,0 +1,48 @@
+//! Private feeds often repeat their URL or its token in titles and show notes. Such words are removed before a node gets the text.
+
+use url::Url;
+
+/// Shorter parts of a URL would match ordinary words.
+const TOKEN_BYTES_MIN: usize = 6;
+/// A part of this length counts as a token even if it has no digit.
+const LONG_TOKEN_BYTES: usize = 20;
+const TOKENS_MAX: usize = 16;
+
+/// What no word may contain.
+#[derive(Clone, Default)]
+pub(crate) struct Secrets(Vec<String>);
+
+impl Secrets {
+    /// Adds every link to the URL's host.
+    pub fn add_links(&mut self, url: &Url) {
+        let host = url.host_str().unwrap_or_default();
+        self.0.push(url.port().map_or_else(|| format!("{host}/"), |port| format!("{host}:{port}")));
+    }
+
+    /// Also adds its password, and the parts of it that look like tokens.
+    pub fn add(&mut self, url: &Url) {
+        self.add_links(url);
+        let values = url.query().unwrap_or_default().split('&');
+        let values = values.map(|pair| pair.split_once('=').map_or(pair, |it| it.1));
+        let parts = values.chain(url.path().split(['/', '.'])).chain([url.username()]);
+        let tokens = parts.filter(|part| {
+            part.len() >= LONG_TOKEN_BYTES || part.contains(|c: char| c.is_ascii_digit())
+        });
+        let tokens = url.password().into_iter().chain(tokens);
+        let tokens = tokens.filter(|part| part.len() >= TOKEN_BYTES_MIN);
+        self.0.extend(tokens.take(TOKENS_MAX).map(str::to_owned));
+    }
+
+    pub fn redact(&self, text: &str) -> String {
+        let found: Vec<&str> =
+            self.0.iter().map(String::as_str).filter(|it| text.contains(it)).collect();
+        if found.is_empty() {
+            return text.to_owned();
+        }
+        let words = text.split_inclusive([' ', '\n']).flat_map(|spaced| {
+            let (word, space) = spaced.split_at(spaced.trim_end().len());
+            [if found.iter().any(|it| word.contains(it)) { "[…]" } else { word }, space]
+        });
+        words.collect()
+    }
+}

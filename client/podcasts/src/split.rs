@@ -1,0 +1,89 @@
+//! Splits an audiobook that is longer than a track may be. ffmpeg copies the packets without decoding them.
+
+use std::ffi::OsString;
+use std::fs::File;
+use std::io::{ErrorKind, Read};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use tempfile::TempDir;
+
+use crate::Error;
+use crate::chapters::Chapter;
+
+/// Two hours still fit into a track when they have to be converted to FLAC.
+pub const PART_MS_MAX: u32 = 2 * 3600 * 1000;
+
+/// A stretch of a book.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Part {
+    /// Where it is in the book.
+    pub span_ms: Range<u32>,
+    /// Those that start in it, counted from its start.
+    pub chapters: Vec<Chapter>,
+}
+
+/// The file of a part, with the book's cover beside it. Both are removed when this is dropped.
+pub struct Cut {
+    /// The audio.
+    pub path: PathBuf,
+    _folder: TempDir,
+}
+
+/// Parts that cover a book. Each ends at a chapter if its second half has one.
+pub fn plan(length_ms: u32, chapters: &[Chapter]) -> Vec<Part> {
+    let (mut parts, mut start) = (Vec::new(), 0);
+    while start < length_ms {
+        let left = length_ms - start;
+        let mut end = start + left / left.div_ceil(PART_MS_MAX);
+        if left > PART_MS_MAX {
+            // The last part gets a minute at least.
+            let late = start + PART_MS_MAX / 2..=(start + PART_MS_MAX).min(length_ms - 60_000);
+            let starts = chapters.iter().map(|chapter| chapter.start_ms);
+            end = starts.filter(|at| late.contains(at)).max().unwrap_or(end);
+        }
+        let own = chapters.iter().filter(|chapter| (start..end).contains(&chapter.start_ms));
+        let own = own.map(|it| Chapter { start_ms: it.start_ms - start, title: it.title.clone() });
+        parts.push(Part { span_ms: start..end, chapters: own.collect() });
+        start = end;
+    }
+    parts
+}
+
+/// Copies a part into a temporary file. Blocks.
+///
+/// The demuxer is fixed and only files are allowed, so a book can't make ffmpeg open anything else.
+pub fn cut(book: &Path, part: &Part, is_last: bool) -> Result<Cut, Error> {
+    let mut head = [0; 8];
+    File::open(book)?.read_exact(&mut head)?;
+    let (format, codec) = match head.split_at(4) {
+        (_, b"ftyp") => ("mp4", "copy"),
+        (b"OggS", _) => ("ogg", "copy"),
+        // A copy would state the length of the whole.
+        (b"fLaC", _) => ("flac", "flac"),
+        (b"RIFF", _) => ("wav", "copy"),
+        _ => ("mp3", "copy"),
+    };
+    let folder = TempDir::with_prefix("jam-part-")?;
+    if let Ok(Some(cover)) = jam_media::cover(book) {
+        std::fs::write(folder.path().join("cover.jpg"), cover.bytes)?;
+    }
+    let output = Cut { path: folder.path().join("Part"), _folder: folder };
+    let url = |path: &Path| OsString::from_iter(["file:".as_ref(), path.as_os_str()]);
+    let mut command = Command::new("ffmpeg");
+    command.args(["-nostdin", "-y", "-protocol_whitelist", "file", "-f", format]);
+    command.args(["-ss", &format!("{}ms", part.span_ms.start), "-i"]).arg(url(book));
+    if !is_last {
+        command.args(["-t", &format!("{}ms", part.span_ms.len())]);
+    }
+    command.args(["-map", "0:a:0", "-map_chapters", "-1", "-c:a", codec]);
+    command.args(["-fflags", "+bitexact", "-f", format]).arg(url(&output.path));
+    let advice = match command.stdout(Stdio::null()).stderr(Stdio::null()).status() {
+        Ok(status) if status.success() => return Ok(output),
+        Ok(_) => "ffmpeg can't split it; convert it to M4B or MP3",
+        Err(error) if error.kind() == ErrorKind::NotFound => "has to be split; install ffmpeg",
+        Err(error) => return Err(error.into()),
+    };
+    Err(Error::Invalid(format!("the book is too long for one track, and {advice}")))
+}
