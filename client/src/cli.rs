@@ -49,6 +49,7 @@ pub(crate) use verbs::playlists::{
     CollectionVerb, FollowArgs, ImportArgs, LikeArgs, Page, PlayListArgs, PlaylistVerb, ShareArgs,
     Which,
 };
+pub(crate) use verbs::podcasts::{PlayEpisodeArgs, PodcastArgs, PodcastVerb};
 pub(crate) use verbs::radio::{MixArgs, RadioArgs, RadioVerb, SimilarArgs};
 pub use verbs::{
     AddArgs, BackupArgs, BackupPlace, BackupVerb, CalibrateArgs, CertsArgs, ClusterVerb,
@@ -158,6 +159,7 @@ pub fn program(commit: Option<&'static str>) -> Program {
 
 /// What other players and tools call our commands.
 const SYNONYMS: jam_cli::Synonyms = &[
+    ("audiobook", &["podcast"]),
     ("current", &["status"]),
     ("delete", &["remove"]),
     ("enqueue", &["add"]),
@@ -170,6 +172,7 @@ const SYNONYMS: jam_cli::Synonyms = &[
     ("new", &["create"]),
     ("now", &["status"]),
     ("playlists", &["playlist"]),
+    ("podcasts", &["podcast"]),
     ("random", &["shuffle"]),
     ("resume", &["play"]),
     ("share", &["invite"]),

@@ -19,6 +19,7 @@ mod once;
 mod people;
 mod play;
 mod playlists;
+mod podcasts;
 mod progress;
 mod queue;
 mod radio;
@@ -88,6 +89,7 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::Offline(verb) => downloads::run(&typed.logged_in(), verb).boxed_local().await,
         AnyVerb::Core(verb) => run(typed, verb, output).await,
         AnyVerb::AddItems(args) => library::room::add(&typed.logged_in(), &args, output).await,
+        AnyVerb::Podcast(args) => podcasts::run(&typed.logged_in(), args).boxed_local().await,
         AnyVerb::Collection(verb) => {
             Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
         }

@@ -18,6 +18,7 @@
 pub mod clock;
 pub mod follow;
 pub mod plays;
+pub(crate) mod positions;
 pub(crate) mod reaction;
 mod retry;
 pub mod speaker;

@@ -20,6 +20,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Library commands", &["search", "songs", "albums", "artists", "genres", "lyrics", "library"]),
     ("Playlist commands", &["playlist", "like", "unlike", "likes", "follow", "unfollow"]),
     ("Recommendation commands", &["similar", "radio", "mix"]),
+    ("Podcast commands", &["podcast"]),
     ("Playback commands", &["play", "pause", "toggle", "seek", "skip", "vote", "back", "repeat"]),
     ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),
     (

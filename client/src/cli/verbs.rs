@@ -15,6 +15,7 @@ mod look;
 mod order;
 pub(super) mod people;
 pub(super) mod playlists;
+pub(super) mod podcasts;
 pub(super) mod radio;
 mod rules;
 

@@ -72,9 +72,11 @@ async fn host(
         banner::welcome(&party, &link).await?;
         let mut playing = pin!(play(&party));
         let background = async { tokio::join!(watch::run(&party, link), music::start(&party)).0 };
+        let tell = async |text: String| banner::notice(&party.user, "podcasts", &text).await;
         let ended = tokio::select! {
             ended = &mut playing => ended,
             never = background => match never {},
+            never = super::podcasts::keep_refreshing(&party.user, tell) => match never {},
             // The player has received the same signal.
             () = end.recv() => return timeout(PLAYER_STOP_TIMEOUT, playing).await.unwrap_or(Ok(())),
         };

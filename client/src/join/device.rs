@@ -13,6 +13,7 @@ use super::volume::Volume;
 use crate::audio::PlayerStatus;
 use crate::listener::Listener;
 use crate::listener::plays::PlayReporter;
+use crate::listener::positions::PositionReporter;
 use crate::listener::speaker::{Speaker, Start};
 use crate::print::output::error_json;
 use crate::print::text;
@@ -35,6 +36,7 @@ pub(super) struct Device {
     pub moves_to: watch::Sender<Option<RoomCode>>,
     /// `None` without an output.
     plays: Option<PlayReporter>,
+    positions: Option<PositionReporter>,
     /// Counts only without a speaker.
     volume: Volume,
     /// What was last said: whether it sounds, and which others do.
@@ -56,6 +58,7 @@ impl Device {
             speaker,
             moves_to: watch::Sender::default(),
             plays: has_output.then(PlayReporter::default),
+            positions: has_output.then(PositionReporter::default),
             volume: Volume::new(volume),
             lines: Vec::new(),
             is_json,
@@ -73,6 +76,7 @@ impl Device {
     pub fn step(&mut self, listener: &Listener) {
         let look = listener.look();
         self.plays.iter_mut().for_each(|plays| plays.step(listener, &look));
+        self.positions.iter_mut().for_each(|positions| positions.step(listener, &look));
         let Some(speaker) = &mut self.speaker else { return };
         if let Err(failure) = speaker.step(listener, &look) {
             let line = if self.is_json {
@@ -138,8 +142,10 @@ impl Device {
     /// Stops the listener, and tells the cluster.
     pub async fn stop(self, listener: Listener) -> PlayerStatus {
         let plays = OptionFuture::from(self.plays.map(|plays| plays.finish(&listener)));
+        let positions = OptionFuture::from(self.positions.map(|it| it.finish(&listener)));
         let leaving = self.speaker.filter(|_| self.moves_to.borrow().is_none());
-        let farewell = join(plays, OptionFuture::from(leaving.map(Speaker::detach)));
+        let farewell =
+            join(join(plays, positions), OptionFuture::from(leaving.map(Speaker::detach)));
         let (told, status) = join(timeout(FAREWELL_TIMEOUT, farewell), listener.stop()).await;
         if told.is_err() {
             tracing::warn!("no node has confirmed the end of this listening");

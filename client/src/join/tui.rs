@@ -26,6 +26,7 @@ mod messages;
 mod model;
 pub(super) mod offline;
 mod people;
+mod podcasts;
 mod queue;
 mod recommended;
 mod rights;

@@ -49,7 +49,7 @@ pub(crate) fn detail(row: &Row) -> String {
 pub(crate) fn length(row: &Row) -> String {
     match row.state.as_str() {
         "offline" | "missing" | "restricted" => text::clean(&row.state),
-        _ if row.r#type == "person" => String::new(),
+        _ if matches!(row.r#type.as_str(), "person" | "podcast") => String::new(),
         _ => text::clock(Flicks::from_millis(row.length_ms as i64)),
     }
 }

@@ -93,7 +93,9 @@ impl Podcasts for PodcastsService {
                 reply.kept = Some(self.keep(&who, &asked.user, new).await?)
             }
             Some(_) => {
-                return Err(ApiError::Invalid("give `keep` or `remove`, not both".to_owned()).into());
+                return Err(
+                    ApiError::Invalid("give `keep` or `remove`, not both".to_owned()).into()
+                );
             }
             None => reply.removed = self.remove(&who, &asked.user, &asked.remove).await?,
         }

@@ -12,6 +12,7 @@ use super::host::HostArgs;
 use super::library::CatalogVerb;
 use super::listening::ListeningVerb;
 use super::playlists::CollectionVerb;
+use super::podcasts::PodcastArgs;
 use super::radio::RadioVerb;
 
 #[derive(Subcommand, Debug)]
@@ -42,6 +43,11 @@ pub(crate) enum AnyVerb {
     Offline(OfflineVerb),
     #[command(flatten)]
     Collection(CollectionVerb),
+    /// Subscribe to podcasts, add audiobooks, and play them from where you stopped
+    #[command(
+        after_help = "Examples:\n  jam podcast subscribe https://example.com/feed.xml\n  jam podcast add emma.m4b\n  jam podcast episodes\n  jam podcast play emma"
+    )]
+    Podcast(PodcastArgs),
     #[command(flatten)]
     Listening(ListeningVerb),
 }
@@ -105,6 +111,7 @@ impl AnyVerb {
             Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),
             Self::AddItems(args) => !args.dry_run,
+            Self::Podcast(args) => args.changes_something(),
             Self::Collection(verb) => verb.changes_something(),
             Self::Radio(verb) => verb.changes_something(),
             Self::Catalog(verb) => verb.changes_something(),

@@ -40,6 +40,7 @@ pub(super) async fn export(options: &Options) -> Result<(), Failure> {
     crate::commands::radio::add_to_export(options, &mut all).await?;
     crate::commands::playlists::add_to_export(options, &mut all).await?;
     crate::commands::library::regions::add_to_export(options, &mut all).await?;
+    Box::pin(crate::commands::podcasts::add_to_export(options, &mut all)).await?;
     all["complete"] = (!is_cut).into();
     options.output().show(|| all.clone(), || format!("{all:#}"));
     Ok(())
@@ -61,6 +62,7 @@ pub(super) async fn delete(options: &Options, is_sure: bool) -> Result<(), Failu
         None => Who::Unverified(name.clone()),
     };
     forget(options, who, &name, is_sure).await?;
+    crate::commands::podcasts::Store::of(options).map_or(Ok(()), |store| store.clear())?;
     forget_login(options).await
 }
 

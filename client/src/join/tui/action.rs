@@ -69,6 +69,9 @@ pub(super) enum Action {
     Mark,
     Undo,
     Invite,
+    NextChapter,
+    PreviousChapter,
+    Notes,
     Go(Motion),
     Search,
     Files,
@@ -106,6 +109,7 @@ impl Action {
                 Self::Download
                     | Self::Remove
                     | Self::Shift(_)
+                    | Self::Notes
                     | Self::Like
                     | Self::Unlike
                     | Self::ToPlaylist
@@ -131,6 +135,8 @@ const MUSIC: &[Binding] = &[
     (Action::Control(Control::Vote), "vote", &["v"], "vote to skip"),
     (Action::Control(Control::Rewind), "rewind", &["left"], "10 s back"),
     (Action::Control(Control::Forward), "forward", &["right"], "10 s ahead"),
+    (Action::PreviousChapter, "previous-chapter", &["["], "previous chapter"),
+    (Action::NextChapter, "next-chapter", &["]"], "next chapter"),
     (Action::Control(Control::Repeat), "repeat", &["r"], "repeat all, one, off"),
 ];
 
@@ -163,6 +169,7 @@ const LISTS: &[Binding] = &[
     (Action::Download, "download", &["D"], "download"),
     (Action::Similar, "similar", &["~"], "similar music"),
     (Action::Mixes, "mixes", &["M"], "your mixes"),
+    (Action::Notes, "notes", &["N"], "show notes"),
     (Action::Like, "like", &["l"], "like or follow"),
     (Action::Unlike, "unlike", &["L"], "unlike or unfollow"),
     (Action::ToPlaylist, "to-playlist", &["P"], "add to a playlist"),

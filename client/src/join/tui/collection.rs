@@ -10,6 +10,7 @@ use jam_proto::wire::v1::{self as wire, Row};
 use tokio::time::{sleep, timeout};
 use tonic::{Code, Status};
 
+use super::podcasts;
 use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
 use crate::print::text;
@@ -36,6 +37,8 @@ pub(super) enum Collection {
     },
     /// Of so many days; 0: of all time.
     Top(i64),
+    /// The `id` of a [`wire::ListEpisodesRequest`].
+    Podcasts(String),
     Menu(Vec<(&'static str, Self)>),
 }
 
@@ -59,7 +62,7 @@ pub(super) struct Query {
 }
 
 impl Collection {
-    pub fn menu() -> [(&'static str, Self); 5] {
+    pub fn menu() -> [(&'static str, Self); 6] {
         let saved = [("Albums", "album"), ("Artists", "artist"), ("People", "person")];
         let periods =
             [("Last 7 days", 7), ("Last 30 days", 30), ("Last 365 days", 365), ("All time", 0)];
@@ -72,12 +75,14 @@ impl Collection {
             ),
             ("Recently played", Self::Recent { in_room: false }),
             ("Statistics", Self::Menu(periods.map(|(name, days)| (name, Self::Top(days))).into())),
+            ("Podcasts and books", Self::Podcasts(String::new())),
         ]
     }
 
     pub fn inside(row: &Row) -> Option<Self> {
         match row.r#type.as_str() {
             "playlist" => Some(Self::Playlist(row.id.clone())),
+            podcasts::SHOW => Some(Self::Podcasts(row.id.clone())),
             "person" => Some(Self::Playlists { public: true, owner: row.id.clone() }),
             _ => None,
         }
@@ -87,6 +92,9 @@ impl Collection {
         match self {
             Self::Playlists { public: false, .. } => {
                 Some(("With public ones", Self::Playlists { public: true, owner: String::new() }))
+            }
+            Self::Podcasts(id) if id.is_empty() => {
+                Some(("Continue listening", Self::Podcasts("started".to_owned())))
             }
             Self::Recent { in_room: false } => {
                 Some(("In this room", Self::Recent { in_room: true }))
@@ -100,7 +108,7 @@ impl Collection {
         match self {
             Self::Playlist(id) => Some(id.as_str()),
             Self::Playlists { .. } | Self::Likes(_) => Some(""),
-            Self::Recent { .. } | Self::Top(_) | Self::Menu(_) => None,
+            Self::Recent { .. } | Self::Top(_) | Self::Podcasts(_) | Self::Menu(_) => None,
         }
     }
 
@@ -169,6 +177,12 @@ impl Collection {
                     .map(top_line)
                     .collect();
                 (lines.len() as u32, lines)
+            }
+            Self::Podcasts(id) => {
+                let (total, rows) =
+                    podcasts::page(node, wire::ListEpisodesRequest { id, offset, limit, user })
+                        .await?;
+                (total, rows.into_iter().map(|(row, remark)| Line::Noted(row, remark)).collect())
             }
             Self::Menu(links) => (
                 links.len() as u32,

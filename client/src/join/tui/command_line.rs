@@ -68,6 +68,9 @@ fn is_for_screen(verb: &AnyVerb) -> bool {
     if let AnyVerb::Collection(verb) = verb {
         return !verb.needs_shell();
     }
+    if let AnyVerb::Podcast(args) = verb {
+        return !args.reads_stdin();
+    }
     if let AnyVerb::Listening(verb) = verb {
         return !verb.plays();
     }

@@ -28,6 +28,7 @@ pub(super) struct Details {
     /// [`COVER_SIDE`] rows of as many pixels.
     pub cover: Option<Vec<[u8; 3]>>,
     pub cover_file: Option<CoverFile>,
+    pub chapters: Vec<wire::Chapter>,
 }
 
 /// A cover on this machine, for the desktop, which has no token to ask a node with. It is removed when this is dropped.
@@ -57,11 +58,13 @@ impl Drop for CoverFile {
 pub(super) async fn fetch(
     nodes: &NodeDirectory,
     id: TrackId,
+    user: &str,
     covers: Option<PathBuf>,
     found: impl Fn(Details),
 ) {
     for _ in 0..TRIES {
-        if let Ok(Some(details)) = timeout(TRY_TIMEOUT, ask(nodes, id, covers.clone())).await {
+        if let Ok(Some(details)) = timeout(TRY_TIMEOUT, ask(nodes, id, user, covers.clone())).await
+        {
             let is_whole = details.waveform.is_empty() != has(&details.track, "waveform")
                 && details.cover.is_some() == has(&details.track, "cover");
             found(details);
@@ -73,7 +76,12 @@ pub(super) async fn fetch(
     }
 }
 
-async fn ask(nodes: &NodeDirectory, id: TrackId, covers: Option<PathBuf>) -> Option<Details> {
+async fn ask(
+    nodes: &NodeDirectory,
+    id: TrackId,
+    user: &str,
+    covers: Option<PathBuf>,
+) -> Option<Details> {
     let node = nodes.dial_next().await?;
     let reply = node.songs().have(wire::HaveRequest { id: id.to_wire() }).await.ok()?;
     let track = reply.into_inner().track?;
@@ -89,7 +97,8 @@ async fn ask(nodes: &NodeDirectory, id: TrackId, covers: Option<PathBuf>) -> Opt
     });
     let (cover, cover_file) = decoding.await.ok()?.unzip();
     let waveform = waveform.unwrap_or_default().to_vec();
-    Some(Details { id, track, waveform, cover, cover_file: cover_file.flatten() })
+    let chapters = super::podcasts::chapters(&node, id, user).await.unwrap_or_default();
+    Some(Details { id, track, chapters, waveform, cover, cover_file: cover_file.flatten() })
 }
 
 fn has(track: &wire::Track, name: &str) -> bool {

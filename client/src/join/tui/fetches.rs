@@ -94,11 +94,12 @@ impl Fetches {
     pub fn details(&mut self, id: TrackId) {
         if self.track.replace(id) != Some(id) {
             let (nodes, covers, tell) = (self.nodes.clone(), self.covers.clone(), self.teller());
+            let user = self.shelves.user.clone();
             let found = move |details| tell(Fetched::Details(Box::new(details)));
             let tell = self.teller();
             self.details = alone(async move {
                 let lyrics = async { tell(Fetched::Lyrics(id, lyrics::fetch(&nodes, id).await)) };
-                tokio::join!(details::fetch(&nodes, id, covers, found), lyrics);
+                tokio::join!(details::fetch(&nodes, id, &user, covers, found), lyrics);
             });
         }
     }

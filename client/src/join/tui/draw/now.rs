@@ -11,7 +11,7 @@ use super::cover;
 use super::table::{Column, Table};
 use crate::audio::PlayerState;
 use crate::join::tui::model::{Model, Target};
-use crate::print::text;
+use crate::print::{episodes, text};
 
 /// The least size of a view that has a cover, and space between its parts.
 const WITH_COVER: (u16, u16) = (56, 14);
@@ -109,6 +109,7 @@ fn song(
     let added = format!("added by {}", text::clean(&entry.added_by));
     let note = room.note(entry.id).map(|note| format!("“{}”", text::clean(note)));
     let (artist, album) = (text::clean(&entry.artist), text::clean(&entry.album));
+    let album = joined([album].into_iter().chain(chapter(model)));
     let is_short = area.height < SONG_ROWS;
     canvas.line(&mut area, &text::clean(&entry.title), theme.accent.bold());
     if is_short {
@@ -123,6 +124,12 @@ fn song(
     for line in sound(model, entry) {
         canvas.line(&mut area, &line, theme.muted);
     }
+}
+
+fn chapter(model: &Model) -> Option<String> {
+    let chapters = &model.details()?.chapters;
+    let index = episodes::chapter_at(chapters, model.sounding().position)?;
+    Some(format!("{}/{} {}", index + 1, chapters.len(), text::clean(&chapters[index].title)))
 }
 
 /// The format with the quality that sounds, and the loudness with the gain that evens it.

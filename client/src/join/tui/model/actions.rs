@@ -38,6 +38,8 @@ impl Model {
             (Action::Invite, _) => self.run("invite"),
             (Action::Radio | Action::Similar, _) => self.recommend_from_chosen(action),
             (Action::Mixes, _) => self.show_recommended("Mixes", Recommended::Mixes),
+            (Action::NextChapter, _) => self.run("podcast chapter next"),
+            (Action::PreviousChapter, _) => self.run("podcast chapter previous"),
             (Action::Go(motion), _) => self.go(motion),
             (Action::Show(view), _) => self.show(view),
             (Action::NextView, view) => self.show(view.ahead(1)),

@@ -28,6 +28,12 @@ impl Model {
                     self.run(&format!("download {ids}"));
                 }
             }
+            (Action::Notes, _) if !is_library => self.run("podcast show"),
+            (Action::Notes, _) => {
+                if let Some(id) = self.chosen_ids() {
+                    self.run(&format!("podcast show {id}"));
+                }
+            }
             (Action::Like, _) => self.run_on_chosen("like"),
             (Action::Unlike, _) | (Action::Remove, Some(Collection::Likes(_))) => {
                 self.run_on_chosen("unlike")

@@ -86,6 +86,7 @@ fn details() -> Details {
         waveform: (0..1000_u32).map(|point| (50 + (point % 250).abs_diff(100)) as u8).collect(),
         cover: Some((0..COVER_SIDE * COVER_SIDE).map(shade).collect()),
         cover_file: None,
+        chapters: Vec::new(),
     }
 }
 

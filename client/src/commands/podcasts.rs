@@ -1,0 +1,64 @@
+//! `jam podcast`. Subscriptions and their URLs stay on this machine; the cluster gets audio, titles, notes and chapters.
+
+mod books;
+mod feeds;
+mod index;
+mod play;
+mod service;
+mod show;
+mod store;
+mod transfer;
+
+use futures_util::FutureExt;
+use serde_json::{Value, json};
+
+pub(super) use self::feeds::keep_refreshing;
+use self::service::Service;
+pub(super) use self::store::Store;
+use crate::cli::{Options, PodcastArgs, PodcastVerb};
+use crate::error::Failure;
+
+pub(super) async fn run(options: &Options, args: PodcastArgs) -> Result<(), Failure> {
+    let verb = args.verb.unwrap_or(PodcastVerb::List { limit: None });
+    let open = || Service::open(options, options.output(), args.allow_host.clone()).boxed_local();
+    match verb {
+        PodcastVerb::Export => show::opml(options),
+        PodcastVerb::Subscribe { url, latest } => {
+            let wanted = feeds::named_by(&url)?;
+            feeds::subscribe(&mut open().await?, wanted, latest.count).await
+        }
+        PodcastVerb::Import { file, latest } => {
+            let wanted = feeds::listed_in(&file)?;
+            feeds::subscribe(&mut open().await?, wanted, latest.count).await
+        }
+        PodcastVerb::Refresh { show, latest } => {
+            feeds::refresh(&mut open().await?, &show.join(" "), latest.count).await
+        }
+        PodcastVerb::Add { paths, title } => books::add(&mut open().await?, &paths, title).await,
+        PodcastVerb::List { limit } => show::shows(&mut open().await?, limit).await,
+        PodcastVerb::Episodes { show, limit } => {
+            show::episodes(&mut open().await?, &show.join(" "), limit).await
+        }
+        PodcastVerb::Show { episode } => show::notes(&mut open().await?, &episode.join(" ")).await,
+        PodcastVerb::Play(args) => play::play(&mut open().await?, &args).await,
+        PodcastVerb::Chapter { chapter } => {
+            play::chapter(&mut open().await?, &chapter.join(" ")).await
+        }
+        PodcastVerb::Mark { state, episode } => {
+            play::mark(&mut open().await?, &episode.join(" "), &state).await
+        }
+        PodcastVerb::Remove { name } => feeds::remove(&mut open().await?, &name.join(" ")).await,
+    }
+}
+
+/// Adds the user's episodes and positions to `jam me export`. Older nodes have neither.
+pub(super) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
+    let mut service = Service::open(options, options.output(), Vec::new()).await?;
+    if service.cluster.status().level >= jam_proto::level::FeatureLevel::LIBRARY.0 {
+        let mut own = service.list("").await?.episodes;
+        own.retain(|episode| !episode.key.is_empty());
+        let positions = service.list("positions").await?.episodes;
+        (all["episodes"], all["positions"]) = (json!(own), json!(positions));
+    }
+    Ok(())
+}

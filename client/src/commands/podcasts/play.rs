@@ -1,0 +1,152 @@
+//! `jam podcast play`, `chapter` and `mark`.
+
+use futures_util::FutureExt;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::RoomCode;
+use jam_proto::time::Flicks;
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::library_client::LibraryClient;
+use jam_proto::wire::v1::podcasts_client::PodcastsClient;
+use serde_json::json;
+
+use super::index::{Index, Listed, has_words, unknown};
+use super::service::Service;
+use super::{show, transfer};
+use crate::cli::target::Target;
+use crate::cli::{PlayEpisodeArgs, SeekTo};
+use crate::commands::edit::Editor;
+use crate::commands::once;
+use crate::error::Failure;
+use crate::print::episodes::{chapter_at, progress};
+use crate::print::{rows, text};
+
+/// Later than this in a chapter, `previous` goes to its own start.
+const RESTART_AFTER: Flicks = Flicks::from_secs(3);
+const NO_CHAPTERS: &str = "this episode has no chapters";
+
+pub(super) async fn play(service: &mut Service<'_>, args: &PlayEpisodeArgs) -> Result<(), Failure> {
+    let (options, mut target) = (service.options, target(service, args.alone).await?);
+    let listed = chosen(service, &args.episode.join(" ")).await?;
+    let is_part = listed.episode.book && service.page(&listed.row.album_id, 0).await?.total > 1;
+    let (when, done) = match (args.queue, args.next) {
+        (true, _) => ("end", "queued"),
+        (_, true) => ("next", "queued"),
+        _ => ("now", "playing"),
+    };
+    let asked = wire::QueueRequest {
+        room: target.room.to_string(),
+        id: if is_part { listed.row.album_id.clone() } else { listed.row.id.clone() },
+        first: if is_part { listed.row.id.clone() } else { String::new() },
+        when: when.to_owned(),
+        user: options.user()?,
+        ..Default::default()
+    };
+    let queueing = once::change(
+        options,
+        &mut target.cluster,
+        "playing the episode",
+        &asked,
+        async |node, request| {
+            node.service(LibraryClient::new)
+                .queue(wire::QueueRequest { request, ..asked.clone() })
+                .await
+        },
+    );
+    let (entry, mut object) = (queueing.await?.entry, listed.json());
+    target.used(None);
+    object["entry"] = entry.into();
+    object["room"] = asked.room.into();
+    let mut line = format!("{done} {}", rows::name(&listed.row));
+    if listed.episode.position_ms > 0 {
+        line += &format!(" {}", progress(&listed.episode));
+    }
+    service.output.show(|| object, || line);
+    Ok(())
+}
+
+/// The default room. Somebody who has none plays in their personal room.
+async fn target(service: &mut Service<'_>, is_alone: bool) -> Result<Target, Failure> {
+    let options = service.options;
+    if !is_alone {
+        match Target::find(options, None).await {
+            Err(Failure::Usage(_)) if options.login.is_some() && options.default_room.is_none() => {
+            }
+            found => return found,
+        }
+    } else if options.is_room_typed {
+        return Err(Failure::Usage("give --alone or --room, not both".to_owned()));
+    }
+    let asking = service.cluster.ask("your personal room", async |node, _| {
+        node.speakers().personal_room(wire::PersonalRoomRequest {}).await
+    });
+    let own = asking.await?;
+    let mut target = Target::new(options, service.cluster.clone(), RoomCode::parse(&own.room)?);
+    target.used(Some(&own.name));
+    service.output.remark("this is your personal room, which `jam listen` plays");
+    Ok(target)
+}
+
+/// Fetches it if the cluster lacks it.
+async fn chosen(service: &mut Service<'_>, words: &str) -> Result<Listed, Failure> {
+    if words.is_empty() {
+        let last = service.page("started", 0).await?.episodes.into_iter().next();
+        let why = "you have no unfinished episode; name one of `jam podcast episodes`";
+        return last.map(Listed::of).ok_or_else(|| Failure::refused(ErrorCode::ItemUnknown, why));
+    }
+    let index = Index::load(service).await?;
+    let listed = index.episode(words)?;
+    let Some((show, episode)) = listed.in_feed else { return Ok(listed.clone()) };
+    let show = &index.subscriptions[show];
+    transfer::fetch(service, show, &show.feed.episodes[episode]).boxed_local().await
+}
+
+pub(super) async fn chapter(service: &mut Service<'_>, words: &str) -> Result<(), Failure> {
+    let (target, wire::Episode { chapters, .. }, position) = service.playing().await?;
+    let current = chapter_at(&chapters, position);
+    let index = match (words, words.parse::<usize>()) {
+        ("", _) => {
+            show::print(service.output, show::chapter_lines(&chapters, current), NO_CHAPTERS);
+            return Ok(());
+        }
+        _ if chapters.is_empty() => {
+            return Err(Failure::refused(ErrorCode::ItemUnknown, NO_CHAPTERS));
+        }
+        ("next", _) if current == Some(chapters.len() - 1) => {
+            return Err(Failure::refused(
+                ErrorCode::PastEnd,
+                "this is the last chapter; `jam skip` ends it",
+            ));
+        }
+        ("next", _) => Some(current.map_or(0, |index| index + 1)),
+        ("previous" | "prev", _) => chapter_at(&chapters, position - RESTART_AFTER).or(Some(0)),
+        (_, Ok(number)) => number.checked_sub(1),
+        _ => chapters.iter().position(|chapter| has_words(&chapter.title, words)),
+    };
+    let chapter = index.and_then(|index| chapters.get(index));
+    let start_ms = chapter.ok_or_else(|| unknown("chapter", words, "chapter"))?.start_ms;
+    let mut editor = Editor::of(service.options, target, service.output);
+    editor.seek(SeekTo::At(Flicks::from_millis(start_ms.into()))).await
+}
+
+pub(super) async fn mark(
+    service: &mut Service<'_>,
+    words: &str,
+    state: &str,
+) -> Result<(), Failure> {
+    let Listed { row, in_feed, .. } = Index::load(service).await?.episode(words)?.clone();
+    if in_feed.is_some() {
+        let why = "only a fetched episode can be marked; `jam podcast play` fetches it";
+        return Err(Failure::refused(ErrorCode::NotCopied, why));
+    }
+    let (clear, user) = (state == "unplayed", service.options.user()?);
+    let asked = wire::SetPositionRequest { id: row.id.clone(), position_ms: u32::MAX, clear, user };
+    let sending = once::send(service.options, &mut service.cluster, "the mark", async |node| {
+        node.service(PodcastsClient::new).set_position(asked.clone()).await
+    });
+    sending.await?;
+    service.output.show(
+        || json!({"type": "episode", "id": row.id, "title": row.title, "finished": !clear}),
+        || format!("marked {} as {state}", text::clean(&row.title)),
+    );
+    Ok(())
+}

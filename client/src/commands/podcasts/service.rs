@@ -1,0 +1,141 @@
+//! What the podcast commands share: the cluster, the subscriptions, and the failures so far.
+
+use std::collections::BTreeSet;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::library::Selection;
+use jam_proto::time::Flicks;
+use jam_proto::wire::v1::podcasts_client::PodcastsClient;
+use jam_proto::wire::v1::{self as wire, Episode, EpisodeList};
+
+use super::store::Store;
+use crate::cli::Options;
+use crate::cli::target::Target;
+use crate::commands::file_failures::ends_all;
+use crate::commands::{View, once};
+use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
+use crate::print::output::Output;
+use crate::print::text;
+
+const PAGE_EPISODES: u32 = 100;
+
+pub(super) struct Service<'a> {
+    pub options: &'a Options,
+    pub output: Output,
+    pub cluster: ClusterConnection,
+    pub store: Store,
+    /// The private hosts that this command allows.
+    pub allowed: Vec<String>,
+    /// The keys of episodes whose audio was refused. `jam host` does not download them every hour.
+    pub unplayable: BTreeSet<String>,
+    failures: Vec<Failure>,
+}
+
+impl<'a> Service<'a> {
+    pub async fn open(
+        options: &'a Options,
+        output: Output,
+        allowed: Vec<String>,
+    ) -> Result<Self, Failure> {
+        let (mut cluster, store) = (options.find().await?, Store::of(options)?);
+        cluster.allow_slow_answers();
+        let (unplayable, failures) = Default::default();
+        Ok(Self { options, output, cluster, store, allowed, unplayable, failures })
+    }
+
+    /// All pages.
+    pub async fn list(&mut self, id: &str) -> Result<EpisodeList, Failure> {
+        let mut all = EpisodeList::default();
+        loop {
+            let page = self.page(id, all.episodes.len() as u32).await?;
+            let is_last = page.episodes.len() < PAGE_EPISODES as usize;
+            all.shows.extend(page.shows);
+            all.episodes.extend(page.episodes);
+            if is_last {
+                return Ok(all);
+            }
+        }
+    }
+
+    pub async fn page(&mut self, id: &str, offset: u32) -> Result<EpisodeList, Failure> {
+        let (id, user) = (id.to_owned(), self.options.user()?);
+        let asked = wire::ListEpisodesRequest { id, offset, limit: PAGE_EPISODES, user };
+        self.cluster.extend(self.options.deadline);
+        let asking = self.cluster.ask("the episodes", async |node, _| {
+            node.service(PodcastsClient::new).list(asked.clone()).await
+        });
+        asking.await
+    }
+
+    pub async fn change(
+        &mut self,
+        keep: Option<wire::NewEpisode>,
+        remove: Vec<String>,
+    ) -> Result<wire::ChangeEpisodesReply, Failure> {
+        let asked = wire::ChangeEpisodesRequest { keep, remove, user: self.options.user()? };
+        let sending =
+            once::send(self.options, &mut self.cluster, "the change of episodes", async |node| {
+                node.service(PodcastsClient::new).change(asked.clone()).await
+            });
+        sending.await
+    }
+
+    /// The default room, the episode that it plays, and the position in that.
+    pub async fn playing(&mut self) -> Result<(Target, Episode, Flicks), Failure> {
+        let mut target = Target::find(self.options, None).await?;
+        let view = View::of(&mut target).await?;
+        let sounding = view.room.at(view.settled());
+        let none = || {
+            let why =
+                "the room is not playing an episode or a book; start one with `jam podcast play`";
+            Failure::refused(ErrorCode::ItemUnknown, why)
+        };
+        let id = Selection::Track(sounding.entry.ok_or_else(none)?.track).to_string();
+        Ok((target, self.page(&id, 0).await?.episodes.pop().ok_or_else(none)?, sounding.position))
+    }
+
+    /// Notes the failure of one feed or file, unless it is one that the others would have too.
+    pub fn skip(&mut self, name: &str, failure: Failure) -> Result<(), Failure> {
+        if failure.exit_code() == 3 || ends_all(&failure.code()) {
+            return Err(failure);
+        }
+        self.failures.push(match name {
+            "" => failure,
+            _ => Failure::refused(failure.code(), format!("{}: {failure}", text::clean(name))),
+        });
+        Ok(())
+    }
+
+    /// Prints all noted failures but the last, and returns that.
+    pub fn outcome(&mut self) -> Result<(), Failure> {
+        let last = self.failures.pop();
+        for failure in self.failures.drain(..) {
+            match self.output.is_json() {
+                true => self.output.fail(&failure),
+                false => self.output.remark(&failure.to_string()),
+            }
+        }
+        last.map_or(Ok(()), Err)
+    }
+}
+
+pub(super) fn failure(error: jam_podcasts::Error) -> Failure {
+    use jam_podcasts::Error;
+    let code = match error {
+        Error::Private(_) => ErrorCode::Other("private_host".into()),
+        Error::Fetch { .. } => ErrorCode::Other("fetch_failed".into()),
+        Error::Limit(_) => ErrorCode::Limit,
+        Error::Io(_) => ErrorCode::Local,
+        _ => ErrorCode::Invalid,
+    };
+    Failure::refused(code, error.to_string())
+}
+
+/// Runs work that may take seconds. `jam host` plays on the same task.
+pub(super) async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Failure> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|error| Failure::local("can't read the file", error.into()))?
+}

@@ -1,0 +1,129 @@
+//! One person's subscriptions on this machine: a file for each, which only its owner can read.
+
+use std::collections::BTreeSet;
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use jam_podcasts::feed::Feed;
+use jam_podcasts::fetch::Version;
+use rustix::fs::{FlockOperation, flock};
+use rustix::io::Errno;
+use serde::{Deserialize, Serialize};
+use tempfile::NamedTempFile;
+
+use crate::cli::Options;
+use crate::error::Failure;
+use crate::print::output::Output;
+use crate::print::text;
+
+const LOCK_POLL: Duration = Duration::from_millis(100);
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Subscription {
+    /// From the show's first title and author, so that the person's other machines choose the same one.
+    pub key: String,
+    pub url: String,
+    pub allowed: Vec<String>,
+    /// How many episodes are kept ready. `None`: the default.
+    pub latest: Option<u16>,
+    pub version: Version,
+    pub feed: Feed,
+    /// The keys of the episodes that a refresh has uploaded. It fetches none of them twice, and removes no others.
+    pub delivered: BTreeSet<String>,
+    /// The id of the cluster that got those, in hex.
+    pub cluster: String,
+}
+
+pub(in crate::commands) struct Store(PathBuf);
+
+impl Store {
+    pub fn of(options: &Options) -> Result<Self, Failure> {
+        let person = options.author()?;
+        let name = match person.id() {
+            Some(id) => hex::encode(id.to_wire()),
+            None => jam_podcasts::key(&[person.name()]),
+        };
+        Ok(Self(options.state_dir()?.join("podcasts").join(name)))
+    }
+
+    /// Removes all subscriptions.
+    pub fn clear(&self) -> Result<(), Failure> {
+        self.optional(fs::remove_dir_all(&self.0)).map(drop)
+    }
+
+    pub(super) fn keys(&self) -> Result<BTreeSet<String>, Failure> {
+        let files = self.optional(fs::read_dir(&self.0))?.into_iter().flatten().flatten();
+        let key =
+            |file: fs::DirEntry| Some(file.file_name().to_str()?.strip_suffix(".json")?.to_owned());
+        Ok(files.filter_map(key).collect())
+    }
+
+    pub(super) fn all(&self) -> Result<Vec<Subscription>, Failure> {
+        self.keys()?.iter().filter_map(|key| self.read(key).transpose()).collect()
+    }
+
+    pub(super) fn read(&self, key: &str) -> Result<Option<Subscription>, Failure> {
+        let Some(bytes) = self.optional(fs::read(self.path(key)))? else { return Ok(None) };
+        // The parser's message could quote a URL.
+        serde_json::from_slice(&bytes).map(Some).map_err(|_| {
+            let what = format!(
+                "can't use {}; delete it, and subscribe again",
+                text::path(&self.path(key))
+            );
+            Failure::local(what, ErrorKind::InvalidData.into())
+        })
+    }
+
+    /// The caller holds its lock.
+    pub(super) fn write(&self, subscription: &Subscription) -> Result<(), Failure> {
+        let write = || -> io::Result<()> {
+            let mut file = NamedTempFile::new_in(&self.0)?;
+            file.write_all(&serde_json::to_vec(subscription)?)?;
+            file.as_file().sync_all()?;
+            file.persist(self.path(&subscription.key))?;
+            File::open(&self.0)?.sync_all()
+        };
+        write().map_err(|error| self.failed(error))
+    }
+
+    /// The caller holds its lock.
+    pub(super) fn remove(&self, key: &str) -> Result<(), Failure> {
+        self.optional(fs::remove_file(self.path(key))).map(drop)
+    }
+
+    /// Waits until no other process works on a subscription. Closing the file unlocks it.
+    pub(super) async fn lock(&self, key: &str, mut output: Output) -> Result<File, Failure> {
+        let made = DirBuilder::new().recursive(true).mode(0o700).create(&self.0);
+        let file = made.and_then(|()| File::create(self.path(key).with_extension("lock")));
+        let file = file.map_err(|error| self.failed(error))?;
+        loop {
+            match flock(&file, FlockOperation::NonBlockingLockExclusive) {
+                Ok(()) => return Ok(file),
+                Err(error) if error == Errno::WOULDBLOCK => {}
+                Err(error) => return Err(self.failed(error.into())),
+            }
+            output.remark("waiting for another refresh of this podcast");
+            output = Output::silent();
+            tokio::time::sleep(LOCK_POLL).await;
+        }
+    }
+
+    fn path(&self, key: &str) -> PathBuf {
+        self.0.join(format!("{key}.json"))
+    }
+
+    fn optional<T>(&self, result: io::Result<T>) -> Result<Option<T>, Failure> {
+        match result {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            other => other.map(Some).map_err(|error| self.failed(error)),
+        }
+    }
+
+    fn failed(&self, error: io::Error) -> Failure {
+        Failure::local(format!("can't use the subscriptions in {}", text::path(&self.0)), error)
+    }
+}

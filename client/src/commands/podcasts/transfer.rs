@@ -1,0 +1,99 @@
+//! Brings one episode from its publisher, or one file from this machine, into the cluster.
+
+use std::fs::{self, File};
+use std::path::Path;
+
+use futures_util::FutureExt;
+use jam_podcasts::chapters::{self, Chapter};
+use jam_podcasts::feed::{Episode, redact_chapters};
+use jam_podcasts::fetch::{Limits, Request, Version};
+use jam_proto::wire::v1::NewEpisode;
+
+use super::index::{Listed, wire_chapters};
+use super::service::{Service, blocking, failure};
+use super::store::Subscription;
+use crate::commands::progress::Progress;
+use crate::error::Failure;
+use crate::print::text;
+use crate::songs::order::Plan;
+use crate::songs::prepare::Preparer;
+use crate::songs::upload::upload;
+
+pub(super) async fn fetch(
+    service: &mut Service<'_>,
+    show: &Subscription,
+    episode: &Episode,
+) -> Result<Listed, Failure> {
+    let allowed = [&show.allowed[..], &service.allowed[..]].concat();
+    let local = |error| Failure::local("can't create a temporary file; check TMPDIR", error);
+    let folder = tempfile::TempDir::with_prefix("jam-episode-").map_err(local)?;
+    // The node learns the file's name, so it is not the one in the URL.
+    let path = folder.path().join("Episode");
+    let mut file = File::create(&path).map_err(local)?;
+    service.output.remark(&format!("fetching {}", text::clean(&episode.title)));
+    let (url, known) = (episode.audio_url.as_str(), Version::default());
+    let request = Request { url, allowed: &allowed, limits: Limits::EPISODE, known };
+    request.send(&mut file).await.map_err(failure)?;
+    if let Some(picture) = extra(show.feed.picture_url.as_deref(), &allowed).await {
+        fs::write(folder.path().join("cover.jpg"), picture).map_err(local)?;
+    }
+    // Inserted advertisements shift the times, and only the file's own chapters follow that.
+    let audio = path.clone();
+    let mut chapters = blocking(move || Ok(chapters_of(&audio))).await?;
+    if chapters.is_empty() {
+        let linked = extra(episode.chapters_url.as_deref(), &allowed).await;
+        let linked = linked.map(|json| chapters::of_json(&json)).filter(|it| !it.is_empty());
+        chapters = linked.unwrap_or_else(|| episode.chapters.clone());
+    }
+    redact_chapters(&mut chapters, &[show.url.as_str(), url]);
+    let new = NewEpisode {
+        show_key: show.key.clone(),
+        key: episode.key.clone(),
+        show: show.feed.title.clone(),
+        author: show.feed.author.clone(),
+        title: episode.title.clone(),
+        published_unix: episode.published_unix,
+        notes: episode.notes.clone(),
+        chapters: wire_chapters(&chapters),
+        explicit: episode.explicit,
+        ..NewEpisode::default()
+    };
+    keep(service, &path, new).boxed_local().await
+}
+
+/// Uploads a file, converted if need be, and keeps it as an episode.
+pub(super) async fn keep(
+    service: &mut Service<'_>,
+    path: &Path,
+    new: NewEpisode,
+) -> Result<Listed, Failure> {
+    let plan = Plan { files: vec![path.to_owned()], ..Plan::default() };
+    let mut song = Preparer::default().prepare(&plan, 0).await?;
+    song.as_own = true;
+    // What is no audio may be an error page that repeats the URL, so it is not offered to the node.
+    if let Err(refusal) = &song.details {
+        return Err(crate::songs::prepare::unsupported(refusal.clone()));
+    }
+    let progress = Progress::new(&plan, !service.output.is_json() && !service.options.quiet);
+    let bar = progress.song(0, &text::clean(&new.title), song.file.size());
+    let (moving, patience) = (bar.clone(), service.options.deadline);
+    let uploaded = upload(&mut service.cluster, &song, patience, move |at| moving.sent(at)).await;
+    bar.end();
+    uploaded?;
+    let new = NewEpisode { track: song.id.to_string(), ..new };
+    Ok(Listed::of(service.change(Some(new), Vec::new()).await?.kept.unwrap_or_default()))
+}
+
+/// Blocks.
+pub(super) fn chapters_of(path: &Path) -> Vec<Chapter> {
+    let read = jam_media::file(path).map(jam_media::read_chapters).unwrap_or_default();
+    read.into_iter().map(|it| Chapter { start_ms: it.start_ms, title: it.title }).collect()
+}
+
+/// A picture or a chapters file. The episode plays without it.
+async fn extra(url: Option<&str>, allowed: &[String]) -> Option<Vec<u8>> {
+    let mut body = Vec::new();
+    let request = Request { url: url?, allowed, limits: Limits::EXTRA, known: Version::default() };
+    request.send(&mut body).await.ok()?;
+    Some(body)
+}

@@ -1,0 +1,118 @@
+//! Tells the cluster how far this listener has heard an episode, so that any device can go on from there.
+
+use std::time::Duration;
+
+use jam_proto::event::Entry;
+use jam_proto::library::Selection;
+use jam_proto::time::Flicks;
+use jam_proto::wire::v1::podcasts_client::PodcastsClient;
+use jam_proto::wire::v1::{ListEpisodesRequest, SetPositionRequest};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout};
+
+use super::retry::Retrying;
+use super::{Listener, ListenerSnapshot};
+use crate::audio::PlayerState;
+
+/// The most progress that a crash can lose.
+const REPORT_INTERVAL: Duration = Duration::from_secs(15);
+/// An older report is dropped, since another device may have gone on meanwhile.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(60);
+/// An entry may play so far before the leader seeks it to its saved position, which must not be overwritten.
+const BEFORE_RESUME: Flicks = Flicks::from_secs(2);
+
+/// Call [`PositionReporter::step`] at least once a second.
+#[derive(Default)]
+pub(crate) struct PositionReporter {
+    heard: Option<Heard>,
+    tasks: JoinSet<()>,
+}
+
+/// The entry that is audible.
+struct Heard {
+    entry: Entry,
+    position: Flicks,
+    reported: Instant,
+    /// In ms. The first report starts the task.
+    reports: Option<watch::Sender<u32>>,
+}
+
+impl PositionReporter {
+    pub fn step(&mut self, listener: &Listener, look: &ListenerSnapshot) {
+        let (Some(room), Some(now)) = (&look.room, look.now) else { return };
+        let (sounding, player) = (room.at(now), &listener.player);
+        let is_audible = sounding.playing
+            && look.status.state == PlayerState::Playing
+            && !player.is_muted()
+            && player.window().contains(now);
+        self.tasks.try_join_next();
+        if let Some(heard) = &mut self.heard {
+            let is_same = sounding.entry.as_ref().is_some_and(|entry| entry.id == heard.entry.id);
+            if is_same && (is_audible || !sounding.playing) {
+                heard.position = sounding.position;
+            }
+            let has_stopped = !is_same || !is_audible;
+            if has_stopped || heard.reported.elapsed() >= REPORT_INTERVAL {
+                self.report(listener);
+            }
+            self.heard.take_if(|_| has_stopped);
+        } else if let Some(entry) = sounding.entry.filter(|_| is_audible) {
+            let (position, reported) = (sounding.position, Instant::now());
+            self.heard = Some(Heard { entry, position, reported, reports: None });
+        }
+    }
+
+    /// Sends the last position. The future outlives the listener.
+    pub fn finish(mut self, listener: &Listener) -> impl Future<Output = ()> + use<> {
+        self.step(listener, &listener.look());
+        self.report(listener);
+        let Self { mut tasks, .. } = self;
+        async move { while tasks.join_next().await.is_some() {} }
+    }
+
+    fn report(&mut self, listener: &Listener) {
+        let Some(heard) = self.heard.as_mut().filter(|it| it.position >= BEFORE_RESUME) else {
+            return;
+        };
+        heard.reported = Instant::now();
+        let id = Selection::Track(heard.entry.track).to_string();
+        let reports = heard.reports.get_or_insert_with(|| {
+            let (sender, reports) = watch::channel(0);
+            let nodes = Retrying::new(listener.nodes.clone());
+            self.tasks.spawn(send(nodes, id, listener.user.clone(), reports));
+            sender
+        });
+        reports.send_replace(((heard.position.as_nanos() + 500_000) / 1_000_000) as u32);
+    }
+}
+
+/// Sends the reports of one entry in order. Ends at once if it is music, or if the node has no podcasts.
+async fn send(nodes: Retrying, id: String, user: String, mut reports: watch::Receiver<u32>) {
+    let mut is_episode = false;
+    while reports.changed().await.is_ok() {
+        if !is_episode {
+            let asked =
+                ListEpisodesRequest { id: id.clone(), user: user.clone(), offset: 0, limit: 1 };
+            let listed = nodes.clone().call(move |node| {
+                let asked = asked.clone();
+                async move { node.service(PodcastsClient::new).list(asked).await }
+            });
+            match timeout(REPORT_TIMEOUT, listed).await {
+                Ok(Ok(list)) if list.total > 0 => is_episode = true,
+                Ok(_) => return,
+                Err(_) => continue,
+            }
+        }
+        let position_ms = *reports.borrow_and_update();
+        let asked =
+            SetPositionRequest { id: id.clone(), position_ms, clear: false, user: user.clone() };
+        let sent = nodes.clone().call(move |node| {
+            let asked = asked.clone();
+            async move { node.service(PodcastsClient::new).set_position(asked).await }
+        });
+        if !matches!(timeout(REPORT_TIMEOUT, sent).await, Ok(Ok(_))) {
+            tracing::debug!("a position was not saved");
+        }
+    }
+}
