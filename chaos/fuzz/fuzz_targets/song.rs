@@ -18,6 +18,8 @@ fuzz_target!(|bytes: &[u8]| {
     if let Ok(header) = panics_may_be_caught(|| read_header(from(bytes), LIMITS)) {
         assert!((1..=LIMITS.secs_max * 1000).contains(&header.length_ms.into()));
     }
+    let chapters = panics_may_be_caught(|| jam_media::read_chapters(from(bytes)));
+    assert!(chapters.is_sorted_by(|one, next| one.start_ms < next.start_ms));
     // A panic of a parser is a refusal there.
     let Ok(info) = panics_may_be_caught(|| inspect(from(bytes), LIMITS)) else { return };
     assert!(info.frames > 0 && info.sample_rate > 0);

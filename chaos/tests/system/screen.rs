@@ -3,6 +3,7 @@
 mod desktop;
 mod party;
 mod playlists;
+mod podcasts;
 
 use anyhow::Result;
 use jam_chaos::harness::cluster::wait_until;

@@ -1,1 +1,12 @@
+//! Every request of these tests goes to a loopback server that the test started.
 
+mod books;
+mod feeds;
+mod fetching;
+mod targets;
+
+use proptest::test_runner::{Config, RngSeed};
+
+fn seeded() -> Config {
+    Config { cases: 128, rng_seed: RngSeed::Fixed(1), ..Config::default() }
+}

@@ -1,6 +1,6 @@
 //! `jam host` on loopback, as its user sees it.
 
-mod host;
+pub mod host;
 mod lan;
 
 use std::fs;

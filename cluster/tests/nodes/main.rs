@@ -36,6 +36,7 @@ mod operators;
 mod parties;
 mod people;
 mod playlists;
+mod podcasts;
 #[path = "../common/ports.rs"]
 mod ports;
 mod proxy;

@@ -1,7 +1,7 @@
 //! Playlists, likes and follows, through `jam` and the API.
 
 mod import;
-mod stage;
+pub mod stage;
 
 use std::fs::{self, File};
 

@@ -1,0 +1,145 @@
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use crate::feed::{self, Feed};
+use crate::opml::{self, Outline};
+use crate::{Error, chapters, target};
+
+const FEED: &str = include_str!("feed.xml");
+const URL: &str = "https://feeds.example/u/k3y-in-path/feed.xml?token=s3cret-t0ken";
+
+fn parse(bytes: impl AsRef<[u8]>) -> Result<Feed, Error> {
+    let url = target::parse(URL)?;
+    feed::parse(bytes.as_ref(), &url, &url)
+}
+
+fn read(bytes: impl AsRef<[u8]>) -> Value {
+    json!(parse(bytes).expect("a feed"))
+}
+
+#[test]
+fn rss_is_read_newest_first_with_plain_notes() {
+    let feed = parse(FEED).expect("a feed");
+    assert_eq!([feed.title, feed.author], ["Café & Sky", "Zoë Ann"]);
+    assert_eq!(feed.picture_url.as_deref(), Some("https://feeds.example/cover.jpg"));
+    let [comets, moons] = &feed.episodes[..] else { panic!("two have audio") };
+    assert_eq!(comets.audio_url, "https://cdn.example/comets.mp3?a=1&b=2");
+    assert_eq!(comets.notes, "Ice & dust: 1 < 2\nCafé\nhttps://stars.example/more");
+    assert_eq!((comets.length_ms, comets.published_unix), (750_000, 1_768_212_000));
+    assert_eq!(json!(comets.chapters[1]), json!({"start_ms": 62_500, "title": "Tail"}));
+    assert_eq!([comets.explicit, moons.explicit], [true, false]);
+    assert_eq!(moons.notes, "Io and Europa");
+    assert_eq!(
+        moons.chapters_url.as_deref(),
+        Some("https://feeds.example/u/k3y-in-path/moons.json")
+    );
+}
+
+#[test]
+fn atom_and_json_feeds_are_read() {
+    let atom = "<feed xmlns='http://www.w3.org/2005/Atom'><title>Sky</title><entry><id>1</id><title>One</title>\
+        <summary/><link href='/page'/><link rel='enclosure' href='/1.mp3'/></entry></feed>";
+    let file = json!({"url": "https://feeds.example/1.mp3", "mime_type": "audio/mpeg"});
+    let items = [json!({"id": "1", "title": "One", "attachments": [file]})];
+    let other =
+        json!({"version": "https://jsonfeed.org/version/1.1", "title": "Sky", "items": items});
+    assert_eq!(read(atom)["episodes"][0]["audio_url"], file["url"]);
+    assert_eq!(read(atom), read(other.to_string()));
+}
+
+#[test]
+fn common_mistakes_and_other_encodings_change_nothing() {
+    let latin = |text: &str| encoding_rs::WINDOWS_1252.encode(text).0.into_owned();
+    let variants: [Vec<u8>; 9] = [
+        FEED.replace("&amp;", "&").into(),
+        FEED.replace("é", "&eacute;").into(),
+        format!("\u{feff}\n\nWarning: a plugin failed\n{FEED}<script>").into(),
+        FEED.replace(" version=\"2.0\"", "").replace("dtds/podcast", "DTDs/Podcast").into(),
+        FEED.replace("<guid>", "<itunes:title/><podcast:person role='?'/><guid>").into(),
+        FEED.replace("UTF-8", "ISO-8859-1").into(),
+        latin(&FEED.replace("UTF-8", "ISO-8859-1")),
+        latin(FEED),
+        format!("\u{feff}{FEED}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
+    ];
+    for (index, variant) in variants.iter().enumerate() {
+        assert_eq!(read(variant), read(FEED), "{index}");
+    }
+}
+
+#[test]
+fn keys_survive_new_audio_urls_and_a_guid_survives_a_new_title() {
+    let keys = |text: &str| [0, 1].map(|at| read(text)["episodes"][at]["key"].clone());
+    assert_eq!(keys(FEED), keys(&FEED.replace(".mp3", "-v2.mp3").replace("Comets", "Other")));
+    assert_ne!(keys(FEED)[0], keys(&FEED.replace("?p=2", "?p=3"))[0]);
+}
+
+#[test]
+fn text_reveals_no_url_of_the_feed_and_no_token() {
+    let urls = "https://cdn.example/comets.mp3 https://guid.example/?p=2";
+    let leaky = format!("See {URL} {urls} (s3cret-t0ken) https://app.example/k3y-in-path now");
+    let feed = read(FEED.replace("Comets", &leaky).replace("Ice", &leaky));
+    for field in ["title", "notes"] {
+        let text = feed["episodes"][0][field].as_str().expect("text");
+        assert!(text.starts_with("See […] […] […] […] […] now"), "{text}");
+    }
+}
+
+#[test]
+fn what_is_no_usable_feed_is_refused_with_the_reason() {
+    let rss = |inner: &str| format!("<rss><channel>{inner}</channel></rss>");
+    for (text, reason) in [
+        (String::new(), "is empty"),
+        ("<!doctype html><html><body><br>".to_owned(), "look for the show's RSS link"),
+        (FEED.replace("</rss>", ""), "is incomplete"),
+        (FEED.replace("Moons</title>", "Moons</b>"), "not valid XML (line 9)"),
+        (rss(&"<itunes:category text='a'>".repeat(100)), "deeply nested"),
+        (rss(&"<item/>".repeat(20_001)), "more than 20000 entries"),
+        (
+            rss("<item><enclosure url='file:///song.mp3'/></item>"),
+            "no entry of this feed has audio",
+        ),
+    ] {
+        let message = parse(text).err().expect(reason).to_string();
+        assert!(message.contains(reason), "{message}");
+    }
+    let declared =
+        "<!DOCTYPE rss [<!ENTITY a 'expanded'>]>".to_owned() + &rss("<title>&a;</title>");
+    assert_eq!(read(declared)["title"], "&a;");
+}
+
+#[test]
+fn a_chapters_file_is_read_without_its_hidden_and_invalid_entries() {
+    let file = br#"{"chapters": [{"startTime": 1.5, "title": "A"}, {"startTime": 2, "toc": false}, {"startTime": -1}, 7]}"#;
+    assert_eq!(json!(chapters::of_json(file)), json!([{"start_ms": 1500, "title": "A"}]));
+}
+
+#[test]
+fn opml_has_folders_duplicates_and_bare_ampersands() {
+    let file = "<opml><body><outline text='News'><outline title='A & B' xmlurl='http://a.example/?x=1&y=2'/></outline>\
+        <outline xmlUrl='http://a.example/?x=1&amp;y=2'/></body></opml>";
+    let feeds = opml::parse(file.as_bytes()).expect("OPML");
+    let feeds: Vec<_> = feeds.iter().map(|it| [&it.title, &it.url]).collect();
+    assert_eq!(feeds, [["A & B", "http://a.example/?x=1&y=2"]]);
+    assert!(matches!(opml::parse(FEED.as_bytes()), Err(Error::Invalid(_))));
+}
+
+proptest! {
+    #![proptest_config(super::seeded())]
+
+    #[test]
+    fn opml_is_read_back(title in "[aé风<>&;#\"']{1,12}", query in "[amp&;=<'\"]{0,12}") {
+        let url = format!("https://a.example/?{query}");
+        let file = opml::write(&[Outline { title: title.clone(), url: url.clone() }]);
+        let read = opml::parse(file.as_bytes()).expect("OPML").remove(0);
+        prop_assert_eq!((read.title, read.url), (title, url));
+    }
+
+    #[test]
+    fn a_damaged_feed_is_refused_or_gives_clean_text(at in 0..FEED.len(), junk in "(<|>|&|&#27;|\x1b|é|<!--|\"|/){1,3}") {
+        let (head, tail) = FEED.as_bytes().split_at(at);
+        for episode in parse([head, junk.as_bytes(), tail].concat()).unwrap_or_default().episodes {
+            prop_assert!(!(episode.title + &episode.notes.replace('\n', "")).contains(char::is_control));
+            prop_assert!(target::parse(&episode.audio_url).is_ok());
+        }
+    }
+}

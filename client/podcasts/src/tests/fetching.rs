@@ -1,0 +1,94 @@
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
+use std::sync::mpsc::{Receiver, channel};
+use std::time::Duration;
+
+use crate::Error;
+use crate::fetch::{Limits, Request, Version};
+
+const LIMITS: Limits = Limits { mib: 1, time: Duration::from_secs(60) };
+
+struct Server {
+    address: String,
+    requests: Receiver<String>,
+}
+
+/// Gives each connection the next answer, and repeats the last.
+fn serve(answers: &[&str]) -> Server {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("an address").to_string();
+    let answers: Vec<_> = answers.iter().map(|answer| format!("HTTP/1.1 {answer}")).collect();
+    let (seen, requests) = channel();
+    std::thread::spawn(move || {
+        for (index, mut stream) in listener.incoming().flatten().enumerate() {
+            let head = BufReader::new(&stream).lines().map_while(Result::ok);
+            seen.send(head.take_while(|line| !line.is_empty()).collect()).ok();
+            // The client may hang up at a limit.
+            stream.write_all(answers[index.min(answers.len() - 1)].as_bytes()).ok();
+        }
+    });
+    Server { address, requests }
+}
+
+async fn get(
+    address: &str,
+    limits: Limits,
+    known: Version,
+) -> Result<Option<(Vec<u8>, Version)>, Error> {
+    let (url, mut body) = (format!("http://ann:s3cret@{address}/s3cret"), Vec::new());
+    let request = Request { url: &url, allowed: &[address.to_owned()], limits, known };
+    Ok(request.send(&mut body).await?.map(|(_, version)| (body, version)))
+}
+
+async fn refusal(address: &str, limits: Limits) -> String {
+    let error = get(address, limits, Version::default()).await.err().expect("a refusal");
+    assert!(!format!("{error} {error:?}").contains("s3cret"));
+    error.to_string()
+}
+
+#[tokio::test]
+async fn redirects_are_followed_and_an_unchanged_feed_is_not_sent_again() {
+    let server = serve(&[
+        "302 Found\r\nLocation: /new\r\n\r\n",
+        "200 OK\r\nETag: v1\r\n\r\nfeed",
+        "304 Same\r\n\r\n",
+    ]);
+    let first = get(&server.address, LIMITS, Version::default()).await.expect("an answer");
+    let (body, version) = first.expect("a body");
+    assert_eq!(body, b"feed");
+    assert!(matches!(get(&server.address, LIMITS, version).await, Ok(None)));
+    let requests: Vec<_> = server.requests.try_iter().collect();
+    assert!(requests[1].starts_with("GET /new ") && requests[1].contains("Basic YW5uOnMzY3JldA=="));
+    assert!(!requests[1].contains("referer") && requests[2].contains("if-none-match: v1"));
+}
+
+#[tokio::test]
+async fn a_redirect_is_checked_after_resolution_and_before_connecting() {
+    let other = serve(&["200 OK\r\n\r\n"]);
+    for address in [other.address.clone(), other.address.replace("127.0.0.1", "localhost")] {
+        let server = serve(&[&format!("307 Moved\r\nLocation: http://{address}/\r\n\r\n")]);
+        assert!(refusal(&server.address, LIMITS).await.contains("add `--allow-host "));
+    }
+    assert_eq!(other.requests.try_iter().count(), 0);
+}
+
+#[tokio::test]
+async fn limits_and_failures_are_named_without_the_url() {
+    let unstated = format!("200 OK\r\n\r\n{}", "x".repeat((1 << 20) + 1));
+    for (answer, reason) in [
+        ("200 OK\r\nContent-Length: 1048577\r\n\r\n", "larger than 1 MiB"),
+        (&unstated, "larger than 1 MiB"),
+        ("200 OK\r\nContent-Length: 9\r\n\r\ncut", "try again later"),
+        ("301 Moved\r\nLocation: /s3cret\r\n\r\n", "more than 10 redirects"),
+        ("301 Moved\r\nLocation: data:,s3cret\r\n\r\n", "only URLs that start with http"),
+        ("403 No\r\n\r\n", "403 Forbidden; check the password"),
+        ("nonsense", "can't fetch from 127.0.0.1"),
+    ] {
+        let message = refusal(&serve(&[answer]).address, LIMITS).await;
+        assert!(message.contains(reason), "{message}");
+    }
+    let silent = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = silent.local_addr().expect("an address").to_string();
+    let short = Limits { time: Duration::from_millis(50), ..LIMITS };
+    assert!(refusal(&address, short).await.contains("took more than"));
+}

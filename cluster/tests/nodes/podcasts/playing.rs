@@ -1,0 +1,151 @@
+//! Positions, chapters, books and shuffles.
+
+use std::process::Command;
+
+use serde_json::Value;
+
+use super::publisher::Publisher;
+use crate::cluster::wait;
+use crate::jam::{Jam, Ran};
+use crate::playlists::stage::{Person, Stage, write_song};
+
+/// The room's position. The songs have 32 kHz.
+fn room_ms(person: &Person) -> u64 {
+    person.last("status")["frame"].as_u64().expect("a frame") / 32
+}
+
+fn saved_ms(person: &Person) -> u64 {
+    person.last("podcast show")["position_ms"].as_u64().expect("a position")
+}
+
+async fn queue_of(person: &Person, count: usize) -> Vec<Value> {
+    let titles = async || {
+        let status = person.last("status");
+        let queue = status["queue"].as_array().filter(|queue| queue.len() == count)?;
+        Some(queue.iter().map(|entry| entry["title"].clone()).collect::<Vec<_>>())
+    };
+    wait("the queue", titles).await
+}
+
+#[tokio::test]
+async fn another_device_resumes_after_a_restart_and_chapters_are_seek_points() {
+    let (mut stage, site) = (Stage::start(&["--open-registration"]).await, Publisher::start());
+    let (laptop, phone) = (stage.account("ann"), stage.person("ann"));
+    site.publish(&["Comets"]);
+    for command in [site.subscription().as_str(), "podcast play comets --alone", "pause"] {
+        laptop.all(command);
+    }
+    assert_eq!(laptop.each("title", "podcast chapter"), ["Hello", "News", "[…]"]);
+    for (chapter, ms) in [("1", 0), ("next", 60_000), ("3", 120_000), ("previous", 60_000)] {
+        laptop.all(&format!("podcast chapter {chapter}"));
+        assert_eq!(saved_ms(&laptop), ms);
+    }
+    laptop.all("seek 4:00.250");
+    stage.cluster.kill(1);
+    stage.cluster.run(1);
+    stage.cluster.wait_until_ready(1).await;
+
+    phone.all(&format!("login ann --password-file {}", laptop.jam.path("password").display()));
+    phone.all("create Kitchen");
+    phone.all("podcast play --queue");
+    assert_eq!(room_ms(&phone), 240_250);
+    for command in ["create Car", "add --find zebra", "podcast play --queue", "skip"] {
+        phone.all(command);
+    }
+    wait("the entry's turn", async || (room_ms(&phone) == 240_250).then_some(())).await;
+    let export = phone.last("me export");
+    assert_eq!(export["positions"][0]["position_ms"], 240_250);
+    assert_eq!(export["episodes"][0]["song"]["title"], "Comets");
+    phone.all("podcast mark played comets");
+    assert_eq!(laptop.last("podcast list")["unfinished"], 0);
+    assert_eq!(laptop.refusal("podcast play"), "item_unknown");
+}
+
+#[tokio::test]
+async fn in_a_jam_each_listener_has_a_position_and_the_subscription_stays_private() {
+    let (stage, site) = (Stage::start(&["--open-registration"]).await, Publisher::start());
+    let [ann, bob] = ["ann", "bob"].map(|name| stage.account(name));
+    site.publish(&["Comets"]);
+    let id = ann.each("id", &site.subscription()).remove(0);
+    let room = bob.each("room", "create Kitchen").remove(0);
+    assert_eq!(bob.refusal(&format!("add --item {id}")), "item_unknown");
+    assert!(bob.all("podcast list").is_empty() && bob.all("search comets").is_empty());
+    bob.all("room access open");
+    ann.all(&format!("podcast play comets --queue --room {room}"));
+    bob.all("seek 100");
+    bob.all("play");
+    assert_eq!((saved_ms(&ann), saved_ms(&bob)), (0, 100_000));
+    assert_eq!(bob.last("podcast show")["notes"], "");
+
+    let _listening = ann.with_words("join --headless --output virtual", Jam::spawn);
+    let plays = async || (bob.last("status")["listeners"][0]["state"] == "playing").then_some(());
+    wait("the listener", plays).await;
+    let heard_ms = room_ms(&bob) + 1500;
+    wait("some listening", async || (room_ms(&bob) > heard_ms).then_some(())).await;
+    bob.all("pause");
+    let paused_ms = saved_ms(&bob);
+    assert!(paused_ms > heard_ms);
+    wait("her position", async || (saved_ms(&ann) == paused_ms).then_some(())).await;
+}
+
+#[tokio::test]
+async fn a_book_plays_in_order_and_stays_out_of_shuffles() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    for part in ["Part 1", "Part 2", "Part 10"] {
+        write_song(&ann.jam.path(&format!("Emma/{part}.mp3")), &[("TIT2", part)], 20);
+    }
+    write_song(
+        &stage.file("Tale.mp3"),
+        &[("TIT2", "Tale"), ("TPE1", "Kit"), ("TCON", "Hörbuch")],
+        20,
+    );
+    ann.all("library scan --wait");
+    assert_eq!(ann.each("id", "podcast add Emma"), ann.each("id", "podcast add Emma"));
+    assert_eq!(ann.each("title", "podcast list"), ["Emma", "Tale"]);
+    for command in [
+        "create Home",
+        "add --find zebra",
+        "podcast mark played part+1",
+        "podcast play emma --queue",
+    ] {
+        ann.all(command);
+    }
+    assert_eq!(queue_of(&ann, 3).await, ["Zebra", "Part 2", "Part 10"]);
+    assert_eq!(ann.last("add --all --shuffle")["following"], 6);
+    queue_of(&ann, 10).await;
+    ann.all("shuffle");
+    assert_eq!(queue_of(&ann, 10).await[..3], ["Zebra", "Part 2", "Part 10"]);
+    let similar = ann.each("title", "similar kit+zebra");
+    assert!(!similar.iter().any(|title| title == "Tale" || title.starts_with("Part")));
+
+    ann.all("me delete --yes");
+    assert_eq!(ann.each("title", "podcast list"), ["Tale"]);
+}
+
+#[tokio::test]
+#[ignore = "uploads seven hours of audio"]
+async fn a_long_book_is_split_at_its_chapters() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    let chapters = (0..7).map(|hour| {
+        format!("[CHAPTER]\nTIMEBASE=3600/1\nSTART={hour}\nEND={}\ntitle=Hour {hour}\n", hour + 1)
+    });
+    let tags = format!(";FFMETADATA1\n{}", chapters.collect::<String>());
+    std::fs::write(ann.jam.path("tags"), tags).expect("a file");
+    for words in [
+        "-f lavfi -i sine=d=61:r=8000 -b:a 8k a.aac",
+        "-stream_loop 400 -i a.aac -i tags -c copy Emma.m4b",
+    ] {
+        let ran =
+            Ran::of(Command::new("ffmpeg").current_dir(ann.jam.path("")).args(words.split(' ')));
+        assert_eq!(ran.code, 0, "{ran:?}");
+    }
+    let mut add = ann.with_words("podcast add Emma.m4b", Jam::command);
+    let ran = Ran::of(add.env("PATH", std::env::var_os("PATH").expect("a PATH")));
+    assert_eq!(ran.code, 0, "{ran:?}");
+    let parts = ann.all("podcast episodes emma");
+    let first: Vec<_> = parts.iter().map(|part| part["chapters"][0]["title"].clone()).collect();
+    assert_eq!(first, ["Hour 0", "Hour 2", "Hour 4", "Hour 6"]);
+    assert_eq!(parts[1]["chapters"][1]["start_ms"], 3_600_000);
+}
