@@ -69,6 +69,7 @@ impl Shard {
             None => self.item_for(&self.viewer(person.id(), sender.operates, None), id)?,
         };
         let mut position = self.moved(person, item, set.position_ms, set.now_unix, times);
+        position.reported = true;
         if let Some(comment) = &set.comment {
             (position.comment, position.bookmark) = (comment.clone(), true);
             (position.position_ms, position.finished) = (set.position_ms, false);
@@ -111,7 +112,12 @@ impl Shard {
     ) -> Option<Event> {
         let item = self.spoken_item_of(by, self.room(code)?.entry(entry)?.track)?;
         let saved = self.position_in(by, item).filter(|it| !it.finished && it.position_ms > 0)?;
-        let saved = log::StoredPosition { room: code.to_string(), entry: entry.0, ..saved.clone() };
+        let saved = log::StoredPosition {
+            room: code.to_string(),
+            entry: entry.0,
+            reported: false,
+            ..saved.clone()
+        };
         let id = ItemId(saved.item);
         self.library.positions.put(by, saved).ok()?;
         self.resume(by, id, times).map(|(_, event)| event)
@@ -168,6 +174,12 @@ impl Shard {
             .is_none_or(|it| it.entry != entry.id.0 || it.room != code.as_str());
         let at = match kind {
             EventKind::Sought { position, .. } => *position,
+            // The room may have played on without them. If their player still runs, it reports the end.
+            EventKind::Skipped { .. } | EventKind::Jumped { .. }
+                if self.position_in(by, item).is_some_and(|it| it.reported) =>
+            {
+                return None;
+            }
             // A room that was paused long ago says nothing about where the person is now.
             EventKind::Paused { .. } | EventKind::Skipped { .. } | EventKind::Jumped { .. }
                 if current.playing && has_resumed =>
@@ -196,6 +208,7 @@ impl Shard {
             item: item.id.0,
             position_ms: position_ms.min(length_ms),
             finished: position_ms >= length_ms - CREDITS_MS.min(length_ms / 20),
+            reported: false,
             changed: times.stamp.0,
             changed_unix: now_unix.max(old.changed_unix),
             ..old

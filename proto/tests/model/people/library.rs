@@ -2,6 +2,7 @@
 
 mod availability;
 mod cursors;
+mod episodes;
 mod radio;
 
 use jam_proto::command::Command;
