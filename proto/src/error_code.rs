@@ -222,6 +222,10 @@ error_codes! {
     Changed = "changed", Refused;
     /// `jam`: there are no songs in the folder.
     NoSongs = "no_songs", Refused;
+    /// `jam`: a feed or an episode is at a private host that was not allowed.
+    PrivateHost = "private_host", Refused;
+    /// `jam`: a podcast's server did not answer, or answered with an error.
+    FetchFailed = "fetch_failed", Refused;
     /// `jam`: some of several files were not added.
     SomeFailed = "some_failed", Refused;
     /// `jam`: the check of the cluster found errors.

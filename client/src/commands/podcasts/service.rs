@@ -123,8 +123,8 @@ impl<'a> Service<'a> {
 pub(super) fn failure(error: jam_podcasts::Error) -> Failure {
     use jam_podcasts::Error;
     let code = match error {
-        Error::Private(_) => ErrorCode::Other("private_host".into()),
-        Error::Fetch { .. } => ErrorCode::Other("fetch_failed".into()),
+        Error::Private(_) => ErrorCode::PrivateHost,
+        Error::Fetch { .. } => ErrorCode::FetchFailed,
         Error::Limit(_) => ErrorCode::Limit,
         Error::Io(_) => ErrorCode::Local,
         _ => ErrorCode::Invalid,
