@@ -31,15 +31,6 @@ pub(crate) struct AppPasswords {
     known: login::Known,
 }
 
-/// An app that has authenticated.
-pub(crate) struct AppLogin {
-    pub who: Requester,
-    /// The account's name.
-    pub name: String,
-    /// With all acknowledged changes, or without a quorum what this node has.
-    pub state: Shard,
-}
-
 #[tonic::async_trait]
 impl wire::app_passwords_server::AppPasswords for AppPasswords {
     async fn manage(

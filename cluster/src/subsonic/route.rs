@@ -96,7 +96,7 @@ async fn log_in(
         ),
     };
     match shared.services.app_passwords.authenticate(&given, &head.extensions).await {
-        Ok(login) => Ok(login.who),
+        Ok(who) => Ok(who),
         Err(ApiError::Denied(Denial::WrongPassword)) => Err(Failure::new(
             code,
             "wrong user name or app password; the account's password does not work here, so run `jam app-password create NAME`",

@@ -10,7 +10,7 @@ use jam_proto::people::rights::{Claims, Principal};
 use jam_proto::people::{Denial, People, Person};
 use lru::LruCache;
 
-use super::{AppLogin, AppPasswords, secret};
+use super::{AppPasswords, secret};
 use crate::api::admission::Entrance;
 use crate::error::api_error::ApiError;
 use crate::net::prefix::{Prefix, RemoteAddress};
@@ -60,7 +60,7 @@ impl AppPasswords {
         self: &Arc<Self>,
         given: &Credentials,
         extensions: &Extensions,
-    ) -> Result<AppLogin, ApiError> {
+    ) -> Result<Requester, ApiError> {
         self.log_in(given, extensions).await.inspect_err(|error| self.changes.people.count(error))
     }
 
@@ -68,7 +68,7 @@ impl AppPasswords {
         &self,
         given: &Credentials,
         extensions: &Extensions,
-    ) -> Result<AppLogin, ApiError> {
+    ) -> Result<Requester, ApiError> {
         let from = RemoteAddress::of(extensions).map(|from| Prefix::of(from.ip()).address());
         self.limit(given, from)?;
         let state = self.changes.read().await;
@@ -93,8 +93,7 @@ impl AppPasswords {
         if let Some(entrance) = extensions.get::<Entrance>() {
             entrance.admit(&self.changes.people, principal)?;
         }
-        let name = person.name.shown.clone();
-        Ok(AppLogin { who: Requester::new(self.changes.people.clone(), principal), name, state })
+        Ok(Requester::new(self.changes.people.clone(), principal))
     }
 
     /// Every attempt counts against its address, and over the limit a right guess is refused like a wrong one. The exception is a
