@@ -4,7 +4,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use symphonia::core::codecs::audio::well_known::{CODEC_ID_AAC, CODEC_ID_FLAC};
 use symphonia::core::formats::well_known::{
-    FORMAT_ID_ADTS, FORMAT_ID_ISOMP4, FORMAT_ID_MKV, FORMAT_ID_MP2, FORMAT_ID_MP3,
+    FORMAT_ID_ADTS, FORMAT_ID_FLAC, FORMAT_ID_ISOMP4, FORMAT_ID_MKV, FORMAT_ID_MP2, FORMAT_ID_MP3,
+    FORMAT_ID_WAVE,
 };
 
 use crate::cached::Cached;
@@ -12,7 +13,7 @@ use crate::demux::Demux;
 use crate::fields::Fields;
 use crate::frame_headers::{self, FrameKind};
 use crate::identify::{self, Head};
-use crate::inspect::{check_elementary, check_headers, codec_name, over_limit};
+use crate::inspect::{check_elementary, check_headers, codec_name, over_limit, trimmed};
 use crate::refusal::{cut_short, unreadable};
 use crate::{Cover, Details, Limits, Refusal, Source, codec, sbr};
 
@@ -20,8 +21,6 @@ use crate::{Cover, Details, Limits, Refusal, Source, codec, sbr};
 const FINGERPRINT_BYTES: usize = 64 << 10;
 /// Bytes that are checked of a stream that starts with junk: four times what the demuxer searches.
 const JUNK_CHECK_BYTES: u64 = 4 << 20;
-/// The padding of an MP3 file has 12 bits in its LAME tag.
-const PADDING_FRAMES_MAX: u64 = 1 << 12;
 
 /// What a song's headers say. Only [`inspect`](crate::inspect()) finds damage further on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -135,17 +134,15 @@ fn hash_packets(demux: &mut Demux) -> Result<blake3::Hasher, Refusal> {
     Ok(hasher)
 }
 
-/// The length without decoding. Packets are counted in the formats whose headers may give only an estimate.
+/// The length without the encoder's delay and padding. Packets are counted unless the format states it exactly.
 pub(crate) fn counted_frames(demux: &mut Demux, limits: Limits) -> Result<u64, Refusal> {
-    let stated = frames(demux, limits)?;
-    if !matches!(demux.format, FORMAT_ID_MP3 | FORMAT_ID_MP2 | FORMAT_ID_ADTS) {
-        return Ok(stated);
+    if matches!(demux.format, FORMAT_ID_FLAC | FORMAT_ID_WAVE) {
+        return frames(demux, limits);
     }
     while let Ok(Some(_)) = demux.next() {
         over_limit(demux.next_frame(), demux.sample_rate(), limits)?;
     }
-    let counted = demux.next_frame().saturating_sub(demux.delay);
-    Ok(if (stated..stated + PADDING_FRAMES_MAX).contains(&counted) { stated } else { counted })
+    Ok(trimmed(demux, demux.next_frame(), None))
 }
 
 /// The stated length. Packets are counted if there is none, or if it is over the limit, since it may be an estimate.

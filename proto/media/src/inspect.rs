@@ -310,7 +310,7 @@ fn mp4_promise(demux: &Demux, counted: &Counted) -> Option<u64> {
 }
 
 /// The song's own frames on a raw line of `end` frames.
-fn trimmed(demux: &Demux, end: u64, facts: Option<&frame_headers::Facts>) -> u64 {
+pub(crate) fn trimmed(demux: &Demux, end: u64, facts: Option<&frame_headers::Facts>) -> u64 {
     let heard = end.saturating_sub(demux.delay);
     let told = match demux.format {
         FORMAT_ID_MKV => demux.matroska.as_ref().map(|facts| {

@@ -114,14 +114,15 @@ async fn a_track_of_a_cue_sheet_and_a_converted_song_are_files_of_their_own() {
     let music = Music::new();
     music.write("a.wav", &song(1, 3, ""));
     music.write("a.cue", b"FILE \"a.wav\" WAVE\nTRACK 01 AUDIO\nINDEX 01 00:00:00\nTRACK 02 AUDIO\nINDEX 01 00:01:00\n");
-    ffmpeg(&music, "-i a.wav b.wv");
-    let node = Node::start(&[&music.flag()]).await;
+    ffmpeg(&music, "-i a.wav b.wv c.opus");
+    let (cluster, _) = start(1, &music).await;
     for (song, media_type, secs) in [
         ("song-2", "audio/wav", 2),
         ("song-2?format=opus", "audio/ogg", 2),
         ("song-3", "audio/flac", 3),
+        ("song-4?format=opus", "audio/ogg", 3),
     ] {
-        let answer = get(&node.address, song, "").await;
+        let answer = get(&cluster.address(1), song, "").await;
         assert_eq!(answer.header("content-type"), media_type);
         assert_eq!(decode(&music, &answer.body).len(), secs * 48_000, "{song}");
     }

@@ -18,8 +18,8 @@ const BLOCK_PACKETS: u64 = 10 * PAGE_PACKETS;
 const WARM_UP_PACKETS: u64 = 15;
 const KBPS_MIN: u32 = 16;
 const KBPS_MAX: u32 = 320;
-/// Of 10. Somebody is waiting, and the result is not stored.
-const COMPLEXITY: u8 = 5;
+/// Of 10. From 5 on libopus uses a pitch filter, whose state differs between two encoders and adds noise at each seam.
+const COMPLEXITY: u8 = 4;
 
 /// A song as a file of Opus in Ogg. Reading it takes time in proportion to the bytes that are read.
 pub struct OggOpus {
