@@ -101,7 +101,6 @@ async fn radio(options: &Options, args: &RadioArgs, output: Output) -> Result<()
             node.service(RadioClient::new).start(asked).await
         });
     room::show_queued(starting.await?, output);
-    output.remark("the radio plays on from this song; `jam library stop` ends it");
     target.used(None);
     Ok(())
 }
