@@ -9,6 +9,10 @@ use crate::ids::{InvalidName, PersonId};
 
 /// What a person is called who was forgotten.
 pub const FORGOTTEN_NAME: &str = "someone";
+/// The name under which a radio adds songs.
+pub const RADIO: &str = "radio";
+/// The name under which autoplay adds songs.
+pub const AUTOPLAY: &str = "autoplay";
 
 /// A reference to a person, which reads as the person's name. A clone shares the name.
 ///
@@ -46,6 +50,11 @@ impl Author {
     /// Whether it stands for somebody who was forgotten.
     pub fn is_forgotten(&self) -> bool {
         self.id().is_none() && self.name() == FORGOTTEN_NAME
+    }
+
+    /// Whether it stands for a radio or for autoplay. For display only: somebody without a login can take these names.
+    pub fn is_automatic(&self) -> bool {
+        self.id().is_none() && [RADIO, AUTOPLAY].contains(&self.name())
     }
 
     /// As others see it.

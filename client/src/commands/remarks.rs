@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
-use jam_proto::library::radio::{AUTOPLAY, RADIO};
 use jam_proto::room::{Room, Turn};
 use serde_json::{Value, json};
 
@@ -39,7 +38,7 @@ impl<'a> Remarks<'a> {
         let (mut value, votes) = (entry_json(entry), self.room.votes(entry.id));
         if let Some(note) = self.room.note(entry.id) {
             value["note"] = json!(note);
-            if entry.added_by.id().is_none() && [AUTOPLAY, RADIO].contains(&entry.added_by.name()) {
+            if entry.added_by.is_automatic() {
                 value["reason"] = json!(note);
             }
         }

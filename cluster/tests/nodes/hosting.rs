@@ -31,6 +31,7 @@ async fn one_command_starts_a_party_that_comes_back_after_a_kill() {
     let (mut host, first) = ann.start(command.envs(conflicting)).await;
     playing(&ann).await;
     assert_eq!(ann.jam(&["whoami"])["kind"], "operator");
+    assert_eq!(ann.jam(&["room"])["settings"]["autoplay"], "on");
     assert!(ann.refusal(&["Music"]).contains("already running"));
 
     let servers = format!("--servers={}", text(&first["servers"]));

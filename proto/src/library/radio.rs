@@ -17,10 +17,6 @@ use crate::room::Room;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1::{MixSet, StoredMix};
 
-/// The name under which a radio adds songs.
-pub const RADIO: &str = "radio";
-/// The name under which autoplay adds songs.
-pub const AUTOPLAY: &str = "autoplay";
 /// Songs in one mix.
 pub const MIX_SONGS_MAX: usize = 100;
 /// The last skips that are kept for each room and each person.

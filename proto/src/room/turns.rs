@@ -46,10 +46,11 @@ impl Turn {
 }
 
 impl Room {
-    /// The turn of each entry that waits at `time`. Empty without fair turns.
+    /// The turn of each entry that waits at `time`. Empty without fair turns. Automatic songs have none.
     pub fn turns_at(&self, time: SharedTime) -> BTreeMap<EntryId, Turn> {
         let turns = if self.is_fair() { self.played_on(time).turns() } else { Vec::new() };
-        turns.into_iter().map(|(entry, turn)| (entry.id, turn)).collect()
+        let chosen = turns.into_iter().filter(|(entry, _)| !entry.added_by.is_automatic());
+        chosen.map(|(entry, turn)| (entry.id, turn)).collect()
     }
 
     /// A room that repeats keeps its order.

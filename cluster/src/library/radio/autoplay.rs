@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_proto::author::Author;
+use jam_proto::author::{AUTOPLAY, Author};
 use jam_proto::event::Entry;
 use jam_proto::ids::RoomCode;
 use jam_proto::library::Selection;
-use jam_proto::library::radio::AUTOPLAY;
 use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;

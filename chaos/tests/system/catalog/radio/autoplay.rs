@@ -52,6 +52,7 @@ fn the_songs_of_people_go_first_also_with_fair_turns() -> Result<()> {
         site.jam("host", &add)?;
         site.jam("host", "add Music/Polka0-0.wav")?;
         assert_eq!(adders()?, "host host host autoplay autoplay");
+        assert_eq!(site.jam("host", "queue")?[4].get("turn"), None);
         site.jam("host", "shuffle")?;
         assert_eq!(adders()?, "host host host autoplay autoplay");
         site.jam("host", &add)?;

@@ -1,13 +1,13 @@
 //! Automatic songs in a queue. They stay behind all others, and the reason for each is its note.
 
 use super::Position;
-use crate::author::Author;
+use crate::author::{AUTOPLAY, Author, RADIO};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{EntryId, RoomCode, check_text, check_user_name};
-use crate::library::radio::{AUTOPLAY, RADIO, Station};
+use crate::library::radio::Station;
 use crate::library::{ItemId, Viewer};
 use crate::limits::NOTE_CHARS_MAX;
 use crate::playlists::User;
