@@ -187,7 +187,7 @@ test('an episode plays from a chapter, and resumes there in a jam', async () => 
   await ann.tap('#started button', 'Add The lighthouse keeper');
   await sam.tap('#expand');
   await sam.tap('.caption', 'Going home');
-  await sam.says('#notes', 'on a rock');
+  await sam.lists('#chapters', ['Arrival', 'The storm', 'Going home']);
   await ann.tap('#rewind');
   await until('the jump back', async () => (await visited(sam, 'positionMs')) < fromMs);
   await ann.choose('More about The lighthouse keeper', 'Mark as played', '#started');

@@ -34,8 +34,9 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
     row = await resolve(given);
     liked = mayLike && (await isLiked(row));
   };
-  const episode = visit.current?.track === given.track && !queueing && currentEpisode().value;
-  if (episode && !isGuest()) return (await lazy.episode()).episodeMenu(event, episode);
+  const episode = visit.current?.track === given.track && !queueing ? currentEpisode().value : null;
+  // Somebody else's episode names no show.
+  if (episode?.song.album_id && !isGuest()) return (await lazy.episode()).episodeMenu(event, episode);
   await Promise.race([lookUp(), new Promise((done) => setTimeout(done, LOOKUP_MS))]);
   const verbs = { song: ['Like', 'Unlike'], album: ['Save', 'Remove from saved'] }[row.type] ?? ['Follow', 'Unfollow'];
   /** @type {MenuItem[]} */

@@ -30,6 +30,6 @@ export function episodeDetails(signal, episode) {
   return [
     chapters.length > 0 && section('Chapters', null, liveScope(signal, key, build, h('ol', { id: 'chapters' }))),
     notes && section('Notes', null, h('p', { id: 'notes', className: 'prose', dir: 'auto' }, notes)),
-    chapters.length === 0 && !notes && h('p', 'quiet', 'This episode has no chapters or notes.'),
+    chapters.length === 0 && !notes && h('p', 'quiet', 'This episode has no chapters.'),
   ];
 }
