@@ -22,7 +22,7 @@ use crate::offline::store::Store;
 use crate::print::text;
 pub(super) use listen::listen;
 
-const NONE: &str = "this device has no downloads; `jam download likes` keeps your liked songs";
+const NONE: &str = "you have no downloads here; `jam download likes` makes one, and --servers finds those from another cluster";
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How often a command that keeps running renews the lease.
 const RENEW_INTERVAL: Duration = Duration::from_secs(600);

@@ -115,7 +115,8 @@ impl OfflinePlayer {
         let status = self.player.status();
         if !self.has_started && status.state != PlayerState::Joining {
             self.has_started = true;
-            self.apply(&Command::Play { entry: None })?;
+            let entry = self.room.at(self.settled()).entry.map(|entry| entry.id);
+            self.apply(&Command::Play { entry })?;
         }
         let mut problems = Vec::from_iter(self.skip_damaged().err());
         if let Some(plays) = &mut self.plays {
