@@ -37,7 +37,10 @@ pub(super) fn indexes(view: &View) -> Answer {
 /// The older lists and searches give albums and artists as folders, so their ids work here too.
 pub(super) fn directory(view: &View) -> Answer {
     let id = view.parameters.required("id")?;
-    let root = view.music_folders().into_iter().find(|(root, _)| root.to_string() == id);
+    let root = id
+        .parse::<u32>()
+        .ok()
+        .and_then(|id| view.music_folders().into_iter().find(|root| root.0 == id));
     let (name, parent, children) = if let Some(folder) = view.folders().get(id) {
         let inner = folder.folders.iter().map(|(_, id)| subfolder(view, id, &view.folders()[id]));
         let name = root.map_or(folder.name.as_str(), |(_, name)| name);
