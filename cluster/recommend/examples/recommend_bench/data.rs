@@ -1,0 +1,84 @@
+//! Reads `split.tsv` (userID, artistID, part) and `user_taggedartists.dat` (userID, artistID, tagID).
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+pub struct Data {
+    /// In a fixed, scrambled order.
+    pub people: Vec<Person>,
+    /// Each artist's most frequent tag, or 0. Artists are numbered in a scrambled order, since their ids give away popularity.
+    pub genres: Vec<u64>,
+}
+
+#[derive(Default)]
+pub struct Person {
+    pub train: Vec<u32>,
+    /// Not ranked.
+    pub known: Vec<u32>,
+    pub wanted: Vec<u32>,
+}
+
+/// With `is_tuning`, the validation pairs are wanted, and the test pairs are not used.
+pub fn read(folder: &Path, is_tuning: bool) -> Result<Data, String> {
+    let inner = folder.join("hetrec2011-lastfm-2k");
+    let folder = if inner.is_dir() { &inner } else { folder };
+    let pairs = rows::<String>(&folder.join("split.tsv"))?;
+    let mut artists: Vec<_> = pairs.iter().map(|(_, artist, _)| scramble(*artist)).collect();
+    artists.sort_unstable();
+    artists.dedup();
+    let mut people = BTreeMap::<u64, Person>::new();
+    for (person, artist, part) in pairs {
+        let person = people.entry(scramble(person)).or_default();
+        let artist = artists.partition_point(|it| *it < scramble(artist)) as u32;
+        match (part.as_str(), is_tuning) {
+            ("train", _) => {
+                person.train.push(artist);
+                person.known.push(artist);
+            }
+            ("valid", true) | ("test", false) => person.wanted.push(artist),
+            ("valid", false) => person.known.push(artist),
+            ("test", true) => {}
+            _ => {
+                return Err(format!("split.tsv has the part {part:?}; write train, valid or test"));
+            }
+        }
+    }
+    if people.values().all(|person| person.wanted.is_empty()) {
+        return Err("split.tsv has no pairs to predict".to_owned());
+    }
+    let mut tags = vec![BTreeMap::<u64, u32>::new(); artists.len()];
+    for (_, artist, tag) in rows(&folder.join("user_taggedartists.dat"))? {
+        if let Ok(artist) = artists.binary_search(&scramble(artist)) {
+            *tags[artist].entry(tag).or_default() += 1;
+        }
+    }
+    let genres =
+        tags.iter().map(|tags| tags.iter().min_by_key(|it| Reverse(it.1)).map_or(0, |it| *it.0));
+    Ok(Data { people: people.into_values().collect(), genres: genres.collect() })
+}
+
+/// One to one.
+pub fn scramble(number: u64) -> u64 {
+    (0..3).fold(number, |bits, _| bits.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(32))
+}
+
+fn rows<T: std::str::FromStr>(path: &Path) -> Result<Vec<(u64, u64, T)>, String> {
+    let name = path.display();
+    let text =
+        std::fs::read_to_string(path).map_err(|error| format!("can't read {name}: {error}"))?;
+    let row = |line: &str| {
+        let mut fields = line.split_whitespace();
+        Some((
+            fields.next()?.parse().ok()?,
+            fields.next()?.parse().ok()?,
+            fields.next()?.parse().ok()?,
+        ))
+    };
+    let lines = text.lines().zip(1..).skip(1).filter(|(line, _)| !line.trim().is_empty());
+    lines
+        .map(|(line, at)| {
+            row(line).ok_or_else(|| format!("line {at} of {name} needs two ids and a value"))
+        })
+        .collect()
+}
