@@ -5,16 +5,16 @@
 
 use crate::rows::Rows;
 
-const NEIGHBOURS_MAX: usize = 300;
+const NEIGHBOURS_MAX: usize = 1000;
 /// Entries of all neighbours. This bounds the time of a query.
 const ENTRIES_MAX: usize = 200_000;
 /// Rounds of coordinate descent.
 const SWEEPS: usize = 4;
 /// With this many neighbours, predictions count half. One list alone proves little.
 const HALF_NEIGHBOURS: f32 = 10.0;
-const RIDGE: f32 = 60.0;
+const RIDGE: f32 = 50.0;
 /// An item in this many lists counts 0.7 times as much as a rare one.
-const COMMON: f32 = 30.0;
+const COMMON: f32 = 12.0;
 
 #[derive(Debug)]
 pub(crate) struct Lists {
@@ -49,7 +49,6 @@ impl Lists {
                 let errors =
                     self.items.row(list).map(|it| self.rarity[it] * (query[it] - predicted[it]));
                 let step = (errors.sum::<f32>() - RIDGE * *weight) / (self.sizes[list] + RIDGE);
-                let step = step.max(-*weight);
                 *weight += step;
                 self.items.row(list).for_each(|item| predicted[item] += step);
             }

@@ -17,7 +17,7 @@ const BASE_LISTENERS: f32 = 0.2;
 /// The most popular song of another genre, relative to an unplayed song of the favourite genre.
 const OTHER_GENRE: f32 = 0.15;
 /// How much more a prediction counts in the favourite genre.
-const GENRE_BOOST: f32 = 0.5;
+const GENRE_BOOST: f32 = 0.4;
 const SAME_ARTIST: f32 = 0.03;
 const SAME_ALBUM: f32 = 0.01;
 /// Songs this many years apart are half as close.
