@@ -6,15 +6,31 @@ use std::collections::BinaryHeap;
 use crate::model::{Allowed, Model, Pick, Reason};
 use crate::taste::Taste;
 
+/// After each run of this many similar songs, an artist's others count less.
+const ARTIST_RUN: usize = 3;
+
 impl Model {
     /// The songs most like the seeds, without those. A song that has nothing in common with them is left out.
     pub fn similar_songs(&self, seeds: &Taste, count: usize, allowed: Allowed) -> Vec<Pick> {
         let profile = self.profile(&seeds.favoured(&self.catalog));
-        best_first(&profile.scores(seeds), |_| 0)
-            .map(|song| profile.explain(song))
-            .filter(|pick| is_related(pick) && !seeds.contains(pick.song) && allowed(pick.song))
-            .take(count)
-            .collect()
+        let (scores, artists) = (profile.scores(seeds), &self.catalog.artists);
+        let (mut counts, mut found, mut fresh) = (vec![0_usize; artists.keys.len()], Vec::new(), 0);
+        for song in best_first(&scores, |_| 0) {
+            let pick = profile.explain(song);
+            if !is_related(&pick) || seeds.contains(pick.song) || !allowed(pick.song) {
+                continue;
+            }
+            let before = artists.of_song.row(song).map(|artist| counts[artist]).max().unwrap_or(0);
+            artists.of_song.row(song).for_each(|artist| counts[artist] += 1);
+            found.push((scores[song] / (1 + before / ARTIST_RUN) as f32, pick));
+            // No later song can overtake one that has its full score.
+            fresh += usize::from(before < ARTIST_RUN);
+            if fresh >= count {
+                break;
+            }
+        }
+        found.sort_by(|a, b| b.0.total_cmp(&a.0));
+        found.into_iter().take(count).map(|(_, pick)| pick).collect()
     }
 
     /// The artists most like one, among those who have an allowed song.

@@ -42,8 +42,9 @@ fn distinct(values: impl IntoIterator<Item = u32>) -> usize {
 fn tags_alone_give_the_artist_and_then_the_genre() {
     let similar = model(&[]).similar_songs(&Taste::of([234]), 500, ALL);
     assert_eq!(similar.len(), 99);
-    assert!(similar[..9].iter().all(|pick| pick.reason == Reason::Artist(23)));
-    assert!(similar[9..].iter().all(|pick| pick.reason == Reason::Genre(2)));
+    assert!(similar[..3].iter().all(|pick| pick.reason == Reason::Artist(23)));
+    assert!(similar[3..30].iter().all(|pick| pick.reason == Reason::Genre(2)));
+    assert_eq!(distinct(similar[..30].iter().map(|pick| pick.song / 10)), 10);
     assert_eq!(model(&[]).similar_artists(23, 50, &|id| id < 250), [20, 21, 22, 24]);
 }
 
