@@ -243,7 +243,7 @@ fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejection> {
     let why = match state.state_of(item) {
         ItemState::Copied | ItemState::Indexed => return Ok(()),
         ItemState::Offline => {
-            "its music folder is offline; choose another song, or try again when the folder is back"
+            "its music folder or server is offline; choose another song, or try again when that is back"
         }
         ItemState::Missing => "its file is missing; choose another song, or put the file back",
     };
