@@ -37,7 +37,7 @@ def write_music(folder):
         command += ["-filter_complex", noise, "-map", f"[s{number}]"]
         command += [word for tag in tags.split("|") if tag for word in ("-metadata", tag)] + [folder / path]
     album = folder / "Björk & Co/Tides"
-    command += ["-filter_complex", "testsrc=s=300x300[c]", "-map", "[c]", "-frames:v", "1", album / "cover.png"]
+    command += ["-filter_complex", "testsrc=s=300x300:d=1[c]", "-map", "[c]", "-frames:v", "1", album / "cover.png"]
     subprocess.run(command, check=True)
     (album / "1.lrc").write_text("[00:01.00]Out\n[00:02.50]And back\n")
 

@@ -133,6 +133,10 @@ class Misbehaving(Case):
         wait("the node", lambda: self.server.calls)
         return self.scan()
 
+    def go_offline(self):
+        self.server.faults = {"*": lambda _: (503, {}, b"")}
+        wait("an offline source", lambda: not self.scan()["online"])
+
     def test_failed_scans_remove_nothing(self):
         outage = 502, {}, b"Bad Gateway"
         self.server.faults = {"search3": lambda query: query["songOffset"] == "6" and outage}
@@ -182,8 +186,7 @@ class Misbehaving(Case):
         self.assertEqual(self.songs()["New name"], before["Song 1"])
         self.assertEqual(list(self.playlists()), ["Road"])
 
-        self.server.faults = {"*": lambda _: failed(0)}
-        self.scan()
+        self.go_offline()
         self.jam("library", "source", "nas", "--forget")
         self.assertEqual((self.songs(), self.playlists()), ({}, {}))
 
@@ -203,7 +206,7 @@ class Misbehaving(Case):
         self.assertIn("error 50", self.refusal("add", room, "--item", songs["Song 2"]))
         self.assertFalse([query for _, query in self.server.calls if "p" in query])
 
-        self.server.faults = {"*": lambda _: (503, {}, b"")}
+        self.go_offline()
         self.assertEqual(self.scan()["copied"], 1)
         self.assertEqual(get(self.port, f"/web/sound/{songs['Song 1']}"), sound(1))
         self.assertIn("offline", self.refusal("add", room, "--item", songs["Song 3"]))
