@@ -36,6 +36,21 @@ async function party(...titles) {
   return room;
 }
 
+/** Listens for long enough to count. Resolves with the position at which that began. */
+async function listen(tab) {
+  await tab.says('#step', 'step ±');
+  const fromMs = await visited(tab, 'positionMs');
+  await tab.run(async () => {
+    const { events, player } = await import('/web/app/state/app.js');
+    // The page samples its position at each tick, and starts again after a dropout.
+    for (let sinceMs = performance.now(); performance.now() - sinceMs < 2_500; ) {
+      await new Promise((done) => events.addEventListener('tick', done, { once: true }));
+      if (player.state !== 'playing') sinceMs = performance.now();
+    }
+  });
+  return fromMs;
+}
+
 const showsLine = (tab, text) =>
   tab.waitFor(
     `"${text}" to be current and in view`,
@@ -175,9 +190,7 @@ test('an episode plays from a chapter, and resumes there in a jam', async () => 
   await ann.says('#chapters [aria-current]', 'The storm');
   await ann.tap('#chapters button', 'Going home');
   await ann.says('#chapters [aria-current]', 'Going home');
-  await ann.says('#step', 'step ±');
-  const fromMs = await visited(ann, 'positionMs');
-  await until('some listening', async () => (await visited(ann, 'positionMs')) > fromMs + 2_500);
+  const fromMs = await listen(ann);
   await ann.tap('#play-all', 'Pause');
   await ann.says('.hero', '4 min left');
   await ann.audit('episode');
@@ -193,6 +206,28 @@ test('an episode plays from a chapter, and resumes there in a jam', async () => 
   await ann.choose('More about The lighthouse keeper', 'Mark as played', '#started');
   await ann.says('#episodes li', 'Played');
   await ann.audit('podcasts');
+});
+
+test('a book goes on with its next part, and a page that closes saves the position', async () => {
+  await alone();
+  const part = (number) =>
+    writeSong(`${server.dir}/book/${number}.wav`, { title: `Part ${number}`, album: 'Long Walk', number, secs: 120 });
+  server.jam('podcast', 'add', part(1), part(2));
+  await ann.tap('#tab-podcast');
+  await ann.tap('.card a', 'Long Walk');
+  await ann.tap('#play-all', 'Play');
+  await ann.lists('#queue', ['Part 2']);
+  await ann.tap('#skip');
+  await ann.says('#title', 'Part 2');
+  await ann.tap('#forward');
+  await until('the jump', async () => (await visited(ann, 'positionMs')) >= 30_000);
+  const heardMs = await listen(ann);
+  await ann.load(`${server.url}/podcasts`);
+  await ann.says('#episodes');
+  await until('the position', async () => {
+    const [last] = (await ann.rpc('Podcasts/List', { id: 'started' })).episodes;
+    return last?.song.title === 'Part 2' && last.position_ms > heardMs;
+  });
 });
 
 test('an app password works at /rest until it is revoked', async () => {

@@ -125,7 +125,7 @@ function header() {
   notices.append(trouble, listen);
   const back = iconButton('left', 'Back', () => history.back());
   watch(undefined, () => {
-    back.hidden = !/^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode)\//.test(currentPath());
+    back.hidden = !/^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode)\/|^\/lyrics/.test(currentPath());
   });
   return h('header', '', h('div', 'bar', back, h('div', 'lines', name, step), actions), notices);
 }

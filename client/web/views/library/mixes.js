@@ -49,7 +49,7 @@ export async function mixView({ id }) {
   return h(
     'div',
     'view',
-    hero(row, 'Made for you', [row.artist, `Until ${dateTime(mix.until_unix)}`], [more]),
+    hero(row, `Your mix until ${dateTime(mix.until_unix)}`, [row.artist], [more]),
     h('ul', { id: 'entries' }, songs),
   );
 }

@@ -19,7 +19,6 @@ import { likeButton } from './likes.js';
  * @property {Row} [within] Playing the song goes on with this album, artist or playlist.
  * @property {string} [number] Replaces the cover.
  * @property {string} [detail]
- * @property {string} [note] A third line.
  * @property {MenuItem[]} [items] More items for its menu.
  */
 
@@ -46,14 +45,13 @@ watch(undefined, () => {
 });
 
 /** A tap plays the song when listening alone, and queues it in a jam. @param {Row} song @param {SongOptions} options */
-export function songRow(song, { within, number, detail, note, items } = {}) {
+export function songRow(song, { within, number, detail, items } = {}) {
   const [problem, title] = [UNAVAILABLE[song.state ?? ''], song.title || 'Unavailable song'];
   const [answer, names] = [
     h('span', { className: 'answer', ariaLive: 'polite' }),
     lines(title, problem, song.explicit && 'Explicit', song.artist, detail),
   ];
   names.lastChild?.before(answer);
-  if (note) names.append(h('small', 'quiet', note));
   /** @param {Row} what @param {import('../../state/adding.js').Placement} placement */
   const queue = async (what, placement) => {
     if (row.ariaBusy) return;

@@ -57,6 +57,6 @@ const songList = (songs, path) =>
     h(
       'ul',
       { id: 'similar' },
-      songs.map(({ song, reason }) => songRow(song, { note: reason })),
+      songs.map(({ song, reason }) => songRow(song, { detail: reason })),
     ),
   );
