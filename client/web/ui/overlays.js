@@ -6,7 +6,7 @@ import { button, fill, h, iconButton } from './dom.js';
 /** @import {Child, IconName} from './dom.js' */
 /** @typedef {[icon: IconName, label: string, run: () => unknown] | false | null | undefined | ''} MenuItem */
 
-const TOAST_MS = { plain: 4_000, undo: 8_000 };
+const TOAST_MS = { plain: 4_000, undo: 8_000, perChar: 70 };
 const MARGIN_PX = 8;
 
 export const toasts = h('div', { id: 'toast', role: 'status' });
@@ -24,7 +24,7 @@ export function toast(text, undo) {
   if (undo) message.append(button('Undo', () => [dismiss(), attempt(undo)], { id: 'undo' }));
   raiseToasts();
   fill(toasts, message);
-  setTimeout(dismiss, TOAST_MS[undo ? 'undo' : 'plain']);
+  setTimeout(dismiss, Math.max(TOAST_MS[undo ? 'undo' : 'plain'], TOAST_MS.perChar * text.length));
   return dismiss;
 }
 

@@ -25,6 +25,9 @@ export async function editRegions({ type, id, title, regions }) {
       required: false,
       autocapitalize: 'characters',
     }),
+    type === 'item' &&
+      !id.startsWith('song-') &&
+      h('p', 'quiet small', 'This replaces the limit of each of its songs.'),
     h('p', 'quiet small', `Leave it empty to remove the ${isLimit ? 'limit' : 'region'}.`),
   ];
   ask(isLimit ? `Limit ${title} to regions` : `Region of ${title}`, 'Save', fields, async (values) => {

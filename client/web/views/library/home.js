@@ -32,17 +32,16 @@ export async function homeView() {
       ({ rows }) => rows,
       () => null,
     );
-  const [rooms, episodes, recent, mixes, people, added, random] = await Promise.all([
+  const [rooms, recent, mixes, people, added, random] = await Promise.all([
     listRooms(),
-    isGuest() ? [] : startedTiles().catch(() => []),
-    isGuest() ? [] : recentAlbums().catch(() => []),
+    isGuest() ? [] : recentTiles().catch(() => []),
     !isGuest() && madeForYou(),
     hasAccount() && friends().catch(() => null),
     albums('added'),
     albums('random'),
   ]);
   const [own, hour] = [rooms.find(isOwnPersonal), new Date().getHours()];
-  const resume = [...(own?.current ? [resumeTile(own.room, own.current)] : []), ...episodes, ...recent].slice(0, 6);
+  const resume = [...(own?.current ? [resumeTile(own.room, own.current)] : []), ...recent].slice(0, 6);
   const shared = rooms.filter((room) => room !== own).sort((a, b) => Number(b.playing) - Number(a.playing));
   const actions = h(
     'div',
@@ -94,13 +93,16 @@ async function madeForYou() {
   return root;
 }
 
-async function recentAlbums() {
-  /** @type {{plays: Play[]}} */
-  const { plays } = await rpc('Plays/Recent', { limit: 100 });
+async function recentTiles() {
+  /** @type {[{plays: Play[]}, Map<string | undefined, HTMLElement>]} */
+  const [{ plays }, shows] = await Promise.all([rpc('Plays/Recent', { limit: 100 }), startedTiles()]);
   const albums = new Map(plays.map(({ song }) => [song.album_id, song]));
-  return [...albums].flatMap(([id, song]) =>
-    id ? [link(pathOf({ type: 'album', id }), 'tile', cover(song), lines(song.album, song.artist))] : [],
+  const tiles = [...albums].flatMap(([id, song]) =>
+    id && !shows.has(id)
+      ? [link(pathOf({ type: 'album', id }), 'tile', cover(song), lines(song.album, song.artist))]
+      : [],
   );
+  return [...shows.values(), ...tiles];
 }
 
 /** @param {string} code @param {import('../../api.js').Entry} entry */

@@ -1,7 +1,8 @@
 // The page of an album, an artist, a genre or a song.
 
 import { add, mayAdd } from '../../state/adding.js';
-import { isGuest } from '../../state/app.js';
+import { go } from '../../state/address.js';
+import { isGuest, rpc } from '../../state/app.js';
 import { catalog, listing } from '../../state/catalog.js';
 import { loadLyrics } from '../../state/current.js';
 import { visit } from '../../state/visit.js';
@@ -22,6 +23,9 @@ const LONG_TITLE_CHARS = 24;
 /** @param {import('../../types.js').Context} context */
 export async function itemView({ signal, id }) {
   const [row] = (await catalog('Get', { ids: [id] })).rows;
+  // History and queues link an episode's show as an album.
+  if (!row && id.startsWith('album-') && (await rpc('Podcasts/List', { id, limit: 1 })).total > 0 && !signal.aborted)
+    go(pathOf({ type: 'podcasts', id }), { replace: true });
   if (!row)
     return empty(
       'album',

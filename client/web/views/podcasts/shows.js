@@ -84,16 +84,18 @@ function showCard(show) {
   return h('li', 'card', link(pathOf(row), '', cover(row, 'medium'), lines(show.title, state, show.author)));
 }
 
-/** Unfinished episodes, for the home page. */
-export const startedTiles = async () =>
-  (await list('started', 2)).episodes.map((episode) =>
-    link(
-      pathOf({ type: 'episode', id: episode.song.id }),
-      'tile',
-      cover({ ...episode.song, type: 'podcasts' }),
-      lines(episode.song.title, remaining(episode)),
-    ),
-  );
+/** For the home page: the episode that was heard last of each of two shows, by the show's id. */
+export async function startedTiles() {
+  /** @type {Map<string | undefined, HTMLElement>} */
+  const tiles = new Map();
+  for (const episode of (await list('started', 6)).episodes) {
+    const { song } = episode;
+    if (tiles.size === 2 || tiles.has(song.album_id)) continue;
+    const parts = [cover({ ...song, type: 'podcasts' }), lines(song.title, remaining(episode), song.album)];
+    tiles.set(song.album_id, link(pathOf({ type: 'episode', id: song.id }), 'tile', parts));
+  }
+  return tiles;
+}
 
 function explainAdding() {
   const commands = {
