@@ -1,56 +1,13 @@
-// Lyrics, radio, mixes, podcasts, availability and app passwords, for an operator on a desktop and a guest on a phone.
+// Lyrics, radio, mixes, availability and app passwords, for an operator on a desktop and a guest on a phone.
 
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { launch } from './browsers.js';
 import { writeCollection, writeSong } from './collection.js';
-import { Server, until } from './server.js';
-import { Tab } from './tab.js';
-import { HOSTILE, LINES, subscribe, writeLyrics } from './words.js';
-
-const server = new Server();
-let browser, ann, sam;
+import { alone, ann, party, sam, server, start, stop, visited } from './pair.js';
+import { HOSTILE, LINES, writeLyrics } from './words.js';
 
 const find = async (words, type = 'song') => (await ann.rpc('Catalog/Search', { words, type })).rows[0];
-const visited = (tab, name) => tab.run(async (name) => (await import('/web/app/state/visit.js')).visit[name], name);
-
-/** Ann listens alone, with nothing queued. */
-async function alone() {
-  await ann.run(async () => (await import('/web/app/state/visit.js')).visit.leave());
-  server.jam('close', (await ann.rpc('Speakers/PersonalRoom')).room);
-}
-
-/** Ann and Sam are in a new room, which has these songs and is paused. */
-async function party(...titles) {
-  const { room } = server.jam('create', 'Party');
-  server.jam('room', room, 'guests-search', 'on');
-  for (const title of titles) server.jam('add', room, '--find', title);
-  const { link } = server.jam('invite', room);
-  for (const tab of [ann, sam]) {
-    if (tab.page.url() === 'about:blank') await tab.load(link);
-    else await tab.go(`/j/${room}${tab === sam ? new URL(link).hash : ''}`);
-    await tab.tap('#as-remote');
-    await tab.says('#step');
-  }
-  return room;
-}
-
-/** Listens for long enough to count. Resolves with the position at which that began. */
-async function listen(tab) {
-  await tab.says('#step', 'step ±');
-  const fromMs = await visited(tab, 'positionMs');
-  await tab.run(async () => {
-    const { events, player } = await import('/web/app/state/app.js');
-    // The page samples its position at each tick, and starts again after a dropout.
-    for (let sinceMs = performance.now(); performance.now() - sinceMs < 2_500; ) {
-      await new Promise((done) => events.addEventListener('tick', done, { once: true }));
-      if (player.state !== 'playing') sinceMs = performance.now();
-    }
-  });
-  return fromMs;
-}
-
 const showsLine = (tab, text) =>
   tab.waitFor(
     `"${text}" to be current and in view`,
@@ -67,13 +24,9 @@ before(async () => {
   writeLyrics(`${server.music}/0/1.lrc`, [...LINES, HOSTILE]);
   writeFileSync(`${server.music}/0/2.lrc`, [...LINES, ...LINES, ...LINES].join('\n'));
   writeSong(`${server.music}/rude/1.wav`, { title: 'Rude Words', artist: 'Sailors', explicit: true });
-  await server.start();
-  server.claimAndScan();
-  browser = await launch('chromium');
-  [ann, sam] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
-  await ann.logIn(server.url, 'Ann');
+  await start();
 });
-after(() => Promise.all([browser?.close(), server.remove()]));
+after(stop);
 
 test('lyrics follow the room in the app and on the wall, and untimed ones scroll freely', async () => {
   const room = await party('Velvet Gardens', 'Northern Signals', 'Paper Rivers');
@@ -173,61 +126,6 @@ test('similar songs lead to a radio, and likes to a mix', async () => {
   await ann.tap('#entries .main', mix.songs[1].title);
   await ann.says('#title', mix.songs[1].title);
   await ann.says('#queue', mix.songs[2].title);
-});
-
-test('an episode plays from a chapter, and resumes there in a jam', async () => {
-  await alone();
-  await ann.tap('#tab-podcast');
-  await ann.says('.empty', 'No podcasts');
-  await subscribe(server);
-  await ann.tap('.empty button', 'Check again');
-  await ann.tap('.card a', 'Field Notes');
-  await ann.says('h1', 'Field Notes');
-  await ann.tap('#episodes a', 'The lighthouse keeper');
-  await ann.says('#notes', 'on a rock in the sea');
-  await ann.says('#notes', HOSTILE);
-  await ann.tap('#chapters button', 'The storm');
-  await ann.says('#chapters [aria-current]', 'The storm');
-  await ann.tap('#chapters button', 'Going home');
-  await ann.says('#chapters [aria-current]', 'Going home');
-  const fromMs = await listen(ann);
-  await ann.tap('#play-all', 'Pause');
-  await ann.says('.hero', '4 min left');
-  await ann.audit('episode');
-
-  await party();
-  await ann.tap('#tab-podcast');
-  await ann.tap('#started button', 'Add The lighthouse keeper');
-  await sam.tap('#expand');
-  await sam.tap('.caption', 'Going home');
-  await sam.lists('#chapters', ['Arrival', 'The storm', 'Going home']);
-  await ann.tap('#rewind');
-  await until('the jump back', async () => (await visited(sam, 'positionMs')) < fromMs);
-  await ann.choose('More about The lighthouse keeper', 'Mark as played', '#started');
-  await ann.says('#episodes li', 'Played');
-  await ann.audit('podcasts');
-});
-
-test('a book goes on with its next part, and a page that closes saves the position', async () => {
-  await alone();
-  const part = (number) =>
-    writeSong(`${server.dir}/book/${number}.wav`, { title: `Part ${number}`, album: 'Long Walk', number, secs: 120 });
-  server.jam('podcast', 'add', part(1), part(2));
-  await ann.tap('#tab-podcast');
-  await ann.tap('.card a', 'Long Walk');
-  await ann.tap('#play-all', 'Play');
-  await ann.lists('#queue', ['Part 2']);
-  await ann.tap('#skip');
-  await ann.says('#title', 'Part 2');
-  await ann.tap('#forward');
-  await until('the jump', async () => (await visited(ann, 'positionMs')) >= 30_000);
-  const heardMs = await listen(ann);
-  await ann.load(`${server.url}/podcasts`);
-  await ann.says('#episodes');
-  await until('the position', async () => {
-    const [last] = (await ann.rpc('Podcasts/List', { id: 'started' })).episodes;
-    return last?.song.title === 'Part 2' && last.position_ms > heardMs;
-  });
 });
 
 test('an app password works at /rest until it is revoked', async () => {

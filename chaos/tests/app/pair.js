@@ -1,0 +1,43 @@
+// A node with two people: Ann, the operator, on a desktop, and Sam, a guest, on a phone.
+
+import { launch } from './browsers.js';
+import { Server } from './server.js';
+import { Tab } from './tab.js';
+
+export const server = new Server();
+export let ann, sam;
+let browser;
+
+export async function start() {
+  await server.start();
+  server.claimAndScan();
+  browser = await launch('chromium');
+  [ann, sam] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
+  await ann.logIn(server.url, 'Ann');
+}
+
+export const stop = () => Promise.all([browser?.close(), server.remove()]);
+
+export const visited = (tab, name) =>
+  tab.run(async (name) => (await import('/web/app/state/visit.js')).visit[name], name);
+
+/** Ann listens alone, with nothing queued. */
+export async function alone() {
+  await ann.run(async () => (await import('/web/app/state/visit.js')).visit.leave());
+  server.jam('close', (await ann.rpc('Speakers/PersonalRoom')).room);
+}
+
+/** Ann and Sam are in a new room, which has these songs and is paused. */
+export async function party(...titles) {
+  const { room } = server.jam('create', 'Party');
+  server.jam('room', room, 'guests-search', 'on');
+  for (const title of titles) server.jam('add', room, '--find', title);
+  const { link } = server.jam('invite', room);
+  for (const tab of [ann, sam]) {
+    if (tab.page.url() === 'about:blank') await tab.load(link);
+    else await tab.go(`/j/${room}${tab === sam ? new URL(link).hash : ''}`);
+    await tab.tap('#as-remote');
+    await tab.says('#step');
+  }
+  return room;
+}

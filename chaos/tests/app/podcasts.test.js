@@ -1,0 +1,94 @@
+// Podcasts and audiobooks: notes, chapters, and resuming alone and in a jam.
+
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { writeSong } from './collection.js';
+import { alone, ann, party, sam, server, start, stop, visited } from './pair.js';
+import { until } from './server.js';
+import { HOSTILE, subscribe } from './words.js';
+
+/** Listens for long enough to count. Resolves with the position at which that began. */
+async function listen(tab) {
+  await tab.says('#step', 'step ±');
+  const fromMs = await visited(tab, 'positionMs');
+  await tab.run(async () => {
+    const { events, player } = await import('/web/app/state/app.js');
+    // The page samples its position at each tick, and starts again after a dropout.
+    for (let sinceMs = performance.now(); performance.now() - sinceMs < 2_500; ) {
+      await new Promise((done) => events.addEventListener('tick', done, { once: true }));
+      if (player.state !== 'playing') sinceMs = performance.now();
+    }
+  });
+  return fromMs;
+}
+
+before(start);
+after(stop);
+
+test('an episode plays from a chapter, and resumes there in a jam', async () => {
+  await alone();
+  await ann.tap('#tab-podcast');
+  await ann.says('.empty', 'No podcasts');
+  await subscribe(server);
+  await ann.tap('.empty button', 'Check again');
+  await ann.tap('.card a', 'Field Notes');
+  await ann.says('h1', 'Field Notes');
+  await ann.tap('#episodes a', 'The lighthouse keeper');
+  await ann.says('#notes', 'on a rock in the sea');
+  await ann.says('#notes', HOSTILE);
+  await ann.tap('#chapters button', 'The storm');
+  await ann.says('#chapters [aria-current]', 'The storm');
+  await ann.tap('#chapters button', 'Going home');
+  await ann.says('#chapters [aria-current]', 'Going home');
+  await listen(ann);
+  await ann.tap('#play-all', 'Pause');
+  await ann.says('.hero', '4 min left');
+  await ann.audit('episode');
+
+  const room = await party();
+  await ann.tap('#tab-podcast');
+  await ann.tap('#started button', 'Add The lighthouse keeper');
+  await sam.tap('#expand');
+  await sam.tap('.caption', 'Going home');
+  await sam.lists('#chapters', ['Arrival', 'The storm', 'Going home']);
+  await ann.tap('#toggle', 'Pause');
+  await sam.says('#activity', 'Paused');
+  server.jam('seek', room, '6:10');
+  await ann.says('.timeline', '6:10');
+  await ann.tap('#rewind');
+  await ann.says('.timeline', '5:55');
+  await sam.says('#chapters [aria-current]', 'The storm');
+  await ann.choose('More about The lighthouse keeper', 'Mark as played', '#started');
+  await ann.says('#episodes li', 'Played');
+  await ann.audit('podcasts');
+});
+
+test('a book goes on with its next part, and a page that closes saves the position', async () => {
+  await alone();
+  const part = (number) =>
+    writeSong(`${server.dir}/book/${number}.wav`, { title: `Part ${number}`, album: 'Long Walk', number, secs: 120 });
+  server.jam('podcast', 'add', part(1), part(2));
+  await ann.tap('#tab-podcast');
+  await ann.tap('.card a', 'Long Walk');
+  await ann.tap('#play-all', 'Play');
+  await ann.lists('#queue', ['Part 2']);
+  await ann.tap('#skip');
+  await ann.says('#title', 'Part 2');
+  await ann.tap('#forward');
+  await until('the jump', async () => (await visited(ann, 'positionMs')) >= 30_000);
+  const heardMs = await listen(ann);
+  await ann.load(`${server.url}/podcasts`);
+  await ann.says('#episodes');
+  await until('the position', async () => {
+    const [last] = (await ann.rpc('Podcasts/List', { id: 'started' })).episodes;
+    return last?.song.title === 'Part 2' && last.position_ms > heardMs;
+  });
+  await ann.tap('#tab-home');
+  await ann.tap('#continue a', 'Part 2');
+  await ann.says('h1', 'Part 2');
+  // As the history links it.
+  await ann.go(`/album/${(await ann.rpc('Podcasts/List')).shows.find(({ book }) => book).id}`);
+  await ann.lists('#episodes', ['Part 1', 'Part 2']);
+});
+
+test('nothing went wrong meanwhile', () => assert.deepEqual([...ann.problems, ...sam.problems], []));
