@@ -142,7 +142,10 @@ fn contents<'a>(
             let mut items: Vec<_> = present.into_iter().map(|member| member.item).collect();
             let seen = state.library().items_in(group).filter(|item| viewer.sees(item));
             items.extend(seen.filter(|item| state.state_of(item) == ItemState::Missing));
-            let first = items.first().ok_or_else(|| Rejection::item_unknown(&id))?;
+            let first = items.first().ok_or_else(|| {
+                let reason = state.restriction_in(viewer, Selection::Group(group));
+                reason.unwrap_or_else(|| Rejection::item_unknown(&id))
+            })?;
             Ok((title_of(state.library().resolve(group), first.details()), items))
         }
         _ => Err(Rejection::item_unknown(&id)),

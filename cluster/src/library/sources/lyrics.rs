@@ -45,10 +45,12 @@ impl Sources {
     ) -> Result<SongLyrics, ApiError> {
         let track = item.track.and_then(|id| state.track(&id));
         let within = if track.is_some() { COPIED_TIMEOUT } else { SOURCE_TIMEOUT };
-        let is_remote = item.details().file.is_some_and(|file| !file.remote_id.is_empty());
+        let song = item.details();
+        let is_converted = track.is_some_and(|it| it.codec != song.codec);
+        let is_remote = song.file.is_some_and(|file| !file.remote_id.is_empty());
         match (self.lyrics_from_source(state, item.id, within).await, track) {
-            // Not every server reports the lyrics in a song's tags.
-            (Ok(lyrics), Some(track)) if is_remote && !lyrics.synced => {
+            // Not every server reports the lyrics in a song's tags, and only ffmpeg reads those of some formats.
+            (Ok(lyrics), Some(track)) if (is_remote || is_converted) && !lyrics.synced => {
                 Ok(better(lyrics, self.lyrics_of_copy(track).await?))
             }
             (Ok(lyrics), Some(track)) if !lyrics.synced => {
