@@ -48,6 +48,8 @@ fn regions_limit_sources_and_items() -> Result<()> {
         format!("add --item {diary}"),
         format!("add --item track-{track}"),
         format!("lyrics {secret}"),
+        format!("download {diary}"),
+        format!("radio {secret}"),
         "add Private/1.mp3".to_owned(),
         "playlist play Mine".to_owned(),
     ] {
@@ -83,11 +85,14 @@ fn a_room_excludes_explicit_songs() -> Result<()> {
         site.jam("host", line)?;
     }
     let track = site.text("host", "add Crude.mp3", "track")?;
-    assert_eq!(site.refusal("ann", "room Party explicit off")?, "not_allowed");
+    let room = site.text("host", "room", "room")?;
+    assert_eq!(site.refusal("ann", &format!("room {room} explicit off"))?, "not_allowed");
     site.jam("host", "room explicit off")?;
     assert_eq!(site.jam("host", "room")?[0]["settings"]["explicit"], "off");
     site.wait_for_queue(&["Clean"])?;
-    for line in ["add --find rude", "add Crude.mp3", &format!("add --item track-{track}")] {
+    for line in
+        ["add --find rude", "radio rude", "add Crude.mp3", &format!("add --item track-{track}")]
+    {
         expect_refusal(&site, "host", line, "this room excludes explicit songs")?;
     }
     for line in [

@@ -58,11 +58,9 @@ fn a_source_gives_lyrics_from_files_and_tags() -> Result<()> {
     let site = Collection::start(1)?;
     let lrc = "\u{feff}[offset:500]\r\n[00:09.00][00:01.00]风\r\n[00:05.25]tide";
     let utf16: Vec<_> = lrc.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let windows_1251 = b"[00:01]\xd2\xe8\xf5\xee\xe5 \xec\xee\xf0\xe5, \xe8 \xe2\xe5\xf2\xe5\xf0 \xef\xee\xb8\xf2 \xed\xe0\xe4 \xe2\xee\xeb\xed\xee\xe9";
     fs::write(site.path("Music/a/1.lrc"), utf16)?;
-    fs::write(
-        site.path("Music/a/2.LRC"),
-        b"[00:01]\xf2\xe8\xf5\xee\xe5 \xec\xee\xf0\xe5 \xe8 \xe2\xe5\xf2\xe5\xf0",
-    )?;
+    fs::write(site.path("Music/a/2.LRC"), windows_1251)?;
     write_tagged(&site, "Music/Plain.mp3", 1, "USLT", b"\x03eng\0one\r\n\r\ntwo")?;
     let syllables = b"\x03\0\0\0\x02\x01\0sun\0\0\0\0\x10rise\0\0\0\0\x20\nnoon\0\0\0\x01\0";
     write_tagged(&site, "Music/Timed.mp3", 1, "SYLT", syllables)?;
@@ -70,7 +68,7 @@ fn a_source_gives_lyrics_from_files_and_tags() -> Result<()> {
     site.jam("host", "library scan --wait")?;
     for (song, expected) in [
         ("harbour", "500 风|4750 tide|8500 风"),
-        ("anchor", "1000 тихое море и ветер"),
+        ("anchor", "1000 Тихое море, и ветер поёт над волной"),
         ("plain", "one||two"),
         ("timed", "16 sunrise|256 noon"),
         ("field", "1000 up|2000 down"),
@@ -130,8 +128,10 @@ fn every_node_has_lyrics_and_those_of_copies_outlive_the_source() -> Result<()> 
     let reader = site.jam("host", "library source Music")?[0]["node"].as_u64().context("a node")?;
     site.cluster.kill(reader as usize)?;
     fs::remove_dir_all(site.path("Music"))?;
-    assert_eq!(lyrics(&site, "host", "anchor")?, "1000 chain");
-    Ok(())
+    // Until there is a leader again, a node that lags answers from what it has.
+    wait_until("the copy's lyrics", || {
+        Ok((lyrics(&site, "host", "anchor")? == "1000 chain").then_some(()))
+    })
 }
 
 #[test]
