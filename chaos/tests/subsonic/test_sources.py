@@ -1,6 +1,7 @@
 """A Subsonic server as a source of the library: Supysonic, and a double that misbehaves."""
 
 import json
+import shutil
 import socket
 import subprocess
 import sys
@@ -186,7 +187,22 @@ class Misbehaving(Case):
         self.assertEqual(self.songs()["New name"], before["Song 1"])
         self.assertEqual(list(self.playlists()), ["Road"])
 
-        self.go_offline()
+    def test_playlists_are_restored_restricted_and_forgotten_with_their_source(self):
+        self.start()
+        self.jam("cluster", "backup", "backup.jam")
+        self.node.kill()
+        self.node.wait()
+        shutil.rmtree(self.home / "data")
+        self.jam("cluster", "restore", "backup.jam", "--data=data")
+        self.spawn(*self.jamd)
+        wait("an offline source", lambda: not self.scan()["online"])
+        self.assertEqual(self.playlists(), {"Road": ["Song 3", "Song 1", "Song 3"]})
+        road = self.jam("playlist", "list")[0]["id"]
+
+        self.jam("library", "source", "nas", "--restrict")
+        self.assertEqual(self.jam("--user=Subsonic", "playlist", "list"), [])
+        self.assertIn("that you may see", self.refusal("playlist", "show", road))
+        self.jam("library", "source", "nas", "--unrestrict")
         self.jam("library", "source", "nas", "--forget")
         self.assertEqual((self.songs(), self.playlists()), ({}, {}))
 
