@@ -130,9 +130,13 @@ class Misbehaving(Case):
 
     def start(self):
         (self.home / "jamd.toml").write_text(f'subsonic = "nas={self.server.url}"\nsubsonic-password-file = "password"')
-        self.node = self.spawn(*self.jamd, "--config=jamd.toml")
-        wait("the node", lambda: self.server.calls)
+        self.start_node("--config=jamd.toml")
+        wait("the first request", lambda: self.server.calls)
         return self.scan()
+
+    def start_node(self, *flags):
+        self.node = self.spawn(*self.jamd, *flags)
+        wait("the node", lambda: get(self.port, "/"))
 
     def go_offline(self):
         self.server.faults = {"*": lambda _: (503, {}, b"")}
@@ -194,8 +198,9 @@ class Misbehaving(Case):
         self.node.wait()
         shutil.rmtree(self.home / "data")
         self.jam("cluster", "restore", "backup.jam", "--data=data")
-        self.spawn(*self.jamd)
-        wait("an offline source", lambda: not self.scan()["online"])
+        self.start_node()
+        wait("the restored catalog", self.songs)
+        self.go_offline()
         self.assertEqual(self.playlists(), {"Road": ["Song 3", "Song 1", "Song 3"]})
         road = self.jam("playlist", "list")[0]["id"]
 
