@@ -1,10 +1,14 @@
 //! Who did something in a room.
 
+mod user;
+
 use std::cmp::Ordering;
 use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
 
+pub use self::user::User;
+pub(crate) use self::user::key_of;
 use crate::ids::{InvalidName, PersonId};
 
 /// What a person is called who was forgotten.

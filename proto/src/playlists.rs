@@ -13,9 +13,10 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 pub use self::entries::{Entries, Entry};
-pub use self::ids::{Mark, User, Visibility};
+pub use self::ids::{Mark, Visibility};
 pub use self::playlist::Playlist;
 use crate::author::Author;
+pub use crate::author::User;
 use crate::library::{ItemId, PlaylistId};
 use crate::wire::v1::SavedPlayQueue;
 

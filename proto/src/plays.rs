@@ -19,6 +19,7 @@ pub use self::month::Month;
 pub use self::pool::split;
 pub use self::retention::Caps;
 use crate::author::Author;
+pub(crate) use crate::author::key_of;
 use crate::ids::RoomCode;
 use crate::wire::v1::PrivacySettings;
 
@@ -145,8 +146,4 @@ impl Plays {
         }
         self.edit(code, key, |history| *history = History::default());
     }
-}
-
-pub(crate) fn key_of(person: &Author) -> Author {
-    person.id().map_or_else(|| person.clone(), |id| Author::new(Some(id), ""))
 }

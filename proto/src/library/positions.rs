@@ -3,10 +3,9 @@
 use imbl::{OrdMap, OrdSet};
 
 use super::ItemId;
-use crate::author::Author;
+use crate::author::{Author, key_of};
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::plays::key_of;
 use crate::wire::log::v1::StoredPosition;
 
 const OWN_POSITIONS_MAX: usize = 5_000;

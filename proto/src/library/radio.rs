@@ -8,11 +8,10 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use super::{ItemId, Viewer};
-use crate::author::Author;
+use crate::author::{Author, User};
 use crate::denial::Denial;
 use crate::event::Repeat;
 use crate::ids::{EntryId, RoomCode};
-use crate::playlists::User;
 use crate::room::Room;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1::{MixSet, StoredMix};

@@ -5,9 +5,8 @@
 use std::sync::Arc;
 
 use super::{Item, ItemId, Library, Positions};
-use crate::author::Author;
+use crate::author::{Author, key_of};
 use crate::ids::PersonId;
-use crate::plays::key_of;
 
 impl Library {
     /// Whether an item is an episode or part of an audiobook.

@@ -1,20 +1,9 @@
-//! People, marks and visibilities, and their text forms, which the log and the API share.
+//! Marks and visibilities, and their text forms, which the log and the API share.
 
 use std::fmt;
-use std::sync::Arc;
 
-use crate::author::Author;
-use crate::ids::{PersonId, check_user_name};
+use crate::author::User;
 use crate::library::{Group, GroupKind, PlaylistId, Selection};
-
-/// A person, identified so that a rename changes nothing.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum User {
-    /// Somebody without a login, by name.
-    Unverified(Arc<str>),
-    /// Somebody with a login.
-    Person(PersonId),
-}
 
 /// What can be saved or followed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,32 +26,6 @@ pub enum Visibility {
     Link,
     /// The same, and it is listed for everybody but guests.
     Public,
-}
-
-impl User {
-    /// The name counts only without a login.
-    pub fn new(person: Option<PersonId>, name: &str) -> Self {
-        person.map_or_else(|| Self::Unverified(name.into()), Self::Person)
-    }
-
-    /// The person behind a name in a room.
-    pub fn of(author: &Author) -> Self {
-        Self::new(author.id(), author.name())
-    }
-
-    /// `None`: without a login.
-    pub fn id(&self) -> Option<PersonId> {
-        if let Self::Person(id) = self { Some(*id) } else { None }
-    }
-
-    /// From its text form.
-    pub fn parse(text: &str) -> Option<Self> {
-        match text.split_once('-')? {
-            ("person", id) => PersonId::from_wire(&hex::decode(id).ok()?).ok().map(Self::Person),
-            ("user", name) => check_user_name(name).ok().map(|()| Self::Unverified(name.into())),
-            _ => None,
-        }
-    }
 }
 
 impl Mark {
@@ -104,15 +67,6 @@ impl Visibility {
     /// From that name.
     pub fn parse(name: &str) -> Option<Self> {
         [Self::Private, Self::Link, Self::Public].into_iter().find(|it| it.as_str() == name)
-    }
-}
-
-impl fmt::Display for User {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unverified(name) => write!(out, "user-{name}"),
-            Self::Person(id) => write!(out, "person-{}", hex::encode(id.0)),
-        }
     }
 }
 

@@ -4,7 +4,8 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use super::entries::{Entries, Entry};
-use super::ids::{User, Visibility};
+use super::ids::Visibility;
+use crate::author::User;
 use crate::library::{ItemId, PlaylistId, SourceId};
 
 /// How many removed entries can still serve as a position.

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use super::{Profile, Radio, RoomRadio, Station};
-use crate::author::Author;
+use crate::author::{Author, User};
 use crate::convert::Malformed;
 use crate::ids::{EntryId, RoomCode};
 use crate::library::ItemId;
-use crate::playlists::User;
 use crate::wire::log::v1 as log;
 
 impl Radio {
