@@ -91,7 +91,7 @@ fn main() -> Result<()> {
     ann.scene("", "ann moved", 1.0)?;
     ann.picture("queue")?;
     ann.scene("4", "songs of your rooms", 1.0)?;
-    ann.scene("/ar", "/ar", 1.0)?;
+    ann.scene("/ho", "/ho", 1.0)?;
     ann.picture("library")?;
     ann.scene("\ra", "ann added", 1.0)?;
     jam(&cluster, "bob", &["vote"])?;
