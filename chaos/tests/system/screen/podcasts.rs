@@ -20,7 +20,8 @@ fn a_book_is_found_queued_and_sought_by_chapter() -> Result<()> {
     ann.press("4")?;
     ann.shows("Podcasts and books/")?;
     ann.press("G\r")?;
-    ann.wait_for("the shows", |text| in_order(text, &["Continue listening/", "Emma/", "1 part"]))?;
+    ann.wait_for("the shows", |text| in_order(text, &["Continue listening/", "Emma/"]))?;
+    ann.shows("1 part, 1 to hear")?;
     ann.press("j\r\r")?;
     party.wait_for_queue(&["Emma"])?;
     ann.press("1")?;
