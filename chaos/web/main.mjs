@@ -186,7 +186,8 @@ test('the wall screen shows a link that leads in', async () => {
   await ann.look(shots, 'screen');
   assert.equal(run('zbarimg', '--raw', `${shots}/screen-desktop-dark.png`), link);
   await ann.page.goto(`${origin}/account`);
-  await Promise.all([ann.page.waitForNavigation(), ann.tap('#log-out')]);
+  await ann.tap('#log-out');
+  await ann.says('#come-in', 'Log in');
   await ann.page.goto(link);
   await ann.says('#door-about', 'You are invited');
   await ann.look(shots, 'door');

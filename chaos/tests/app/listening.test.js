@@ -51,7 +51,8 @@ test('lyrics follow the room in the app and on the wall, and untimed ones scroll
   await ann.page.mouse.move(...(await ann.point('.lyrics')));
   await ann.page.mouse.wheel({ deltaY: 300 });
   await ann.waitFor('the scroll', () => document.querySelector('.lyrics').scrollTop === 300);
-  server.jam('seek', room, '2:00');
+  // Until the skip is heard, `jam seek` would still name the previous song.
+  assert.ok(await ann.run(async () => (await import('/web/app/state/commands.js')).seek(120_000)));
   await ann.says('.timeline', '2:0');
   assert.equal(await ann.run(() => document.querySelector('.lyrics').scrollTop), 300);
   await ann.tap('#skip');
