@@ -3,8 +3,7 @@
 use std::cell::OnceCell;
 use std::sync::Arc;
 
-use realfft::num_complex::Complex;
-use realfft::{ComplexToReal, RealFftPlanner, RealToComplex};
+use jam_fft::{Complex, ComplexToReal, RealToComplex};
 
 use super::band::compared;
 use super::interpolate::Sinc;
@@ -84,7 +83,6 @@ pub struct Reference {
 impl Reference {
     /// Prepares `songs` for recordings at `sample_rate`.
     pub fn new(songs: Vec<Song>, sample_rate: u32) -> Self {
-        let mut planner = RealFftPlanner::new();
         let tracks = songs.into_iter().map(|song| {
             let samples = resample(&song.samples, song.sample_rate, sample_rate, RINGS);
             let samples = compared(&samples, sample_rate);
@@ -102,8 +100,8 @@ impl Reference {
             sample_rate,
             tracks: tracks.collect(),
             sinc: Sinc::new(),
-            forward: planner.plan_fft_forward(SEARCH_BLOCK),
-            backward: planner.plan_fft_inverse(SEARCH_BLOCK),
+            forward: jam_fft::forward(SEARCH_BLOCK),
+            backward: jam_fft::inverse(SEARCH_BLOCK),
         }
     }
 

@@ -8,8 +8,7 @@
 
 use std::f32::consts::PI;
 
-use realfft::RealFftPlanner;
-use realfft::num_complex::Complex;
+use jam_fft::Complex;
 
 /// Silence kept around the sound, so that the ringing of a hard edge does not wrap around from
 /// the song's end to its beginning.
@@ -37,9 +36,8 @@ pub fn resample(samples: &[f32], from: u32, to: u32, around: usize) -> Vec<f32> 
     let blocks = blocks.div_ceil(1 << octave) << octave;
     let (len_in, len_out) = (blocks * block_in, blocks * block_out);
 
-    let mut planner = RealFftPlanner::<f32>::new();
-    let forward = planner.plan_fft_forward(len_in);
-    let backward = planner.plan_fft_inverse(len_out);
+    let forward = jam_fft::forward(len_in);
+    let backward = jam_fft::inverse(len_out);
     let mut time = forward.make_input_vec();
     time[..samples.len()].copy_from_slice(samples);
     let mut spectrum = forward.make_output_vec();

@@ -2,8 +2,6 @@
 
 use std::f32::consts::TAU;
 
-use realfft::RealFftPlanner;
-
 use crate::sound::Sound;
 
 const RATE_HZ: usize = 11_025;
@@ -85,7 +83,7 @@ impl Analyzer {
 
 /// The power of each bin, and how much the spectrum rises with each hop.
 fn spectrum_and_flux(mono: &[f32], gain: f32) -> (Vec<f32>, Vec<f32>) {
-    let fft = RealFftPlanner::<f32>::new().plan_fft_forward(WINDOW);
+    let fft = jam_fft::forward(WINDOW);
     let hann = |at| gain * (0.5 - 0.5 * (TAU * at as f32 / WINDOW as f32).cos());
     let window: Vec<_> = (0..WINDOW).map(hann).collect();
     let (mut input, mut output) = (Vec::new(), fft.make_output_vec());
