@@ -29,7 +29,9 @@ stage_build() {
 }
 
 stage_compat() { scripts/compat check; }
-stage_sim() { "$bin/jam-chaos" sim --seeds 5..8 --profile hell --twice --keep "$target/sim"; }
+simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --twice --keep "$target/sim"; }
+stage_sim() { simulate 5..6; }
+stage_seeds() { simulate 7..106; }
 stage_unit() { tests -E "not ($realtime | $waiting)"; }
 stage_doc() { cargo test --locked --workspace --doc --no-fail-fast; }
 stage_processes() { tests --test-threads $((2 * $(nproc))) -E "($waiting) - ($realtime)"; }
