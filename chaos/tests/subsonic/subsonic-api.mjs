@@ -12,6 +12,8 @@ const titles = (songs) => songs.map((song) => song.title);
 for (const options of [{ auth: { username: 'ann', password } }, { auth: { apiKey: password }, post: true }]) {
   const api = connect(options);
   assert.equal((await api.ping()).openSubsonic, true);
+  const [folder] = (await api.getMusicFolders()).musicFolders.musicFolder;
+  assert.deepEqual(titles((await api.getIndexes({ musicFolderId: folder.id })).indexes.child), ['untagged']);
   const { searchResult3: found } = await api.search3({ query: 'tides' });
   const { album } = await api.getAlbum({ id: found.album[0].id });
   assert.deepEqual(titles(album.song), ['Ebb <1>', 'Flood']);

@@ -69,7 +69,7 @@ class Clients(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(len(await app.get_songs_by_genre("Pop")), 3)
         for order in ("newest", "random", "alphabeticalByName", "alphabeticalByArtist"):
             self.assertIn("Wind", [it.name for it in await app.get_album_list2(order)])
-        self.assertEqual(titles(await app.get_album_list("byYear", from_year=2000, to_year=2010)), ["Wind"])
+        self.assertEqual([it.name for it in await app.get_album_list("byYear", from_year=2000, to_year=2010)], ["Wind"])
         self.assertEqual(len(await app.get_random_songs(2)), 2)
         self.assertIn("Flood", titles(await app.get_similar_songs(self.ebb)))
         self.assertIn("让一切随风", titles(await app.get_similar_songs2(artists["Björk & Co"])))
@@ -77,8 +77,8 @@ class Clients(unittest.IsolatedAsyncioTestCase):
         self.assertIsNotNone(await app.get_album_info2(album.id))
 
     async def test_browsing_by_folder(self):
-        [folder] = await self.app.get_music_folders()
-        top = await self.app.get_indexes(folder.id)
+        # This client misreads the specified form of getMusicFolders, so subsonic-api.mjs covers that.
+        top = await self.app.get_indexes()
         self.assertEqual(titles(top.child), ["untagged"])
         [album] = (await self.app.get_music_directory(top.index[0].artist[0].id)).child
         self.assertEqual(titles((await self.app.get_music_directory(album.id)).child), ["Ebb <1>", "Flood"])

@@ -156,6 +156,9 @@ pub(super) fn album(view: &View, album: &Album, style: Style) -> Element {
             .flag("isDir", true)
             .text("parent", artist)
             .text("album", &row.title)
+            // py-opensonic requires these two here as well.
+            .text("name", &row.title)
+            .number("songCount", row.songs)
             .text("mediaType", "album"),
         Style::Tags => common.number("songCount", row.songs).flag("isCompilation", row.compilation),
     }

@@ -137,7 +137,8 @@ impl Jukebox<'_> {
             .number("currentIndex", index.map_or(-1, |index| index as i64))
             .flag("playing", now.sounding.playing && current.is_some())
             .decimal("gain", gain)
-            .decimal("volume", gain)
+            // The OpenAPI description requires this, as an integer from 0 to 1.
+            .number("volume", u64::from(gain > 0.0))
             .number("position", now.sounding.position.as_secs_f64() as u64))
     }
 
