@@ -67,6 +67,27 @@ fn common_mistakes_and_other_encodings_change_nothing() {
 }
 
 #[test]
+fn incomplete_dates_and_unescaped_notes_are_read() {
+    for (date, hour) in [
+        ("Mon, 12 Jan 2026 10:00:00 BST", 10),
+        ("<![CDATA[12 Jan 2026 10:00:00]]>", 10),
+        ("Mon, 12 Jan 2026", 0),
+        ("2026-01-12 10:00:00", 10),
+        ("2026-01-12T10:00:00+02:00", 8),
+        ("Mon, 12 Jan 2026 10:00:00 &#43;0100", 9),
+        ("Mon, 12 Jan 2026 10:00 EST", 15),
+    ] {
+        let feed = parse(FEED.replace("Mon, 12 Jan 2026 10:00:00 GMT", date)).expect(date);
+        assert_eq!(feed.episodes[0].published_unix, 1_768_176_000 + hour * 3600, "{date}");
+    }
+    let notes = "Moons</title><description><p>Io<br/>and <b>Europa</b></p></description>";
+    assert_eq!(
+        read(FEED.replace("Moons</title>", notes))["episodes"][1]["notes"],
+        "Io\nand Europa"
+    );
+}
+
+#[test]
 fn keys_survive_new_audio_urls_and_a_guid_survives_a_new_title() {
     let keys = |text: &str| [0, 1].map(|at| read(text)["episodes"][at]["key"].clone());
     assert_eq!(keys(FEED), keys(&FEED.replace(".mp3", "-v2.mp3").replace("Comets", "Other")));
