@@ -28,6 +28,10 @@ const FIRST_MONDAY_UNIX: i64 = 4 * DAY_SECS;
 const NEW_SECS: i64 = 30 * DAY_SECS;
 /// A node whose clock is behind by less than this accepts the mixes of the next period.
 const SKEW_SECS: i64 = DAY_SECS;
+/// How long a mix lasts that is made while a scan adds songs.
+const PROVISIONAL_SECS: i64 = 60;
+/// A scan counts as adding songs if the library has one of at most this age.
+const GROWING_SECS: i64 = 600;
 
 /// The mixes of one person, kind and period.
 struct Order {
@@ -54,6 +58,7 @@ impl Recommender {
         let (changes, person) = (&self.queueing.changes, Author::new(who.person(), &asked.user));
         let (state, user) = (changes.read().await, User::of(&person));
         let (viewer, now_unix) = (viewer(&state, who, "")?, changes.people.now_unix());
+        let mut is_growing = None;
         for &kind in &kinds {
             let stored = state.library().radio().mixes(&user, kind);
             let is_valid = stored.is_some_and(|set| is_current(kind, set.until_unix, now_unix));
@@ -62,7 +67,13 @@ impl Recommender {
             }
             let until_unix = period_end(kind, now_unix);
             let order = Order { person: person.clone(), viewer: viewer.clone(), kind, until_unix };
-            let set = self.with_model(move |model, state| order.make(model, state)).await?;
+            if is_growing.is_none() {
+                is_growing = Some(self.is_library_growing(&state, now_unix).await);
+            }
+            let mut set = self.with_model(move |model, state| order.make(model, state)).await?;
+            if is_growing == Some(true) {
+                set.until_unix = set.until_unix.min(now_unix + PROVISIONAL_SECS);
+            }
             // Having no mix is not worth a log entry, unless that ends an old one.
             if !set.mixes.is_empty() || stored.is_some_and(|old| !old.mixes.is_empty()) {
                 let replaces_unix = stored.map_or(0, |old| old.until_unix);
@@ -72,6 +83,13 @@ impl Recommender {
             }
         }
         Ok(list(&changes.group.read(Shard::clone), &viewer, &user, &kinds, asked.export))
+    }
+
+    /// A routine scan that finds nothing does not count.
+    async fn is_library_growing(&self, state: &Shard, now_unix: i64) -> bool {
+        let newest = state.library().items().next_back().map(|item| item.added_unix);
+        newest.is_none_or(|added| now_unix - added <= GROWING_SECS)
+            && self.queueing.sources.has_running_scan(state).await
     }
 }
 

@@ -30,6 +30,16 @@ impl Sources {
         nodes.into_iter().zip(join_all(asked).await).collect()
     }
 
+    /// Whether a node with an online source reports a running scan.
+    pub(crate) async fn has_running_scan(&self, state: &Shard) -> bool {
+        let nodes: BTreeSet<u64> =
+            state.library().sources().filter(|it| it.1.is_online).map(|it| it.1.node).collect();
+        let asked: Vec<_> =
+            nodes.iter().map(|node| self.reports_of(*node, ScanReportRequest::default())).collect();
+        let reports = join_all(asked).await;
+        reports.iter().flatten().flatten().any(|it| it.scanning)
+    }
+
     pub(super) async fn reports_of(
         &self,
         node: u64,

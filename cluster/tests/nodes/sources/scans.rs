@@ -8,10 +8,13 @@ use std::process::Command;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, SystemTime};
 
+use jam_proto::wire::v1::MixesRequest;
+use jam_proto::wire::v1::radio_client::RadioClient;
+
 use super::disk::Fault;
 use super::folder::{Music, song};
 use super::node::{Node, skipped, until};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, channel};
 use crate::jam::Ran;
 
 #[tokio::test]
@@ -90,6 +93,11 @@ async fn the_first_songs_are_in_the_catalog_while_the_scan_runs() {
     (0..40).for_each(|number| music.put(format!("{number}.wav"), number, ""));
     let node = Node::start_with(Fault::Hangs(music.path("39.wav")), &[&music.flag()]).await;
     assert!(until(&node.address, |status| status.items > 0).await.scanning);
+    // A mix of those few does not last for its week.
+    let asked = MixesRequest { kind: "weekly".to_owned(), user: "ann".to_owned(), export: false };
+    let list = RadioClient::new(channel(&node.address)).mixes(asked).await.expect("mixes");
+    let now = SystemTime::UNIX_EPOCH.elapsed().expect("a clock").as_secs() as i64;
+    assert!(list.into_inner().mixes[0].until_unix <= now + 120);
     node.disk.set(Fault::None);
     assert_eq!(until(&node.address, |status| !status.scanning).await.items, 40);
 }
