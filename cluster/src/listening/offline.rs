@@ -138,7 +138,7 @@ fn contents<'a>(
             state.item_for(viewer, id).map(|item| (item.details().title, vec![item]))
         }
         Some(Selection::Group(group)) => {
-            let present = state.members(viewer, Selection::Group(group), true);
+            let present = state.members_to_play(viewer, Selection::Group(group), false);
             let mut items: Vec<_> = present.into_iter().map(|member| member.item).collect();
             let seen = state.library().items_in(group).filter(|item| viewer.sees(item));
             items.extend(seen.filter(|item| state.state_of(item) == ItemState::Missing));

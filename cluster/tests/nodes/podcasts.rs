@@ -84,6 +84,9 @@ async fn an_import_goes_on_after_malformed_feeds_and_episodes() {
     assert_eq!(fetched(&ann), ["Moons"]);
     site.publish(&["Moons", "Comets"]);
     assert_eq!(ann.last("podcast refresh")["fetched"], 1);
+    let show = ann.last("podcast list");
+    ann.all(&format!("download {}", show["id"].as_str().expect("an id")));
+    assert!(ann.text("downloads").contains("2 of 2 songs"));
 }
 
 #[tokio::test]
