@@ -12,6 +12,7 @@ mod listening;
 mod notices;
 mod offline;
 mod outage;
+pub(crate) mod pinned;
 mod plain;
 mod presence;
 pub(crate) mod screen;

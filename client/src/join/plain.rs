@@ -9,6 +9,7 @@ use super::followed;
 use super::keys::{self, Key};
 use super::line::LineView;
 use super::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
+use super::pinned;
 use super::screen::{self, Screen};
 use super::sync::Sync;
 use crate::cli::JoinArgs;
@@ -117,7 +118,9 @@ impl<'a> Plain<'a> {
                 volume: listening.device.volume().percent,
                 muted: listening.device.volume().is_muted,
             };
-            self.screen.draw(line.lines(screen::width()));
+            let status = line.lines(screen::width());
+            let code = pinned::lines(status.len());
+            self.screen.draw([code, status].concat());
         }
     }
 

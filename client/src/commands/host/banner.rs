@@ -9,7 +9,7 @@ use super::party::{Link, Party};
 use crate::cli::Options;
 use crate::commands::people::invites::qr_code;
 use crate::error::Failure;
-use crate::join::screen;
+use crate::join::{pinned, screen};
 use crate::net::reachable;
 
 const LOGIN_LINK: &str = "login-link";
@@ -39,14 +39,16 @@ pub(super) async fn link_changed(party: &Party<'_>, link: &Link, why: &str) {
 /// `kind` is for programs.
 pub(super) async fn notice(options: &Options, kind: &str, text: &str) {
     let object = json!({"event": "notice", "kind": kind, "message": text});
+    pinned::add_notice(text);
     print(options, object, text.to_owned()).await;
 }
 
+/// Also pins the QR code in the live display. If it can't be shown there, the text has it.
 fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
     let url = link.url();
     let mut object = json!({"link": url, "room": party.room.as_str(), "servers": party.server()});
     let code = qr_code(&url).filter(|_| stdout().is_terminal()).unwrap_or_default();
-    let mut text = format!("{code}Guests: {url}\n");
+    let mut text = format!("Guests: {url}\n");
     let warning = if party.args.listen.ip().is_loopback() {
         "This link works only on this machine, because --listen is a loopback address."
     } else if reachable::is_local_only(&url) {
@@ -59,6 +61,11 @@ fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
         "The link is not encrypted: use it only on a network that you trust."
     };
     object["warning"] = warning.into();
+    let caption = format!("Scan to join, or scroll up for links.\n{warning}");
+    let is_live = !party.args.headless && !party.user.json && !code.is_empty();
+    if !is_live || !pinned::pin(&code, caption) {
+        text.insert_str(0, &code);
+    }
     (object, text + warning)
 }
 
