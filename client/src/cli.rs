@@ -21,6 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use awaited::Awaited;
+use clap::error::{ContextKind, ContextValue};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser};
 pub use complete::complete_entries_by;
@@ -224,9 +225,19 @@ pub(crate) fn read<V>(
         let is_help = jam_cli::is_help(&error) && !is_json_asked_for();
         match is_help || !error.use_stderr() {
             true => Unread::Help(error),
-            false => Unread::Wrong(Failure::Usage(program.complaint(&error, &command))),
+            false => Unread::Wrong(Failure::Usage(complaint(program, &error, &command))),
         }
     })
+}
+
+/// People try `jam host --domain`, for which the parser would suggest `--join`.
+fn complaint(program: &Program, error: &clap::Error, command: &Command) -> String {
+    const DOMAIN: &str = "--domain is a flag of jamd; for friends on the internet, run \
+                          `jamd --domain NAME --data DIR --music DIR` instead of `jam host`";
+    match error.get(ContextKind::InvalidArg) {
+        Some(ContextValue::String(flag)) if flag == "--domain" => DOMAIN.to_owned(),
+        _ => program.complaint(error, command),
+    }
 }
 
 /// Why there is no command to carry out.

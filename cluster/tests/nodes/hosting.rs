@@ -144,4 +144,6 @@ fn mistakes_get_a_sentence() {
     assert!(ann.refusal(&["Music", &listen]).contains("already in use"));
     let ran = Ran::of(&mut ann.host(&["--join=nonsense"]));
     assert!(ran.code == 2 && ran.stderr.contains("token"), "{ran:?}");
+    let ran = Ran::of(&mut ann.host(&["--domain", "jam.example.net"]));
+    assert!(ran.code == 2 && ran.stderr.contains("`jamd --domain NAME"), "{ran:?}");
 }
