@@ -27,7 +27,7 @@ const HEADROOM: u64 = 10;
 /// Evicts copies, or makes some.
 pub(crate) struct KeepBudget {
     queueing: Queueing,
-    /// Items that were copied ahead once, or could not be. Bounds the work for damaged files and for a budget that is nearly used.
+    /// Items that were evicted, or could not be copied. Bounds the work for damaged files and for a budget that is nearly used.
     tried: Arc<BTreeSet<ItemId>>,
     /// The budget under which they were.
     budget_bytes: u64,
@@ -74,9 +74,10 @@ impl KeepBudget {
     }
 
     /// The catalog may not know yet that a file is gone, so the source looks first.
-    async fn evict(&self, items: &[ItemId]) -> Result<(), ApiError> {
+    async fn evict(&mut self, items: &[ItemId]) -> Result<(), ApiError> {
         let items: Vec<_> =
             self.queueing.sources.verify(items).await.iter().map(|id| id.0).collect();
+        Arc::make_mut(&mut self.tried).extend(items.iter().copied().map(ItemId));
         if !items.is_empty() {
             let evict = operation(None, Kind::EvictCopies(EvictCopies { items }));
             let songs = self.queueing.changes.propose(evict).await?.value;
@@ -93,7 +94,10 @@ impl KeepBudget {
                 Err(error) => tracing::warn!(song = %item, %error, "could not copy a song"),
                 Ok(_) => {}
             }
-            Arc::make_mut(&mut self.tried).insert(item);
+            // A song that loses its copy later, as when its file is replaced, is copied again.
+            if leader.group.read(|state| state.copy_of(state.library().item(item)?)).is_none() {
+                Arc::make_mut(&mut self.tried).insert(item);
+            }
             // Half of the time is left to those who listen.
             sleep(began.elapsed()).await;
         }

@@ -81,6 +81,10 @@ async fn the_budget_takes_only_what_can_be_copied_again_and_a_backup_says_so() {
     let ids = column(&jam.lines(&["songs"]), "id");
     jam.done(&["library", "source", "tunes", "--copy", "all"]).await;
     states(&jam, "copied copied copied copied").await;
+    // Removing a song drops its copy.
+    jam.done(&["library", "remove", &ids[0]]).await;
+    jam.done(&["library", "source", "tunes", "--restore"]).await;
+    states(&jam, "copied copied copied copied").await;
     jam.done(&["add", "--item", &ids[0]]).await;
     fs::remove_file(music.path().join("b.mp3")).expect("it is there");
     jam.done(&["library", "budget", "0"]).await;
