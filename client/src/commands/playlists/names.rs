@@ -75,7 +75,7 @@ impl Service<'_> {
                 .find(|row| row.r#type != "playlist");
             let row = found.ok_or_else(|| {
                 unknown(format!(
-                    "nothing in the library matches '{phrase}'; look for it with `jam search`"
+                    "no song, album or artist matches '{phrase}'; look for it with `jam search`, and name a playlist by its id"
                 ))
             })?;
             self.output.remark(&format!(
