@@ -1,6 +1,7 @@
 //! One account on several machines: hand-offs, the personal room, plays and reports, with real players.
 
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
@@ -34,13 +35,27 @@ fn refusal(result: Result<Value>) -> String {
 }
 
 /// Whether a player ever sounded, and whether it did at its end.
-fn sounded(mut player: JoinProcess) -> Result<(bool, bool)> {
-    player.play_on(1.5)?;
-    let wav = player.wav.clone();
-    player.leave()?;
-    let samples = Recording::open(&wav)?.samples;
+fn sounded(wav: &Path) -> Result<(bool, bool)> {
+    let samples = Recording::open(wav)?.samples;
     let is_loud = |sample: &f32| sample.abs() > 2.0;
     Ok((samples.iter().any(is_loud), samples.iter().rev().take(24_000).any(is_loud)))
+}
+
+/// A recording can't be read until the player has begun it.
+fn wait_for_sound(player: &JoinProcess, wanted: (bool, bool)) -> Result<()> {
+    wait_until(&format!("{wanted:?} in {}", player.wav.display()), || {
+        Ok((sounded(&player.wav).ok() == Some(wanted)).then_some(()))
+    })
+}
+
+/// Lets a player play on and leave, and checks [`sounded`] of its whole recording.
+fn expect_sounded(mut player: JoinProcess, wanted: (bool, bool)) -> Result<()> {
+    player.play_on(1.5)?;
+    wait_for_sound(&player, wanted)?;
+    let wav = player.wav.clone();
+    player.leave()?;
+    assert_eq!(sounded(&wav)?, wanted, "{}", wav.display());
+    Ok(())
 }
 
 #[test]
@@ -63,15 +78,15 @@ fn the_personal_room_goes_on_where_it_stopped() -> Result<()> {
     laptop.wait_for("playing", |line| line["frame"].as_u64() > Some(8_000))?;
     let remote = home.player("phone", &["listen"], 0)?;
     home.expect_speakers(&["laptop*", "phone"])?;
-    assert_eq!(sounded(remote)?, (false, false));
+    expect_sounded(remote, (false, false))?;
     assert_eq!(home.jam("phone", &["volume", "-100"])?[0]["name"], "laptop");
-    assert_eq!(sounded(laptop)?, (true, false));
+    expect_sounded(laptop, (true, false))?;
 
     let stopped = home.jam("phone", &["status"])?[0].clone();
     assert_eq!(stopped["playing"], false);
     let phone = home.player("phone", &["listen"], 0)?;
     let trace = phone.trace.clone();
-    assert_eq!(sounded(phone)?, (true, true));
+    expect_sounded(phone, (true, true))?;
     let trace = fs::read_to_string(trace)?;
     // The trace has frame 0 until the player has rendered something.
     let first: Value = serde_json::from_str(
@@ -90,6 +105,11 @@ fn the_sound_of_a_shared_room_moves_within_the_cap() -> Result<()> {
     home.expect_speakers(&["laptop*"])?;
     let phone = home.player("phone", &["here", "--also"], 0)?;
     home.expect_speakers(&["laptop*", "phone*"])?;
+    wait_for_sound(&laptop, (true, true))?;
+    wait_until("both devices", || {
+        Ok(home.jam(DESK, &["status"])?[0]["listeners"].get(1).cloned())
+    })?;
+    assert_eq!(home.jam(DESK, &["rooms", "Party"])?[0]["listeners"], 1, "a person counts once");
     let pi = home.player("pi", &["listen", "--silent"], 0)?;
     home.expect_speakers(&["laptop*", "phone*", "pi"])?;
 
@@ -100,9 +120,9 @@ fn the_sound_of_a_shared_room_moves_within_the_cap() -> Result<()> {
     assert_eq!(home.jam(DESK, &["here", "--on", "Pi"])?[0]["room"], room);
     home.expect_speakers(&["laptop", "phone", "pi*"])?;
     drop(phone);
-    assert_eq!(sounded(laptop)?, (true, false));
+    expect_sounded(laptop, (true, false))?;
     home.expect_speakers(&["pi*"])?;
-    assert_eq!(sounded(pi)?, (true, true));
+    expect_sounded(pi, (true, true))?;
     assert_eq!(home.jam(DESK, &["status"])?[0]["playing"], true);
     Ok(())
 }
@@ -176,7 +196,7 @@ fn a_remote_takes_the_sound_only_if_nobody_else_does() -> Result<()> {
     play(&home, "laptop")?;
     home.jam(DESK, &["speakers", "stop", "laptop"])?;
     let phone = home.player("phone", &["listen"], 0)?;
-    assert_eq!(sounded(phone)?, (true, true));
+    expect_sounded(phone, (true, true))?;
     laptop.wait_for("the pause", |line| line["state"] == "paused")?;
     home.jam("laptop", &["play"])?;
     home.expect_speakers(&["laptop*"])

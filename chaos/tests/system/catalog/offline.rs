@@ -77,6 +77,11 @@ fn a_download_fetches_only_what_changed_within_its_limit() -> Result<()> {
 fn a_cut_or_damaged_download_resumes_and_a_new_quality_replaces_it() -> Result<()> {
     let site = Collection::start(1)?;
     let bytes = like_noise(&site, "ann", 3.0)?;
+    // A liked song is copied in the background. The copy has another ETag, which restarts a partial download.
+    wait_until(
+        "the copy",
+        || Ok((summary(&site, "library status")?["copied"] == 1).then_some(())),
+    )?;
     assert_eq!(summary(&site, "download likes")?["bytes_fetched"], bytes);
     let file = File::options().write(true).open(&audio_files(&site, "ann")?[0])?;
     file.set_len(2 * CHUNK_BYTES + 999)?;
