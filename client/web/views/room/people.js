@@ -8,7 +8,7 @@ import { counted, ROLES } from '../../ui/format.js';
 import { confirm, menu } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { checkWall } from './invite.js';
-import { roomTabs, stepLabel } from './status.js';
+import { headcount, roomTabs, stepLabel } from './status.js';
 
 /** @import {Person} from '../../api.js' */
 
@@ -64,7 +64,7 @@ function here() {
     return h('li', 'row', avatar(user), lines(user, device), step);
   });
   return section(
-    `Here now · ${total}`,
+    `Here now · ${headcount()}`,
     null,
     h('ul', { id: 'listeners' }, rows),
     total > rows.length && h('p', 'quiet', `and ${counted(total - rows.length, 'other')}`),

@@ -59,3 +59,9 @@ export function roomTabs(part) {
   };
   return chips(labels, base + part);
 }
+
+/** The node counts devices, and lists the first of them. Among those, a person counts once. */
+export function headcount() {
+  const { total = 0, listeners = [] } = visit.room?.here ?? {};
+  return total - listeners.length + new Set(listeners.map(({ user }) => user)).size;
+}

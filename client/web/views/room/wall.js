@@ -10,7 +10,7 @@ import { avatar, button, fill, h, lines, live } from '../../ui/dom.js';
 import { qrCode } from '../../ui/share.js';
 import { wallLyrics } from '../player/lyrics.js';
 import { timeline } from '../player/timeline.js';
-import { activity } from './status.js';
+import { activity, headcount } from './status.js';
 
 const CHECK_LINK_MS = 3_000;
 
@@ -90,7 +90,7 @@ function topBar(signal) {
       ),
     ),
     live(signal, names, () => names().map(avatar), h('div', 'faces')),
-    text(signal, () => `${visit.room?.here.total ?? 0} here`, h('span', '')),
+    text(signal, () => `${headcount()} here`, h('span', '')),
   );
 }
 
