@@ -1,5 +1,6 @@
 """add.py --bin DIR [--runs N] [--dir DIR] [--songs KIND:SECS,…]: how soon a new song is acknowledged by a cluster of three nodes on this machine,
-beside the time that copying the same bytes durably to three folders takes; and how soon two listeners hear it who wait in an empty room.
+beside the time that copying the same bytes durably to three folders takes; and how soon two listeners hear it who wait in an empty room,
+after an upload or from a music folder.
 
 Prints a Markdown table. The songs are made by ffmpeg, pink noise in one ear and a tone in the other, and kept in --dir for the next time.
 --bin has jamd and jam.
@@ -35,9 +36,11 @@ class Cluster:
         at = lambda node: f"127.0.0.1:{options.base_port + node}"
         peers = ",".join(f"{node}={at(node)}" for node in NODES)
         self.nodes = []
+        os.mkdir(f"{folder}/music")
         for node in NODES:
             with open(f"{folder}/node{node}.log", "w") as log:
                 command = [f"{options.bin}/jamd", "--id", str(node), "--data", f"{folder}/node{node}", "--listen", at(node), "--peers", peers]
+                command += ["--music", f"{folder}/music"] if node == NODES[-1] else []
                 # Renditions are made later, and would take the processor from the next song.
                 self.nodes.append(subprocess.Popen([*command, "--renditions", "none"], stdout=log, stderr=log))
         self.jam = [f"{options.bin}/jam", "--servers", ",".join(map(at, NODES)), "--state-dir", f"{folder}/state", "--json", "--deadline", "60"]
@@ -77,6 +80,13 @@ class Cluster:
         self.run("add", room, song)
         [listener.wait() for listener in listeners]
         return (max(map(first_sound_ns, wavs)) - began_ns) / 1e9
+
+    def index(self, song: str, title: str) -> str:
+        """Moves a song into the music folder, and returns the argument that queues it. No node has a copy yet."""
+        os.rename(song, f"{self.folder}/music/{title}{os.path.splitext(song)[1]}")
+        self.run("library", "scan", "--wait")
+        rows = map(json.loads, self.run("songs").splitlines())
+        return next(f"--item={row['id']}" for row in rows if row["title"] == title)
 
     def judged_ms(self):
         """What the nodes' logs say of each song: how long it was checked, decoded, measured and cut once its last byte was there."""
@@ -138,7 +148,7 @@ def words(values):
     return f"{statistics.median(values):.2f}" + (f" [{min(values):.2f}–{max(values):.2f}]" if len(values) > 1 else "")
 
 
-print("| song | MB | `jam add`, s | of which judged behind the last byte, s | copied durably to three folders, s | most memory of a node, MB | heard by all, s |\n| --- | --- | --- | --- | --- | --- | --- |")
+print("| song | MB | `jam add`, s | of which judged behind the last byte, s | copied durably to three folders, s | most memory of a node, MB | heard by all, s | from a music folder, s |\n| --- | --- | --- | --- | --- | --- | --- | --- |")
 with tempfile.TemporaryDirectory(dir=options.dir) as folder:
     for kind, secs in (song.split(":") for song in options.songs.split(",")):
         plain, song = song_of(kind, secs), f"{folder}/song.{kind}"
@@ -154,8 +164,10 @@ with tempfile.TemporaryDirectory(dir=options.dir) as folder:
                 copied.append(copy_durably(song, folder))
             judged, memory, size = [ms / 1000 for ms in cluster.judged_ms()], cluster.memory_mb(), os.path.getsize(song) / 1e6
             heard = [cluster.heard_after(retag(plain, song, f"heard {run}")) for run in range(options.runs) if kind == "mp3"]
+            titles = [f"indexed {run}" for run in range(len(heard))]
+            indexed = [cluster.heard_after(cluster.index(retag(plain, song, title), title)) for title in titles]
         finally:
             cluster.close()
         length = f"{int(secs) // 60} min" if int(secs) >= 60 else f"{secs} s"
-        print(f"| {kind.upper()}, {length} | {size:.0f} | {words(added)} | {words(judged)} | {words(copied)} | {memory:.0f} | {words(heard)} |", flush=True)
+        print(f"| {kind.upper()}, {length} | {size:.0f} | {words(added)} | {words(judged)} | {words(copied)} | {memory:.0f} | {words(heard)} | {words(indexed)} |", flush=True)
         shutil.rmtree(f"{folder}/cluster")
