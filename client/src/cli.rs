@@ -33,7 +33,7 @@ pub use position::SeekTo;
 pub(crate) use position::with_plain_offsets;
 pub use tls::{Server, Servers, TlsArgs};
 pub(crate) use verbs::add_items::AddItems;
-pub(crate) use verbs::any::AnyVerb;
+pub(crate) use verbs::any::{AnyVerb, MachinesVerb};
 pub(crate) use verbs::app_passwords::AppPasswordVerb;
 pub(crate) use verbs::downloads::{DownloadArgs, DownloadsVerb, OfflineVerb};
 pub(crate) use verbs::host::HostArgs;

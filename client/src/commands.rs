@@ -83,9 +83,7 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::AppPassword { verb } => {
             Box::pin(people::app_passwords::run(&typed.logged_in(), verb)).await
         }
-        AnyVerb::Machines(verb) => {
-            cluster::invite::run(&typed.logged_in(), verb.lifetime(), output).await
-        }
+        AnyVerb::Machines(verb) => cluster::run_machines(&typed.logged_in(), verb, output).await,
         AnyVerb::Offline(verb) => downloads::run(&typed.logged_in(), verb).boxed_local().await,
         AnyVerb::Core(verb) => run(typed, verb, output).await,
         AnyVerb::AddItems(args) => library::room::add(&typed.logged_in(), &args, output).await,

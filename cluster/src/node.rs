@@ -120,7 +120,7 @@ async fn run_until(
         opened = folder::open(&world, group_config(config, credential.clone()), exceptions.legacy) => opened?,
         () = &mut stop => return Ok(()),
     };
-    local.is_managed = managed.is_some();
+    (local.is_managed, local.expects_edge) = (managed.is_some(), startup.expects_edge);
     let (advertised, local) = (local.advertised.clone(), Arc::new(local));
     let (stopping, stops) = watch::channel(false);
     let served = Served::default();

@@ -79,6 +79,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::TimeMark(_) | Op::MarkLost(_) => FeatureLevel::GUARDED,
         Op::People(change) => needed_for_people(change),
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
+        Op::AddNode(add) if add.is_edge => FeatureLevel::LIBRARY,
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
         Op::Library(_) | Op::Playlists(_) | Op::Speakers(_) | Op::Plays(_) => FeatureLevel::LIBRARY,
         Op::HoldLevel(_) => FeatureLevel::HOLD,

@@ -123,6 +123,22 @@ impl LocalCluster {
         self.nodes.start(node, &mut jamd).context("can't start jamd")
     }
 
+    /// Adds an edge with these further flags to a cluster without TLS, and waits until it is ready. Returns its `--id`.
+    pub fn add_edge(&mut self, flags: &[&str]) -> anyhow::Result<usize> {
+        let edge = self.nodes.add()?;
+        if !self.peer_ports.is_empty() {
+            self.peer_ports.extend(free_ports(1)?);
+        }
+        self.jam(&["cluster", "add-edge", &edge.to_string()])?;
+        self.start_node_with(edge, &[&["--edge"], flags].concat())?;
+        wait_until("the edge to be ready", || {
+            self.check_running()?;
+            let status = self.status()?;
+            let mut nodes = status["nodes"].as_array().into_iter().flatten();
+            Ok(nodes.any(|node| node["place"] == edge && node["ready"] == true).then_some(edge))
+        })
+    }
+
     /// SIGKILL, as a crash would.
     pub fn kill(&mut self, node: usize) -> anyhow::Result<()> {
         ensure!(self.nodes.kill(node)?, "the node is down already");

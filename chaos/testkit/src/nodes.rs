@@ -21,6 +21,13 @@ impl Nodes {
         Ok(Self { dir: dir.to_owned(), ports: free_ports(count)?, children })
     }
 
+    /// Reserves a port for one more node, and returns its id.
+    pub fn add(&mut self) -> io::Result<usize> {
+        self.ports.extend(free_ports(1)?);
+        self.children.push(None);
+        Ok(self.ports.len())
+    }
+
     /// The ids of all nodes.
     pub fn ids(&self) -> impl Iterator<Item = usize> + use<> {
         1..=self.ports.len()

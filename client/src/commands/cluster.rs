@@ -3,7 +3,7 @@
 mod backup;
 mod check;
 mod download;
-pub(super) mod invite;
+mod invite;
 mod level;
 mod members;
 mod recover;
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::certs;
 use super::look::unanswered;
-use crate::cli::{ClusterVerb, Options};
+use crate::cli::{ClusterVerb, MachinesVerb, Options};
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::print::output::Output;
@@ -40,7 +40,7 @@ pub(super) async fn run(
             members::drain(&mut cluster.await?, wire::DrainRequest { node, undo }, output).await
         }
         ClusterVerb::Replace { node } => replace(&mut cluster.await?, node, output).await,
-        ClusterVerb::Add { node } => members::add(&mut cluster.await?, node, output).await,
+        ClusterVerb::Add { node } => members::add(&mut cluster.await?, node, false, output).await,
         ClusterVerb::Promote { node } => members::promote(&mut cluster.await?, node, output).await,
         ClusterVerb::Move { node, address } => {
             members::move_to(&mut cluster.await?, node, &address, output).await
@@ -56,6 +56,19 @@ pub(super) async fn run(
         ClusterVerb::Restore { backup, data } => backup::restore(&backup, &data, output).await,
         ClusterVerb::Recover { data, yes } => recover::recover(options, &data, yes, output).await,
         ClusterVerb::Certs(args) => certs::run(&args, output),
+    }
+}
+
+pub(super) async fn run_machines(
+    options: &Options,
+    verb: MachinesVerb,
+    output: Output,
+) -> Result<(), Failure> {
+    match verb {
+        MachinesVerb::Invite { lifetime } => invite::run(options, lifetime, output).await,
+        MachinesVerb::AddEdge { node } => {
+            members::add(&mut options.find_for_operator().await?, node, true, output).await
+        }
     }
 }
 

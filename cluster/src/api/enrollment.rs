@@ -129,7 +129,11 @@ impl EnrollmentService {
             return Err(ApiError::Forbidden(why).into());
         }
         if node.raft_id.is_none() {
-            let add = Request::new(AddRequest { node: node.id, address: String::new() });
+            let add = Request::new(AddRequest {
+                node: node.id,
+                address: String::new(),
+                is_edge: node.is_edge,
+            });
             node.raft_id = Some(self.cluster.add(add).await?.into_inner().id);
             issuer.record(&mut ledger, |it| it.nodes.extend([(credential, node)])).await?;
         }
@@ -140,6 +144,7 @@ impl EnrollmentService {
         tracing::info!(node = node.id, "issued a certificate");
         let members = group.status().members.into_iter();
         let peers = members
+            .filter(|it| !it.is_edge())
             .map(|it| EnrolledPeer { node: it.place, address: it.addresses.peers })
             .collect();
         Ok(EnrollReply { node: node.id, identity_pem, ca_pem: issuer.ca_pem.clone(), peers })
@@ -171,6 +176,9 @@ impl EnrollmentService {
                 "this version of Jam is too old for the cluster; install the one that the other machines run",
             ));
         }
+        if request.is_edge {
+            self.cluster.expect_edge_level().await?;
+        }
         // Ids are never reused: a removed node may still hold a certificate for its id.
         let is_new = |id: &u64| {
             group.read(|shard| shard.replacement(*id).is_none())
@@ -179,7 +187,7 @@ impl EnrollmentService {
         let id = (FOUNDER + 1..=PLACE_MAX).find(is_new).ok_or_else(|| {
             invalid("this cluster has used all node ids; restore a backup and start it with `jamd --found`")
         })?;
-        let node = Enrolled { id, raft_id: None };
+        let node = Enrolled { id, raft_id: None, is_edge: request.is_edge };
         let redeem = |ledger: &mut Ledger| {
             ledger.invites.remove(&invite);
             ledger.nodes.insert(hash(&request.credential), node);

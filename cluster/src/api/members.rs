@@ -26,8 +26,11 @@ const TITLES_MAX: usize = 3;
 impl ClusterService {
     /// Has the log keep a place for a new node. That node joins as a replacement does.
     pub(super) async fn add_here(&self, request: AddRequest) -> Result<AddReply, ApiError> {
-        let AddRequest { node: place, address } = request;
+        let AddRequest { node: place, address, is_edge } = request;
         self.expect_current(place, "cluster add").await?;
+        if is_edge {
+            self.expect_edge_level().await?;
+        }
         let members = self.group.status().members;
         let peers =
             if address.is_empty() { address } else { peers_with(&members, place, &address)? };
@@ -39,13 +42,28 @@ impl ClusterService {
                 "node {place} is a member already; `jam cluster replace {place}` is for a node whose disk was lost"
             )));
         }
-        match self.group.propose(Op::AddNode(AddNode { place }), TIMEOUT).await? {
+        match self.group.propose(Op::AddNode(AddNode { place, is_edge }), TIMEOUT).await? {
+            Outcome::Node(id) if jam_proto::place::is_edge(id) != is_edge => {
+                let role = if is_edge { "a voter" } else { "an edge" };
+                Err(ApiError::Invalid(format!(
+                    "node {place} was added as {role}, and a node never changes its role; run `jam cluster remove {place}` first"
+                )))
+            }
             Outcome::Node(id) => {
                 tracing::info!(node = place, raft_id = id, "a node id is reserved for a new node");
                 Ok(AddReply { id, peers })
             }
             other => Err(ApiError::strange(&other)),
         }
+    }
+
+    /// Checks that no voter runs a build that would promote an edge.
+    pub(super) async fn expect_edge_level(&self) -> Result<(), ApiError> {
+        let (needed, in_force) = (FeatureLevel::LIBRARY, self.group.settled_level().await);
+        if in_force < needed {
+            return Err(ApiError::LevelNeeded { command: "jamd --edge", needed, in_force });
+        }
+        Ok(())
     }
 
     /// Commits another address of a node.
@@ -73,7 +91,11 @@ impl ClusterService {
         };
         let (mut lacking, mut lost) = (0, Vec::new());
         if holder != VACANT {
-            let staying = self.judge_removal(request, &members).await?;
+            // An edge holds no vote and no counted copy of a song.
+            let staying = match jam_proto::place::is_edge(holder) {
+                true => Vec::new(),
+                false => self.judge_removal(request, &members).await?,
+            };
             lacking = staying.iter().map(|report| report.songs_missing).max().unwrap_or(0);
             lost = self.titles(&lacked_by_all(&staying));
             if self.group.place() == place {

@@ -27,6 +27,11 @@ impl ClusterService {
         self.group.read_barrier(READ_TIMEOUT).await?;
         let status = self.group.status();
         let id = self.group.read(|shard| shard.replacement(place)).unwrap_or(place);
+        if jam_proto::place::is_edge(id) {
+            return Err(ApiError::Invalid(format!(
+                "node {place} is an edge, and never votes; remove it, and join it again with an empty data folder and without --edge"
+            )));
+        }
         let Some(member) = status.members.iter().find(|member| member.id == id) else {
             if id == place || id == VACANT {
                 return Err(no_such_node(place));

@@ -90,6 +90,7 @@ impl Reporter {
             round_trip_ns: None,
             stall: self.group.stall(),
             is_legacy: self.is_legacy,
+            is_outdated: false,
         }
     }
 

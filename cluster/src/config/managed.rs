@@ -31,12 +31,16 @@ pub(crate) struct ManagedFlags {
     /// Join a cluster with a token from `jam cluster invite`, or resume; needs no other flag
     #[arg(long, value_name = "TOKEN", hide_env_values = true, help_heading = "Cluster options")]
     pub join: Option<String>,
+    /// Join as an edge, which serves listeners and never votes; it holds all state, so trust it like any node
+    #[arg(long, conflicts_with = "found", help_heading = "Cluster options")]
+    pub edge: bool,
 }
 
 /// The settings of a managed node that its `Config` has no field for.
 #[derive(Clone, Debug)]
 pub(crate) struct Managed {
     pub token: Option<JoinToken>,
+    pub is_edge: bool,
     /// Clients are served without TLS, and no flag asked for that.
     pub assumes_plaintext: bool,
     /// No flag set the peer port, so another one is used if it is busy.
@@ -55,7 +59,11 @@ pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>,
     let is_asked = given.get_flag("found") || has("join");
     let data = given.get_one::<PathBuf>("data");
     let resumes = data.is_some_and(|data| disk.look(&data.join(NODE)).is_ok());
-    let founds = !(is_asked || resumes || has("id") || has("peers")) && has("domain");
+    let has_no_cluster = !(is_asked || resumes || has("id") || has("peers"));
+    if has_no_cluster && given.get_flag("edge") {
+        return Err("--edge needs --join with a token from `jam cluster invite`, or the --data of an edge that has joined".to_owned());
+    }
+    let founds = has_no_cluster && has("domain");
     if !(is_asked || resumes || founds) {
         return Ok(Vec::new());
     }
@@ -124,6 +132,7 @@ impl ManagedFlags {
             args.tls.insecure_listen || args.tls.cert.is_some() || listen.ip().is_loopback();
         let managed = Managed {
             token,
+            is_edge: self.edge,
             assumes_plaintext: !is_founder && !is_decided,
             chooses_peer_port: args.peer_listen.is_none(),
             advertise: args.advertise.clone(),

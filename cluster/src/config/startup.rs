@@ -44,6 +44,8 @@ pub struct Startup {
     /// The node's configuration.
     pub config: Config,
     pub(crate) managed: Option<Managed>,
+    /// The node refuses to run as anything but an edge.
+    pub(crate) expects_edge: bool,
     pub(crate) domain: Option<Domain>,
     pub(crate) exceptions: Exceptions,
     pub(crate) music: Vec<MusicFolder>,
@@ -86,6 +88,7 @@ impl From<Config> for Startup {
         Self {
             config,
             managed: None,
+            expects_edge: false,
             domain: None,
             exceptions: Exceptions::default(),
             music: Vec::new(),
@@ -99,6 +102,7 @@ impl CommandLine {
         let Self { mut args, managed, acme, mdns, exit_with_stdin: _, open_access, music } = self;
         let music = music.check().map_err(ConfigError::Usage)?;
         let domain = acme.apply(&mut args);
+        let expects_edge = managed.edge;
         let managed = managed.apply(&mut args, disk)?;
         let has_peer_credentials =
             args.access.peer_token_file.is_some() || args.tls.peer_cert.is_some();
@@ -124,7 +128,7 @@ impl CommandLine {
                     .to_owned(),
             ));
         }
-        Ok(Startup { config, managed, domain, exceptions, music })
+        Ok(Startup { config, managed, expects_edge, domain, exceptions, music })
     }
 }
 

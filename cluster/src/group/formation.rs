@@ -123,6 +123,8 @@ pub struct Local {
     pub(crate) advertised: watch::Sender<Addresses>,
     /// It was set up by `--found` or `--join`: it has no `--peers`, and stays a learner rather than make the number of voters even.
     pub(crate) is_managed: bool,
+    /// It was started with `--edge`.
+    pub(crate) expects_edge: bool,
 }
 
 impl Local {
@@ -148,6 +150,7 @@ impl Local {
             disk_wait,
             advertised,
             is_managed: false,
+            expects_edge: false,
         })
     }
 
@@ -181,6 +184,7 @@ impl Local {
             self.discover().await?;
         }
         let own = self.folder.identity();
+        self.check_role(own.node.unwrap_or(own.place))?;
         let asker = self.asker(&own);
         asker.ask_first().await?;
         let (handle, is_new) = self.start_raft(&own, seed, observer).await?;
@@ -287,6 +291,7 @@ impl Local {
             let waiting = answers.values().flatten().filter_map(waiting_id);
             let waiting = waiting.max_by_key(|(_, node)| *node);
             if let Some((cluster, node)) = waiting {
+                self.check_role(node)?;
                 match self.enter(cluster, node).await {
                     Entry::Open => return Ok(self.step(Stage::Joining, cluster, node).await?),
                     Entry::Refused => refused += 1,
@@ -316,6 +321,7 @@ impl Local {
                 answer.as_ref().is_ok_and(|answer| answer.stage() == WireStage::Empty)
             };
             if lowest && answers.values().all(empty) {
+                self.check_role(self.config.place)?;
                 return Ok(self.step(Stage::Forming, Id::random(), self.config.place).await?);
             }
             if round % TELL_EVERY_ROUNDS == TELL_FIRST_ROUND {

@@ -43,6 +43,7 @@ pub(super) async fn enroll(
         invite: token.map(|token| token.secret.to_vec()).unwrap_or_default().into(),
         level: FeatureLevel::CURRENT.0,
         assumes_plaintext: managed.assumes_plaintext,
+        is_edge: managed.is_edge,
     };
     let (mut founder, deadline) = (EnrollmentClient::new(channel), Instant::now() + ANSWER_TIMEOUT);
     loop {

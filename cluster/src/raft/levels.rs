@@ -80,10 +80,12 @@ pub fn decide(
 }
 
 impl Handle {
-    /// What each member says of the feature levels, this node included.
+    /// What each member says of the feature levels, this node included. Edges have no say.
     pub async fn member_levels(&self) -> Vec<MemberLevel> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
-        let asking = membership.nodes().map(|(&id, node)| async move {
+        let counted = membership.nodes().filter(|(id, _)| !jam_proto::place::is_edge(**id));
+        let counted: Vec<_> = counted.collect();
+        let asking = counted.into_iter().map(|(&id, node)| async move {
             let allowed = match self.own.node == Some(id) {
                 true => Some(self.levels.allowed),
                 false => self.ask_level(node).await.ok(),

@@ -220,6 +220,9 @@ impl Handle {
         if votes {
             return Ok(JoinReply { voter: true, ..answer("") });
         }
+        if jam_proto::place::is_edge(request.node) {
+            return Ok(answer("the log"));
+        }
         if let Some(missing) = missing(&metrics, request, required) {
             return Ok(answer(&missing));
         }

@@ -42,6 +42,13 @@ pub struct Member {
     pub alive: Option<bool>,
 }
 
+impl Member {
+    /// Whether it is an edge, which never votes.
+    pub fn is_edge(&self) -> bool {
+        jam_proto::place::is_edge(self.id)
+    }
+}
+
 /// How far a node's log goes, and how much it holds.
 #[derive(Clone, Copy, Debug)]
 pub struct LogExtent {

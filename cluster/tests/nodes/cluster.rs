@@ -11,7 +11,7 @@ use jam_proto::ids::{RoomCode, SessionId};
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::{
-    ClusterStatusReply, ClusterStatusRequest, OpenSessionRequest, RaiseLevelRequest,
+    AddRequest, ClusterStatusReply, ClusterStatusRequest, OpenSessionRequest, RaiseLevelRequest,
 };
 use jam_testkit::{Nodes, program};
 use jam_world::World;
@@ -71,6 +71,23 @@ impl Cluster {
             launchers: vec![Vec::new(); size],
             _folder: folder,
         }
+    }
+
+    /// Adds an edge with these further flags to a cluster without logins, and waits until it is ready. Returns its `--id`.
+    pub async fn add_edge(&mut self, flags: &[&str]) -> usize {
+        let edge = self.nodes.add().expect("a free port");
+        self.own_flags.push(Vec::new());
+        self.launchers.push(Vec::new());
+        self.set_flags(edge, &[&["--edge"], flags].concat());
+        wait("an id for the edge", async || {
+            let request = AddRequest { node: edge as u64, is_edge: true, ..AddRequest::default() };
+            ClusterClient::new(self.channel(self.up()[0])).add(request).await.ok()
+        })
+        .await;
+        self.run(edge);
+        let is_ready = || self.page(edge, "/readyz").starts_with("HTTP/1.1 200");
+        wait("an edge that is ready", async || is_ready().then_some(())).await;
+        edge
     }
 
     /// Gives all nodes other ports, from their next start on.

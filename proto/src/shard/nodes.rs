@@ -25,7 +25,7 @@ impl Shard {
         if holds != holder {
             return Ok(Outcome::Node(holds));
         }
-        Ok(self.give_place(place, holder))
+        Ok(self.give_place(place, holder, place::is_edge(holder)))
     }
 
     /// Gives a place to a new node id, unless it has one. The leader has seen to it that no first member has the place.
@@ -34,7 +34,7 @@ impl Shard {
             return Err(Malformed::Missing("the place"));
         }
         Ok(match self.replacement(add.place) {
-            None | Some(VACANT) => self.give_place(add.place, VACANT),
+            None | Some(VACANT) => self.give_place(add.place, VACANT, add.is_edge),
             Some(waiting) => Outcome::Node(waiting),
         })
     }
@@ -49,12 +49,17 @@ impl Shard {
         Outcome::Node(VACANT)
     }
 
-    fn give_place(&mut self, place: u64, holder: u64) -> Outcome {
+    fn give_place(&mut self, place: u64, holder: u64, is_edge: bool) -> Outcome {
         let known = [limits::PLACE_MAX, place, holder];
         let least =
             known.into_iter().fold(self.next_node, |next, id| next.max(id.saturating_add(1)));
-        let node =
-            if self.level >= FeatureLevel::PLACED { place::id_for(place, least) } else { least };
+        let node = if self.level >= FeatureLevel::LIBRARY {
+            place::id_for_role(place, least, is_edge)
+        } else if self.level >= FeatureLevel::PLACED {
+            place::id_for(place, least)
+        } else {
+            least
+        };
         self.next_node = node.saturating_add(1);
         self.replacements.insert(place, node);
         Outcome::Node(node)
@@ -94,7 +99,7 @@ mod tests {
         let mut apply = |op| {
             shard.apply(1, &log::LogEntry { op: Some(op), level, ..Default::default() }).outcome
         };
-        let add = |place| Op::AddNode(log::AddNode { place });
+        let add = |place| Op::AddNode(log::AddNode { place, is_edge: false });
         let remove = |place, holder, stays| {
             Op::RemoveNode(log::RemoveNode { place, holder, staying: vec![stays] })
         };
@@ -123,13 +128,38 @@ mod tests {
         let mut add = |level: FeatureLevel, place| {
             let entry = |op| log::LogEntry { op: Some(op), level: level.0, ..Default::default() };
             shard.apply(1, &entry(Op::RaiseLevel(log::RaiseLevel { level: level.0 })));
-            shard.apply(1, &entry(Op::AddNode(log::AddNode { place })));
+            shard.apply(1, &entry(Op::AddNode(log::AddNode { place, is_edge: false })));
             shard.replacement(place).map(|id| (id, place::of(id)))
         };
         assert_eq!(add(FeatureLevel::MEMBERS, 4), Some((100, 100)));
         assert_eq!(add(FeatureLevel::PLACED, 99), Some((10_099, 99)));
         assert_eq!(add(FeatureLevel::PLACED, 5), Some((10_105, 5)));
         assert_eq!(add(FeatureLevel::PLACED, 6), Some((10_206, 6)));
+    }
+
+    #[test]
+    fn an_id_tells_the_role_which_a_replacement_keeps() {
+        let (mut shard, level) = (Shard::default(), FeatureLevel::LIBRARY.0);
+        let mut apply = |op| {
+            shard.apply(1, &log::LogEntry { op: Some(op), level, ..Default::default() }).outcome
+        };
+        let add = |place, is_edge| Op::AddNode(log::AddNode { place, is_edge });
+        let replace = |node, holder| Op::ReplaceNode(log::ReplaceNode { node, holder });
+        apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::GUESTS.0 }));
+        assert_eq!(apply(add(4, true)), Outcome::Nothing, "not below its level");
+        apply(Op::RaiseLevel(log::RaiseLevel { level }));
+        for (op, id, is_edge) in [
+            (add(2, false), 10_002, false),
+            (add(3, false), 10_103, false),
+            (add(4, true), 100_000_104, true),
+            (add(4, false), 100_000_104, true),
+            (add(5, true), 100_000_305, true),
+            (add(6, false), 100_000_406, false),
+            (replace(1, 1), 100_000_601, false),
+            (replace(4, 100_000_104), 100_000_704, true),
+        ] {
+            assert_eq!((apply(op), place::is_edge(id)), (Outcome::Node(id), is_edge));
+        }
     }
 
     #[test]

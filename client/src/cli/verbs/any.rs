@@ -62,13 +62,13 @@ pub(crate) enum MachinesVerb {
         #[arg(long = "for", value_name = "TIME", default_value = "15m", value_parser = super::people::lifetime)]
         lifetime: Duration,
     },
-}
-
-impl MachinesVerb {
-    pub fn lifetime(&self) -> Duration {
-        let Self::Invite { lifetime } = self;
-        *lifetime
-    }
+    /// Add an edge, which never votes, to a cluster that uses --id and --peers
+    #[command(after_help = "Example:\n  jam cluster add-edge 4=host4:7801")]
+    AddEdge {
+        /// The --id of the edge. With its address for --peers, the output includes the flags to start it with
+        #[arg(value_name = "NODE[=ADDRESS]", value_parser = super::cluster::new_node)]
+        node: (u64, Option<jam_link::Address>),
+    },
 }
 
 impl AnyVerb {

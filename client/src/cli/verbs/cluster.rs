@@ -192,7 +192,7 @@ impl ClusterVerb {
 }
 
 /// `4`, or `4=host4:7801`.
-fn new_node(text: &str) -> Result<(u64, Option<Address>), String> {
+pub(super) fn new_node(text: &str) -> Result<(u64, Option<Address>), String> {
     let (node, address) = text.split_once('=').map_or((text, None), |(node, at)| (node, Some(at)));
     let node =
         node.parse().ok().filter(|node| *node > 0).ok_or("must look like 4, or 4=host4:7801")?;

@@ -1,6 +1,7 @@
 //! The commands that change a member. Each may be asked for again when an answer is lost.
 
 use jam_link::Address;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{AddRequest, DrainRequest, MoveRequest, PromoteRequest, RemoveRequest};
 use serde_json::json;
 
@@ -12,14 +13,27 @@ use crate::print::text::{clean, count};
 pub(super) async fn add(
     cluster: &mut ClusterConnection,
     (node, address): (u64, Option<Address>),
+    is_edge: bool,
     output: Output,
 ) -> Result<(), Failure> {
     let address = address.map(|address| address.to_string()).unwrap_or_default();
     let mut maybe_applied = false;
     let asked = cluster.edit("the new node", &mut maybe_applied, async |door, _| {
-        door.cluster().add(AddRequest { node, address: address.clone() }).await
+        door.cluster().add(AddRequest { node, address: address.clone(), is_edge }).await
     });
     let reply = asked.await?;
+    if is_edge && !jam_proto::place::is_edge(reply.id) {
+        return Err(Failure::refused(
+            ErrorCode::LevelNeeded,
+            format!(
+                "the nodes are too old for edges, and reserved node {node} for a voter; run `jam cluster remove {node}`, and upgrade them"
+            ),
+        ));
+    }
+    let (role, then) = match is_edge {
+        true => (" --edge", "serves clients once it has the log"),
+        false => ("", "votes once it has the log and all songs"),
+    };
     let peers = Some(clean(&reply.peers)).filter(|peers| !peers.is_empty());
     let flags =
         peers.as_ref().map_or("all nodes in --peers".to_owned(), |it| format!("--peers {it}"));
@@ -27,8 +41,7 @@ pub(super) async fn add(
         || json!({"node": node, "raft_id": reply.id, "peers": peers}),
         || {
             format!(
-                "the cluster waits for node {node}: start jamd --id {node} with an empty data folder, and with {flags}\nit votes \
-                 once it has the log and all songs"
+                "the cluster waits for node {node}: start jamd{role} --id {node} with an empty data folder, and with {flags}\nit {then}"
             )
         },
     );

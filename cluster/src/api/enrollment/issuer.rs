@@ -49,6 +49,8 @@ pub(super) struct Enrolled {
     pub id: u64,
     /// `None` until the log has reserved the id.
     pub raft_id: Option<u64>,
+    #[serde(default)]
+    pub is_edge: bool,
 }
 
 impl Issuer {

@@ -8,7 +8,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::peer::v1::{JoinReply, JoinRequest};
 use tonic::{Code, Status};
 
-use super::{GroupConfig, HoldsSongs, Local, ROUND_EVERY};
+use super::{GroupConfig, HoldsSongs, Local, ROUND_EVERY, StartError};
 use crate::disk::identity::{Id, Identity};
 use crate::group::shard::{Group, GroupStatus};
 use crate::net::credential::LogLimit;
@@ -32,6 +32,18 @@ pub(super) enum Entry {
 }
 
 impl Local {
+    /// Refuses `--edge` for a Raft id that may vote.
+    pub(super) fn check_role(&self, node: u64) -> Result<(), StartError> {
+        if !self.expects_edge || jam_proto::place::is_edge(node) {
+            return Ok(());
+        }
+        Err(StartError::Usage(format!(
+            "node {} is not an edge, and a node never changes its role; leave out --edge. A new edge needs an empty data folder, \
+             and --join or an id from `jam cluster add-edge`",
+            self.config.place
+        )))
+    }
+
     /// Asks the leader to let this folder in as `node`. A folder that took an id which another one has begun with could never
     /// vote, and a peer that lags may still name such an id: so the folder stays empty until the leader has let it in.
     pub(super) async fn enter(&self, cluster: Id, node: u64) -> Entry {
@@ -69,7 +81,7 @@ impl Local {
     }
 }
 
-/// Asks the leader, again and again, until this node votes. Answers what it says to one whose place it has given to a later
+/// Asks the leader, again and again, until this node votes or is a member as an edge. Answers what it says to one whose place it has given to a later
 /// node: this one never gets the vote, and must not go on.
 pub(super) async fn join(
     config: GroupConfig,
@@ -87,6 +99,10 @@ pub(super) async fn join(
         }
         if votes(&group.status()) {
             tracing::info!(node = own.place, "joined: this node votes");
+            return None;
+        }
+        if group.is_edge() && group.is_member() {
+            tracing::info!(node = own.place, "joined: this node is an edge");
             return None;
         }
         let Some(address) = addresses.pop() else {

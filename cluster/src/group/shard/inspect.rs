@@ -13,6 +13,17 @@ impl Group {
         self.inner.handle.own.place
     }
 
+    /// Whether this node is an edge, which never votes.
+    pub fn is_edge(&self) -> bool {
+        self.inner.handle.own.node.is_some_and(jam_proto::place::is_edge)
+    }
+
+    /// Whether this node is in the committed membership that it has applied.
+    pub(crate) fn is_member(&self) -> bool {
+        let handle = &self.inner.handle;
+        handle.members().iter().any(|(id, _)| Some(*id) == handle.own.node)
+    }
+
     /// How far this node's log goes, and how much it holds.
     pub fn log_extent(&self) -> LogExtent {
         self.inner.handle.store.extent()

@@ -59,7 +59,7 @@ fn grow_and_shrink(step: u64) {
 
 impl Cluster {
     fn add(&mut self, place: u64, step: u64) {
-        let leader = self.propose_and_halt(Op::AddNode(AddNode { place }), step);
+        let leader = self.propose_and_halt(Op::AddNode(AddNode { place, is_edge: false }), step);
         let (peers, data) = (self.peers.clone(), self.data(place));
         let joining = std::thread::spawn(move || start(place, peers, &data));
         let stands_a_loss = self.nodes.len() >= 3;
