@@ -1,0 +1,58 @@
+# Benchmarks of songs and the library.
+# shellcheck shell=bash disable=SC2154
+
+benchmark add "how soon a new song is acknowledged, and heard; beside copying it durably to three folders" --songs mp3:10
+bench_add() {
+    install ffmpeg
+    programs
+    run_python add "$@"
+}
+
+benchmark host "from jam host on 50,000 songs (2 GB; --songs N, or --music DIR) to the link and the first sound" --songs 20
+bench_host() {
+    install ffmpeg
+    programs
+    run_python host "$@"
+}
+
+benchmark playlists "an edit and a page of 50 in playlists of 100, 10,000 and 99,000 entries" --sizes 100
+bench_playlists() {
+    programs
+    run_python playlists "$@"
+}
+
+benchmark library "scans beside mpd, search beside Meilisearch, memory and restart ([DATA] --sizes SONGS..., --alone)" --sizes=200
+bench_library() {
+    install ffmpeg
+    if [[ " $* " != *" --alone "* ]]; then
+        peer mpd mpd
+        [[ " $*" = *" --meilisearch"* ]] || peer meilisearch - meilisearch
+    fi
+    programs
+    run_python library "$@"
+}
+
+benchmark subsonic "an app's sync, browsing and search through /rest; beside Supysonic (--sizes SONGS...)" --sizes 200
+bench_subsonic() {
+    python_packages supysonic==0.7.9 waitress==3.0.2
+    programs
+    run_python subsonic --supysonic "$venv/bin" "$@"
+}
+
+benchmark app "the page with 100,000 songs (--songs N): a guest's first load, search while typing, scrolling" --songs 300
+bench_app() {
+    install chromium
+    need_puppeteer
+    programs
+    JAM_BIN=$bin node chaos/tests/app/bench.js ${runs:+"--runs=$runs"} "$@"
+}
+
+benchmark recommend "recall beside three baselines, and the time of a pick ([DATA], --valid for tuning)"
+bench_recommend() {
+    local program=examples/recommend_bench folder=${JAM_BIN:-}
+    if [[ -z $folder || ! -x $folder/$program ]]; then
+        compile release "$program"
+        folder=$target/release
+    fi
+    "$folder/$program" "$@"
+}

@@ -1,0 +1,72 @@
+# Builds and installs what benchmarks need.
+# shellcheck shell=bash
+
+target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+out=$target/bench
+export PYTHONDONTWRITEBYTECODE=1
+
+# compile PROFILE PROGRAM...: a program is named by its path in cargo's output, such as jamd or examples/web_bench.
+compile() {
+    local flags=("${@:2}")
+    flags=("${flags[@]/#/--bin=}")
+    need_rust
+    install "${build_packages[@]:?}"
+    note "building ${*:2} (the first time takes some minutes)"
+    cargo build --locked --workspace --profile "$1" "${flags[@]/#--bin=examples\//--example=}" >&2
+}
+
+# programs [TOOL...]: sets $bin to a folder with jam, jamd and these tools.
+programs() {
+    local name found=() missing=()
+    if [ -n "${JAM_BIN:-}" ]; then
+        [[ -x $JAM_BIN/jam && -x $JAM_BIN/jamd ]] || die "there are no jam and jamd in $JAM_BIN"
+        bin=$(realpath "$JAM_BIN")
+    else
+        compile release jam jamd "$@"
+        bin=$target/release
+    fi
+    for name in jam jamd "$@"; do
+        if [ -x "$bin/$name" ]; then found+=("$bin/$name"); else missing+=("$name"); fi
+    done
+    [ ${#missing[@]} -gt 0 ] || return 0
+    compile release "${missing[@]}"
+    # Tools start the jam and jamd beside them, and nothing is written to JAM_BIN.
+    bin=$out/bin
+    mkdir -p "$bin"
+    ln -sfn . "$bin/examples"
+    cp -f "${found[@]}" "${missing[@]/#/$target/release/}" "$bin"
+}
+
+# unpack PACKAGE DIR: installing a server's Debian package would start it as a service, so only its libraries are installed.
+unpack() {
+    local libraries
+    command -v apt-get >/dev/null && mkdir -p "$2" || return
+    (cd "$2" && { apt-get download -q "$1" || { apt-get update -q && apt-get download -q "$1"; }; }) || return
+    mapfile -t libraries < <(dpkg-deb --field "$2/$1"_*.deb Depends | tr , '\n' | awk '$1 ~ /^lib/ { print $1 }')
+    install "${libraries[@]}"
+    dpkg-deb --extract "$2/$1"_*.deb "$2" && rm "$2/$1"_*.deb
+}
+
+# peer PROGRAM DEBIAN_PACKAGE [CONDA_PACKAGE]: puts another system's program on the PATH. Write - if Debian has no package.
+peer() {
+    local root=$target/tools/$1
+    PATH=$PATH:/usr/sbin:$root/usr/bin:$root/usr/sbin:$root/conda/bin
+    ! command -v "$1" >/dev/null || return 0
+    note "installing $1 into $root"
+    if [ "$2" != - ] && unpack "$2" "$root" >&2; then return; fi
+    [ -n "${3:-}" ] || die "could not install $1; put it on the PATH"
+    command -v micromamba >/dev/null || die "put $1 on the PATH, or install micromamba to get it from conda-forge"
+    micromamba create -qy -p "$root/conda" -c conda-forge "$3" >&2 || die "could not install $1; put it on the PATH"
+}
+
+# Builds the recording ALSA card, $out/card.so.
+build_card() {
+    install gcc libasound2-dev
+    gcc -O2 -shared -fPIC -DPIC -DEXACT_WAKEUPS -o "$out/card.so" chaos/tests/browser/card.c -lasound
+}
+
+# run_python NAME [OPTION...]: runs scripts/bench.d/NAME.py with --bin, --dir and, if it was given, --runs.
+run_python() {
+    command -v python3 >/dev/null || install python3
+    python3 "scripts/bench.d/$1.py" --bin "$bin" --dir "$out" ${runs:+"--runs=$runs"} "${@:2}"
+}

@@ -1,0 +1,55 @@
+# Benchmarks of what listeners hear.
+# shellcheck shell=bash disable=SC2154
+
+need_snapcast() {
+    peer snapserver snapserver
+    peer snapclient snapclient
+}
+
+benchmark sync "how far apart three players sound, in ten situations (--rows); beside Snapcast" --rows steady --secs 20
+bench_sync() {
+    need_snapcast
+    python_packages numpy==2.2.6
+    programs jam-ear
+    build_card
+    TMPDIR=$out "$venv/bin/python" scripts/bench.d/sync.py --card "$out/card.so" --bin "$bin" --out "$out/sync" \
+        ${runs:+"--runs=$runs"} "$@"
+}
+
+benchmark players "a player's time to first sound, CPU and memory; beside Snapcast and mpv" --secs 1
+bench_players() {
+    need_snapcast
+    install ffmpeg mpv python3
+    programs
+    build_card
+    python3 scripts/bench.d/listeners.py --card "$out/card.so" --bin "$bin" --song docs/tunes/lantern-street.mp3 \
+        ${runs:+"--starts=$runs"} "$@"
+}
+
+benchmark listen "time to first sound, a listener's CPU and memory, and the skew between two listeners"
+bench_listen() {
+    programs jam-chaos
+    "$bin/jam-chaos" bench listen --song docs/tunes/*.{mp3,opus} ${runs:+"--trials=$runs"} "$@"
+}
+
+benchmark keys "how soon skip, pause, seek and play are heard; --rtt-ms 50: from that far away; --alsa: through ALSA" --alsa
+bench_keys() {
+    programs jam-chaos
+    build_card
+    "$bin/jam-chaos" bench keys ${runs:+"--presses=$runs"} "${@/#--alsa/--card=$out/card.so}"
+}
+
+benchmark handoff "how soon the sound moves to another device, its skew and its lowest level; also when the leader dies"
+bench_handoff() {
+    programs examples/handoff_bench
+    "$bin/examples/handoff_bench" ${runs:+"--runs=$runs"} "$@"
+}
+
+benchmark web "the page in Chromium: skew beside jam join, taps and CPU; what many pages cost a node" --only keys
+bench_web() {
+    install chromium
+    need_puppeteer
+    programs examples/web_bench
+    build_card
+    "$bin/examples/web_bench" --card "$out/card.so" ${runs:+"--runs=$runs"} "$@"
+}
