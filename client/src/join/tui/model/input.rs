@@ -49,7 +49,9 @@ impl Model {
             Some(Action::Control(Control::Skip)) if name == "n" && self.shows_matches() => {
                 self.go(Motion::Down);
             }
-            None if name == "N" && self.shows_matches() => self.go(Motion::Up),
+            None | Some(Action::Notes) if name == "N" && self.shows_matches() => {
+                self.go(Motion::Up)
+            }
             Some(action) => self.act(action),
             None => {}
         }
