@@ -43,10 +43,18 @@ pub(in crate::commands) async fn listen(options: &Options, args: &JoinArgs) -> R
     Ok(())
 }
 
+/// Unlike the renewal that comes with every command, this one waits for an election to end.
+async fn unlock(options: &Options) -> Result<u32, Failure> {
+    let options = Options { quiet: true, ..options.clone() };
+    super::renew(&options, &mut Box::pin(options.find()).await?, None).await
+}
+
 /// A lease that expires while the music plays does not stop it.
 async fn expect_lease(options: &Options, store: &Store) -> Result<(), Failure> {
-    if Ledger::read(store)?.is_locked() {
-        try_contact(options).await;
+    if Ledger::read(store)?.is_locked()
+        && let Err(failure) = unlock(options).await
+    {
+        tracing::debug!(%failure, "could not renew the lease");
     }
     if !Store::exists(store.folder()) {
         return Err(Failure::refused(ErrorCode::LoggedOut, Denial::LoggedOut.to_string()));
