@@ -25,6 +25,7 @@ pub async fn ask_as_stranger<T>(
     let deadline = Instant::now() + patience;
     let (mut backoff, mut maybe_applied) = (Backoff::default(), false);
     let mut not_http2 = 0;
+    let unknown = |last| Failure::Unknown { what: "the login".to_owned(), last };
     loop {
         let dialling: Vec<_> = servers.iter().map(|server| dialer.dial(server)).collect();
         let error = match first_success(dialling).await {
@@ -35,6 +36,9 @@ pub async fn ask_as_stranger<T>(
                         not_http2 += 1;
                         if not_http2 >= servers.len() && !maybe_applied {
                             return Err(Failure::Unreachable { tried: USE_HTTPS.to_owned() });
+                        }
+                        if servers.len() == 1 {
+                            return Err(unknown(USE_HTTPS.to_owned()));
                         }
                         CallError::new(ErrorCode::Unreachable, USE_HTTPS)
                     }
@@ -54,7 +58,7 @@ pub async fn ask_as_stranger<T>(
         }
         if Instant::now() + error.wait >= deadline || !backoff.pause_before(deadline).await {
             return Err(match maybe_applied {
-                true => Failure::Unknown { what: "the login".to_owned(), last: error.message },
+                true => unknown(error.message),
                 false => error.into(),
             });
         }
