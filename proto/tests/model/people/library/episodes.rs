@@ -26,13 +26,13 @@ fn start_of_new_entry(catalog: &mut Catalog, who: u8) -> Flicks {
 #[test]
 fn an_entry_starts_where_its_person_stopped_even_if_the_room_played_on() {
     let mut catalog = with_book();
-    catalog.does(OPERATOR, heard(90_000));
-    catalog.does(BOB, heard(5_000));
-    assert_eq!(start_of_new_entry(&mut catalog, OPERATOR), Flicks::from_secs(90));
-    catalog.does(OPERATOR, heard(30_000));
-    assert_eq!(start_of_new_entry(&mut catalog, OPERATOR), Flicks::from_secs(30));
-    catalog.does(OPERATOR, heard(590_000));
-    assert_eq!(start_of_new_entry(&mut catalog, OPERATOR), Flicks::ZERO);
+    catalog.does(BOB, heard(90_000));
+    catalog.does(OPERATOR, heard(5_000));
+    assert_eq!(start_of_new_entry(&mut catalog, BOB), Flicks::from_secs(90));
+    catalog.does(BOB, heard(30_000));
+    assert_eq!(start_of_new_entry(&mut catalog, BOB), Flicks::from_secs(30));
+    catalog.does(BOB, heard(590_000));
+    assert_eq!(start_of_new_entry(&mut catalog, BOB), Flicks::ZERO);
 }
 
 #[test]
