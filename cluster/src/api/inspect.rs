@@ -28,7 +28,7 @@ impl ClusterService {
     pub(super) async fn inspect_all(&self) -> InspectReply {
         let members = self.group.status().members;
         let reports = join_all(members.iter().map(|member| self.report_of(member)));
-        let (status, reports) = tokio::join!(self.merged_status(), reports);
+        let (status, reports) = tokio::join!(self.status_from(&members), reports);
         let waits = |node| node != VACANT && members.iter().all(|member| member.id != node);
         let waiting = self.group.read(|shard| {
             shard.replacements().filter(|(_, node)| waits(*node)).map(|(place, _)| place).collect()

@@ -176,6 +176,7 @@ fn peers_with(members: &[Member], place: u64, address: &str) -> Result<String, A
             "{address} is the address of node {other}; give node {place} its own"
         )));
     }
+    peers.retain(|other, _| members.iter().any(|it| it.place == *other && !it.is_edge()));
     peers.insert(place, address);
     let peers: Vec<String> = peers.iter().map(|(place, at)| format!("{place}={at}")).collect();
     Ok(peers.join(","))

@@ -90,13 +90,16 @@ impl Reporter {
             round_trip_ns: None,
             stall: self.group.stall(),
             is_legacy: self.is_legacy,
-            is_outdated: false,
+            is_outdated: self.group.is_outdated(),
         }
     }
 
     /// How many files a state needs that are not here, and the first songs among them. It looks at each, since a node is removed on
     /// this word.
     async fn songs_missing(&self, shard: Shard) -> (u64, Vec<Vec<u8>>) {
+        if self.group.is_edge() {
+            return (0, Vec::new());
+        }
         let blobs = self.blobs.clone();
         let count = move || {
             let missing = shard.needed().filter(|hash| !blobs.holds_every([hash]));

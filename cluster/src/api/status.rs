@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
+use jam_proto::place;
 use jam_proto::wire::v1::{ClusterStatusReply, NodeStatus};
 
 use super::cluster::ClusterService;
@@ -10,11 +11,19 @@ use crate::group::forward::Asked;
 use crate::group::shard::Member;
 
 impl ClusterService {
-    /// What this node knows once it has asked the others.
+    /// What this node knows once it has asked the others. Every client begins with this call, so it waits for no edge: the leader
+    /// says which of them are alive.
     pub(super) async fn merged_status(&self) -> ClusterStatusReply {
-        let (own, members) = (self.own_status(), self.group.status().members);
+        let mut members = self.group.status().members;
+        members.retain(|member| !member.is_edge());
+        self.status_from(&members).await
+    }
+
+    /// What this node knows once it has asked these members.
+    pub(super) async fn status_from(&self, members: &[Member]) -> ClusterStatusReply {
+        let own = self.own_status();
         let answers = join_all(members.iter().map(|member| self.ask(member))).await;
-        merge(own, &members, answers)
+        merge(own, members, answers)
     }
 
     /// What this node knows without asking anybody.
@@ -30,10 +39,15 @@ impl ClusterService {
             id: member.id,
             address: member.addresses.clients.clone(),
             role: role(member, leader).to_owned(),
-            applied: if member.id == status.id { status.applied } else { 0 },
-            alive: member.id == status.id,
+            applied: if member.id == status.id {
+                status.applied
+            } else {
+                member.matched.filter(|_| member.is_edge()).unwrap_or(0).min(status.applied)
+            },
+            alive: member.id == status.id || (member.is_edge() && member.alive == Some(true)),
             place: member.place,
-            is_drained: member.id == status.id && *self.group.drained().borrow(),
+            is_drained: member.id == status.id
+                && (*self.group.drained().borrow() || self.group.is_outdated()),
         });
         ClusterStatusReply {
             cluster_id: self.cluster_id.clone(),
@@ -71,6 +85,12 @@ fn merge(
         let Some(answer) = answer else { continue };
         if answer.leader != member.id {
             denies.insert(member.id, answer.term);
+        }
+        for edge in answer.nodes.iter().filter(|node| node.alive && place::is_edge(node.id)) {
+            if let Some(node) = own.nodes.iter_mut().find(|node| node.id == edge.id && !node.alive)
+            {
+                (node.alive, node.applied) = (true, edge.applied);
+            }
         }
         if let Some(node) = own.nodes.iter_mut().find(|node| node.id == member.id) {
             node.alive = true;

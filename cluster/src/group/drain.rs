@@ -1,4 +1,4 @@
-//! Whether this node takes clients: not while it is drained, and not once it stops.
+//! Whether this node takes clients: not while it is drained or an outdated edge, and not once it stops.
 //!
 //! A drained node votes, stores songs and tells the time as ever. If it is elected, it hands over again. While nobody can take
 //! over, it leads and takes clients: the music comes first.
@@ -13,6 +13,8 @@ use crate::group::shard::Group;
 
 /// Between two attempts of a drained leader to hand over.
 const STEP_ASIDE_EVERY: Duration = Duration::from_secs(1);
+/// Between two checks of whether the lease of an edge has expired.
+const CHECK_LEASE_EVERY: Duration = Duration::from_millis(200);
 /// Rooms and songs. A client still finds the other nodes here, and a page its files and its login.
 const REFUSED_PATHS: [&str; 5] =
     ["/jam.v1.Rooms/", "/jam.v1.Commands/", "/jam.v1.Songs/", "/jam.v1.Segments/", "/audio/"];
@@ -65,6 +67,7 @@ pub async fn follow(
 
 async fn follow_drain(group: &Group, intake: &watch::Sender<Intake>) {
     let (mut drained, mut statuses) = (group.drained().subscribe(), group.status_changes());
+    let mut leases = group.edge_lease().subscribe();
     loop {
         statuses.mark_unchanged();
         let is_drained = *drained.borrow_and_update();
@@ -72,12 +75,15 @@ async fn follow_drain(group: &Group, intake: &watch::Sender<Intake>) {
             group.step_aside().await;
         }
         let leads = group.status().leads_with_lease;
-        let now = if is_drained && !leads { Intake::Drained } else { Intake::Open };
+        let is_closed = (is_drained && !leads) || group.is_outdated();
+        let now = if is_closed { Intake::Drained } else { Intake::Open };
         intake.send_if_modified(|before| std::mem::replace(before, now) != now);
         tokio::select! {
             Ok(()) = drained.changed() => {}
             Ok(()) = statuses.changed(), if is_drained => {}
             () = sleep(STEP_ASIDE_EVERY), if is_drained => {}
+            Ok(()) = leases.changed(), if group.is_edge() => {}
+            () = sleep(CHECK_LEASE_EVERY), if group.is_edge() => {}
             else => return,
         }
     }

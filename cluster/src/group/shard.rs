@@ -1,5 +1,6 @@
 //! One Raft group and its rooms, as the rest of a node sees it. Openraft's own types stay behind it.
 
+mod edge_lease;
 mod holders;
 mod inspect;
 mod propose;
@@ -13,6 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+pub(crate) use edge_lease::EdgeLease;
 pub use holders::TooFewCopies;
 use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode};
@@ -129,6 +131,7 @@ struct Inner {
     folder: Arc<Folder>,
     statuses: watch::Receiver<GroupStatus>,
     reads: Reads,
+    edge_lease: watch::Sender<Option<EdgeLease>>,
     /// Until when requests wait for the first rise of the feature level.
     first_raise: OnceLock<tokio::time::Instant>,
 }
@@ -152,6 +155,7 @@ impl Group {
                 folder,
                 statuses,
                 reads,
+                edge_lease: watch::Sender::default(),
                 first_raise: OnceLock::new(),
             })
             .into(),

@@ -122,8 +122,10 @@ impl ManagedNode {
     }
 
     async fn remember_peers(&mut self, group: &Group) {
-        let peers =
-            group.status().members.into_iter().map(|it| (it.place, it.addresses.peers)).collect();
+        // A start waits for the saved peers, and must not wait for an edge.
+        let mut members = group.status().members;
+        members.retain(|it| !it.is_edge() || it.place == group.place());
+        let peers = members.into_iter().map(|it| (it.place, it.addresses.peers)).collect();
         if self.file.peers != peers && group.contact().is_live() && group.has_caught_up() {
             self.file.peers = peers;
             if let Err(error) = self.save_file().await {

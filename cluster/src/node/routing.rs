@@ -22,6 +22,7 @@ use crate::config::origins::has_grpc_content;
 use crate::error::api_error::ApiError;
 use crate::error::http_error::HttpError;
 use crate::group::drain::Intake;
+use crate::group::edge;
 use crate::group::formation::Local;
 use crate::people::Directory;
 use crate::server::{Handler, Who};
@@ -51,12 +52,18 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
     let disk = local.disk_wait.clone();
     let waiting =
         Router::new().fallback(move |request: Request| ready(not_yet(&request, disk.is_waiting())));
-    let drained = Router::new().fallback(async |request: Request| drained(&request));
+    let drained = Router::new()
+        .fallback(async |request: Request| refuse(&request, Intake::Drained.farewell()));
+    let outdated =
+        Router::new().fallback(async |request: Request| refuse(&request, edge::refusal()));
     let (main, intake) = (served.main.clone(), served.intake.subscribe());
     admission.knowing(served.people.clone()).guard(move |request| {
         let is_client = || request.extensions().get() != Some(&Who::Node);
+        let is_outdated =
+            |path: &str| main.get().is_some_and(|it| edge::refuses(&it.pages.group, path));
         let router = match request.uri().path() {
             path if path.starts_with(RAFT_PATHS) => &raft,
+            path if is_outdated(path) && is_client() => &outdated,
             path if intake.borrow().refuses(path) && is_client() => &drained,
             _ => match main.get() {
                 Some(main) if is_segment_fetch(&request) => {
@@ -73,8 +80,7 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
     })
 }
 
-fn drained(request: &Request) -> Response {
-    let refusal = Intake::Drained.farewell();
+fn refuse(request: &Request, refusal: ApiError) -> Response {
     match has_grpc_content(request.headers()) {
         true => Status::from(refusal).into_http(),
         false => HttpError::from(refusal).into_response(),

@@ -33,7 +33,7 @@ use crate::api::report::Reporter;
 use crate::api::rooms::RoomsService;
 use crate::api::songs;
 use crate::api::time::TimeService;
-use crate::group::drain;
+use crate::group::{drain, edge};
 use crate::net::responses;
 use crate::node::routing::Services;
 use crate::node::scheduled_backups::{MakeBackups, ScheduledBackups};
@@ -43,10 +43,20 @@ use crate::songs::segments::{self, Receipt};
 use crate::web::{self, Web};
 
 impl Parts {
+    /// Starts the tasks that decide whether this node accepts clients.
+    fn control_intake(&self, joined: &Joined, tasks: &mut JoinSet<()>) {
+        let group = joined.group;
+        tasks.spawn(drain::follow(group.clone(), self.stopping.clone(), joined.intake.clone()));
+        if group.is_edge() {
+            let (forwarder, clock) = (joined.forwarder.clone(), self.world.clock.clone());
+            tasks.spawn(edge::renew_lease(group.clone(), forwarder, clock));
+        }
+    }
+
     /// Everything that is served to clients, and to nodes besides Raft. What runs for it is added to `tasks`.
     pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> io::Result<Services> {
-        let Joined { group, forwarder, blobs, segments, people, cluster_id, intake } = joined;
-        tasks.spawn(drain::follow((*group).clone(), self.stopping.clone(), intake.clone()));
+        let Joined { group, forwarder, blobs, segments, people, cluster_id, intake: _ } = joined;
+        self.control_intake(joined, tasks);
         let members = (*group).clone();
         let receipts = Receipts::new(self.peer_tokens.as_ref(), move || members.folders());
         let receipt: Receipt = {

@@ -40,6 +40,8 @@ enum Kind {
     DiskSilent,
     SongsLost,
     SongsMissing,
+    EdgeDown,
+    EdgeOutdated,
     NodeBehind,
     NodeLearns,
     NodeDrained,
@@ -115,7 +117,9 @@ fn judge(survey: &Survey) -> Vec<Finding> {
     judge_backups(survey, &mut found);
     for member in survey.members() {
         found.node = Some(member.node.place);
-        judge_presence(survey, &member, &mut found);
+        if !check_edge(&member, &mut found) {
+            judge_presence(survey, &member, &mut found);
+        }
         if let Some(report) = member.report {
             judge_storage(report, &mut found);
             check_legacy_mode(report, &mut found);
@@ -231,6 +235,25 @@ fn judge_backups(survey: &Survey, found: &mut Findings) {
     );
 }
 
+/// Reports an edge that does not serve, and returns whether it did. That is only a warning, since no quorum depends on an edge.
+fn check_edge(member: &Member, found: &mut Findings) -> bool {
+    match member.report {
+        _ if !member.is_edge() || member.refuses => return false,
+        None if !member.node.alive => found.add(
+            Kind::EdgeDown,
+            format!("is an edge, and does not answer at {}.", text::clean(&member.node.address)),
+            format!("Start it with the build that the voters run, or run `jam cluster remove {}`.", member.node.place),
+        ),
+        Some(report) if report.is_outdated || !report.hears_leader => found.add(
+            Kind::EdgeOutdated,
+            "is an edge that is cut off from the leader or lags, so its listeners move to other nodes.",
+            "Check its network and its disk. It serves again as soon as it has caught up.",
+        ),
+        _ => return false,
+    }
+    true
+}
+
 fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
     let place = member.node.place;
     let has_leader = survey.status.leader != 0;
@@ -274,7 +297,7 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
             "is drained, and accepts no clients.",
             format!("Restart it, or run `jam cluster drain {place} --undo`."),
         ),
-        _ if !member.votes() => found.add(
+        _ if !member.votes() && !member.is_edge() => found.add(
             Kind::NodeLearns,
             "does not vote yet.",
             "Wait: it votes once it has the log and all songs. Machines that joined by a token start voting in pairs.",
@@ -321,7 +344,8 @@ fn judge_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
         _ => {}
     }
     let is_off = report.clock_error_ns.is_none_or(|error| error > CLOCK_ERROR_NS_MAX);
-    if report.hears_leader && is_off {
+    // An edge never leads, and may be far away.
+    if report.hears_leader && is_off && !jam_proto::place::is_edge(report.id) {
         found.add(
             Kind::ClockOff,
             format!("has poor clock sync ({}).", text::error(report.clock_error_ns)),

@@ -32,7 +32,7 @@ pub(crate) async fn run(
     let lasts = humantime::format_duration(lifetime);
     output.show(
         || json!({"token": token, "expires_unix": reply.expires_unix, "address": reply.address, "warning": WARNING}),
-        || format!("Run this on one other machine within {lasts}:\n\n  jam host --join {word}\n\nOn a server without speakers, write `jamd` instead of `jam host`."),
+        || format!("Run this on one other machine within {lasts}:\n\n  jam host --join {word}\n\nOn a server without speakers, write `jamd` instead of `jam host`.\nFor an edge, which serves listeners and never votes, write `jamd --edge`."),
     );
     let output = output.quiet(false);
     output.remark(&format!("warning: {WARNING}"));

@@ -90,7 +90,7 @@ fn table(survey: &Survey) -> String {
         let mut row = vec![
             node.place.to_string(),
             text::clean(&node.address),
-            text::clean(&node.role),
+            text::clean(role(node)),
             state,
         ];
         row.extend(columns.iter().map(|(_, cell)| {
@@ -117,12 +117,17 @@ fn status_json(survey: &Survey) -> Value {
     })
 }
 
+/// Nodes report an edge as a learner, because older clients count every other role as a voter.
+fn role(node: &NodeStatus) -> &str {
+    if jam_proto::place::is_edge(node.id) { "edge" } else { &node.role }
+}
+
 fn node_json(node: &NodeStatus) -> Value {
     json!({
         "id": node.place,
         "raft_id": node.id,
         "address": node.address,
-        "role": node.role,
+        "role": role(node),
         "applied": node.applied,
         "alive": node.alive,
         "place": node.place,

@@ -95,6 +95,10 @@ impl Member<'_> {
         self.node.role != "learner"
     }
 
+    pub fn is_edge(&self) -> bool {
+        place::is_edge(self.node.id)
+    }
+
     pub fn answers(&self) -> bool {
         self.node.alive || self.report.is_some()
     }
@@ -104,6 +108,7 @@ impl Member<'_> {
         match self.report {
             None if self.refuses => Some("refuses calls"),
             Some(_) if self.is_superseded => Some("superseded"),
+            Some(report) if report.is_outdated => Some("outdated"),
             _ if self.node.is_drained => Some("drained"),
             None => (!self.node.alive).then_some("not answering"),
             Some(report) if report.stall.is_some() => Some("can't write its log"),

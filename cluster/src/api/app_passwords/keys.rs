@@ -81,10 +81,12 @@ impl Keys {
         .await
     }
 
-    /// Exchanges keys with all members. Returns whether a majority of the voters now has this node's.
+    /// Exchanges keys with all members but edges. Returns whether a majority of the voters now has this node's.
     pub(super) async fn synchronize(&self) -> Result<bool, ApiError> {
         self.store(Vec::new()).await?;
-        let members = self.changes.group.status().members;
+        let mut members = self.changes.group.status().members;
+        // An edge fetches the keys that it lacks.
+        members.retain(|member| !member.is_edge());
         let answers = join_all(members.iter().map(|member| self.exchange_with(member))).await;
         let voters = members.iter().filter(|member| member.voter).count();
         let holders =

@@ -69,7 +69,11 @@ pub(super) async fn ready(
 fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 7] {
     let check = |name, holds, fault, reason| Check { name, holds, fault, reason };
     let (intake, contact) = (*pages.intake.borrow(), pages.group.contact());
-    let (stops, drained) = ("it is stopping", "an operator has drained it");
+    let (stops, is_outdated) = ("it is stopping", pages.group.is_outdated());
+    let drained = match is_outdated {
+        true => "it is an outdated edge: it is cut off from the leader, or lags behind it",
+        false => "an operator has drained it",
+    };
     let behind = "it has not applied what was committed when it started";
     let no_time = "it has no shared time yet";
     let (stall, stalled) = (pages.group.stall(), "it can't write its log");
@@ -78,7 +82,12 @@ fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 7] {
     let has_time = epoch > 0 && pages.clock.epoch() == epoch;
     [
         check("running", intake != Intake::Stopping, stops, stops.to_owned()),
-        check("takes clients", intake != Intake::Drained, drained, drained.to_owned()),
+        check(
+            "takes clients",
+            intake != Intake::Drained && !is_outdated,
+            drained,
+            drained.to_owned(),
+        ),
         check("member", is_member, superseded, superseded.to_owned()),
         check(
             "disk",

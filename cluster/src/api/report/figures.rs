@@ -37,6 +37,12 @@ impl Reporter {
             ),
             ("jam_server_is_leader", "1 while this node leads.", status.leads_with_lease.into()),
             ("jam_server_voters", "Members that vote.", voters as u64),
+            ("jam_server_is_edge", "1 if this node is an edge.", self.group.is_edge().into()),
+            (
+                "jam_edge_outdated",
+                "1 while this edge is outdated, and refuses clients.",
+                report.is_outdated.into(),
+            ),
             ("jam_log_entries", "Entries in this node's log.", report.log_entries),
             ("jam_snapshot_bytes", "Size of this node's snapshot.", report.snapshot_bytes),
         ] {

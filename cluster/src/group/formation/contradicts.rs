@@ -15,7 +15,8 @@ impl Local {
         let mut statuses = group.status_changes();
         let known = statuses.wait_for(|status| !status.members.is_empty()).await;
         // An error means that the group has ended.
-        let Ok(members) = known.map(|status| status.members.clone()) else { return };
+        let Ok(mut members) = known.map(|status| status.members.clone()) else { return };
+        members.retain(|member| !member.is_edge() || config.peers.contains_key(&member.place));
         let members = members.into_iter().map(|member| (member.place, member.addresses)).collect();
         let GroupConfig { place, addresses, peers, .. } = &config;
         for sentence in contradictions(*place, addresses, peers, &members) {

@@ -75,7 +75,7 @@ impl Forwarder {
 
 fn is_up(member: &Member) -> ApiError {
     let Member { place, voter, .. } = member;
-    let who = match voter {
+    let who = match *voter || member.is_edge() {
         true => format!("node {place} is up and healthy"),
         false => format!("the new node {place} is up and catching up"),
     };

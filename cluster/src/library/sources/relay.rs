@@ -44,6 +44,7 @@ impl Sources {
         if let Some(track) = state.copy_of(item) {
             let request = SoundRequest { track: track.to_wire().into(), ..SoundRequest::default() };
             let mut members = self.changes.group.status().members;
+            members.retain(|it| !it.is_edge() || it.place == self.changes.group.place());
             members.sort_by_key(|it| (it.place != self.changes.group.place(), !it.voter));
             places.extend(members.iter().map(|it| (it.place, request.clone())));
         }
