@@ -236,3 +236,19 @@ fn the_demo_plays_on_a_machine_without_a_sound_card() {
         left.map(|one| one.file_name()).filter(|name| name != "asound.conf").collect();
     assert!(left.iter().all(|name| !name.to_string_lossy().starts_with("jam-demo")), "{left:?}");
 }
+
+#[test]
+fn edges_start_with_the_cluster_and_a_dead_one_holds_up_no_rolling_restart() {
+    let place = Place::new();
+    let up = place.up().args(["--nodes", "1", "--edges", "2"]).output().expect("it runs");
+    let edges =
+        format!("edges: 127.0.0.1:{},127.0.0.1:{}\n", place.base_port + 2, place.base_port + 3);
+    assert!(up.status.success() && stdout(&up).contains(&edges), "{up:?}");
+    let status = stdout(&place.run(&["status", "--json"]));
+    assert_eq!(status.matches(r#""role":"edge""#).count(), 2, "{status}");
+    assert!(place.run(&["kill", "3"]).status.success());
+    let rolled = place.run(&["roll"]);
+    assert_eq!(stdout(&rolled), "edge 2 is back\nnode 1 is back\n", "{rolled:?}");
+    assert!(place.run(&["wipe"]).status.success());
+    assert!(place.nodes().is_empty() && !place.path("").exists());
+}
