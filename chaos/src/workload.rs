@@ -69,6 +69,16 @@ pub struct WorkloadContext {
     pub until_ns: i64,
 }
 
+impl WorkloadContext {
+    /// For a listener that is given only the addresses of the edges, if there are any besides so many voters.
+    pub(crate) fn at_edges(&self, voters: u64) -> Self {
+        match &self.addresses[voters as usize..] {
+            [] => self.clone(),
+            edges => Self { addresses: edges.into(), ..self.clone() },
+        }
+    }
+}
+
 /// A song: a short file of PCM.
 pub struct Song {
     /// Its hash.

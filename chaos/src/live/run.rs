@@ -74,7 +74,10 @@ pub(super) async fn run_with_figures(
         schedule.scenario.load.gallery
     ));
     recorder.note(What::Phase(Phase::Safety));
-    let formed = stage.director.standing.wait_for(|standing| standing.leader.is_some());
+    let edges = schedule.scenario.cluster.nodes + 1..=schedule.scenario.members();
+    let formed = stage.director.standing.wait_for(|standing| {
+        standing.leader.is_some() && edges.clone().all(|edge| standing.there.contains(&edge))
+    });
     timeout(FORM_TIMEOUT, formed)
         .await
         .context("the nodes elected no leader; see their logs")?

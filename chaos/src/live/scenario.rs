@@ -7,6 +7,7 @@ use anyhow::{Context, bail, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::fault::FaultKind;
+use crate::promises::sometimes::EDGE_STARTED;
 
 /// Those that come with the program.
 const OWN: &[(&str, &str)] = &[
@@ -20,6 +21,7 @@ const OWN: &[(&str, &str)] = &[
     ("copied-folder", include_str!("../../scenarios/copied-folder.toml")),
     ("crowd", include_str!("../../scenarios/crowd.toml")),
     ("disks", include_str!("../../scenarios/disks.toml")),
+    ("edges", include_str!("../../scenarios/edges.toml")),
     ("everything", include_str!("../../scenarios/everything.toml")),
     ("hostile", include_str!("../../scenarios/hostile.toml")),
     ("leader-loss", include_str!("../../scenarios/leader-loss.toml")),
@@ -298,6 +300,12 @@ impl Scenario {
             );
         }
         Ok(())
+    }
+
+    /// The number of voters and edges. A scenario that wants `edge started` has two edges after its voters.
+    pub(crate) fn members(&self) -> u64 {
+        let has_edges = self.wants.iter().any(|wanted| wanted == EDGE_STARTED);
+        self.cluster.nodes + if has_edges { 2 } else { 0 }
     }
 
     /// Some fault takes disks of the nodes' own.

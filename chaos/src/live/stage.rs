@@ -98,7 +98,7 @@ pub async fn populate(
 ) -> anyhow::Result<Stage> {
     let bin = binaries()?;
     let cluster = &schedule.scenario.cluster;
-    let tls = cluster.tls.then(|| Tls::create(dir, cluster.nodes)).transpose()?;
+    let tls = cluster.tls.then(|| Tls::create(dir, schedule.scenario.members())).transpose()?;
     let mut mesh = wire_up(schedule)?;
     mesh.connector = tls.as_ref().map(Tls::connector).transpose()?;
     let managed_nodes =
@@ -107,7 +107,7 @@ pub async fn populate(
     let mut crowd = JoinSet::new();
     crowd.spawn(look_out(mesh.past_links(), mesh.addresses(), tell));
     let (context, gallery, files) = scenes(schedule, dir, recorder, &mesh)?;
-    let orders = Orders::default();
+    let orders = Orders::with_edges(cluster.nodes + 1..=schedule.scenario.members());
     let load = &schedule.scenario.load;
     start_clients(load, &mut mesh, &context, &orders, &mut crowd).await?;
     if load.gallery > 0 {
@@ -163,7 +163,7 @@ pub async fn populate(
 /// The links between all nodes that there will be.
 fn wire_up(schedule: &Schedule) -> anyhow::Result<ProxyMesh> {
     let cluster = &schedule.scenario.cluster;
-    let nodes = cluster.nodes as usize;
+    let nodes = schedule.scenario.members() as usize;
     let mut ports = free_ports(if cluster.peer_door { 2 * nodes } else { nodes })?;
     let peer_ports = cluster.peer_door.then(|| ports.split_off(nodes));
     Ok(ProxyMesh::new(schedule.seed, ports, peer_ports))
@@ -185,7 +185,7 @@ async fn start_nodes(
         journal,
     };
     let mut managed_nodes = BTreeMap::new();
-    for place in 1..=schedule.scenario.cluster.nodes {
+    for place in 1..=schedule.scenario.members() {
         let detours = mesh.connect(&Dialler::Node(place)).await?;
         let mut flags = node_flags(schedule, place, mesh, detours);
         flags.extend(tls.into_iter().flat_map(|tls| tls.node_flags(place)));
@@ -250,7 +250,13 @@ async fn invite_listeners(
         let name = format!("l{number}");
         let detours = mesh.connect(&Dialler::Client(name.clone())).await?;
         let scheme = if tls.is_some() { "https://" } else { "" };
-        let servers = mesh.addresses().into_iter().map(|address| format!("{scheme}{address}"));
+        // With edges, each listener is given one of them, and has to learn the other nodes from it.
+        let mut servers = mesh.addresses();
+        let edges = servers.split_off(schedule.scenario.cluster.nodes as usize);
+        if let Some(edge) = edges.into_iter().cycle().nth(number as usize - 1) {
+            servers = vec![edge];
+        }
+        let servers = servers.into_iter().map(|address| format!("{scheme}{address}"));
         let servers = servers.collect::<Vec<_>>().join(",");
         let flags = ["--servers", &servers, "--connect-to", &detours].map(str::to_owned);
         let ca = tls.into_iter().flat_map(|tls| ["--ca".to_owned(), tls.ca()]);
@@ -282,6 +288,7 @@ fn node_flags(schedule: &Schedule, place: u64, mesh: &ProxyMesh, detours: String
     let cluster = &schedule.scenario.cluster;
     let peers: Vec<String> = (1..)
         .zip(mesh.peer_addresses())
+        .filter(|(peer, _): &(u64, _)| *peer <= cluster.nodes || *peer == place)
         .map(|(place, address): (u64, _)| format!("{place}={address}"))
         .collect();
     // Loopback addresses are exempt from this limit unless the flag is given.

@@ -36,6 +36,8 @@ pub const NODE_REPLACED: &str = "node replaced after losing its disk";
 pub const NODE_REMOVED: &str = "node removed";
 /// The log kept a place for a new node.
 pub const NODE_ADDED: &str = "node added";
+/// An edge began to follow the log.
+pub(crate) const EDGE_STARTED: &str = "edge started";
 /// A node said that it is drained.
 pub const NODE_DRAINED: &str = "node drained";
 /// The feature level rose from one that had been in force.
@@ -124,6 +126,9 @@ impl Counters {
                 }
                 What::Heard(stretch) if matches!(stretch.sound, Sound::Song { .. }) => {
                     self.add(MUSIC_HEARD);
+                }
+                What::Started { node, .. } if jam_proto::place::is_edge(*node) => {
+                    self.add(EDGE_STARTED)
                 }
                 What::Stopped { how: Stop::Wiped, .. } => wiped = true,
                 _ => {}

@@ -37,6 +37,10 @@ pub fn judge(history: &History, within_ns: i64) -> Verdict {
         );
         found.broken(what, [healed, last.record]);
     }
+    for (place, _) in ends_with.places.iter().filter(|(_, node)| jam_proto::place::is_edge(**node))
+    {
+        found.broken(format!("edge {place} votes"), [last.record]);
+    }
     let running = running(history);
     for place in began_with.places.keys() {
         let what = match ends_with.places.get(place) {
@@ -129,6 +133,15 @@ mod tests {
         end(&mut story.clone()).assert_broken("a change of the members is half done");
         change(&mut story, &[NEW], &[]);
         end(&mut story).assert_held();
+    }
+
+    #[test]
+    fn an_edge_that_votes_is_found() {
+        let (mut story, edge) = (Story::begin(), (100_000_104, 4));
+        change(&mut story, &[OLD], &[edge]);
+        end(&mut story.clone()).assert_held();
+        change(&mut story, &[&[(1, 1), (2, 2), (3, 3), edge]], &[]);
+        end(&mut story).assert_broken("edge 4 votes");
     }
 
     #[test]

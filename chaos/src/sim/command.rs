@@ -8,7 +8,7 @@ use jam_cli::time_span;
 use serde_json::json;
 
 use super::one::{Ending, Outcome, Run, inside, plan_path, read_plan, write_plan};
-use super::plan::{Change, Plan, Profile};
+use super::plan::{Change, EDGES_MAX, Plan, Profile};
 use crate::history::output::{Output, wrong_usage};
 use crate::promises::sometimes::{self, Counters};
 
@@ -41,6 +41,10 @@ pub struct Sim {
     /// What operators change meanwhile
     #[arg(long, value_enum, conflicts_with = "plan")]
     change: Option<Change>,
+    /// Add so many edges, and break them too
+    #[arg(long, value_name = "N", default_value_t = 0, conflicts_with_all = ["plan", "change"])]
+    #[arg(value_parser = clap::value_parser!(u64).range(..=EDGES_MAX))]
+    edges: u64,
     /// How many seeds run at the same time
     #[arg(long, value_name = "N", default_value_t = std::thread::available_parallelism().map_or(1, usize::from))]
     jobs: usize,
@@ -132,10 +136,11 @@ impl Sim {
 
     fn plan_of(&self, seed: u64) -> Plan {
         let for_ms = self.lasts.as_millis() as u64;
-        let plan = match self.change {
+        let mut plan = match self.change {
             None => Plan::new(seed, self.profile, for_ms),
             Some(change) => Plan::changing(change, seed, self.profile, for_ms),
         };
+        plan.add_edges(self.edges);
         Plan { planted: self.planted.clone(), ..plan }
     }
 

@@ -60,7 +60,7 @@ pub struct SimNode {
     timing: Timing,
     seed: u64,
     has_music: bool,
-    /// Of the cluster.
+    /// The number of voters.
     nodes: u64,
     /// The highest feature level that its next process allows.
     level_max: Arc<AtomicU32>,
@@ -96,7 +96,7 @@ impl SimNode {
             orders,
             timing: timing(plan),
             seed: plan.seed,
-            has_music: music_folder::is_wanted(plan),
+            has_music: music_folder::is_wanted(plan) && place <= plan.nodes,
             nodes: plan.nodes,
             level_max: Arc::new(AtomicU32::new(plan.level.unwrap_or(FeatureLevel::CURRENT.0))),
             certificates,
@@ -214,7 +214,10 @@ impl SimNode {
         let has_tls = self.certificates.is_some();
         let port = if has_tls { PEER_PORT } else { PORT };
         let peer_address = |place| format!("{}:{port}", node_name(place));
-        let peers = (1..=self.nodes).map(|place| (place, peer_address(place))).collect();
+        let peers = (1..=self.nodes)
+            .chain([self.place])
+            .map(|place| (place, peer_address(place)))
+            .collect();
         Config {
             peer_listen: has_tls.then(|| SocketAddr::from(([0, 0, 0, 0], port))),
             access: access(has_tls),

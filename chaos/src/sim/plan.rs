@@ -6,6 +6,7 @@ mod certificates;
 mod changes;
 mod clock_files;
 mod drawn;
+mod edges;
 mod told;
 mod wipes;
 
@@ -15,6 +16,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 pub use self::changes::Change;
+pub(crate) use self::edges::EDGES_MAX;
 use crate::harness::certificates::Flaw;
 use crate::harness::clock_file::Harm;
 use crate::history::seed::Stream;

@@ -95,7 +95,7 @@ fn populate(
         sim_hosts.add(&machine);
         machine
     };
-    let orders = Orders::default();
+    let orders = Orders::with_edges(plan.nodes + 1..=plan.members());
     // By the time that the clocks show which are right.
     let certificates = plan.tls.then(|| Certificates::new(SystemTime::now())).transpose();
     let certificates = certificates.context("can't make certificates")?.map(Arc::new);
@@ -106,7 +106,7 @@ fn populate(
         Ok((place, empty?))
     };
     let sim_nodes: BTreeMap<_, _> =
-        (1..=plan.nodes).map(sim_node).collect::<anyhow::Result<_>>()?;
+        (1..=plan.members()).map(sim_node).collect::<anyhow::Result<_>>()?;
     let machines = sim_nodes.values().map(|node| node.machine().clone()).collect();
     let mount = music_folder::is_wanted(plan).then(|| music_folder::mount(machines));
     let desks: Vec<_> = (1..=DESKS).map(|number| wire(&desk_name(number))).collect();
@@ -142,7 +142,11 @@ fn populate(
         })
     })?;
     for machine in guests {
-        let guest = InProcessListener::new(machine.name(), machine.clocks().clone(), &context);
+        let guest = InProcessListener::new(
+            machine.name(),
+            machine.clocks().clone(),
+            &context.at_edges(plan.nodes),
+        );
         let name = machine.name().to_owned();
         director.start_client(sim_hosts, &name, move |sim_hosts| {
             let (guest, world) = (guest.clone(), machine.world());
@@ -182,7 +186,7 @@ fn context(plan: &Plan, recorder: &HistoryRecorder) -> WorkloadContext {
     let healed_ns = plan.healed_ms as i64 * 1_000_000;
     let until_ns = plan.for_ms as i64 * 1_000_000 - REST_NS;
     let (recorder, seed, concert) = (recorder.clone(), plan.seed, concert.collect());
-    let addresses = (1..=plan.nodes).map(address).collect();
+    let addresses = (1..=plan.members()).map(address).collect();
     let home = PathBuf::from(HOME);
     WorkloadContext {
         rooms,

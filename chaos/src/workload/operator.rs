@@ -2,6 +2,7 @@
 //! its own, and they don't talk to each other.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -28,6 +29,8 @@ pub struct Orders(Arc<Mutex<BTreeMap<u64, Wanted>>>);
 struct Wanted {
     /// It is to be no member.
     is_out: bool,
+    /// It is added as an edge.
+    is_edge: bool,
     /// It was removed since then.
     is_removed: bool,
     /// What gives it a node again, once it is to have one.
@@ -42,6 +45,12 @@ enum Order {
 }
 
 impl Orders {
+    /// These node ids are to be added as edges.
+    pub(crate) fn with_edges(edges: RangeInclusive<u64>) -> Self {
+        let wanted = Wanted { is_edge: true, mend: Some(Order::Add), ..Wanted::default() };
+        Self(Arc::new(Mutex::new(edges.map(|edge| (edge, wanted)).collect())))
+    }
+
     /// The node at this place lost its disk, or says itself that it is to be replaced.
     pub fn replace(&self, place: u64) {
         self.with(place, |wanted| wanted.mend = Some(Order::Replace));
@@ -104,7 +113,8 @@ async fn look_after(place: u64, mut nodes: Nodes, orders: &Orders) {
             if nodes.place() == place {
                 nodes.go_on();
             }
-            let answer = match timeout(TIMEOUT, ask(nodes.current(), order, place)).await {
+            let is_edge = orders.with(place, |wanted| wanted.is_edge);
+            let answer = match timeout(TIMEOUT, ask(nodes.current(), order, place, is_edge)).await {
                 Ok(answer) => answer.map_err(|status| ErrorCode::of(&status)),
                 Err(_) => Err(None),
             };
@@ -114,12 +124,14 @@ async fn look_after(place: u64, mut nodes: Nodes, orders: &Orders) {
     }
 }
 
-async fn ask(channel: Channel, order: Order, node: u64) -> Result<(), Status> {
+async fn ask(channel: Channel, order: Order, node: u64, is_edge: bool) -> Result<(), Status> {
     let mut cluster = ClusterClient::new(channel);
     match order {
         Order::Replace => cluster.replace(ReplaceRequest { node }).await.map(drop),
         Order::Remove => cluster.remove(RemoveRequest { node, force: false }).await.map(drop),
-        Order::Add => cluster.add(AddRequest { node, ..AddRequest::default() }).await.map(drop),
+        Order::Add => {
+            cluster.add(AddRequest { node, is_edge, ..AddRequest::default() }).await.map(drop)
+        }
     }
 }
 
