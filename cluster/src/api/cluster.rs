@@ -145,9 +145,10 @@ impl Cluster for ClusterService {
                     raft_id = replacement,
                     "a node id was assigned to a replacement node"
                 );
+                let then = if place::is_edge(replacement) { "serves as an edge" } else { "votes" };
                 let state = format!(
                     "the cluster waits for a new node {place}: start jamd --id {place} with an \
-                     empty data folder; it votes once it has caught up"
+                     empty data folder; it {then} once it has caught up"
                 );
                 Ok(Response::new(ReplaceReply { replacement, state }))
             }

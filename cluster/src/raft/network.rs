@@ -3,6 +3,7 @@
 //! Log entries flow over one pipelined stream; heartbeats over another, and votes as calls of their
 //! own, on a connection of their own, so that no batch of entries delays the proof that the leader lives.
 
+mod edge_lag;
 mod messages;
 mod progress;
 mod pulse;
@@ -318,7 +319,7 @@ impl RaftNetworkV2<Types> for Peer {
                 Ok(answers)
             }),
             Traffic::Log | Traffic::Bulk => Box::pin(async move {
-                let answers: BoxStream<'s, _> = self.open_stream(input, APPEND_TIMEOUT).await?;
+                let answers: BoxStream<'s, _> = self.open_log_stream(input).await?;
                 Ok(answers)
             }),
         }
