@@ -21,9 +21,9 @@ use crate::machine::{Machine, PASSWORD, http, json_of, status};
 use crate::ports::free_ports;
 
 const IDENTITY: &str = "data/cluster/identity.pem";
-const STANDBY: &str = "one more machine";
+pub const STANDBY: &str = "one more machine";
 
-async fn nodes(machine: &Machine) -> Vec<Value> {
+pub async fn nodes(machine: &Machine) -> Vec<Value> {
     machine.admin("cluster status").await["nodes"].as_array().expect("nodes").clone()
 }
 
@@ -32,7 +32,7 @@ async fn voters(machine: &Machine) -> usize {
 }
 
 /// Repeated while the nodes elect.
-async fn post(machine: &Machine, path: &str, headers: &str, body: &Value) -> String {
+pub async fn post(machine: &Machine, path: &str, headers: &str, body: &Value) -> String {
     wait(path, async || {
         let (request, body) = (format!("POST {path}"), body.to_string());
         let response = http(&World::real(), &machine.address(), &request, headers, &body).await?;
@@ -41,7 +41,7 @@ async fn post(machine: &Machine, path: &str, headers: &str, body: &Value) -> Str
     .await
 }
 
-async fn log_in(machine: &Machine) -> Value {
+pub async fn log_in(machine: &Machine) -> Value {
     let attempt = hex::encode(rand::random::<[u8; 32]>());
     let request =
         json!({"action": "log_in", "name": "ann", "password": PASSWORD, "attempt": attempt});
@@ -52,7 +52,7 @@ async fn renew(machine: &Machine, headers: &str, credential: &Value) -> String {
     post(machine, "/web/session", headers, &json!({"action": "renew", "renewal": credential})).await
 }
 
-fn bearer(token: &Value) -> String {
+pub fn bearer(token: &Value) -> String {
     format!("Authorization: Bearer {}\r\n", token.as_str().expect("a token"))
 }
 

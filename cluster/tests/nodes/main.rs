@@ -14,6 +14,7 @@ mod disks;
 mod domain;
 mod doors;
 mod draining;
+mod edges;
 mod exposure;
 mod figures;
 mod folders;

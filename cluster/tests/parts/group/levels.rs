@@ -7,9 +7,10 @@ use jam_cluster::raft::handle::Levels;
 use jam_cluster::raft::levels::Held;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
-use jam_proto::wire::log::v1::ShardSnapshot;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{AddNode, ShardSnapshot};
 
-use crate::group::cluster::{Cluster, Options, start_with, wait};
+use crate::group::cluster::{CALL_TIMEOUT, Cluster, Options, start, start_with, wait};
 
 /// Of the release before.
 const OLD: Levels = Levels { known: FeatureLevel::FIRST, allowed: FeatureLevel::FIRST };
@@ -131,4 +132,23 @@ fn a_hold_outlasts_an_upgrade_and_its_leader_until_an_operator_raises_the_level(
     cluster.start_with(newer, [3]).expect("it resumes");
     wait("the raise", || cluster.raise(false) == Ok(next));
     cluster.all_equal();
+}
+
+#[test]
+fn the_level_rises_without_an_old_edge_which_then_stops() {
+    let mut cluster = Cluster::new(2);
+    let alone = [(1, cluster.peers[&1].clone())].into();
+    cluster.nodes.insert(1, start(1, alone, &cluster.data(1)).expect("it founds"));
+    wait("the level", || cluster.level(1) == FeatureLevel::CURRENT);
+    let (voter, add) = (&cluster.nodes[&1], Op::AddNode(AddNode { place: 2, is_edge: true }));
+    voter.block_on(voter.group.propose(add, CALL_TIMEOUT)).expect("an id");
+    cluster.start([2]).expect("the edge joins");
+    wait("the log at the edge", || cluster.level(2) == FeatureLevel::CURRENT);
+
+    cluster.kill(1);
+    let next = FeatureLevel(FeatureLevel::CURRENT.0 + 1);
+    cluster.start_with(Levels { known: next, allowed: next }, [1]).expect("it is upgraded");
+    wait("the next level", || cluster.level(1) == next);
+    let edge = &cluster.nodes[&2].group;
+    wait("an edge that stops", || edge.failure().is_some_and(|why| why.contains("newer build")));
 }

@@ -1,0 +1,107 @@
+//! Edges serve clients while they are current, never vote, and hold up nothing.
+
+use std::fs;
+
+use jam_proto::wire::v1::ListRoomsRequest;
+use jam_world::World;
+use rustix::process::Signal;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use crate::cluster::{Cluster, Session, TIMEOUT, create, wait};
+use crate::disks::SONG;
+use crate::jam::Jam;
+use crate::joining::{STANDBY, bearer, log_in, nodes, post};
+use crate::machine::{Machine, http, status};
+use crate::rooms::watch;
+
+async fn roles(machine: &Machine) -> Vec<Value> {
+    nodes(machine).await.iter().map(|node| node["role"].clone()).collect()
+}
+
+#[tokio::test]
+async fn an_edge_joins_by_a_token_serves_logins_and_never_votes() {
+    let founder = Machine::started(&["--found"]).await;
+    founder.claim("").await;
+    founder.done("create Party").await;
+    let mut edge = Machine::new();
+    edge.refuses(&["--edge"], "--edge needs --join");
+    edge.start(&["--edge", "--join", &founder.token().await]).await;
+    edge.start(&[]).await;
+    let login = bearer(&log_in(&edge).await["access_token"]);
+    assert!(post(&edge, "/web/rooms", &login, &json!({})).await.contains("Party"));
+    let page = http(&World::real(), &edge.address(), "GET /", "", "").await.expect("a response");
+    assert_eq!(status(&page), "200");
+
+    // Any other learner would get its vote together with this one.
+    let mut third = Machine::started(&["--join", &founder.token().await]).await;
+    third.logs(STANDBY).await;
+    let refusal = founder.jam("cluster promote 2");
+    assert!(refusal.to_string().contains("never votes"), "{refusal}");
+    assert_eq!(roles(&founder).await, ["leader", "edge", "learner"]);
+    third.kill();
+    third.refuses(&["--edge"], "node 3 is not an edge");
+
+    edge.kill();
+    founder.admin("cluster remove 2").await;
+    assert_eq!(roles(&founder).await, ["leader", "learner"]);
+}
+
+#[tokio::test]
+async fn an_edge_without_a_leader_refuses_clients_until_it_is_current_again() {
+    let mut cluster = Cluster::start(1, &[]).await;
+    let edge = cluster.add_edge(&[]).await;
+    let mut session = Session::open(&cluster, edge, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    let mut stream = watch(&cluster, edge, &room, 0).await;
+
+    cluster.signal(1, Signal::STOP);
+    let ended = async { while let Ok(Some(_)) = stream.message().await {} };
+    timeout(TIMEOUT, ended).await.expect("the watch ends");
+    let refusal = cluster.rooms(edge).stale_rooms(ListRoomsRequest {}).await.expect_err("refused");
+    assert!(refusal.message().contains("this edge is outdated"), "{refusal}");
+    for path in ["/", "/web/search", "/rest/ping", "/readyz?verbose"] {
+        let page = cluster.page(edge, path);
+        assert!(status(&page) == "503" && page.contains("outdated"), "{path}: {page}");
+    }
+    assert!(cluster.page(edge, "/metrics").contains("\njam_edge_outdated 1\n"));
+    let findings = Jam::at(&cluster, &[edge]).lines(&["cluster", "check"]);
+    assert!(findings.iter().any(|it| it["kind"] == "edge_outdated"), "{findings:?}");
+
+    cluster.signal(1, Signal::CONT);
+    cluster.wait_until_ready(edge).await;
+}
+
+#[tokio::test]
+async fn a_frozen_edge_holds_up_nothing_and_its_replacement_is_an_edge() {
+    let flags = ["--renditions=none", "--snapshot-every=10", "--keep-entries=0"];
+    let mut cluster = Cluster::start(1, &flags).await;
+    let edge = cluster.add_edge(&[]).await;
+    let jam = Jam::at(&cluster, &[1]);
+    let is_alive = async || cluster.status(1).await.ok()?.nodes[1].alive.then_some(());
+    wait("a leader that reports the edge as alive", is_alive).await;
+
+    cluster.signal(edge, Signal::STOP);
+    jam.done(&["create", "Friday"]).await;
+    jam.done(&["add", SONG]).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    for bits in 0..12 {
+        create(&cluster, &mut session, bits).await;
+    }
+    wait("a purged log", async || {
+        let status = jam.lines(&["cluster", "status"]).pop()?;
+        (status["nodes"][0]["log_entries"].as_u64()? < 12).then_some(())
+    })
+    .await;
+    assert_eq!(status(&cluster.page(1, "/readyz")), "200");
+
+    cluster.kill(edge);
+    let check = jam.run(&["cluster", "check"]);
+    assert!(check.code == 0 && check.stdout.contains("warning: Node 2 is an edge"), "{check:?}");
+    assert!(jam.refusal(&["cluster", "add", "2"]).1.contains("never changes its role"));
+    fs::remove_dir_all(cluster.data(edge)).expect("its disk is lost");
+    jam.done(&["cluster", "replace", "2"]).await;
+    cluster.set_flags(edge, &[]);
+    cluster.run(edge);
+    assert_eq!(jam.all_ready().await["nodes"][1]["role"], "edge");
+}
