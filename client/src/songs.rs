@@ -4,6 +4,7 @@
 //! far it reaches. What to fetch next and at which quality is thought out in [`plan`] and [`quality`], which are pure.
 
 pub mod cache;
+mod cdn;
 pub mod disk;
 mod downloads;
 pub(crate) mod fetch;

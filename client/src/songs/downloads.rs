@@ -87,6 +87,11 @@ impl<'a> Downloads<'a> {
         self.forget_unwanted(wishes);
         self.report_ready(wishes);
         let ahead_s = self.cache.ahead_s(wishes);
+        // `ahead_s` has a bonus for a complete song, but the next one is due at its end.
+        let left_s = wishes.first().map_or(0.0, |wish| {
+            wish.frames.saturating_sub(wish.frame) as f64 / f64::from(wish.rate.max(1))
+        });
+        self.cache.fetcher.cdn.set_buffered(Duration::from_secs_f64(ahead_s.min(left_s)));
         // Once, so that what is cancelled is not planned again in the same turn.
         let choices = self.cache.choose(wishes, ahead_s);
         self.cancel_useless(wishes, &choices, ahead_s);

@@ -1,4 +1,4 @@
-//! Fetches manifests and segments from whichever node gives them.
+//! Fetches manifests and segments from whichever node gives them. Segments come from the CDN if there is one.
 //!
 //! A node is asked, and kept as long as it answers. If nothing comes from it for [`HEDGE_AFTER`], another one is asked as
 //! well, and whoever is done first has given it.
@@ -18,6 +18,7 @@ use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::segments_client::SegmentsClient;
 use tokio::time::{error::Elapsed, sleep, timeout};
 
+use super::cdn::{Cdn, Wanted};
 use super::local::LocalRendition;
 use crate::error::call_error::CallError;
 use crate::net::connection::OPTIONS;
@@ -47,6 +48,7 @@ pub struct Fetcher {
     received: AtomicU64,
     /// What came with the last segment.
     receipt: Mutex<Bytes>,
+    pub(super) cdn: Cdn,
 }
 
 /// Why something was not fetched.
@@ -70,6 +72,7 @@ impl Fetcher {
             preferred,
             received: AtomicU64::new(0),
             receipt: Mutex::default(),
+            cdn: Cdn::default(),
         }
     }
 
@@ -117,6 +120,13 @@ impl Fetcher {
             wire::ManifestsRequest { track: track.to_wire(), kbps: vec![quality.to_wire()] };
         let (address, mut client) = self.node(turn)?;
         let answer = timeout(SILENCE_TIMEOUT, client.manifests(request)).await;
+        if let Ok(Ok(response)) = &answer {
+            let header = |name: &str| response.metadata().get(name).and_then(|it| it.to_str().ok());
+            self.cdn.learn(track, header("jam-cdn"));
+            if let Some(Ok(receipt)) = header("jam-receipt").map(hex::decode) {
+                *self.receipt.lock().unwrap_or_else(PoisonError::into_inner) = receipt.into();
+            }
+        }
         self.answered(&address, answer).map(|reply| reply.renditions)
     }
 
@@ -130,6 +140,11 @@ impl Fetcher {
         rendition: &LocalRendition,
         index: usize,
     ) -> Result<Vec<u8>, FetchError> {
+        let wanted = Wanted { track, rendition, index, received: &self.received };
+        let renew = Box::pin(async move { drop(self.manifests(track, rendition.quality).await) });
+        if let Some(bytes) = self.cdn.segment(wanted, renew).await {
+            return Ok(bytes);
+        }
         let first = self.preferred.load(Ordering::Relaxed);
         let heard = AtomicU64::new(0);
         let ask = |turn: usize| {

@@ -17,6 +17,8 @@ const lastRead = new Scratch();
 export class Rendition {
   /** By the segment's index. @type {Map<number, ArrayBuffer>} */
   held = new Map();
+  /** Those of the manifest, which may name a CDN. */
+  headers = new Headers();
   /** The one that was read last is last. @type {Map<number, Decoding>} */
   #decoded = new Map();
   #tell;

@@ -3,6 +3,7 @@
 import { decodesOpus } from './opus.js';
 import { choose, wants } from './plan.js';
 import { Rendition } from './rendition.js';
+import { lengthOf } from './timeline.js';
 
 /** @import {Song, Span} from '../api.js' */
 /** @import {Want} from './plan.js' */
@@ -20,6 +21,7 @@ const RETRY_MS = { least: 50, lost: 250, refused: 2_000 };
 const OUTAGE_SHARE = 0.25;
 /** A smaller answer measures the round trip, and not the line. */
 const MEASURED_BYTES_MIN = 14_000;
+const IMPORT_TIMEOUT_MS = 800;
 
 export class Songs {
   /** By track, the one that was wanted last at the end. Of its renditions, the one that was read last comes first. @type {Map<string, Rendition[]>} */
@@ -35,6 +37,10 @@ export class Songs {
   #lineKbps = Infinity;
   /** Null after a success. @type {number | null} */
   #failingSinceMs = null;
+  /** @type {import('./cdn.js').Cdn | undefined} */
+  #cdn;
+  /** @type {Promise<unknown> | undefined} */
+  #cdnLoaded;
   #nodes;
   #wake;
   /** Shows the leader that this page fetches sound, and is worth waiting for. */
@@ -118,9 +124,10 @@ export class Songs {
     this.#renditions.set(song.track, all);
     const rendition = all.find((rendition) => rendition.path === path && rendition.isPcm === isPcm);
     if (!rendition) {
-      return this.#fetch(`${path}/manifest.json`, ({ bytes }) => {
+      return this.#fetch(`${path}/manifest.json`, ({ bytes, headers }) => {
         const manifest = JSON.parse(new TextDecoder().decode(bytes));
         all.push(new Rendition(path, manifest, isPcm, (succeeds) => (succeeds ? this.#wake() : this.#giveUpOpus())));
+        all[all.length - 1].headers = headers;
       });
     }
     const [index, beganMs] = [rendition.firstMissing(ns), performance.now()];
@@ -130,21 +137,35 @@ export class Songs {
       const isLast = index === rendition.manifest.segments.length - 1;
       if (isLast || bytes.byteLength < MEASURED_BYTES_MIN) return;
       this.#measure((8 * bytes.byteLength) / Math.max(1, performance.now() - beganMs));
-    }).then((code) => {
+    }, rendition.headers.has('jam-cdn') ? () => this.#fromCdn(rendition, index) : undefined).then((code) => {
       // The node has made this rendition anew.
       if (code === 'manifest_changed') this.#renditions.delete(song.track);
     });
+  }
+
+  /** @param {Rendition} rendition @param {number} index */
+  async #fromCdn(rendition, index) {
+    const bufferedMs = () => {
+      const [want] = this.#wants;
+      return want ? (Math.min(lengthOf(want.song), this.heldUntil(want.song, want.fromNs)) - want.fromNs) / 1e6 : 0;
+    };
+    await (this.#cdnLoaded ??= new Promise((resolve) => {
+      import('./cdn.js').then(({ Cdn }) => resolve((this.#cdn = new Cdn(this.#nodes, bufferedMs))), resolve);
+      setTimeout(resolve, IMPORT_TIMEOUT_MS);
+    }));
+    return (await this.#cdn?.segment(rendition, index)) ?? this.#nodes.get(rendition.pathOf(index));
   }
 
   /**
    * Returns the code of its failure, if it fails. It is tried again for as long as it is wanted.
    * @param {string} path
    * @param {(answer: {bytes: ArrayBuffer, headers: Headers}) => void} take
+   * @param {() => Promise<{bytes: ArrayBuffer, headers: Headers}>} get
    */
-  async #fetch(path, take) {
+  async #fetch(path, take, get = () => this.#nodes.get(path)) {
     if (this.#fetching.has(path) || this.#resting.has(path)) return null;
     this.#fetching.add(path);
-    const failure = await this.#nodes.get(path).then(take).catch((failure) => failure);
+    const failure = await get().then(take).catch((failure) => failure);
     this.#fetching.delete(path);
     if (failure) {
       this.#resting.add(path);

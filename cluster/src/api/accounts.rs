@@ -18,11 +18,7 @@ use tonic::{Request, Response, Status};
 use super::large::AnswerEncoder;
 use super::origin;
 use crate::error::api_error::ApiError;
-use crate::people::tokens::Grant;
 use crate::people::{Directory, Requester, names};
-
-/// A node gives everybody the same address of a track for so long, so that a CDN has it once. It lasts for as long again.
-const ADDRESS_SECS: i64 = 3600;
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -160,14 +156,14 @@ impl Accounts for AccountsService {
     ) -> Reply<wire::SignTrackReply> {
         let (who, request) = self.take(request)?;
         let track = TrackId::from_wire(&request.track).map_err(ApiError::from)?;
-        let Some(cdn) = &self.directory.settings.cdn_url else {
+        if self.directory.settings.cdn_url.is_none() {
             let none = "this node has no --cdn-url; fetch the song from it, with your token";
             return Err(ApiError::Forbidden(none.to_owned()).into());
-        };
+        }
         who.expect_hear(track).await?;
-        let expires_unix = (self.directory.now_unix() / ADDRESS_SECS + 2) * ADDRESS_SECS;
-        let token = self.directory.signer().await?(Grant::Track { track: track.0 }, expires_unix);
-        let url = format!("{cdn}/audio/{track}?token={token}");
+        self.directory.signer().await.map(drop)?;
+        let replaced = || ApiError::Unavailable("this node can't sign; ask another one".to_owned());
+        let (url, expires_unix) = self.directory.signed_url(track).ok_or_else(replaced)?;
         Ok(Response::new(wire::SignTrackReply { url, expires_unix }))
     }
 }

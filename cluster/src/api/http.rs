@@ -1,6 +1,7 @@
 //! What a node serves to plain HTTP: whether it lives, whether it is ready, what it counts, and songs.
 
 mod audio;
+mod cdn;
 mod ready;
 
 use std::sync::Arc;
@@ -80,6 +81,8 @@ pub fn router(pages: Arc<Pages>) -> Router {
         .route("/audio/{track}/{quality}/manifest.json", get(audio::manifest_json))
         .route("/audio/{track}/{quality}/{index}/{hash}", get(audio::segment))
         .route("/audio/{track}/{quality}/{index}/{hash}/pcm", get(audio::pcm))
+        .route("/audio/{track}/{quality}/{index}/{hash}/pcm/hash", get(cdn::pcm_hash))
+        .route("/audio/{track}/check", get(cdn::check))
         .with_state(pages)
 }
 

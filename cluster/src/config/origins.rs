@@ -102,8 +102,9 @@ pub(crate) fn share_with_all(headers: &mut HeaderMap) {
 pub fn share(headers: &mut HeaderMap, origin: Option<HeaderValue>) {
     headers.append(header::VARY, HeaderValue::from_static("origin"));
     let Some(origin) = origin else { return };
-    let exposed =
-        HeaderValue::from_static("jam-error, jam-receipt, jam-wait-ms, etag, content-range");
+    let exposed = HeaderValue::from_static(
+        "jam-error, jam-receipt, jam-wait-ms, etag, content-range, jam-cdn",
+    );
     headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
     headers.insert(header::ACCESS_CONTROL_ALLOW_CREDENTIALS, HeaderValue::from_static("true"));
     headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);

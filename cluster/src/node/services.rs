@@ -57,6 +57,9 @@ impl Parts {
     pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> io::Result<Services> {
         let Joined { group, forwarder, blobs, segments, people, cluster_id, intake: _ } = joined;
         self.control_intake(joined, tasks);
+        if people.settings.cdn_url.is_some() {
+            tasks.spawn(people.clone().keep_key_published());
+        }
         let members = (*group).clone();
         let receipts = Receipts::new(self.peer_tokens.as_ref(), move || members.folders());
         let receipt: Receipt = {

@@ -1,5 +1,7 @@
 //! All that a node needs to know people: the state, its key, and the way into the log.
 
+mod cdn;
+
 use std::io;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};

@@ -95,6 +95,12 @@ impl Requester {
         self.require(&|state, person| hears(state, person, track)).await
     }
 
+    /// The signed URL of a track that they may hear. A request that came with a signature gets none, so a cache can't renew its own.
+    pub(crate) fn cdn_url(&self, track: TrackId) -> Option<String> {
+        let (directory, _) = self.0.as_ref()?;
+        directory.signed_url(track).map(|(url, _)| url)
+    }
+
     /// Of one more song, of so many bytes.
     pub async fn expect_upload(&self, bytes: u64) -> Result<(), ApiError> {
         self.require(&|state, person| person.map_or(Ok(()), |it| state.may_upload(it.id, bytes)))

@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::body::Body;
-use jam_proto::ids::DeviceId;
+use jam_proto::ids::{DeviceId, TrackId};
 
 use super::visit::Visit;
 use crate::net::prefix::Prefix;
@@ -61,6 +61,11 @@ impl Tasks {
     /// From now on these tasks are charged to a device and its `group`, and no longer to their address.
     pub(crate) fn log_in(&self, device: DeviceId, group: impl FnOnce() -> Holder) {
         self.0.log_in(Holder::Device(device), group);
+    }
+
+    /// From now on these tasks are charged to a track whose signed URL was shown: a cache speaks for many from one address.
+    pub(crate) fn charge_to_track(&self, track: TrackId) {
+        self.0.log_in(Holder::Track(track), || Holder::Caches);
     }
 
     /// Runs tasks of the same connection that count for another address.

@@ -56,8 +56,9 @@ pub async fn page(State(web): State<Arc<Web>>, uri: Uri, headers: HeaderMap) -> 
     let Some(document) = DOCUMENTS.get(uri.path().matches('/').skip(1).count()) else {
         return (StatusCode::NOT_FOUND, "the page has no such view\n").into_response();
     };
+    let cdn = web.accounts.directory.settings.cdn_url.as_deref();
     let policies = [
-        (header::CONTENT_SECURITY_POLICY, content_policy(&web.origins())),
+        (header::CONTENT_SECURITY_POLICY, content_policy(&web.origins(), cdn)),
         (header::REFERRER_POLICY, "same-origin".to_owned()),
         // With these two, browsers give the page a finer clock.
         (HeaderName::from_static("cross-origin-opener-policy"), "same-origin".to_owned()),
@@ -79,13 +80,14 @@ pub async fn file(Path(name): Path<String>, headers: HeaderMap) -> Response {
 }
 
 /// Covers need a token, so the page fetches them and shows them as blobs. What keeps a phone awake is a blob too.
-fn content_policy(origins: &[String]) -> String {
+fn content_policy(origins: &[String], cdn: Option<&str>) -> String {
+    let cdn = cdn.map(|url| format!(" {url}/audio/")).unwrap_or_default();
     let nodes: String = origins
         .iter()
         .map(|origin| format!(" {origin} {}", origin.replacen("http", "ws", 1)))
         .collect();
     format!(
-        "default-src 'self'; connect-src 'self'{nodes}; img-src 'self' blob:; media-src blob:; base-uri 'none'; \
+        "default-src 'self'; connect-src 'self'{nodes}{cdn}; img-src 'self' blob:; media-src blob:; base-uri 'none'; \
          form-action 'none'; frame-ancestors 'none'"
     )
 }

@@ -14,6 +14,7 @@ use jam_proto::people::{Denial, Kind};
 use super::token::{bearer, presented};
 use crate::api::access_log::shown;
 use crate::api::http::parse_track;
+use crate::config::origins::share_with_all;
 use crate::error::api_error::ApiError;
 use crate::people::tokens::{self, LastToken};
 use crate::people::{Directory, Requester};
@@ -30,7 +31,7 @@ pub(super) enum Pass {
     /// An access token, or the admin token.
     Own(Principal),
     /// A signed address of the track that it asks for.
-    Address { secs_left: i64 },
+    Address { track: TrackId, secs_left: i64 },
 }
 
 impl Pass {
@@ -46,9 +47,9 @@ impl Pass {
         if let Some(token) = signed
             && let Some(track) = track_of(request)
         {
-            return Ok(Self::Address {
-                secs_left: people?.check_address(token.as_bytes(), track?)?,
-            });
+            let (people, track) = (people?, track?);
+            let secs_left = people.check_address(token.as_bytes(), track)?;
+            return Ok(Self::Address { track, secs_left });
         }
         let Some(header) = presented(request.headers()) else { return Ok(Self::Shared) };
         if let (Ok(people), Some(known)) = (&people, last.recall(header))
@@ -79,6 +80,9 @@ impl Pass {
 
     /// Charges a logged-in client's work to its device, and to its account or the link that it came by.
     pub(super) fn charge(self, people: &Directory, tasks: &Tasks) {
+        if let Self::Address { track, .. } = self {
+            tasks.charge_to_track(track);
+        }
         let Self::Own(Principal::Person(claims)) = self else { return };
         tasks.log_in(claims.device, || {
             let invite = people.group.read(|shard| {
@@ -109,7 +113,7 @@ impl Pass {
                     .insert(Requester::new(people.clone(), Principal::Unverified));
                 return Ok(next(request).await);
             }
-            (_, Self::Address { secs_left }) => {
+            (_, Self::Address { secs_left, .. }) => {
                 return Ok(cached_by_all(next(request).await, secs_left));
             }
             _ => return Ok(next(request).await),
@@ -163,6 +167,7 @@ fn cached_by_all(mut response: Response, secs: i64) -> Response {
         && let Ok(public) = HeaderValue::try_from(format!("public, max-age={secs}, immutable"))
     {
         *rule = public;
+        share_with_all(response.headers_mut());
     }
     response
 }

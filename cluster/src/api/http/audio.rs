@@ -17,6 +17,7 @@ use jam_proto::quality::Quality;
 use serde_json::{Value, json};
 
 use super::{Pages, answer, insert};
+use crate::people::Requester;
 use crate::server::RemoteAddress;
 use crate::songs::blobs::{Blobs, SongError};
 use crate::songs::packs::Rendition;
@@ -111,7 +112,9 @@ pub(super) async fn manifest_json(
     let mut response = Response::new(Body::from(line.whole_sound(text.into()).await));
     insert(&mut response, header::CONTENT_TYPE, "application/json");
     insert(&mut response, header::CACHE_CONTROL, "private, no-cache");
-    response
+    let Some(url) = Requester::of(&extensions).cdn_url(of.track) else { return response };
+    insert(&mut response, HeaderName::from_static("jam-cdn"), &url);
+    with_receipt(&pages, response)
 }
 
 /// Whether [`segment`] is what answers a request.
@@ -223,12 +226,12 @@ async fn derived(
     Part::whole(total).respond(Body::from_stream(song.bytes(0, total)), kind, &id.to_string())
 }
 
-fn no_rendition() -> Response {
+pub(super) fn no_rendition() -> Response {
     let text = "write /audio/TRACK/original/… or /audio/TRACK/KBPS/…: manifest, or INDEX/HASH, where TRACK and HASH are BLAKE3 hashes, 64 hex digits\n";
     answer(StatusCode::BAD_REQUEST, text.to_owned())
 }
 
-fn refused(error: SongError) -> Response {
+pub(super) fn refused(error: SongError) -> Response {
     let status = match error {
         SongError::Gone(_) | SongError::ManifestChanged | SongError::Invalid(_) => {
             StatusCode::NOT_FOUND
@@ -337,11 +340,11 @@ pub fn parse_track(name: &str) -> Option<TrackId> {
     parse_hash(name).map(TrackId)
 }
 
-fn parse_hash(name: &str) -> Option<[u8; 32]> {
+pub(super) fn parse_hash(name: &str) -> Option<[u8; 32]> {
     blake3::Hash::from_hex(name).ok().map(Into::into)
 }
 
-fn parse_rendition(name: &str, quality: &str) -> Option<Rendition> {
+pub(super) fn parse_rendition(name: &str, quality: &str) -> Option<Rendition> {
     let quality = match quality {
         "original" => Quality::Original,
         kbps => Quality::Opus(kbps.parse().ok()?),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use jam_proto::ids::{DeviceId, InviteId, PersonId};
+use jam_proto::ids::{DeviceId, InviteId, PersonId, TrackId};
 use jam_world::Clock;
 use tokio::time::Instant;
 
@@ -30,14 +30,18 @@ pub(crate) enum Holder {
     Invite(InviteId),
     /// The group of an account's devices.
     Person(PersonId),
+    /// Requests with a signed URL of this track.
+    Track(TrackId),
+    /// The group of all requests with a signed URL.
+    Caches,
 }
 
 impl Holder {
     /// Its burst in µs, and the time in which one µs comes back.
     fn allowance(self) -> (u32, Duration) {
         match self {
-            Self::Address(_) | Self::Device(_) => (BURST_US, EVERY),
-            Self::Invite(_) | Self::Person(_) => (GROUP_BURST_US, GROUP_EVERY),
+            Self::Address(_) | Self::Device(_) | Self::Track(_) => (BURST_US, EVERY),
+            Self::Invite(_) | Self::Person(_) | Self::Caches => (GROUP_BURST_US, GROUP_EVERY),
         }
     }
 }

@@ -68,7 +68,16 @@ impl segments_server::Segments for Service {
                 manifest: if request.kbps.contains(&kbps) { pack.wire() } else { Bytes::new() },
             });
         }
-        Ok(Response::new(ManifestsReply { renditions }))
+        let mut response = Response::new(ManifestsReply { renditions });
+        if let Some(url) = who.cdn_url(track) {
+            // A receipt that a cache has stored with a segment would expire.
+            for (name, text) in [("jam-cdn", url), ("jam-receipt", hex::encode((self.receipt)()))] {
+                if let Ok(value) = text.parse::<tonic::metadata::AsciiMetadataValue>() {
+                    response.metadata_mut().insert(name, value);
+                }
+            }
+        }
+        Ok(response)
     }
 
     async fn segment(

@@ -1,0 +1,90 @@
+// Fetches segments from the HTTP cache that the nodes name. client/src/songs/cdn.rs explains the rules and the numbers.
+
+import { blake3 } from './blake3.js';
+
+/** @import {Rendition} from './rendition.js' */
+
+const TIMEOUT_MS = { least: 800, most: 4_000 };
+const POLL_MS = 100;
+const BACKOFF_MS = 30_000;
+/** A frame of PCM. Opus takes less, except in a segment of a few frames. */
+const FRAME_BYTES = 4;
+const OVERHEAD_BYTES = 65_536;
+
+export class Cdn {
+  /** Not 0 from a failure until the next success. */
+  #retryAtMs = 0;
+  /** Renditions whose signature may have expired. @type {WeakSet<Rendition>} */
+  #stale = new WeakSet();
+  #nodes;
+  #bufferedMs;
+
+  /** @param {import('../net/nodes.js').Nodes} nodes @param {() => number} bufferedMs Of the current song. */
+  constructor(nodes, bufferedMs) {
+    this.#nodes = nodes;
+    this.#bufferedMs = bufferedMs;
+  }
+
+  /** A verified segment with a node's headers, or null if a node has to be asked. @param {Rendition} rendition @param {number} index */
+  async segment(rendition, index) {
+    const [beganMs, abort] = [performance.now(), new AbortController()];
+    const isAvoided = this.#retryAtMs > 0 && (beganMs < this.#retryAtMs || this.#isUrgent());
+    if (isAvoided || !rendition.headers.has('jam-cdn')) return null;
+    const timer = setInterval(() => performance.now() - beganMs >= this.#timeoutMs() && abort.abort(), POLL_MS);
+    /** @type {Promise<null>} */
+    const late = new Promise((resolve) => abort.signal.addEventListener('abort', () => resolve(null)));
+    const both = Promise.all([this.#download(rendition, index, abort.signal), this.#hash(rendition, index)]);
+    const verified = both.then(([bytes, hash]) => (bytes && blake3(bytes) === hash ? bytes : null));
+    const bytes = await Promise.race([verified.catch(() => null), late]);
+    const backoffMs = abort.signal.aborted && this.#isUrgent() ? 0 : BACKOFF_MS;
+    clearInterval(timer);
+    abort.abort();
+    if (bytes) {
+      if (this.#retryAtMs <= performance.now()) this.#retryAtMs = 0;
+      return { bytes: bytes.buffer, headers: rendition.headers };
+    }
+    this.#retryAtMs = Math.max(this.#retryAtMs, performance.now() + backoffMs);
+    // A refusal without CORS headers looks like any other failure.
+    this.#stale.add(rendition);
+    return null;
+  }
+
+  #timeoutMs() {
+    return Math.min(Math.max(this.#bufferedMs() / 2, TIMEOUT_MS.least), TIMEOUT_MS.most);
+  }
+
+  #isUrgent() {
+    return this.#timeoutMs() === TIMEOUT_MS.least;
+  }
+
+  /** @param {Rendition} rendition @param {number} index @param {AbortSignal} signal */
+  async #download(rendition, index, signal) {
+    let answer = this.#stale.delete(rendition) ? null : await request(rendition, index, signal);
+    if (!answer || answer.status === 401 || answer.status === 403) {
+      rendition.headers = (await this.#nodes.get(`${rendition.path}/manifest.json`)).headers;
+      answer = await request(rendition, index, signal);
+    }
+    if (answer?.status !== 200 || !answer.body) return null;
+    const bytes = new Uint8Array(rendition.manifest.segments[index].frames * FRAME_BYTES + OVERHEAD_BYTES);
+    const reader = answer.body.getReader();
+    for (let length = 0; ; ) {
+      const { value } = await reader.read();
+      if (!value) return bytes.slice(0, length);
+      if (length + value.length > bytes.length) return null;
+      bytes.set(value, length);
+      length += value.length;
+    }
+  }
+
+  /** @param {Rendition} rendition @param {number} index */
+  async #hash(rendition, index) {
+    if (!rendition.isPcm) return rendition.manifest.segments[index].hash;
+    return new TextDecoder().decode((await this.#nodes.get(`${rendition.pathOf(index)}/hash`)).bytes);
+  }
+}
+
+/** It has no headers of its own, so it needs no preflight. @param {Rendition} rendition @param {number} index @param {AbortSignal} signal */
+function request(rendition, index, signal) {
+  const url = rendition.headers.get('jam-cdn')?.replace(/\/audio\/\w+(?=\?)/, rendition.pathOf(index));
+  return url ? fetch(url, { signal, credentials: 'omit', redirect: 'error', referrerPolicy: 'no-referrer' }) : null;
+}
