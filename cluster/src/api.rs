@@ -34,6 +34,7 @@ mod replace;
 pub(crate) mod report;
 pub(crate) mod rooms;
 mod session;
+mod settings;
 pub mod songs;
 pub(crate) mod sources;
 mod status;

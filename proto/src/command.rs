@@ -201,14 +201,16 @@ pub enum Rejection {
         limit: usize,
     },
     /// The cluster's limit of rooms.
-    #[error("the cluster has {limit} rooms, its limit")]
+    #[error(
+        "the limit of {limit} rooms is reached; an operator can raise it with `jam cluster settings rooms N`"
+    )]
     RoomsFull {
         /// Rooms.
         limit: usize,
     },
     /// The limit of what all rooms hold.
     #[error(
-        "all rooms and queues together hold as much as they may, {} MiB; clear queues or remove entries that nobody needs, then try again",
+        "all rooms and queues together hold as much as they may, {} MiB; clear queues or remove entries that nobody needs, or ask an operator to run `jam cluster settings state-mib N`",
         limit >> 20
     )]
     StateFull {

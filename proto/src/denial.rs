@@ -3,6 +3,7 @@
 use crate::error_code::ErrorCode;
 use crate::limits::{COUNTED_ENTRIES_MAX, OWN_INVITES_MAX};
 use crate::rules::Role;
+use crate::settings::Cap;
 
 /// Why a request about people, or by a person, was refused. Each says what to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -90,17 +91,32 @@ pub enum Denial {
         "one person may have {OWN_INVITES_MAX} invites, and each counts for an hour after its end; withdraw some, and wait"
     )]
     TooManyInvites,
-    #[error("the limit of {1} {0} is reached; remove some first")]
+    #[error("the limit of {1} {0} is reached; {advice}", advice = advice_for(.0))]
     Full(&'static str, usize),
 }
 
+fn advice_for(unit: &str) -> String {
+    match Cap::with_unit(unit) {
+        Some(cap) => {
+            format!("an operator can raise it with `jam cluster settings {} N`", cap.name())
+        }
+        None => "remove some first".to_owned(),
+    }
+}
+
 impl Denial {
-    pub(crate) const GUESTS_FULL: Self = Self::Full("guests", crate::limits::GUESTS_MAX);
-    pub(crate) const ROOM_FULL: Self = Self::Full("members of a room", crate::limits::MEMBERS_MAX);
+    pub(crate) fn at_cap(cap: Cap, limit: usize) -> Self {
+        Self::Full(cap.unit(), limit)
+    }
+
+    /// The cap that was reached, if that is the reason.
+    pub(crate) fn cap(&self) -> Option<Cap> {
+        if let Self::Full(unit, _) = self { Cap::with_unit(unit) } else { None }
+    }
 
     /// Whether evicting an idle guest could let the request through.
     pub fn is_for_lack_of_space(&self) -> bool {
-        [Self::GUESTS_FULL, Self::ROOM_FULL].contains(self)
+        matches!(self.cap(), Some(Cap::Guests | Cap::Members))
     }
 
     /// The stable code for programs.

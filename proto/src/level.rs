@@ -82,6 +82,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::AddNode(add) if add.is_edge => FeatureLevel::LIBRARY,
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
         Op::Library(_) | Op::Playlists(_) | Op::Speakers(_) | Op::Plays(_) => FeatureLevel::LIBRARY,
+        Op::SetSetting(_) => FeatureLevel::LIBRARY,
         Op::HoldLevel(_) => FeatureLevel::HOLD,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
         Op::Command(command) => needed_by(command),

@@ -61,6 +61,7 @@
 //! - [`room`]: a room, as above; [`command`] and [`event`] are what goes in and comes out.
 //! - [`rules`]: the roles and settings of a room; [`room::may`] judges by them.
 //! - [`shard`]: the rooms, sessions and tracks of one Raft group, as a function of its log.
+//! - [`settings`]: the caps and other settings of a cluster.
 //! - [`people`]: accounts, guests, devices and invites, and who may do what.
 //! - [`library`]: the catalog of songs, and who sees which.
 //! - [`playlists`]: playlists, likes and follows.
@@ -94,6 +95,7 @@ pub mod quality;
 pub mod rate;
 pub mod room;
 pub mod rules;
+pub mod settings;
 pub mod shard;
 pub mod speakers;
 pub mod sync;

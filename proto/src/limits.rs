@@ -1,4 +1,6 @@
 //! The stated limits. A refusal names the one it met.
+//!
+//! Those that have a [`Cap`](crate::settings::Cap) are defaults, which operators can change.
 
 /// Bytes in a room's name.
 pub const ROOM_NAME_BYTES_MAX: usize = 256;
@@ -19,8 +21,10 @@ pub const HISTORY_ENTRIES_MAX: usize = 100;
 pub const ROOMS_BYTES_MAX: u64 = 512 << 20;
 /// Bytes of one room in a message: a full queue with the longest tags.
 pub const ROOM_MESSAGE_BYTES_MAX: usize = 16 << 20;
-/// Bytes of a snapshot of everything. All other limits together stay below it.
+/// Bytes of a snapshot of everything. With the default caps, all other limits together stay below it.
 pub const SNAPSHOT_BYTES_MAX: u64 = 5 << 30;
+/// Bytes of a snapshot that a node accepts. It allows for raised caps, which the node learns only from the snapshot.
+pub const SNAPSHOT_BYTES_CEILING: u64 = 32 << 30;
 /// Rooms in a cluster.
 pub const ROOMS_MAX: usize = 100_000;
 /// Open sessions. When there are so many, opening another one closes one or is refused.

@@ -7,6 +7,7 @@ mod accounts;
 mod app_passwords;
 mod change;
 mod devices;
+mod invite_table;
 mod invites;
 mod joining;
 mod person;
@@ -25,17 +26,18 @@ use crate::level::FeatureLevel;
 use crate::limits;
 use crate::room::Room;
 pub use crate::rules::Role;
+use crate::settings::{Cap, Settings};
 use crate::time::SharedTime;
 pub use app_passwords::AppPassword;
 pub use change::{Actor, Change, NewDevice, Purpose, Request};
-pub use invites::Invite;
+pub use invite_table::Invite;
 pub use person::{Device, Kind, Membership, Name, Person};
 
 /// All people of a cluster. A clone shares all that it holds.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct People {
     people: OrdMap<PersonId, Arc<Person>>,
-    invites: OrdMap<InviteId, Invite>,
+    invites: invite_table::InviteTable,
     /// Only for invites whose terms differ from the default.
     terms: OrdMap<InviteId, invites::Terms>,
     keys: OrdMap<u64, PublicKey>,
@@ -77,6 +79,7 @@ pub(crate) struct Context<'a> {
     /// The instant by which things expire.
     pub now: SharedTime,
     pub level: FeatureLevel,
+    pub settings: &'a Settings,
     pub rooms: &'a OrdMap<RoomCode, Arc<Room>>,
     /// The wall-clock end of an invite that the request makes; 0 if it is not known.
     pub expires_unix: i64,
@@ -89,6 +92,7 @@ struct Applying<'a> {
     now: SharedTime,
     rooms: RuledRooms<'a>,
     level: FeatureLevel,
+    settings: &'a Settings,
     expires_unix: i64,
     effects: Effects,
 }
@@ -131,6 +135,14 @@ impl People {
         self.forgotten
     }
 
+    pub(crate) fn account_count(&self) -> usize {
+        self.people.len() - self.guests
+    }
+
+    pub(crate) fn invite_count(&self) -> usize {
+        self.invites.all().len()
+    }
+
     pub(crate) fn guest_count(&self) -> usize {
         self.guests
     }
@@ -148,12 +160,12 @@ impl People {
     pub(crate) fn apply(
         &mut self,
         request: Request,
-        Context { now, level, rooms, expires_unix }: Context<'_>,
+        Context { now, level, settings, rooms, expires_unix }: Context<'_>,
     ) -> (Result<(), Denial>, Effects) {
         let rooms = (level >= FeatureLevel::RULES).then_some(rooms);
         let (actor, effects) = (request.actor, Effects::default());
         let mut applying =
-            Applying { state: self, actor, now, rooms, level, expires_unix, effects };
+            Applying { state: self, actor, now, rooms, level, settings, expires_unix, effects };
         applying.end_idle_devices();
         (applying.change(request.change), applying.effects)
     }
@@ -251,6 +263,11 @@ impl Applying<'_> {
     /// The person who asks.
     fn caller(&self) -> Result<&Person, Denial> {
         self.state.person_of(self.actor).ok_or(Denial::NeedsLogin)
+    }
+
+    fn expect_within(&self, cap: Cap, count: usize) -> Result<(), Denial> {
+        let limit = self.settings.cap(cap);
+        if count <= limit { Ok(()) } else { Err(Denial::at_cap(cap, limit)) }
     }
 
     fn expect_operator(&self) -> Result<(), Denial> {

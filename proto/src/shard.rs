@@ -20,6 +20,7 @@ mod quotas;
 mod refound;
 mod rights;
 mod sessions;
+mod settings;
 mod speakers;
 mod stamps;
 mod tracks;
@@ -43,6 +44,7 @@ use crate::people::{Denial, People};
 use crate::playlists::Playlists;
 use crate::plays::Plays;
 use crate::room::{Room, Turnover};
+use crate::settings::Settings;
 use crate::speakers::Speakers;
 use crate::sync::Succession;
 use crate::time::{Flicks, SharedTime};
@@ -67,6 +69,7 @@ pub struct Shard {
     /// The rules in force.
     level: FeatureLevel,
     is_level_held: bool,
+    settings: Settings,
     last_stamp: SharedTime,
     /// By how much stamps went ahead at the beginning of epochs without making anything older: see [`Shard::aged`].
     skipped: Flicks,
@@ -135,7 +138,7 @@ pub enum Outcome {
     Epoch,
     /// The node id that has the place, or [`VACANT`].
     Node(u64),
-    /// The feature level in force.
+    /// The feature level in force. It also confirms the change of a setting.
     Level(FeatureLevel),
     /// A change of people was made, or why not.
     People(Result<(), Denial>),
@@ -159,6 +162,9 @@ impl Shard {
             Some(Op::HoldLevel(hold)) => {
                 self.is_level_held = hold.is_held;
                 Ok(Applied::only(Outcome::Level(self.level)))
+            }
+            Some(Op::SetSetting(setting)) => {
+                self.set_setting(setting).map(|()| Applied::only(Outcome::Level(self.level)))
             }
             Some(Op::OpenSession(open)) => self.open_session(open, times.aged),
             Some(Op::Command(command)) => self.command(command, times),

@@ -7,6 +7,7 @@ mod invite;
 mod level;
 mod members;
 mod recover;
+mod settings;
 mod status;
 mod survey;
 
@@ -66,6 +67,7 @@ pub(super) async fn run_machines(
 ) -> Result<(), Failure> {
     match verb {
         MachinesVerb::Invite { lifetime } => invite::run(options, lifetime, output).await,
+        MachinesVerb::Settings { name, value } => settings::run(options, name, value, output).await,
         MachinesVerb::AddEdge { node } => {
             members::add(&mut options.find_for_operator().await?, node, true, output).await
         }

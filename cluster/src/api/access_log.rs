@@ -21,6 +21,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.Songs",
     "jam.v1.Segments",
     "jam.v1.Cluster",
+    "jam.v1.ClusterSettings",
     "jam.v1.Catalog",
     "jam.v1.Library",
     "jam.v1.Lyrics",

@@ -47,7 +47,7 @@ pub enum ApiError {
     Limit(String),
     /// So many sessions are open, the limit, and each was used in the last minutes.
     #[error(
-        "the cluster has {0} open sessions, its limit, and they are all in use; nothing was sent; try again in some minutes"
+        "the cluster has {0} open sessions, its limit, and they are all in use; nothing was sent; try again in some minutes, or ask an operator to run `jam cluster settings sessions N`"
     )]
     SessionsFull(usize),
     /// A session sends commands faster than anybody needs to.

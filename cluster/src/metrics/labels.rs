@@ -80,6 +80,7 @@ impl About {
             Op::RemoveNode(_) => alone("remove node"),
             Op::SetDerived(_) => alone("set derived"),
             Op::RaiseLevel(_) => alone("raise level"),
+            Op::SetSetting(_) => alone("change setting"),
             Op::HoldLevel(_) => alone("hold level"),
             Op::TimeMark(_) => alone("time mark"),
             Op::Library(_) => alone("change library"),

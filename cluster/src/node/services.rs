@@ -11,6 +11,7 @@ use jam_proto::wire::peer::v1::forward_server::ForwardServer;
 use jam_proto::wire::v1::accounts_server::AccountsServer;
 use jam_proto::wire::v1::auth_server::AuthServer;
 use jam_proto::wire::v1::cluster_server::ClusterServer;
+use jam_proto::wire::v1::cluster_settings_server::ClusterSettingsServer;
 use jam_proto::wire::v1::commands_server::CommandsServer;
 use jam_proto::wire::v1::machines_server::MachinesServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
@@ -106,6 +107,9 @@ impl Parts {
                 AccountsServer::new(accounts).max_decoding_message_size(auth::REQUEST_BYTES_MAX),
             )
             .add_service(ClusterServer::new(cluster.clone()).max_decoding_message_size(limit))
+            .add_service(
+                ClusterSettingsServer::new(cluster.clone()).max_decoding_message_size(limit),
+            )
             .add_service(machines)
             .add_service(enrollment)
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))

@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use jam_proto::level::{self, FeatureLevel};
-use jam_proto::limits::SNAPSHOT_BYTES_MAX;
+use jam_proto::limits::SNAPSHOT_BYTES_CEILING;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ShardSnapshot;
 use jam_world::{File, Open, World};
@@ -111,9 +111,9 @@ impl Incoming {
         announced: u64,
         mut parts: impl Stream<Item = Result<Part, Status>> + Unpin,
     ) -> Result<Bytes, Status> {
-        if announced > SNAPSHOT_BYTES_MAX {
+        if announced > SNAPSHOT_BYTES_CEILING {
             return Err(Status::resource_exhausted(format!(
-                "a snapshot of {announced} bytes is above the limit of {SNAPSHOT_BYTES_MAX}"
+                "a snapshot of {announced} bytes is above the limit of {SNAPSHOT_BYTES_CEILING}"
             )));
         }
         let (file, mut room) = self.make_file(announced).await.map_err(failed)??;

@@ -6,7 +6,7 @@ use super::{Applying, NameChange};
 use crate::author::{Author, FORGOTTEN_NAME};
 use crate::denial::Denial;
 use crate::ids::{InviteId, PersonId};
-use crate::limits;
+use crate::settings::Cap;
 
 impl Applying<'_> {
     pub(super) fn register(
@@ -24,10 +24,8 @@ impl Applying<'_> {
             Some(Purpose::Claim | Purpose::Operator) => Kind::Operator,
             Some(Purpose::Room(..) | Purpose::Reset(_)) => return Err(Denial::InviteVoid),
         };
-        if kind == Kind::Account
-            && self.state.people.len() - self.state.guests >= limits::ACCOUNTS_MAX
-        {
-            return Err(Denial::Full("accounts", limits::ACCOUNTS_MAX));
+        if kind == Kind::Account {
+            self.expect_within(Cap::Accounts, self.state.account_count() + 1)?;
         }
         let Some(guest) = self.state.of_device(device.id).map(|guest| guest.id) else {
             return self.add(Person::new(id, name, kind, password), invite, device);
@@ -52,9 +50,7 @@ impl Applying<'_> {
         let Purpose::Room(room, role) = self.purpose_of(invite)? else {
             return Err(Denial::InviteVoid);
         };
-        if self.state.guests >= limits::GUESTS_MAX {
-            return Err(Denial::GUESTS_FULL);
-        }
+        self.expect_within(Cap::Guests, self.state.guests + 1)?;
         let mut guest = Person::new(id, name, Kind::Guest, String::new());
         let joined = self.judge_joining(&guest, invite, &room, role)?;
         guest.rooms.insert(room, Membership { role, invite });

@@ -9,6 +9,7 @@ use crate::ids::{
 };
 use crate::limits;
 use crate::rules::Role;
+use crate::settings::Cap;
 use crate::time::Flicks;
 use crate::wire::log::v1 as log;
 use crate::wire::log::v1::people_change::Kind;
@@ -212,7 +213,7 @@ impl Change {
         let secs = within("an invite's seconds", invite.lifetime_secs, limits::INVITE_SECS_MAX)?;
         let purpose = Purpose::from_wire(invite.purpose.as_ref())?;
         let uses_max = match purpose {
-            Purpose::Room(..) | Purpose::Account => limits::INVITE_USES_MAX,
+            Purpose::Room(..) | Purpose::Account => Cap::InviteUses.ceiling() as u32,
             Purpose::Operator | Purpose::Reset(_) | Purpose::Claim => 1,
         };
         Ok(Self::Invite {

@@ -1,29 +1,18 @@
 //! Invites: to a room, to register, to set a new password, and the claim of the first operator.
 
 use super::change::{Actor, Purpose};
+use super::invite_table::{Invite, Key};
 use super::person::Kind;
 use super::{Applying, People};
 use crate::denial::Denial;
 use crate::ids::{InviteId, PersonId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::limits;
+use crate::settings::Cap;
 use crate::time::{Flicks, SharedTime};
 
 /// An invite that has ended is remembered for so long, so that a repeated request does not make it again.
 const ENDED_KEPT_SECS: i64 = 3600;
-
-/// What the state knows of an invite. Its secret is not here.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Invite {
-    /// What it is for.
-    pub purpose: Purpose,
-    /// 0: it is used up or withdrawn.
-    pub uses_left: u32,
-    /// From then on it is void.
-    pub expires: SharedTime,
-    /// Who made it; `None`: somebody without a login.
-    pub by: Option<PersonId>,
-}
 
 /// What is also known of an invite that was made from [`FeatureLevel::GUESTS`] on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,16 +28,12 @@ impl Invite {
     pub fn is_open(&self, now: SharedTime) -> bool {
         self.uses_left > 0 && now < self.expires
     }
-
-    fn end(&mut self, now: SharedTime) {
-        (self.uses_left, self.expires) = (0, self.expires.min(now));
-    }
 }
 
 impl People {
     /// An invite, also one that has ended of late.
     pub fn invite(&self, id: InviteId) -> Option<&Invite> {
-        self.invites.get(&id)
+        self.invites.all().get(&id)
     }
 
     /// When an invite ends by the wall clock, which also runs while every node is off.
@@ -71,21 +56,19 @@ impl People {
         let person = self.person_of(actor).map(|person| person.id);
         let (sees_all, is_in) =
             (self.is_operator(actor), person.is_some() || actor == Actor::Anonymous);
-        self.invites.iter().filter(move |(_, invite)| {
+        self.invites.all().iter().filter(move |(_, invite)| {
             let is_ordinary = matches!(invite.purpose, Purpose::Room(..) | Purpose::Account);
             sees_all || is_in && is_ordinary && invite.by == person
         })
     }
 
-    /// The invites to a room, also those that have ended of late. Looks at all invites.
+    /// The invites to a room, also those that have ended of late.
     pub(crate) fn invites_to(&self, room: &RoomCode) -> Vec<InviteId> {
-        let leads_there =
-            |invite: &Invite| matches!(&invite.purpose, Purpose::Room(code, _) if code == room);
-        self.invites.iter().filter(|(_, invite)| leads_there(invite)).map(|(id, _)| *id).collect()
+        self.invites.find(Key::Room(room.clone()))
     }
 
     pub(crate) fn end_invite(&mut self, id: InviteId, now: SharedTime) {
-        self.invites.get_mut(&id).into_iter().for_each(|invite| invite.end(now));
+        self.invites.end(id, now);
     }
 }
 
@@ -99,11 +82,12 @@ impl Applying<'_> {
     ) -> Result<(), Denial> {
         let by = self.caller().ok().map(|caller| caller.id);
         self.expect_may_invite(&purpose)?;
-        if let Some(known) = self.state.invites.get(&id) {
+        if let Some(known) = self.state.invites.all().get(&id) {
             let is_repeat = known.by == by && known.purpose == purpose;
             return if is_repeat { Ok(()) } else { Err(Denial::InviteVoid) };
         }
-        self.make_room()?;
+        self.expect_within(Cap::InviteUses, uses as usize)?;
+        self.make_room(by)?;
         match purpose {
             Purpose::Claim => self.void_invites(|invite| invite.purpose == Purpose::Claim),
             Purpose::Reset(person) => {
@@ -149,19 +133,22 @@ impl Applying<'_> {
     }
 
     /// Drops the invites that ended long ago, and checks the limits.
-    fn make_room(&mut self) -> Result<(), Denial> {
+    fn make_room(&mut self, maker: Option<PersonId>) -> Result<(), Denial> {
         let kept_from = self.now - Flicks::from_secs(ENDED_KEPT_SECS);
-        for id in self.invites_where(|invite| invite.expires < kept_from) {
-            self.state.invites.remove(&id);
+        for id in self.state.invites.ended_before(kept_from) {
+            self.state.invites.remove(id);
             self.state.terms.remove(&id);
         }
         let is_operator = self.state.is_operator(self.actor);
-        let limit = if is_operator { limits::INVITES_MAX } else { limits::INVITES_MAX / 2 };
-        if self.state.invites.len() >= limit {
-            return Err(Denial::Full("invites", limit));
+        let cap = self.settings.cap(Cap::Invites);
+        let limit = if is_operator { cap } else { cap / 2 };
+        if self.state.invite_count() >= limit {
+            return Err(Denial::at_cap(Cap::Invites, limit));
         }
         // Those that ended of late count too, or one person could fill the table with them.
-        if !is_operator && self.state.invites_of(self.actor).count() >= limits::OWN_INVITES_MAX {
+        if !is_operator
+            && self.state.invites.find(Key::Maker(maker)).len() >= limits::OWN_INVITES_MAX
+        {
             return Err(Denial::TooManyInvites);
         }
         Ok(())
@@ -169,23 +156,21 @@ impl Applying<'_> {
 
     pub(super) fn withdraw(&mut self, id: InviteId) -> Result<(), Denial> {
         let is_own = self.state.invites_of(self.actor).any(|(own, _)| *own == id);
-        let invite = self.state.invites.get_mut(&id).filter(|_| is_own);
-        invite.ok_or(Denial::InviteVoid)?.end(self.now);
+        if !is_own {
+            return Err(Denial::InviteVoid);
+        }
+        self.state.invites.end(id, self.now);
         Ok(())
     }
 
     /// What an invite is for, if it is open.
     pub(super) fn purpose_of(&self, id: InviteId) -> Result<Purpose, Denial> {
-        let invite = self.state.invites.get(&id).filter(|invite| invite.is_open(self.now));
+        let invite = self.state.invites.all().get(&id).filter(|invite| invite.is_open(self.now));
         Ok(invite.ok_or(Denial::InviteVoid)?.purpose.clone())
     }
 
     pub(super) fn use_invite(&mut self, id: InviteId) {
-        match self.state.invites.get_mut(&id) {
-            Some(invite) if invite.uses_left > 1 => invite.uses_left -= 1,
-            Some(invite) => invite.end(self.now),
-            None => {}
-        }
+        self.state.invites.use_once(id, self.now);
     }
 
     /// Ends the invites that a person made, and those that lead into the person's account.
@@ -205,11 +190,17 @@ impl Applying<'_> {
 
     fn void_invites(&mut self, is_void: impl Fn(&Invite) -> bool) {
         for id in self.invites_where(is_void) {
-            self.state.invites[&id].end(self.now);
+            self.state.invites.end(id, self.now);
         }
     }
 
     fn invites_where(&self, fits: impl Fn(&Invite) -> bool) -> Vec<InviteId> {
-        self.state.invites.iter().filter(|(_, invite)| fits(invite)).map(|(id, _)| *id).collect()
+        self.state
+            .invites
+            .all()
+            .iter()
+            .filter(|(_, invite)| fits(invite))
+            .map(|(id, _)| *id)
+            .collect()
     }
 }

@@ -9,6 +9,7 @@ use crate::ids::{InviteId, RoomCode};
 use crate::limits;
 use crate::room::Room;
 use crate::rules::Role;
+use crate::settings::Cap;
 
 impl Applying<'_> {
     pub(super) fn expect_may_invite_to(&self, code: &RoomCode, role: Role) -> Result<(), Denial> {
@@ -79,7 +80,7 @@ impl Applying<'_> {
         if self.state.terms(invite).by_unverified && may_invite(None, room, role).is_err() {
             return Err(Denial::InviteVoid);
         }
-        room.expect_place_for(&person.author)?;
+        room.expect_place_for(&person.author, self.settings.cap(Cap::Members))?;
         let role = match room.role_of(&person.author) {
             Err(Denial::Banned) => return Err(Denial::Banned),
             // A visitor loses nothing by following a link.

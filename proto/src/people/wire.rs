@@ -3,7 +3,8 @@
 use super::People;
 use super::app_passwords::AppPasswords;
 use super::change::Purpose;
-use super::invites::{Invite, Terms};
+use super::invite_table::Invite;
+use super::invites::Terms;
 use super::person::{Device, Kind, Membership, Name, Person};
 use crate::convert::{Malformed, instant};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, TokenHash, TrackId};
@@ -13,7 +14,7 @@ use crate::wire::v1;
 
 impl People {
     pub(crate) fn to_wire(&self) -> log::People {
-        let invites = self.invites.iter().map(|(id, invite)| log::Invite {
+        let invites = self.invites.all().iter().map(|(id, invite)| log::Invite {
             id: id.to_wire(),
             purpose: Some(invite.purpose.to_wire()),
             uses_left: invite.uses_left,

@@ -8,13 +8,17 @@ use crate::event::Entry;
 impl Room {
     /// Whether it names a person anywhere.
     pub fn mentions(&self, author: &Author) -> bool {
+        self.mentions_outside_queue(author) || self.added_by(author).next().is_some()
+    }
+
+    /// The same without the entries of [`Self::added_by`]. This one does not read the queue.
+    pub(crate) fn mentions_outside_queue(&self, author: &Author) -> bool {
         let Rules { banned, votes, had_turn, .. } = &self.rules;
         self.created_by == *author
             || self.member_role(author).is_some()
             || [banned, &votes.voters, had_turn].iter().any(|people| people.contains(author))
             || self.last_action.iter().chain(&self.stopped).any(|action| action.by == *author)
             || self.leaving().any(|entry| entry.added_by == *author)
-            || self.added_by(author).next().is_some()
     }
 
     /// A person's entries in the history and the queue.

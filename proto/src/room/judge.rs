@@ -19,6 +19,7 @@ impl Room {
     /// nothing may. `Ok(None)`: all is already as the command wants it. Changes nothing itself.
     ///
     /// `level` is the feature level in force. `song` is that of the committed track of an `Enqueue`, if the cluster has it.
+    /// It assumes the default cap on members.
     pub fn judge(
         &self,
         level: FeatureLevel,
@@ -72,7 +73,9 @@ impl Room {
                 Ok(self.judge_note(entry, text)?)
             }
             Command::Configure(setting) => Ok(view.judge_setting(setting)?),
-            Command::Member { ref person, change } => Ok(self.judge_member(person, change)?),
+            Command::Member { ref person, change } => {
+                Ok(self.judge_member(person, change, limits::MEMBERS_MAX)?)
+            }
             Command::Close => Ok(Some(EventKind::Closed)),
         }
     }

@@ -8,6 +8,7 @@ use crate::event::EventKind;
 use crate::ids::Revision;
 use crate::limits::MEMBERS_MAX;
 use crate::rules::{Access, MemberChange, Role};
+use crate::settings::Cap;
 
 impl Room {
     /// Who owns it. `None`: the owner was forgotten, and no member could follow.
@@ -70,15 +71,16 @@ impl Room {
     }
 
     /// Whether a person is a member, or can become one.
-    pub(crate) fn expect_place_for(&self, person: &Author) -> Result<(), Denial> {
-        let is_full = self.rules.members.len() >= MEMBERS_MAX && self.member_role(person).is_none();
-        if is_full { Err(Denial::ROOM_FULL) } else { Ok(()) }
+    pub(crate) fn expect_place_for(&self, person: &Author, cap: usize) -> Result<(), Denial> {
+        let is_full = self.rules.members.len() >= cap && self.member_role(person).is_none();
+        if is_full { Err(Denial::at_cap(Cap::Members, cap)) } else { Ok(()) }
     }
 
-    pub(super) fn judge_member(
+    pub(crate) fn judge_member(
         &self,
         person: &Author,
         change: MemberChange,
+        cap: usize,
     ) -> Result<Option<EventKind>, Denial> {
         let (role, is_banned) = (self.member_role(person), self.rules.banned.contains(person));
         let is_private = self.settings().access == Access::Private;
@@ -90,7 +92,7 @@ impl Room {
             MemberChange::Role(_) if is_private && person.id().is_none() => {
                 return Err(Denial::PrivateNeedsLogins);
             }
-            MemberChange::Role(_) => self.expect_place_for(person).map(|()| true)?,
+            MemberChange::Role(_) => self.expect_place_for(person, cap).map(|()| true)?,
             MemberChange::Kick => role.is_some() || self.role_of(person).is_ok(),
             MemberChange::Ban if !is_banned && self.rules.banned.len() >= MEMBERS_MAX => {
                 return Err(Denial::Full("bans in a room", MEMBERS_MAX));

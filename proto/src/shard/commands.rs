@@ -10,9 +10,9 @@ use crate::command_info::CommandInfo;
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, Revision, RoomCode};
-use crate::limits;
 use crate::room::Room;
 use crate::rules::{Access, MemberChange, Role, Setting};
+use crate::settings::Cap;
 use crate::wire::log::v1 as log;
 
 /// A room that begins as a private one gives its visitors little if it is opened later.
@@ -106,8 +106,9 @@ impl Shard {
         if self.rooms.contains_key(code) || self.is_closed(code) {
             return Err(Rejection::RoomExists(code.clone()));
         }
-        if self.rooms.len() >= limits::ROOMS_MAX {
-            return Err(Rejection::RoomsFull { limit: limits::ROOMS_MAX });
+        let limit = self.settings.cap(Cap::Rooms);
+        if self.rooms.len() >= limit {
+            return Err(Rejection::RoomsFull { limit });
         }
         let kind = EventKind::Created { code: code.clone(), name: name.to_owned() };
         self.expect_within_limits(code, &kind, user)?;
@@ -147,7 +148,12 @@ impl Shard {
             _ => None,
         };
         let command = self.with_name(code, command)?;
-        let mut judged = room.judge(self.level, &command, user, song, times.effective_in(room))?;
+        let mut judged = match &*command {
+            Command::Member { person, change } => {
+                room.judge_member(person, *change, self.settings.cap(Cap::Members))?
+            }
+            command => room.judge(self.level, command, user, song, times.effective_in(room))?,
+        };
         if let Some(EventKind::Enqueued { before: before @ None, .. }) = &mut judged {
             *before = self.first_background_entry(room, times.effective_in(room));
         }

@@ -8,10 +8,10 @@ use crate::author::Author;
 use crate::event::{Event, EventKind};
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
-use crate::limits::{GUESTS_MAX, MEMBERS_MAX};
 use crate::people::{Actor, Change, Denial, Kind, Person, Purpose, Request};
 use crate::room::Room;
 use crate::rules::{MemberChange, Role};
+use crate::settings::Cap;
 
 /// Entries that are proposed together see the same state, so each names enough candidates for the others too.
 const CANDIDATES: usize = 64;
@@ -33,13 +33,13 @@ impl Shard {
         };
         let is_idle_guest = |person: &&Person| person.kind == Kind::Guest && is_idle(person);
         let (mut in_room, mut anywhere) = (Vec::new(), Vec::new());
-        if room.member_count() + CANDIDATES >= MEMBERS_MAX {
+        if room.member_count() + CANDIDATES >= self.settings.cap(Cap::Members) {
             let members =
                 room.members().into_iter().filter_map(|(it, _)| self.people.get(it.id()?));
             in_room.extend(members.filter(is_idle_guest));
             in_room.sort_by_cached_key(|guest| guest.devices.values().map(|it| it.seen).max());
         }
-        if self.people.guest_count() + CANDIDATES >= GUESTS_MAX {
+        if self.people.guest_count() + CANDIDATES >= self.settings.cap(Cap::Guests) {
             let idle = self.people.least_recently_seen().filter(is_idle_guest);
             anywhere.extend(idle.filter(|guest| self.may_forget(guest)).take(CONSIDERED));
             anywhere.sort_by_cached_key(|guest| self.roles_of(guest).any(|role| role.is_ok()));
@@ -77,7 +77,13 @@ impl Shard {
         times: Times,
     ) -> Option<Events> {
         let guest = self.people.get(id).filter(|person| person.kind == Kind::Guest)?;
-        if *denial == Denial::ROOM_FULL {
+        let cap = denial.cap()?;
+        let used = self.used(cap).unwrap_or(self.room(code)?.member_count());
+        // Lowering a cap removes nobody: newcomers are refused until the count is back at the cap.
+        if self.level >= FeatureLevel::LIBRARY && used > self.settings.cap(cap) {
+            return None;
+        }
+        if cap == Cap::Members {
             self.room(code)?.member_role(&guest.author).filter(|role| *role != Role::Owner)?;
             if self.roles_of(guest).count() > 1 {
                 let (person, cluster) = (guest.author.clone(), Author::default());
@@ -85,7 +91,7 @@ impl Shard {
                 let event = self.append(code, kick, &cluster, times.without_lead());
                 return Some(vec![(code.clone(), vec![event])]);
             }
-        } else if *denial != Denial::GUESTS_FULL || !self.may_forget(guest) {
+        } else if cap != Cap::Guests || !self.may_forget(guest) {
             return None;
         }
         let forget = Request { actor: Actor::Admin, change: Change::Forget(id) };

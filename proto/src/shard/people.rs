@@ -8,9 +8,9 @@ use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode};
 use crate::level::FeatureLevel;
-use crate::limits;
 use crate::people::{Change, Context, Denial, Kind, NameChange, People, Person, Purpose, Request};
 use crate::rules::{MemberChange, Role};
+use crate::settings::Cap;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
@@ -31,7 +31,16 @@ impl Shard {
         let (now, level) = (self.aged(self.last_stamp), self.level);
         self.people
             .clone()
-            .apply(request, Context { now, level, rooms: &self.rooms, expires_unix: 0 })
+            .apply(
+                request,
+                Context {
+                    now,
+                    level,
+                    rooms: &self.rooms,
+                    settings: &self.settings,
+                    expires_unix: 0,
+                },
+            )
             .0
     }
 
@@ -107,8 +116,13 @@ impl Shard {
         if let Err(denial) = self.check_references(&request) {
             return Applied::only(Outcome::People(Err(denial)));
         }
-        let context =
-            Context { now: times.aged, level: self.level, rooms: &self.rooms, expires_unix };
+        let context = Context {
+            now: times.aged,
+            level: self.level,
+            rooms: &self.rooms,
+            settings: &self.settings,
+            expires_unix,
+        };
         let (changed, effects) = self.people.apply(request, context);
         let times = times.without_lead();
         let mut events: Vec<_> =
@@ -136,7 +150,7 @@ impl Shard {
             Change::Enter { .. } | Change::Accept(_)
                 if self.has_rules() && self.is_full(weight::ENTRY_BYTES).is_some() =>
             {
-                Err(Denial::Full("MiB of rooms", (limits::ROOMS_BYTES_MAX >> 20) as usize))
+                Err(Denial::at_cap(Cap::StateMib, self.settings.cap(Cap::StateMib)))
             }
             Change::Uploaded(id) => {
                 let bytes = self.track(id).ok_or(Denial::TrackGone)?.bytes;
@@ -153,7 +167,7 @@ impl Shard {
     /// Gives each room that names the person an event, and an heir if it has lost its owner.
     fn change_name(&mut self, change: NameChange, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
         let NameChange { was, now, rooms } = change;
-        let mut codes = rooms.unwrap_or_else(|| self.rooms.keys().cloned().collect());
+        let mut codes = rooms.unwrap_or_else(|| self.rooms_mentioning(&was));
         codes.retain(|code| self.room(code).is_some_and(|room| room.mentions(&was)));
         let (mut told, cluster) = (Vec::new(), Author::default());
         for code in codes {
@@ -182,6 +196,22 @@ impl Shard {
             Some(_) => {}
         }
         told
+    }
+
+    /// Reads all queues only if the rooms that name the person otherwise don't hold all of their entries.
+    fn rooms_mentioning(&self, person: &Author) -> Vec<RoomCode> {
+        if let Some(id) = person.id() {
+            let named: Vec<_> =
+                self.rooms().filter(|(_, room)| room.mentions_outside_queue(person)).collect();
+            let entries: usize = named.iter().map(|(_, room)| room.added_by(person).count()).sum();
+            if entries == self.holdings.entries_of(id) {
+                return named.into_iter().map(|(code, _)| code.clone()).collect();
+            }
+        }
+        self.rooms()
+            .filter(|(_, room)| room.mentions(person))
+            .map(|(code, _)| code.clone())
+            .collect()
     }
 
     /// When rooms get rules, each takes in its guests with the roles of their invites.

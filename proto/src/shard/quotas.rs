@@ -54,6 +54,10 @@ impl Holdings {
         self.entries.remove(&person);
     }
 
+    pub fn entries_of(&self, person: PersonId) -> usize {
+        self.entries.get(&person).copied().unwrap_or(0)
+    }
+
     pub fn rooms_of(&self, person: &Author) -> impl Iterator<Item = &RoomCode> {
         person.id().and_then(|id| self.rooms.get(&id)).into_iter().flat_map(|rooms| rooms.iter())
     }

@@ -110,6 +110,15 @@ impl Sessions {
         }
     }
 
+    /// Closes no session, even if more than `limit` are open.
+    pub fn set_limit(&mut self, limit: usize) {
+        self.limit = limit;
+    }
+
+    pub fn count(&self) -> usize {
+        self.by_id.len()
+    }
+
     /// Opens a session by the rules of feature level 1.
     pub fn open(
         &mut self,

@@ -2,7 +2,7 @@
 //!
 //! Every node keeps the whole state in memory, and a restart brings it back. Whoever may create rooms and queue songs
 //! could fill that memory, so from [`FeatureLevel::BOUNDED`] on all rooms together weigh no more than
-//! [`limits::ROOMS_BYTES_MAX`]. The weights are round numbers above what a room and an entry take in memory and in a
+//! [`Cap::StateMib`]. The weights are round numbers above what a room and an entry take in memory and in a
 //! snapshot. Pieces of timelines, tracks and sessions are not weighed: they have limits of their own.
 //!
 //! Only what people add is refused. A queue that repeats grows by itself, as its songs are remembered and queued again: so the
@@ -12,9 +12,9 @@ use super::Shard;
 use crate::command::Rejection;
 use crate::event::EventKind;
 use crate::level::FeatureLevel;
-use crate::limits;
 use crate::room::Room;
 use crate::rules::MemberChange;
+use crate::settings::Cap;
 
 /// A room without entries, its name included.
 pub const ROOM_BYTES: u64 = 1024;
@@ -45,11 +45,11 @@ impl Shard {
     /// Why the rooms may not weigh `more` than they do, if they may not.
     pub(super) fn is_full(&self, more: u64) -> Option<Rejection> {
         let is_bounded = self.level >= FeatureLevel::BOUNDED;
-        let limit = limits::ROOMS_BYTES_MAX;
+        let limit = (self.settings.cap(Cap::StateMib) as u64) << 20;
         (is_bounded && self.held + more > limit).then_some(Rejection::StateFull { limit })
     }
 
-    /// What all rooms hold, in bytes; at most [`limits::ROOMS_BYTES_MAX`], save for what was there before that limit and for what
+    /// What all rooms hold, in bytes; at most [`Cap::StateMib`], save for what was there before that limit and for what
     /// rooms remember of songs that they repeat.
     pub fn held(&self) -> u64 {
         self.held
@@ -63,6 +63,7 @@ mod tests {
     use super::*;
     use crate::command::{Command, Reply, RoomCommand};
     use crate::ids::{EntryId, RoomCode, SessionId, TrackId};
+    use crate::limits;
     use crate::shard::Outcome;
     use crate::time::{Flicks, SharedTime};
     use crate::wire::log::v1 as log;

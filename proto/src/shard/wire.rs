@@ -30,6 +30,7 @@ impl Shard {
         log::ShardSnapshot {
             level: self.level.0,
             is_level_held: self.is_level_held,
+            settings: self.settings.to_wire(),
             last_stamp: self.last_stamp.0,
             skipped: self.skipped.0,
             epoch: Some(self.epoch),
@@ -108,6 +109,7 @@ impl Shard {
             })?;
         shard.read_unused(&snapshot.unused)?;
         if shard.level >= FeatureLevel::LIBRARY {
+            snapshot.settings.iter().try_for_each(|setting| shard.set_setting(setting))?;
             shard.answers = Answers::from_wire(&snapshot.answers);
             shard.speakers =
                 Speakers::from_wire(snapshot.speakers.as_ref().unwrap_or(&Default::default()))?;

@@ -62,6 +62,17 @@ pub(crate) enum MachinesVerb {
         #[arg(long = "for", value_name = "TIME", default_value = "15m", value_parser = super::people::lifetime)]
         lifetime: Duration,
     },
+    /// Show or change the cluster's settings, such as its caps on guests and members
+    #[command(
+        after_help = "Examples:\n  jam cluster settings\n  jam cluster settings guests 100000\n  jam cluster settings guests default"
+    )]
+    Settings {
+        /// The setting [default: show all]
+        name: Option<String>,
+        /// Its new value, or `default`
+        #[arg(allow_negative_numbers = true)]
+        value: Option<String>,
+    },
     /// Add an edge, which never votes, to a cluster that uses --id and --peers
     #[command(after_help = "Example:\n  jam cluster add-edge 4=host4:7801")]
     AddEdge {

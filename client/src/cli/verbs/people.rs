@@ -6,8 +6,9 @@ use std::time::Duration;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use jam_cli::time_span;
-use jam_proto::limits::{INVITE_SECS_MAX, INVITE_USES_MAX};
+use jam_proto::limits::INVITE_SECS_MAX;
 use jam_proto::people::Role;
+use jam_proto::settings::Cap;
 
 use super::RoomArg;
 
@@ -231,7 +232,7 @@ fn role() -> impl TypedValueParser<Value = Role> {
 }
 
 fn uses() -> impl TypedValueParser<Value = u32> {
-    clap::value_parser!(u32).range(1..=i64::from(INVITE_USES_MAX))
+    clap::value_parser!(u32).range(1..=Cap::InviteUses.ceiling() as i64)
 }
 
 pub(super) fn lifetime(text: &str) -> Result<Duration, String> {

@@ -11,6 +11,7 @@ use jam_link::{Address, KeepAlive, NoAnswer, Options, connect};
 use jam_proto::wire::v1::accounts_client::AccountsClient;
 use jam_proto::wire::v1::auth_client::AuthClient;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
+use jam_proto::wire::v1::cluster_settings_client::ClusterSettingsClient;
 use jam_proto::wire::v1::machines_client::MachinesClient;
 use jam_proto::wire::v1::plays_client::PlaysClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
@@ -85,6 +86,10 @@ impl NodeClient {
     /// For join tokens.
     pub(crate) fn machines(&self) -> MachinesClient<Signed> {
         MachinesClient::new(self.0.clone())
+    }
+
+    pub(crate) fn settings(&self) -> ClusterSettingsClient<Signed> {
+        ClusterSettingsClient::new(self.0.clone())
     }
     /// For operators.
     pub fn cluster(&self) -> ClusterClient<Signed> {

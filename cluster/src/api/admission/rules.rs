@@ -206,7 +206,7 @@ pub fn need(path: &str) -> Need {
         Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
         Some(("Radio", "Similar")) => Need::Read,
         Some(("Cluster", "Inspect")) => Need::Monitor,
-        Some(("Cluster" | "Machines", _)) => Need::Operate,
+        Some(("Cluster" | "ClusterSettings" | "Machines", _)) => Need::Operate,
         _ => Need::Write,
     }
 }

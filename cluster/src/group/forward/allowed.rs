@@ -41,6 +41,7 @@ fn leaders_own(op: &Op) -> Option<&'static str> {
         | Op::Playlists(_)
         | Op::Speakers(_)
         | Op::Plays(_)
+        | Op::SetSetting(_)
         | Op::People(_) => None,
         Op::ForgetTrack(_) => Some("ForgetTrack"),
         Op::ClockEpoch(_) => Some("ClockEpoch"),

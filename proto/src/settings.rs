@@ -1,0 +1,177 @@
+//! The settings of a cluster. `apply` depends on them, so they are part of the replicated state.
+
+use crate::limits;
+use crate::wire::log::v1 as log;
+
+/// The setting that says where songs are kept: `nodes` or `store`.
+pub const SONGS_HOME: &str = "songs-home";
+/// The value that resets any setting.
+const DEFAULT: &str = "default";
+/// How the default of [`Cap::StateMib`] grows with the caps on people and rooms.
+const KIB_PER_PERSON: usize = 1;
+const KIB_PER_ROOM: usize = 5;
+
+/// A limit that operators can change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Cap {
+    /// Accounts in the cluster.
+    Accounts,
+    /// Guests in the cluster.
+    Guests,
+    /// Members of one room, besides its owner.
+    Members,
+    /// Rooms in the cluster.
+    Rooms,
+    /// Invites in the cluster. Half of them are reserved for operators.
+    Invites,
+    /// Uses of one invite.
+    InviteUses,
+    /// Open sessions.
+    Sessions,
+    /// The [weight](crate::shard::weight) of all rooms, in MiB.
+    StateMib,
+}
+
+impl Cap {
+    /// Every cap.
+    pub const ALL: &[Self] = &[
+        Self::Accounts,
+        Self::Guests,
+        Self::Members,
+        Self::Rooms,
+        Self::Invites,
+        Self::InviteUses,
+        Self::Sessions,
+        Self::StateMib,
+    ];
+
+    /// The name, the unit, and the lowest and highest value. The ranges are rules of `apply`.
+    const fn row(self) -> (&'static str, &'static str, usize, usize) {
+        match self {
+            Self::Accounts => ("accounts", "accounts", 0, 2_000_000),
+            Self::Guests => ("guests", "guests", 0, 2_000_000),
+            Self::Members => ("members", "members of a room", 1, 50_000),
+            Self::Rooms => ("rooms", "rooms", 1, 1_000_000),
+            Self::Invites => ("invites", "invites", 100, 2_000_000),
+            Self::InviteUses => ("invite-uses", "uses of an invite", 1_000, 2_000_000),
+            Self::Sessions => ("sessions", "open sessions", 100, 5_000_000),
+            Self::StateMib => ("state-mib", "MiB of rooms", 1, 8_192),
+        }
+    }
+
+    /// The name of its setting.
+    pub const fn name(self) -> &'static str {
+        self.row().0
+    }
+
+    /// What it counts, in the plural.
+    pub const fn unit(self) -> &'static str {
+        self.row().1
+    }
+
+    /// The highest value that it can be given.
+    pub const fn ceiling(self) -> usize {
+        self.row().3
+    }
+
+    pub(crate) fn with_unit(unit: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|cap| cap.unit() == unit)
+    }
+
+    fn parse_value(self, value: &str) -> Result<usize, InvalidClusterSetting> {
+        let (name, _, floor, ceiling) = self.row();
+        value.parse().ok().filter(|value| (floor..=ceiling).contains(value)).ok_or_else(|| {
+            InvalidClusterSetting(format!(
+                "`{name}` must be a whole number from {floor} to {ceiling}, or `{DEFAULT}`"
+            ))
+        })
+    }
+}
+
+/// An unknown setting, or a value that it can't have.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct InvalidClusterSetting(String);
+
+/// What operators have set.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Settings {
+    caps: [Option<usize>; Cap::ALL.len()],
+    is_store_primary: bool,
+}
+
+impl Settings {
+    /// The value in force.
+    pub fn cap(&self, cap: Cap) -> usize {
+        self.caps[cap as usize].unwrap_or_else(|| self.default_of(cap))
+    }
+
+    /// Whether an operator has given the cap a value.
+    pub fn is_set(&self, cap: Cap) -> bool {
+        self.caps[cap as usize].is_some()
+    }
+
+    /// The supporting caps grow with those on people and rooms, so that a raised cap can be reached.
+    fn default_of(&self, cap: Cap) -> usize {
+        let raised = |cap| self.cap(cap).saturating_sub(self.default_of(cap));
+        let people = || raised(Cap::Accounts) + raised(Cap::Guests);
+        let default = match cap {
+            Cap::Accounts => limits::ACCOUNTS_MAX,
+            Cap::Guests => limits::GUESTS_MAX,
+            Cap::Members => limits::MEMBERS_MAX,
+            Cap::Rooms => limits::ROOMS_MAX,
+            Cap::Invites => limits::INVITES_MAX + people() / 4,
+            Cap::InviteUses if raised(Cap::Members) > 0 => self.cap(Cap::Members),
+            Cap::InviteUses => limits::INVITE_USES_MAX as usize,
+            Cap::Sessions => limits::SESSIONS_MAX + people(),
+            Cap::StateMib => {
+                let kib = people() * KIB_PER_PERSON + raised(Cap::Rooms) * KIB_PER_ROOM;
+                (limits::ROOMS_BYTES_MAX >> 20) as usize + kib.div_ceil(1024)
+            }
+        };
+        default.min(cap.ceiling())
+    }
+
+    /// How many listeners of one room a node tracks. It allows for visitors and for several devices per member.
+    pub fn room_listeners(&self) -> usize {
+        5 * self.cap(Cap::Members).max(limits::MEMBERS_MAX)
+    }
+
+    /// Whether the object store is the primary home of songs, and the nodes' disks are caches.
+    pub fn is_store_primary(&self) -> bool {
+        self.is_store_primary
+    }
+
+    /// The value of [`SONGS_HOME`].
+    pub fn songs_home(&self) -> &'static str {
+        if self.is_store_primary { "store" } else { "nodes" }
+    }
+
+    /// These settings with one changed. The value `default` resets it.
+    pub fn with(mut self, name: &str, value: &str) -> Result<Self, InvalidClusterSetting> {
+        if name == SONGS_HOME {
+            if !["nodes", "store", DEFAULT].contains(&value) {
+                return Err(InvalidClusterSetting(format!("`{name}` must be `nodes` or `store`")));
+            }
+            return Ok(Self { is_store_primary: value == "store", ..self });
+        }
+        let Some(&cap) = Cap::ALL.iter().find(|cap| cap.name() == name) else {
+            let names: Vec<_> = Cap::ALL.iter().map(|cap| cap.name()).collect();
+            return Err(InvalidClusterSetting(format!(
+                "there is no such setting; use {} or {SONGS_HOME}",
+                names.join(", ")
+            )));
+        };
+        self.caps[cap as usize] = (value != DEFAULT).then(|| cap.parse_value(value)).transpose()?;
+        Ok(self)
+    }
+
+    pub(crate) fn to_wire(self) -> Vec<log::ClusterSetting> {
+        let caps = Cap::ALL.iter().filter(|cap| self.is_set(**cap));
+        caps.map(|cap| (cap.name(), self.cap(*cap).to_string()))
+            .chain(self.is_store_primary.then(|| (SONGS_HOME, self.songs_home().to_owned())))
+            .map(|(name, value)| log::ClusterSetting { name: name.to_owned(), value })
+            .collect()
+    }
+}
