@@ -29,9 +29,9 @@ stage_build() {
 }
 
 stage_compat() { scripts/compat check; }
-simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --twice --keep "$target/sim"; }
+simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --twice --keep "$target/sim" "${@:2}"; }
 stage_sim() { simulate 5..8; }
-stage_seeds() { simulate 9..108; }
+stage_seeds() { simulate 9..108 && simulate 1..20 --edges 2; }
 stage_unit() { tests -E "not ($realtime | $waiting)"; }
 stage_doc() { cargo test --locked --workspace --doc --no-fail-fast; }
 stage_processes() { tests --test-threads $((2 * $(nproc))) -E "($waiting) - ($realtime)"; }
