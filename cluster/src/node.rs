@@ -133,6 +133,7 @@ async fn run_until(
     let mut parts = Parts::new(config, credential, world, observer, clock_saver, lines, stops);
     (parts.lost_lines, parts.certificates) = (lost_lines, certificates);
     (parts.is_founder, parts.is_legacy) = (local.may_found(), exceptions.is_legacy());
+    parts.watchers_max = parts.watchers_max.max(startup.max_connections);
     parts.music.clone_from(&startup.music);
     let runtime = doors.runtime();
     let group = tokio::select! {

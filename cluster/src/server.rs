@@ -48,7 +48,9 @@ pub use crate::net::prefix::RemoteAddress;
 pub use answer::Answer;
 pub use connection::Caller;
 pub use descriptors::reserve_descriptors;
+pub(crate) use descriptors::{check_descriptors, reserve_for_clients};
 pub use proxies::Proxies;
+pub(crate) use slots::CLIENTS_MAX;
 pub use slots::{Full, STRANGERS_MAX, STRANGERS_PER_ADDRESS, Who};
 pub(crate) use tasks::Holder;
 pub use tasks::Tasks;
@@ -84,9 +86,23 @@ pub async fn serve(
     lines: Arc<Lines>,
     rules: Rules,
     clock: Arc<dyn Clock>,
+    stop: watch::Receiver<bool>,
+) {
+    serve_up_to(CLIENTS_MAX, listener, handler, lines, rules, clock, stop).await;
+}
+
+/// As [`serve`], with a cap on client connections.
+pub(crate) async fn serve_up_to(
+    clients_max: usize,
+    listener: Box<dyn Listener>,
+    handler: Handler,
+    lines: Arc<Lines>,
+    rules: Rules,
+    clock: Arc<dyn Clock>,
     mut stop: watch::Receiver<bool>,
 ) {
     let door = Arc::new(Door::new(rules.strangers_per_address, rules.proxies.clone()));
+    door.limit_clients(clients_max);
     let shares = Arc::new(Shares::new(clock));
     let server = Arc::new(Server { handler, lines, rules, shares, refusals: LogLimit::default() });
     let mut served = JoinSet::new();

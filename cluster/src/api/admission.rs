@@ -335,7 +335,7 @@ async fn check<F: Future<Output = Response>>(
 }
 
 fn full() -> ApiError {
-    let full = "this node has reached its connection limit; try another one";
+    let full = "this node has reached its connection limit (--max-connections); try another one";
     ApiError::Unavailable(full.to_owned())
 }
 

@@ -47,8 +47,8 @@ use crate::server::RemoteAddress;
 use crate::time::clock::NodeClock;
 use crate::time::presence::Presence;
 
-/// Streams that one node serves; each costs a task and a few messages.
-const WATCHERS_MAX: usize = 10_000;
+/// Streams that one node serves, unless `--max-connections` is higher; each costs a task and a few messages.
+pub(crate) const WATCHERS_MAX: usize = 10_000;
 /// How long a node that is behind is given to hear of a room that the leader has.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 /// To look at so many entries of a queue, and to put them into another order, is as much work as an ordinary command.
@@ -75,6 +75,8 @@ pub struct RoomsService {
     pub clock: Arc<NodeClock>,
     /// How fast sessions send commands.
     pub rates: Arc<Rates>,
+    /// The most watchers, and the most pages, that this node serves.
+    pub watchers_max: usize,
     /// When rooms expire.
     pub expiry: Expiry,
     /// Whether a room is private that an account makes here.
@@ -180,9 +182,11 @@ impl Rooms for RoomsService {
         let who = Requester::of(request.extensions());
         let request = request.into_inner();
         let room = enter(&who, &request.room).await?;
-        if self.hub.watchers() >= WATCHERS_MAX {
-            let message =
-                format!("this node serves {WATCHERS_MAX} watchers, its limit; try another node");
+        if self.hub.watchers() >= self.watchers_max {
+            let message = format!(
+                "this node serves {} watchers, its limit (--max-connections); try another node",
+                self.watchers_max
+            );
             return Err(ApiError::Limit(message).into());
         }
         let ours = request.cluster_id.is_empty() || request.cluster_id == self.cluster_id;

@@ -10,7 +10,7 @@ use super::music::MusicFlags;
 use super::values::resolve;
 use super::{Args, Config, ConfigError};
 use crate::library::sources::MusicFolder;
-use crate::server::Proxies;
+use crate::server::{CLIENTS_MAX, Proxies, check_descriptors};
 
 // A doc comment would replace the description in `--help`, which comes from `Args`.
 #[allow(missing_docs)]
@@ -31,6 +31,9 @@ pub struct CommandLine {
     /// Announce NAME.local by mDNS, and answer under that name; a node on loopback sends nothing
     #[arg(long, value_name = "NAME", value_parser = dns_label, help_heading = "Network options")]
     pub mdns: Option<String>,
+    /// The most client connections that this node accepts; it needs 3072 more open files than that [default: 6912]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(16..=1_000_000), help_heading = "Resource options")]
+    max_connections: Option<u32>,
     /// Stop when standard input closes, so that the node ends with the program that started it
     #[arg(long, help_heading = "Resource options")]
     pub exit_with_stdin: bool,
@@ -47,6 +50,7 @@ pub struct Startup {
     /// The node refuses to run as anything but an edge.
     pub(crate) expects_edge: bool,
     pub(crate) domain: Option<Domain>,
+    pub(crate) max_connections: usize,
     pub(crate) exceptions: Exceptions,
     pub(crate) music: Vec<MusicFolder>,
 }
@@ -90,6 +94,7 @@ impl From<Config> for Startup {
             managed: None,
             expects_edge: false,
             domain: None,
+            max_connections: CLIENTS_MAX,
             exceptions: Exceptions::default(),
             music: Vec::new(),
         }
@@ -99,8 +104,20 @@ impl From<Config> for Startup {
 impl CommandLine {
     /// Validates the flags against each other and against the data folder. Changes nothing.
     pub fn check(self, disk: &dyn Disk) -> Result<Startup, ConfigError> {
-        let Self { mut args, managed, acme, mdns, exit_with_stdin: _, open_access, music } = self;
+        let Self {
+            mut args,
+            managed,
+            acme,
+            mdns,
+            max_connections,
+            exit_with_stdin: _,
+            open_access,
+            music,
+        } = self;
         let music = music.check().map_err(ConfigError::Usage)?;
+        let max_connections = max_connections.map(|count| count as usize);
+        max_connections.map_or(Ok(()), check_descriptors).map_err(ConfigError::Usage)?;
+        let max_connections = max_connections.unwrap_or(CLIENTS_MAX);
         let domain = acme.apply(&mut args);
         let expects_edge = managed.edge;
         let managed = managed.apply(&mut args, disk)?;
@@ -128,7 +145,7 @@ impl CommandLine {
                     .to_owned(),
             ));
         }
-        Ok(Startup { config, managed, expects_edge, domain, exceptions, music })
+        Ok(Startup { config, managed, expects_edge, domain, max_connections, exceptions, music })
     }
 }
 

@@ -37,7 +37,7 @@ impl Doors {
     /// An address can't be listened on.
     pub async fn open(
         world: &World,
-        Startup { config, exceptions, .. }: &Startup,
+        Startup { config, exceptions, max_connections, .. }: &Startup,
         local: &Local,
         served: &Served,
         lines: &Arc<Lines>,
@@ -45,10 +45,12 @@ impl Doors {
         stops: &watch::Receiver<bool>,
     ) -> anyhow::Result<Self> {
         let access = &config.access;
-        let serve = |listener, serves, rules| {
+        server::reserve_for_clients(*max_connections);
+        let serve = |listener, serves: Serves, rules| {
             let routes =
                 routing::routes(local, served, Admission::new(access, serves, *exceptions));
-            server::serve(
+            server::serve_up_to(
+                if serves.clients { *max_connections } else { server::CLIENTS_MAX },
                 listener,
                 routes,
                 lines.clone(),

@@ -179,6 +179,7 @@ impl Parts {
             presence: self.presence.clone(),
             clock: self.clock.clone(),
             rates: Arc::default(),
+            watchers_max: self.watchers_max,
             expiry: self.expiry,
             makes_private_rooms: self.makes_private_rooms,
             cluster_id: joined.cluster_id.clone(),

@@ -5,6 +5,10 @@ use std::io::stderr;
 use rustix::io::fcntl_dupfd_cloexec;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
+use super::slots::{NODES_MAX, STRANGERS_MAX};
+
+/// Descriptors besides those of clients: other incoming connections, and then outgoing ones and files.
+const OVERHEAD: u64 = (STRANGERS_MAX + NODES_MAX + 1024) as u64;
 /// Twice the places of a door. The kernel takes 8 bytes for each.
 const RESERVED: u64 = 16_384;
 
@@ -20,6 +24,29 @@ pub fn reserve_descriptors() {
     let _ = setrlimit(Resource::Nofile, Rlimit { current, maximum });
     let highest = current.map_or(RESERVED, |most| most.min(RESERVED)) as i32 - 1;
     let _ = fcntl_dupfd_cloexec(stderr(), highest);
+}
+
+/// Validates a cap on client connections against the limit that [`reserve_descriptors`] has set.
+pub(crate) fn check_descriptors(clients_max: usize) -> Result<(), String> {
+    let needed = clients_max as u64 + OVERHEAD;
+    match getrlimit(Resource::Nofile).current {
+        Some(limit) if limit < needed => Err(format!(
+            "--max-connections {clients_max} needs {needed} open files, and the limit is {limit}; raise it \
+             (`ulimit -Hn`, or LimitNOFILE in systemd), or lower --max-connections"
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Enlarges the kernel's table for a raised cap, before any client has to wait for that.
+pub(crate) fn reserve_for_clients(clients_max: usize) {
+    let needed = clients_max as u64 + OVERHEAD;
+    if let Err(reason) = check_descriptors(clients_max) {
+        tracing::warn!(%reason, "this node can't reach its connection limit");
+    } else if needed > RESERVED {
+        // If this fails, the table grows on demand.
+        let _ = fcntl_dupfd_cloexec(stderr(), needed as i32 - 1);
+    }
 }
 
 #[cfg(test)]

@@ -32,6 +32,10 @@ impl Door {
         Self { slots: Mutex::new(slots), arrivals: Mutex::new(arrivals), left: Notify::new() }
     }
 
+    pub(super) fn limit_clients(&self, clients_max: usize) {
+        self.slots().clients_max = clients_max;
+    }
+
     /// Returns when one more may come.
     pub async fn room(&self) {
         loop {

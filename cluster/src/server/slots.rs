@@ -16,10 +16,10 @@ use crate::net::prefix::Prefix;
 
 /// Of strangers. Each of them goes within seconds, one way or the other.
 pub const STRANGERS_MAX: usize = 1024;
-/// Of clients. A listener has three connections: for events, time and songs.
-const CLIENTS_MAX: usize = 6912;
+/// Of clients, unless `--max-connections` overrides it.
+pub(crate) const CLIENTS_MAX: usize = 6912;
 /// Of nodes. Each has about six to each other one.
-const NODES_MAX: usize = 256;
+pub(super) const NODES_MAX: usize = 1024;
 /// Unauthenticated connections of one address, unless a flag overrides it. A browser loads the page over six, so about 40 phones
 /// behind one address can do so at the same moment. Idle connections give way to new ones.
 pub const STRANGERS_PER_ADDRESS: usize = 256;
@@ -52,6 +52,7 @@ pub struct Slots<V> {
     /// How many strangers each has.
     prefixes: BTreeMap<Prefix, usize>,
     clients: usize,
+    pub(super) clients_max: usize,
     nodes: usize,
 }
 
@@ -87,6 +88,7 @@ impl<V> Slots<V> {
             strangers: BTreeMap::new(),
             prefixes: BTreeMap::new(),
             clients: 0,
+            clients_max: CLIENTS_MAX,
             nodes: 0,
         }
     }
@@ -146,7 +148,7 @@ impl<V> Slots<V> {
     pub fn admit(&mut self, slot: &mut Slot, who: Who) -> Result<(), Full> {
         match (slot.who, who) {
             (Who::Node, _) | (_, Who::Stranger) | (Who::Client, Who::Client) => return Ok(()),
-            (_, Who::Client) if self.clients >= CLIENTS_MAX => return Err(Full),
+            (_, Who::Client) if self.clients >= self.clients_max => return Err(Full),
             (_, Who::Node) if self.nodes >= NODES_MAX => return Err(Full),
             (_, Who::Client) => self.clients += 1,
             (_, Who::Node) => self.nodes += 1,

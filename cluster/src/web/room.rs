@@ -22,8 +22,6 @@ use super::view::You;
 use crate::error::api_error::ApiError;
 use crate::task::bucket::Bucket;
 
-/// As many as a node has watchers.
-const PAGES_MAX: usize = 10_000;
 const ALIVE_EVERY: Duration = Duration::from_secs(1);
 /// How long a node that is behind is given to hear of a room that the leader has.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -127,8 +125,11 @@ impl Told {
 
 /// A room that is not known here may have been created a moment ago, so the leader is asked before it is called unknown.
 async fn subscribe(web: &Web, visitor: &Visitor) -> Result<watch::Receiver<Feed>, ApiError> {
-    if web.feeds.pages() >= PAGES_MAX {
-        let full = format!("this node serves {PAGES_MAX} pages, its limit; try another node");
+    let limit = web.rooms.watchers_max;
+    if web.feeds.pages() >= limit {
+        let full = format!(
+            "this node serves {limit} pages, its limit (--max-connections); try another node"
+        );
         return Err(ApiError::Unavailable(full));
     }
     if let Some(feed) = web.feeds.subscribe(&visitor.room) {

@@ -13,6 +13,7 @@ use http::Extensions;
 use jam_proto::ids::RoomCode;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Purpose, Role};
+use jam_proto::settings::Cap;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::InviteRequest;
 use jam_proto::wire::v1::accounts_server::Accounts;
@@ -29,7 +30,6 @@ use crate::people::Requester;
 const LIFETIME_MINUTES: i64 = 24 * 60;
 /// Further links in one minute borrow later minutes. Ended invites are remembered for an hour, so no secret is used twice.
 const AHEAD_MINUTES: i64 = 30;
-const USES: u32 = 1_000;
 
 #[derive(Deserialize)]
 struct Wall {
@@ -56,6 +56,7 @@ pub async fn link(
     }
     let (purpose, now) = (Purpose::Room(room, Role::Guest), directory.now_unix() / 60);
     let (wanted, state) = (purpose.clone(), directory.group.read(Shard::clone));
+    let uses = state.settings().cap(Cap::InviteUses) as u32;
     let search = web.rooms.encoder.prepare(move || {
         let links = |from: i64| {
             (from..=now + AHEAD_MINUTES).filter_map(move |minute| {
@@ -79,7 +80,7 @@ pub async fn link(
             unused.ok_or(ApiError::RateLimited { what: "new wall links", wait_ms: 60_000 })?;
         open = Some(secret.clone());
         let (purpose, lifetime_secs) = (Some(purpose.to_wire()), 60 * LIFETIME_MINUTES as u32);
-        let request = InviteRequest { secret, purpose, lifetime_secs, uses: USES };
+        let request = InviteRequest { secret, purpose, lifetime_secs, uses };
         web.accounts.invite(call(&extensions, request)).await?;
     }
     Ok(respond(&json!({"secret": open.map(hex::encode)})))
