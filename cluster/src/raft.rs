@@ -34,6 +34,7 @@ pub mod recover;
 pub(crate) mod reopen;
 pub(crate) mod seed;
 pub(crate) mod shared;
+mod snapshot_pace;
 pub mod snapshots;
 mod stand_down;
 pub(crate) mod status;

@@ -247,6 +247,7 @@ impl Group {
             if Instant::now() >= deadline {
                 return Err(ProposeError::Unknown);
             }
+            self.inner.handle.state.demand_snapshot();
             raft.trigger().snapshot().await.map_err(|fatal| self.inner.leading.stopped(&fatal))?;
             let built = async {
                 while metrics.borrow_watched().snapshot < goal {

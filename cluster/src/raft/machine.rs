@@ -1,6 +1,7 @@
 //! The state machine: the shard in memory, rebuilt from snapshot and log.
 
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
@@ -14,6 +15,7 @@ use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
 use prost::Message;
 
 use super::observer::{AppliedEntry, ApplyObserver, Payload, SongChange};
+use super::snapshot_pace::SnapshotPace;
 use super::snapshots::Snapshots;
 use super::types::{Answer, LogId, Proposal, Snapshot, SnapshotMeta, StoredMembership, Types};
 
@@ -33,9 +35,15 @@ pub struct State {
 pub struct SharedState {
     state: Arc<RwLock<State>>,
     newer: Arc<OnceLock<String>>,
+    is_snapshot_demanded: Arc<AtomicBool>,
 }
 
 impl SharedState {
+    /// The next snapshot is not postponed. Openraft does not tell a requested one from a scheduled one.
+    pub(crate) fn demand_snapshot(&self) {
+        self.is_snapshot_demanded.store(true, Ordering::Release);
+    }
+
     /// Why this build can't go on with the log, if it met what a newer build wrote: a whole sentence.
     pub fn newer(&self) -> Option<&str> {
         self.newer.get().map(String::as_str)
@@ -69,6 +77,7 @@ pub struct Machine {
     snapshots: Snapshots,
     observer: Arc<dyn ApplyObserver>,
     known: FeatureLevel,
+    pace: SnapshotPace,
 }
 
 impl Machine {
@@ -78,7 +87,13 @@ impl Machine {
         observer: Arc<dyn ApplyObserver>,
         known: FeatureLevel,
     ) -> Self {
-        Self { state: SharedState::default(), snapshots, observer, known }
+        Self {
+            state: SharedState::default(),
+            snapshots,
+            observer,
+            known,
+            pace: SnapshotPace::default(),
+        }
     }
 
     /// The entries of a proposal. An entry that this build can't apply stops the node before it: skipping it would make
@@ -114,7 +129,10 @@ impl RaftStateMachine<Types> for Machine {
         while let Some((entry, responder)) = entries.try_next().await? {
             let (term, index) = place(entry.log_id());
             let decoded = match &entry.payload {
-                EntryPayload::Normal(proposal) => self.decode(index, proposal)?,
+                EntryPayload::Normal(proposal) => {
+                    self.pace.add_entry(proposal.bytes().len());
+                    self.decode(index, proposal)?
+                }
                 EntryPayload::Blank | EntryPayload::Membership(_) => Vec::new(),
             };
             let payload = match &entry.payload {
@@ -148,6 +166,15 @@ impl RaftStateMachine<Types> for Machine {
             self.observer.applied(&done, &state.shard);
         }
         Ok(())
+    }
+
+    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<Builder> {
+        let is_demanded = self.state.is_snapshot_demanded.swap(false, Ordering::AcqRel);
+        if !force && !is_demanded && self.pace.postpones(self.snapshots.bytes()) {
+            return None;
+        }
+        self.pace = SnapshotPace::default();
+        Some(self.get_snapshot_builder().await)
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {

@@ -47,10 +47,13 @@ impl Snapshots {
             return Ok(());
         }
         let (covers, size) = (meta.clone(), body.len() as u64);
-        let encode = move || postcard::to_stdvec(&Stored { meta, body }).map_err(io::Error::other);
-        let bytes = self.blocking(encode).await?;
+        let encode = move || {
+            let bytes = postcard::to_stdvec(&Stored { meta, body }).map_err(io::Error::other)?;
+            Ok((crc32fast::hash(&bytes), bytes))
+        };
+        let (crc, bytes) = self.blocking(encode).await?;
         let fault = &self.shared.files.fault;
-        let generation = fault.persevere(|| self.write(&bytes)).await?;
+        let generation = fault.persevere(|| self.write(&bytes, crc)).await?;
         *self.lock_current() = Some(covers);
         self.shared.figures.snapshot_bytes.store(size, Ordering::Relaxed);
         self.shared.figures.snapshots.fetch_add(1, Ordering::Relaxed);
@@ -58,7 +61,7 @@ impl Snapshots {
     }
 
     /// Writes the chunks of a new generation and flips the pointer. Answers the generation.
-    async fn write(&self, bytes: &[u8]) -> io::Result<u64> {
+    async fn write(&self, bytes: &[u8], crc: u32) -> io::Result<u64> {
         let this = self.clone();
         let current = self.blocking(move || this.pointer()).await?;
         // Around the end, past 0: only that it is another one than the current one matters.
@@ -75,7 +78,7 @@ impl Snapshots {
             }
             self.put(pairs).await?;
         }
-        let pointer = Pointer { generation, chunks, crc: crc32fast::hash(bytes) };
+        let pointer = Pointer { generation, chunks, crc };
         self.put(vec![(layout::SNAPSHOT.to_vec(), Some(encode(&pointer)?))]).await?;
         Ok(generation)
     }
@@ -95,6 +98,11 @@ impl Snapshots {
             });
         }
         Ok(loaded)
+    }
+
+    /// The size of the current snapshot.
+    pub(super) fn bytes(&self) -> u64 {
+        self.shared.figures.snapshot_bytes.load(Ordering::Relaxed)
     }
 
     fn lock_current(&self) -> MutexGuard<'_, Option<SnapshotMeta>> {
