@@ -6,6 +6,7 @@ mod admission;
 mod app_passwords;
 mod backups;
 mod browsers;
+mod caps;
 mod clock_files;
 mod cluster;
 mod copies;

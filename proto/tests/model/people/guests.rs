@@ -7,14 +7,15 @@ use jam_proto::limits::{GUESTS_MAX, MEMBERS_MAX};
 use jam_proto::people::Actor::{Admin, Anonymous};
 use jam_proto::people::{Denial, Purpose, Request};
 use jam_proto::rules::{Access, MemberChange, Role, Setting, Switch};
+use jam_proto::settings::Cap;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::people_change::Kind;
-use jam_proto::wire::log::v1::{Admit, NewInvite, PeopleChange, RaiseLevel};
+use jam_proto::wire::log::v1::{Admit, ClusterSetting, NewInvite, PeopleChange, RaiseLevel};
 
 use super::members::member;
-use super::steps::{Cluster, DAY, admit, by, id, invite, refresh, room};
+use super::steps::{Cluster, DAY, ENQUEUE, admit, by, id, invite, refresh, room};
 use super::{BOB, GUEST, OPERATOR};
 
 const BEFORE: FeatureLevel = FeatureLevel::HOLD;
@@ -194,4 +195,75 @@ fn a_full_cluster_forgets_an_idle_guest_and_keeps_bans() {
     }
     assert_eq!([1, 2, 3].map(|number| cluster.has(numbered(number))), [true, false, true]);
     assert_eq!(cluster.role(GUEST), Err(Denial::Banned));
+}
+
+impl Cluster {
+    fn set_cap(&mut self, cap: Cap, value: usize) -> Outcome {
+        self.apply(Op::SetSetting(ClusterSetting {
+            name: cap.name().into(),
+            value: value.to_string(),
+        }))
+    }
+}
+
+#[test]
+fn a_raised_cap_on_members_is_reached_by_links_and_by_roles() {
+    assert_eq!(at(GUESTS).set_cap(Cap::Members, 5), Outcome::Nothing, "not below its level");
+    let mut cluster = at(FeatureLevel::LIBRARY);
+    let (code, cap) = (cluster.create(0), MEMBERS_MAX + 100);
+    cluster.set_cap(Cap::Members, cap);
+    (1..cap).for_each(|number| cluster.arrive(number, &code, |_| true).expect("space"));
+    let dj = member(OPERATOR, MemberChange::Role(Role::Dj));
+    assert_eq!(cluster.send_to(code.clone(), BOB, BOB, dj), None);
+    cluster.restart();
+    let refusal = cluster.arrive(cap, &code, |_| true).expect_err("all are connected");
+    assert!(refusal.to_string().contains("jam cluster settings members"), "{refusal}");
+    let restored = cluster.shard.refounded().expect("a restored backup");
+    assert_eq!(restored.settings().cap(Cap::Members), cap);
+}
+
+#[test]
+fn a_lowered_cap_evicts_nobody() {
+    for (cap, used) in [(Cap::Members, 5), (Cap::Guests, 6)] {
+        let mut cluster = at(FeatureLevel::LIBRARY);
+        let code = cluster.create(0);
+        (1..=5).for_each(|number| cluster.arrive(number, &code, |_| false).expect("space"));
+        cluster.set_cap(cap, 3);
+        cluster.restart();
+        assert_eq!(cluster.arrive(6, &code, |_| false), Err(Denial::Full(cap.unit(), 3)));
+        assert_eq!(cluster.shard.used(Cap::Guests), Some(6));
+        cluster.set_cap(cap, used);
+        assert_eq!(cluster.arrive(6, &code, |_| false), Ok(()), "at the cap, an idle guest goes");
+        assert_eq!(cluster.shard.used(Cap::Guests), Some(6));
+    }
+}
+
+#[test]
+fn supporting_caps_follow_until_they_are_set() {
+    let mut cluster = at(FeatureLevel::LIBRARY);
+    let supporting = |cluster: &Cluster| {
+        [Cap::Invites, Cap::Sessions, Cap::StateMib].map(|cap| cluster.shard.settings().cap(cap))
+    };
+    assert_eq!(supporting(&cluster), [10_000, 100_000, 512]);
+    cluster.set_cap(Cap::Guests, 1_020_000);
+    cluster.restart();
+    assert_eq!(supporting(&cluster), [260_000, 1_100_000, 1489]);
+    cluster.set_cap(Cap::Sessions, 500);
+    assert_eq!(cluster.set_cap(Cap::Invites, usize::MAX), Outcome::Nothing);
+    assert_eq!(supporting(&cluster), [260_000, 500, 1489]);
+}
+
+#[test]
+fn a_deleted_account_leaves_a_room_that_names_it_only_in_the_queue() {
+    let mut cluster = at(FeatureLevel::LIBRARY);
+    let code = RoomCode::from_random(99);
+    let create = Command::Create { name: "Bar".into() };
+    for (person, command) in [(OPERATOR, create), (0, ENQUEUE), (BOB, ENQUEUE), (OPERATOR, ENQUEUE)]
+    {
+        assert_eq!(cluster.send_to(code.clone(), person, person, command), None);
+    }
+    let bob = cluster.shard.people().get(PersonId([BOB; 16])).expect("Bob").author.clone();
+    cluster.grant(by(BOB), Kind::Forget(id(BOB)));
+    assert!(cluster.shard.rooms().all(|(_, room)| !room.mentions(&bob)));
+    cluster.restart();
 }
