@@ -81,6 +81,29 @@ impl Bench {
     }
 }
 
+// `Bench` is public and exhaustive, so further benchmarks are added here.
+#[derive(clap::Subcommand)]
+pub(crate) enum AnyBench {
+    #[command(flatten)]
+    Public(Bench),
+    /// Measure pauses while a large state is saved, and the size of a room, a guest and a song
+    #[command(after_help = "Example:\n  jam-chaos bench snapshot --rooms 10000")]
+    Snapshot(curves::snapshot::Snapshot),
+    /// Measure the leader's processor time per write, by the number of edges
+    #[command(after_help = "Example:\n  jam-chaos bench edges --edges 1 2")]
+    Edges(curves::edges::Edges),
+}
+
+impl AnyBench {
+    pub(crate) fn run(&self, output: Output) -> anyhow::Result<()> {
+        match self {
+            Self::Public(bench) => bench.run(output),
+            Self::Snapshot(snapshot) => block_on(snapshot.run(output)),
+            Self::Edges(edges) => block_on(edges.run(output)),
+        }
+    }
+}
+
 fn block_on<T>(task: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(task)
 }

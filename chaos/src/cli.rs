@@ -6,7 +6,7 @@ use clap::{Parser, Subcommand};
 use jam_cli::Program;
 use jam_ear::command::Sound;
 
-use crate::bench::Bench;
+use crate::bench::AnyBench;
 use crate::harness::attack::Attacker;
 use crate::history::output::{Output, WrongUsage};
 use crate::live::batch::{Shrink, Soak};
@@ -79,7 +79,7 @@ enum Command {
     Attack(Attacker),
     /// Run benchmarks; `scripts/bench` uses this
     #[command(subcommand, after_help = "Example:\n  jam-chaos bench idle --secs 20")]
-    Bench(Bench),
+    Bench(AnyBench),
 }
 
 /// The `jam-chaos` command: reads the command line, does what it says, and returns the exit code. `commit`: what it was built from.

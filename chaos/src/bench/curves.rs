@@ -5,12 +5,15 @@
 //! is printed, as a Markdown table and as one line of JSON, and the curves are drawn.
 
 mod audience;
+pub(super) mod edges;
 mod growth;
 mod load;
 mod long;
+mod paced;
 mod people;
 mod plot;
 mod screen;
+pub(super) mod snapshot;
 pub mod spread;
 mod stage;
 mod steady;

@@ -149,14 +149,19 @@ impl Stage {
 
     /// The last log index that the node which led at first can give others in a snapshot only.
     pub async fn purged(&self) -> anyhow::Result<u64> {
+        self.gauge("jam_purged_index").await
+    }
+
+    /// A metric without labels, of the node that led at first.
+    pub async fn gauge(&self, name: &str) -> anyhow::Result<u64> {
         let mut stream = TcpStream::connect(self.cluster.address(self.leader)).await?;
         stream
             .write_all(b"GET /metrics HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\n\r\n")
             .await?;
         let mut page = String::new();
         stream.read_to_string(&mut page).await?;
-        let figure = page.lines().find_map(|line| line.strip_prefix("jam_purged_index "));
-        Ok(figure.context("/metrics lacks jam_purged_index")?.trim().parse()?)
+        let figure = page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+        Ok(figure.with_context(|| format!("/metrics lacks {name}"))?.trim().parse()?)
     }
 
     /// Where a node keeps its data.
