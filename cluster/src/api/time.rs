@@ -16,6 +16,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::origin;
 use crate::error::api_error::ApiError;
+use crate::group::edge;
 use crate::group::shard::Group;
 use crate::metrics::Metrics;
 use crate::people::Requester;
@@ -139,6 +140,9 @@ impl Exchange {
     /// A message came at the raw instant `received_ns`. `is_immediate`: it was sent at once on the last reply.
     pub fn take(&mut self, is_immediate: bool, received_ns: i64) -> Result<(), ApiError> {
         self.limit_rate()?;
+        if self.service.group.is_outdated() {
+            return Err(edge::refusal());
+        }
         self.who.expect_logged_in()?;
         if is_immediate && let Some(sent_ns) = self.last_sent_ns {
             self.round_trip((received_ns - sent_ns).clamp(0, RTT_NS_MAX));
@@ -161,7 +165,7 @@ impl Exchange {
             sent: 0,
             cluster_id: service.cluster_id.clone(),
             node: status.id,
-            term: status.term,
+            term: if service.group.is_edge() { clock.bound_term() } else { status.term },
             epoch: clock.epoch(),
             error_bound_ns: clock.error_bound_ns(),
             leads,
@@ -172,11 +176,13 @@ impl Exchange {
             commit_index: if leads { status.committed } else { 0 },
             set_raw_ns: clock.set_raw_ns(),
             members: Vec::new(),
+            member_ids: Vec::new(),
         };
         let members = status.members.iter().map(|member| &member.addresses.clients);
         if members.clone().ne(&self.members) {
             self.members = members.cloned().collect();
             reply.members.clone_from(&self.members);
+            reply.member_ids = status.members.iter().map(|member| member.id).collect();
         }
         // Both by the map of one instant, and the last thing that is done.
         let sent_ns = clock.raw_ns();

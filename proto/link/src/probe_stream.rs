@@ -25,6 +25,8 @@ pub struct ProbeStream {
     sent_ns: mpsc::UnboundedReceiver<i64>,
     /// The number of the last probe that was answered.
     seq: u64,
+    /// The reply to the opening probe. Its list of members is passed on with the next reply.
+    opening: Option<TimeReply>,
 }
 
 /// Probes on their way to the connection.
@@ -69,9 +71,9 @@ impl ProbeStream {
         let called = sync(outgoing);
         async move {
             let mut replies = called.await?.into_inner();
-            replies.message().await?.ok_or_else(ended)?;
+            let opening = Some(replies.message().await?.ok_or_else(ended)?);
             sent_ns.try_recv().map_err(|_| unasked())?;
-            Ok(Self { clock, probes, replies, sent_ns, seq: 0 })
+            Ok(Self { clock, probes, replies, sent_ns, seq: 0, opening })
         }
         .boxed()
     }
@@ -122,7 +124,10 @@ impl ProbeStream {
         let answered = timeout(longest, self.replies.message()).await;
         let back_ns = self.clock.raw_ns();
         let reply = answered.map_err(|_| Status::deadline_exceeded("no answer"))??;
-        let reply = reply.ok_or_else(ended)?;
+        let mut reply = reply.ok_or_else(ended)?;
+        if let Some(opening) = self.opening.take().filter(|_| reply.members.is_empty()) {
+            (reply.members, reply.member_ids) = (opening.members, opening.member_ids);
+        }
         let sent_ns = self.sent_ns.try_recv().ok().filter(|_| reply.seq == self.seq);
         let probe = Probe::answered(sent_ns.ok_or_else(unasked)?, &reply, back_ns)
             .map_err(|error| Status::internal(format!("an answer is invalid: {error}")))?;

@@ -26,8 +26,8 @@
 //!
 //! # The algorithm
 //!
-//! 1. **Ask all nodes, each over a connection of its own** ([`Prober`]): the leader about once a second, and more often where
-//!    round trips scatter; the others every ten seconds, so that whoever leads next is known already. While nobody leads, all are
+//! 1. **Ask the leader and a spare, each over its own connection** ([`Prober`]): the leader about once a second, and more often where
+//!    round trips scatter; the spare every ten seconds, so that it can name the next leader. While nobody leads, all are
 //!    asked ten times a second whether they do.
 //! 2. **Filter each node's clock by itself** ([`ClockFilter`]): offset and drift, and a bound that holds for both. A node that
 //!    sets its map anew, or that an exchange refutes, is measured anew.
@@ -35,7 +35,7 @@
 //!    of its last burst is the *reference*. A new clock epoch means that time was not continued; it is believed at once, but not on
 //!    the word of a single probe.
 //! 4. **Hold over when the leader is lost.** The reference stays as it was and runs on at the drift that was measured. The bound
-//!    grows by what the drift is not known to.
+//!    grows by what the drift is not known to. It also bridges the time until the next leader is measured well.
 //! 5. **Publish a time that bends and never steps** ([`slew`](super::slew)). It steps only where nobody hears it, where the epoch
 //!    has changed, or in the first seconds, when one small jump beats half a minute of echo.
 //!
@@ -75,6 +75,7 @@
 //! - S. Moon, P. Skelly, D. Towsley, "Estimation and removal of clock skew from network delay measurements", INFOCOM 1999: the
 //!   envelopes that [`ClockFilter`] draws where round trips scatter.
 
+mod bridge;
 mod burst;
 mod handover;
 mod leader_clock;
@@ -87,6 +88,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use super::{ClockFilter, Estimate, MapId, SharedMap};
+use bridge::Bridge;
 use handover::Handover;
 use measured_clock::MeasuredClock;
 use publisher::Publisher;
@@ -198,6 +200,7 @@ pub struct ClockFollower {
     leader: Option<Leader>,
     term_max: u64,
     reference: Option<Reference>,
+    bridge: Option<Bridge>,
     heard_raw_ns: i64,
     /// From the leader before, until the time of the next one is used.
     handover: Option<Handover>,
@@ -244,6 +247,7 @@ impl ClockFollower {
     pub fn forget(&mut self) {
         self.nodes.clear();
         self.reference = None;
+        self.bridge = None;
         self.publisher = Publisher::default();
         if let Some(leader) = &mut self.leader {
             leader.bursts = 0;
@@ -265,6 +269,12 @@ impl ClockFollower {
     /// `sounding`, time does not step.
     pub fn publish(&mut self, raw_now_ns: i64, sounding: bool) -> Option<Published> {
         let (source, estimate) = self.estimate(raw_now_ns)?;
+        let bridged =
+            self.bridge.as_ref().and_then(|bridge| bridge.estimate(&estimate, raw_now_ns));
+        if bridged.is_none() {
+            self.bridge = None;
+        }
+        let estimate = bridged.unwrap_or(estimate);
         let bursts = self.leader.map_or(0, |leader| leader.bursts);
         let steered =
             self.publisher.publish(raw_now_ns, &estimate, (source.epoch, bursts), sounding)?;
@@ -325,6 +335,13 @@ impl ClockFollower {
         let filter = self.nodes.get(&source.node)?.filter().clone();
         let old = self.reference.replace(Reference { source, filter });
         let old = old.filter(|_| !has_other_epoch);
+        match &old {
+            Some(old) if old.source.node != source.node && self.bridge.is_none() => {
+                self.bridge = Some(Bridge { filter: old.filter.clone(), since_raw_ns: raw_now_ns });
+            }
+            Some(_) => {}
+            None => self.bridge = None,
+        }
         let clocks = old.as_ref().zip(self.reference.as_ref());
         let clocks = clocks.map(|(old, new)| (&old.filter, &new.filter));
         self.handover.take()?.over(source.node, raw_now_ns, clocks)

@@ -140,6 +140,23 @@ fn a_lost_leader_is_held_over_and_the_next_one_let_in_without_a_step() {
 }
 
 #[test]
+fn a_noisy_first_estimate_of_the_next_leader_does_not_move_the_time() {
+    let mut listener = Listener::new();
+    for _ in 0..4 {
+        listener.hears(source(1, 1, 1), &truth(0));
+        listener.listens_for_long();
+    }
+    let leads = TimeReply { leads: true, ..reply(source(2, 2, 1)) };
+    for _ in 0..5 {
+        listener.raw_ns += SECOND;
+        listener.takes(leads.clone(), 1, 20 * MILLI, &truth(2 * MILLI));
+    }
+    assert_eq!(listener.published().source, source(2, 2, 1));
+    assert!(listener.off_by(&truth(0)).abs() < 100_000);
+    assert!(listener.published().bound_ns > 12 * MILLI);
+}
+
+#[test]
 fn a_coarse_first_estimate_is_put_right_at_once() {
     let mut listener = Listener::new();
     listener.hears(source(1, 1, 1), &truth(8 * MILLI));
