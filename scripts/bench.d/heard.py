@@ -1,11 +1,20 @@
-"""What the rig's sound cards wrote down: FILE.s16 and FILE.idx of each player, and the series that its skew.py makes of them."""
-import csv, re
+"""The test song of sync.py, and what the sound cards wrote down: FILE.s16 and FILE.idx of each player."""
 import numpy as np
 
 RATE = 48000
-LOUD = 30  # of 32768, as in skew.py
+LOUD = 30  # of 32768
 # The noise is never silent for so long.
 BLOCK_NS = 5_000_000
+
+
+def write_song(raw: str, secs: int) -> None:
+    """Stereo pink noise from 80 Hz to 8 kHz. It never repeats, so each piece has one position."""
+    draws, hertz = np.random.default_rng(7), np.fft.rfftfreq(10 * RATE, 1 / RATE)
+    levels = np.where((hertz > 80) & (hertz < 8000), 1 / np.sqrt(np.maximum(hertz, 80)), 0)
+    with open(raw, "wb") as file:
+        for _ in range(0, secs, 10):
+            piece = np.fft.irfft(levels * np.exp(2j * np.pi * draws.random(len(hertz))))
+            (piece / np.abs(piece).max() * 26000).astype("<i2").repeat(2).tofile(file)
 
 
 def runs(base):
@@ -44,13 +53,6 @@ def longest_gap_ms(stretches, from_ns, to_ns):
     return gap_ms if gap_ms > 2 * BLOCK_NS / 1e6 else 0.0
 
 
-def series(file):
-    """Each window of skew.py: its middle, ns, and by pair the skew in µs, where the two played the same."""
-    with open(file) as lines:
-        rows = list(csv.reader(lines))
-    return [(int(row[0]), {pair: float(cell) for pair, cell in zip(rows[0][2:], row[2:]) if cell}) for row in rows[1:]]
-
-
 def figures(values):
     if not len(values):
         return None
@@ -61,40 +63,6 @@ def figures(values):
 def spreads(windows, pairs):
     """(instant, the worst pair's skew) of each window in which all played the same; None where they did not."""
     return [(at, max(map(abs, found.values())) if len(found) == pairs else None) for at, found in windows]
-
-
-def events(folder):
-    """(instant, what, player) of all that rig.py did so far."""
-    try:
-        lines = open(f"{folder}/events.txt").read().split("\n")[:-1]
-    except FileNotFoundError:
-        return []
-    return [(int(at), what, int(player)) for at, what, player in map(str.split, lines)]
-
-
-def back_within_100_us(told, what):
-    """After how many seconds the player was within 0.1 ms of the others for good, as skew.py tells it; None: never."""
-    for line in told.split("\n"):
-        found = re.match(rf"{what} of p3: .* 0\.1 ms of the others for good after: (?:([\d.]+) s|(at once)|never)", line)
-        if found:
-            return float(found[1]) if found[1] else 0.0 if found[2] else None
-    return None
-
-
-def place_song(raw, folder):
-    """Writes the song itself down as a player p0 who hears it about where p1 does, and exactly evenly, for skew.py to compare with."""
-    song = np.fromfile(raw, "<i2")[::2]
-    found, _ = runs(f"{folder}/p1")
-    at, rate, samples = max(found, key=lambda run: len(run[2]))
-    middle = len(samples) // 2
-    piece = samples[middle : middle + RATE].astype(np.float32)
-    size = 1 << int(len(song) + len(piece)).bit_length()
-    match = np.fft.irfft(np.fft.rfft(song.astype(np.float32), size) * np.conj(np.fft.rfft(piece, size)), size)
-    frame = int(np.argmax(match[: len(song)]))
-    start_ns = at + int(middle * 1e9 / rate - frame * 1e9 / RATE)
-    song.tofile(f"{folder}/p0.s16")
-    with open(f"{folder}/p0.idx", "w") as index:
-        index.write(f"start {start_ns} {RATE} 0\n")
 
 
 def phase_changes(windows, at_ns):

@@ -1,16 +1,17 @@
-"""listeners.py --card PCM_RIG_C --bin DIR --song FILE: one listener of Jam, Snapcast and mpv each, on the same sound card.
+"""listeners.py --card PLUGIN --bin DIR --song FILE: one listener of Jam, Snapcast and mpv each, on the same sound card.
 
 How long a start takes until sound leaves the card, and what playing takes of the machine, as a Markdown table. The card is an
-ALSA plugin that is not part of this repository: it records FILE.s16 and says in FILE.idx when which frame sounded; what it takes is
+ALSA plugin: it records FILE.s16 and says in FILE.idx when which frame sounded; what it takes is
 in all the figures. Jam and Snapcast play what somebody else plays already, on loopback; mpv, which shares nothing, the file.
-Needs: gcc, libasound2-dev, ffmpeg, snapserver, snapclient, mpv, and release builds of jamd and jam in DIR.
+Needs: ffmpeg, snapserver, snapclient, mpv, and release builds of jamd and jam in DIR.
 """
 import argparse, array, glob, json, os, signal, socket, statistics, subprocess, tempfile, time
+
+import cards
 
 LOUD = 16  # of 32768
 WARM = "jam-with-the-songs-in-its-cache"
 TICK_MS = 1000 / os.sysconf("SC_CLK_TCK")
-ALSA_CONF = "/usr/share/alsa/alsa.conf"
 
 
 def free_port():
@@ -67,11 +68,9 @@ def start(command, card, folder):
     for end in (".s16", ".idx"):
         if os.path.exists(record + end):
             os.unlink(record + end)
-    with open(f"{folder}/asound.conf", "w") as conf:
-        conf.write(f'<{ALSA_CONF}>\npcm_type.rig {{ lib "{card}" }}\n'
-                   f'pcm.!default {{ type rig file "{record}" ppm 30 gran 0 latency 0 hidden 0 }}\nctl.!default {{ type hw card 0 }}\n')
+    environment = cards.environment(card, record, 30)
     begun_ns = time.monotonic_ns()
-    return quiet(command, env=dict(os.environ, ALSA_CONFIG_PATH=f"{folder}/asound.conf")), begun_ns, record
+    return quiet(command, env=environment), begun_ns, record
 
 
 def stop(process):
@@ -112,17 +111,16 @@ def cost(pid, secs):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--card", required=True, help="the card's source, pcm_rig.c")
+    parser.add_argument("--card", required=True, help="the card's library")
     parser.add_argument("--bin", default="target/release")
     parser.add_argument("--song", required=True)
     parser.add_argument("--laps", type=int, default=8, help="how often the song is queued (8)")
-    parser.add_argument("--starts", type=int, default=10)
-    parser.add_argument("--secs", type=float, default=30, help="how long playing is measured (30)")
+    parser.add_argument("--starts", type=int, default=5)
+    parser.add_argument("--secs", type=float, default=10, help="how long playing is measured (10)")
     options = parser.parse_args()
     servers, figures = [], {}
     with tempfile.TemporaryDirectory() as folder:
-        card = f"{folder}/libasound_module_pcm_rig.so"
-        subprocess.run(["gcc", "-O2", "-shared", "-fPIC", "-DPIC", "-o", card, options.card, "-lasound", "-lm"], check=True)
+        card = os.path.abspath(options.card)
         try:
             commands = {}
             for name, serve in (("jam", serve_jam), ("snapcast", serve_snapcast), ("mpv", serve_mpv)):

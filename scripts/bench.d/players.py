@@ -13,9 +13,9 @@ def free_port():
         return sock.getsockname()[1]
 
 
-def quiet(command, log=subprocess.DEVNULL):
+def quiet(command, log=subprocess.DEVNULL, env=None):
     # In a session of its own, so that Ctrl-C reaches it through us alone, in our order.
-    return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+    return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=env, start_new_session=True)
 
 
 def stop(process):
@@ -113,10 +113,10 @@ class Jam:
             self.way.wait()
             detours = ",".join(f"127.0.0.1:{port}=127.0.0.1:{there}" for port, there in self.way.ports.items())
         self.command("play", room)
-        # rig.py puts the player's number for {k}.
+        # sync.py puts the player's number for {k}.
         home = self.folder + "/player{k}"
-        command = f"{self.bin}/jam --servers {self.servers} --state-dir {home}/state --cache-dir {home}/cache join {room} --headless"
-        command += f" --trace {home}/player{{k}}.trace"
+        command = f"'{self.bin}/jam' --servers {self.servers} --state-dir '{home}/state' --cache-dir '{home}/cache' join {room} --headless"
+        command += f" --trace '{home}/player{{k}}.trace'"
         return command, command + (f" --connect-to {detours}" if detours else "")
 
     def left_over(self):

@@ -1,15 +1,17 @@
-"""sync.py --rig DIR --bin DIR [--rows steady,late,…] [--secs S] [--runs N] [--out DIR]: how far apart three players sound, of Jam and
+"""sync.py --card PLUGIN --bin DIR [--rows steady,late,…] [--secs S] [--runs N] [--out DIR]: how far apart three players sound, of Jam and
 of Snapcast in turn, as a Markdown table.
 
-The players play on ALSA's default device, which the rig makes a sound card in software that records what it gets and when it
-sounded. The rig (rig.py, skew.py, make-signal.py) is not part of this repository; --rig is its folder. A figure is of the worst
+The players play on ALSA's default device: a sound card in software that records what it gets and when it
+sounded. jam-ear finds the song positions in the recordings. A figure is of the worst
 pair in each quarter of a second. --out gets figures.json, a plot of each row, and what each run left.
-Needs: gcc, libasound2-dev, snapserver, snapclient, a python3 with numpy to run it, and release builds of jamd and jam in --bin.
+Needs: snapserver, snapclient, a python3 with numpy to run it, and release builds of jamd, jam and jam-ear in --bin.
 """
-import argparse, dataclasses, json, os, shutil, signal, statistics, subprocess, sys, tempfile, time
+import argparse, dataclasses, json, os, shlex, shutil, signal, statistics, sys, tempfile, time
 
 from players import Jam, Snapcast, quiet, stop
+import cards
 import heard
+import skew
 import skewplot
 
 EVENT_SECS = 20
@@ -17,7 +19,7 @@ PAUSED_SECS = 2
 # From then on a player that was stopped is judged like the others; how soon it is back is a figure of its own.
 AFTER_PAUSE_SECS = 3
 RESTART_SECS = 3
-WINDOW_SECS, HOP_SECS = 0.25, 0.125
+WINDOW_SECS, HOP_SECS = skew.WINDOW_NS / 1e9, skew.HOP_NS / 1e9
 HANDLED = (signal.SIGINT, signal.SIGTERM)
 
 
@@ -28,8 +30,8 @@ class Row:
     settle_secs: float = 10
     # What happens at EVENT_SECS.
     mark: str = ""
-    ppm: str = "0"
-    delays: str = "0,0.4,0.8"
+    ppm: tuple = (0, 0, 0)
+    delays: tuple = (0, 0.4, 0.8)
     signals: tuple = ()
     # What happens to the servers: after how many seconds, and what.
     steps: tuple = ()
@@ -45,11 +47,11 @@ class Row:
 
 ROWS = {
     "steady": Row("steady", is_long=True),
-    "late": Row("one joins late", settle_secs=3, mark="the third starts", delays=f"0,0.4,{EVENT_SECS}"),
-    "pause": Row("one stopped for 2 s", mark="SIGSTOP for 2 s", signals=(f"{EVENT_SECS}:STOP:3", f"{EVENT_SECS + PAUSED_SECS}:CONT:3")),
+    "late": Row("one joins late", settle_secs=3, mark="the third starts", delays=(0, 0.4, EVENT_SECS)),
+    "pause": Row("one stopped for 2 s", mark="SIGSTOP for 2 s", signals=((EVENT_SECS, "STOP", 3), (EVENT_SECS + PAUSED_SECS, "CONT", 3))),
     "failover": Row("kill -9 of the leader", mark="kill -9", steps=((EVENT_SECS, "kill_one"), (EVENT_SECS, "mend"))),
     "restart": Row("kill -9 of all servers", mark="kill -9", steps=((EVENT_SECS, "kill_all"), (EVENT_SECS + RESTART_SECS, "mend"))),
-    "ppm": Row("clocks +80, −80, 0 ppm", settle_secs=20, ppm="80,-80,0", is_long=True),
+    "ppm": Row("clocks +80, −80, 0 ppm", settle_secs=20, ppm=(80, -80, 0), is_long=True),
     "jitter": Row("20 ± 10 ms, 1 % stalls", settle_secs=40, poor_path="jitter", early_secs=(5, 10)),
     "wifi": Row("bursts of 2 to 80 ms", poor_path="wifi"),
     "unequal": Row("one is 5 ms up, 40 ms down", poor_path="unequal", near=2),
@@ -57,58 +59,62 @@ ROWS = {
 }
 
 
+def schedule(row: Row, system: Jam | Snapcast, secs: int) -> list[tuple[float, str, int]]:
+    """After how many seconds what happens to which player; 0 is the servers."""
+    plan = [(at, "START", k) for k, at in enumerate(row.delays, 1)] + [*row.signals, (secs, "END", 0)]
+    for at, what in row.steps:
+        late_secs = system.mended_after_secs if what == "mend" and row.steps[0][1] == "kill_one" else 0
+        plan.append((at + late_secs, what, 0))
+    return sorted(plan)
+
+
 def measure(row, system, secs, options, work):
-    """Plays one row to one system, in `work`; what rig.py told, and what happened to the servers when."""
-    rig, loops = None, []
+    """Plays one row to one system, in `work`. Returns the schedule, with the instants at which it happened."""
+    players, loops, events = {}, [], []
     try:
         near, far = system.serve(row.poor_path)
         for _ in range(row.loops):
             loops.append(quiet(["sh", "-c", "while :; do :; done"]))
-        flags = ["--secs", str(secs), "--ppm", row.ppm, "--delay", row.delays, "--skip", "0", "--out", work]
-        for event in row.signals:
-            flags += ["--event", event]
-        with open(f"{work}/rig.txt", "w") as told:
-            rig = quiet([sys.executable, f"{options.rig}/rig.py", *flags, *[near] * row.near, *[far] * (3 - row.near)], told)
-        happened = perform(row, system, rig, work)
-    except BaseException:
-        # It stops its players on Ctrl-C alone.
-        if rig is not None:
-            rig.send_signal(signal.SIGINT)
-        raise
+        began = time.monotonic()
+        for at, what, k in schedule(row, system, secs):
+            time.sleep(max(0, began + at - time.monotonic()))
+            events.append((time.monotonic_ns(), what, k))
+            if what == "START":
+                command = shlex.split((near if k <= row.near else far).replace("{k}", str(k)))
+                with open(f"{work}/p{k}.log", "wb") as log:
+                    players[k] = quiet(command, log, cards.environment(options.card, f"{work}/p{k}", row.ppm[k - 1]))
+            elif k:
+                players[k].send_signal(signal.Signals[f"SIG{what}"])
+            elif what != "END":
+                getattr(system, what)()
     finally:
-        for loop in loops:
-            stop(loop)
-        if rig is not None:
-            rig.wait()
+        for process in [*loops, *players.values()]:
+            process.send_signal(signal.SIGCONT)
+            stop(process)
         system.close()
-    return open(f"{work}/rig.txt").read(), happened
+    return events
 
 
-def perform(row, system, rig, work):
-    def until(ready):
-        while rig.poll() is None and not ready():
-            time.sleep(0.01)
-    until(lambda: heard.events(work))
-    if rig.poll() is not None:
-        raise SystemExit(f"sync: the rig failed: {open(f'{work}/rig.txt').read()}")
-    begun_ns, happened = heard.events(work)[0][0], []
-    for at_secs, what in row.steps:
-        late_secs = system.mended_after_secs if what == "mend" and row.steps[0][1] == "kill_one" else 0
-        until(lambda: time.monotonic_ns() >= begun_ns + (at_secs + late_secs) * 1e9)
-        getattr(system, what)()
-        happened.append((time.monotonic_ns(), what))
-    until(lambda: heard.events(work)[-1][1] == "END")
-    return happened
+def phases(base: str, song: str, options: argparse.Namespace) -> skew.Phases:
+    if not os.path.exists(f"{base}.s16"):
+        raise SystemExit(f"sync: a player did not open its card: {open(f'{base}.log').read()[-2000:]}")
+    runs = [(at, rate, samples.tobytes()) for at, rate, samples in heard.runs(base)[0]]
+    with tempfile.TemporaryDirectory() as folder:
+        return skew.phases(f"{options.bin}/jam-ear", song, runs, folder)
 
 
-def judge(row, system, work, told, happened, options):
+def judge(row, system, work, events, song, options):
     """The figures of one run, and its curve: (seconds from the start, µs or None)."""
-    events = heard.events(work)
-    windows = heard.series(f"{work}/series.csv") if os.path.exists(f"{work}/series.csv") else []
+    begun_ns, end_ns = events[0][0], events[-1][0]
+    # The last half second is left out, since the players stop one after the other.
+    last_ns = end_ns - 500_000_000
+    players = {name: phases(f"{work}/{name}", song, options) for name in ("p1", "p2", "p3")}
+    windows = skew.windows(players, last_ns)
+    with open(f"{work}/windows.json", "w") as file:
+        json.dump(windows, file)
     spreads = heard.spreads(windows, 3)
     if not any(us is not None for _, us in spreads):
-        return {"told": told}, []
-    begun_ns, end_ns = events[0][0], events[-1][0]
+        return {}, []
     heard_ns = spreads[0][0] - WINDOW_SECS / 2 * 1e9
     from_ns = heard_ns + row.settle_secs * 1e9
     signals = {what: at for at, what, _ in events}
@@ -117,27 +123,28 @@ def judge(row, system, work, told, happened, options):
     judged = [(at, found) for at, found in windows if at - half_ns >= from_ns and not out_ns - half_ns < at < in_ns + half_ns]
     worst = [us for _, us in heard.spreads(judged, 3)]
     together = [us for us in worst if us is not None]
+    if not together:
+        return {}, []
     result = {
         "spread": heard.figures(together),
         "pairs": {pair: heard.figures([found[pair] for _, found in judged if pair in found]) for pair in ("p1-p2", "p1-p3", "p2-p3")},
         "apart_secs": (len(worst) - len(together)) * HOP_SECS,
         "players": [player(f"{work}/p{k}", from_ns, end_ns) for k in (1, 2, 3)],
         "counted": system.counted(),
-        "told": told,
     }
     for secs in row.early_secs:
         early = [us for at, us in spreads if us is not None and at - half_ns >= heard_ns + secs * 1e9]
         result.setdefault("early_p99_us", {})[secs] = heard.figures(early)["p99_us"]
     if row.signals:
         result["players"][2].pop("longest_gap_ms")
-        result["back_within_100_us_secs"] = heard.back_within_100_us(told, "CONT")
+        result["back_within_100_us_secs"] = skew.back_within_100_us(players["p3"], [players["p1"], players["p2"]], signals["CONT"], last_ns)
     if row is ROWS["late"]:
         started_ns = next(at for at, what, k in events if (what, k) == ("START", 3))
         result["heard_after_secs"] = (result["players"][2]["heard_ns"] - started_ns) / 1e9
         first = [us for at, us in spreads if at + half_ns <= heard_ns + 1e9]
         result["first_second_max_us"] = None if None in first else max(first)
-    if happened and system.keeps_place:
-        result["phase"] = phase(work, happened[0][0], system.raw, options)
+    if row.steps and system.keeps_place:
+        result["phase"] = phase(players, signals[row.steps[0][1]], last_ns)
     return result, [((at - begun_ns) / 1e9, us) for at, us in spreads]
 
 
@@ -150,12 +157,11 @@ def player(base, from_ns, end_ns):
     return {"heard_ns": stretches[0][0], "longest_gap_ms": gap_ms, "underruns": sum(from_ns <= at < end_ns for at in dry_ns)}
 
 
-def phase(work, at_ns, raw, options):
+def phase(players, at_ns, end_ns):
     """How far each player's place in the song moved, of which the others know nothing if they moved as well."""
-    heard.place_song(raw, work)
-    command = [sys.executable, f"{options.rig}/skew.py", work, "--skip", "0", "--series", f"{work}/phase.csv"]
-    subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
-    return heard.phase_changes(heard.series(f"{work}/phase.csv"), at_ns)
+    instants = set().union(*players.values())
+    perfect = dict.fromkeys(instants, statistics.median(players["p1"].values()))
+    return heard.phase_changes(skew.windows({"p0": perfect, **players}, end_ns), at_ns)
 
 
 def number(x):
@@ -225,7 +231,7 @@ def keep(work, system, out):
     """What a run left, but for the sound."""
     os.makedirs(out, exist_ok=True)
     for name in os.listdir(work):
-        if name.endswith((".txt", ".log", ".csv")):
+        if name.endswith((".log", ".json")):
             shutil.copy(f"{work}/{name}", out)
     for trace in system.left_over():
         shutil.copy(trace, out)
@@ -233,7 +239,7 @@ def keep(work, system, out):
 
 def arguments():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rig", required=True, help="the rig's folder")
+    parser.add_argument("--card", required=True, help="the card's library")
     parser.add_argument("--bin", default="target/release")
     parser.add_argument("--rows", default=",".join(ROWS), help="of " + ", ".join(ROWS))
     parser.add_argument("--secs", type=int, default=300, help="how long the steady rows last, of which ppm is one (300)")
@@ -245,11 +251,11 @@ def arguments():
     options.rows = options.rows.split(",")
     if set(options.rows) - set(ROWS):
         parser.error(f"--rows: of {', '.join(ROWS)}")
-    if options.brief_secs < 40 or options.secs < 40:
-        parser.error("a row lasts 40 s at least")
-    for folder, file in ((options.rig, "rig.py"), (options.bin, "jamd")):
-        if not os.path.exists(f"{folder}/{file}"):
-            parser.error(f"there is no {file} in {folder}")
+    for name in options.rows:
+        row = ROWS[name]
+        least = max(row.settle_secs + 10, 2 * EVENT_SECS if row.mark else 0)
+        if (options.secs if row.is_long else options.brief_secs) < least:
+            parser.error(f"the row {name} lasts {least} s at least")
     return options
 
 
@@ -267,10 +273,10 @@ def main():
     figures, curves = {name: {"jam": [], "snapcast": []} for name in options.rows}, {}
     # The cards write in the players' own sound threads: into memory, where there is such a folder.
     memory = "/dev/shm" if os.path.isdir("/dev/shm") else None
-    with tempfile.TemporaryDirectory(prefix="sync-") as folder, tempfile.TemporaryDirectory(prefix="sync-", dir=memory) as cards:
+    with tempfile.TemporaryDirectory(prefix="sync-") as folder, tempfile.TemporaryDirectory(prefix="sync-", dir=memory) as recordings:
         os.environ["TMPDIR"] = folder
         raw = f"{folder}/song.raw"
-        subprocess.run([sys.executable, f"{options.rig}/make-signal.py", raw, str(max(secs.values()) + 60)], check=True)
+        heard.write_song(raw, max(secs.values()) + 60)
         systems = {}
         for name, system in (("jam", Jam), ("snapcast", Snapcast)):
             os.mkdir(f"{folder}/{name}")
@@ -278,10 +284,10 @@ def main():
         for run in range(options.runs):
             for name in options.rows:
                 for system in systems if options.snapcast_runs is None or run < options.snapcast_runs else ["jam"]:
-                    work = f"{cards}/{name}-{system}-{run + 1}"
+                    work = f"{recordings}/{name}-{system}-{run + 1}"
                     os.mkdir(work)
-                    told, happened = measure(ROWS[name], systems[system], secs[name], options, work)
-                    result, curve = judge(ROWS[name], systems[system], work, told, happened, options)
+                    events = measure(ROWS[name], systems[system], secs[name], options, work)
+                    result, curve = judge(ROWS[name], systems[system], work, events, systems["jam"].song, options)
                     figures[name][system].append(result)
                     curves.setdefault(name, {}).setdefault(system, curve)
                     keep(work, systems[system], f"{options.out}/{name}-{system}-{run + 1}")
@@ -294,6 +300,8 @@ def main():
         with open(f"{options.out}/{name}.svg", "w") as file:
             file.write(skewplot.plot(ROWS[name].title, by_system, EVENT_SECS, ROWS[name].mark))
     print("\n".join(table(figures, secs)))
+    if any(results and not any(results) for by_system in figures.values() for results in by_system.values()):
+        raise SystemExit(f"sync: some players were never heard together; see their logs in {options.out}")
 
 
 main()

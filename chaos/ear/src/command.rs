@@ -5,11 +5,13 @@ use std::path::{Path, PathBuf};
 use clap::Parser;
 
 use crate::report::{Listener, report};
-use crate::{Recording, Reference, Song, listen, read_song};
+use crate::{Heard, Recording, Reference, Song, listen, read_song};
 
 /// Exit codes, after Jepsen's.
 const BROKEN: u8 = 1;
 const INCONCLUSIVE: u8 = 2;
+
+const POSITION_STEP_NS: i64 = 25_000_000;
 
 /// Analyse recordings of what listeners heard, as `jam-chaos sound` does
 #[derive(Parser)]
@@ -41,6 +43,10 @@ pub struct Sound {
     /// Print one JSON object instead of text
     #[arg(long)]
     json: bool,
+    /// Check nothing, and print a line of JSON for each recording: pairs of a CLOCK_MONOTONIC nanosecond and the second of the
+    /// song that sounded then, every 25 ms
+    #[arg(long)]
+    positions: bool,
 }
 
 impl Sound {
@@ -50,6 +56,12 @@ impl Sound {
     /// If a song or a recording can't be read.
     pub fn run(&self) -> anyhow::Result<u8> {
         let songs = self.songs.iter().map(|path| read_song(path)).collect::<Result<Vec<_>, _>>()?;
+        if self.positions {
+            for path in &self.heard {
+                println!("{}", serde_json::to_string(&positions(&hear(path, &songs)?))?);
+            }
+            return Ok(0);
+        }
         let listeners = self
             .heard
             .iter()
@@ -69,10 +81,23 @@ impl Sound {
     }
 }
 
-fn listener(path: &Path, songs: &[Song]) -> anyhow::Result<Listener> {
+fn hear(path: &Path, songs: &[Song]) -> anyhow::Result<Heard> {
     let recording = Recording::open(path)?;
     let reference = Reference::new(songs.to_vec(), recording.sample_rate);
-    let heard = listen(&reference, recording);
+    Ok(listen(&reference, recording))
+}
+
+/// The instants are multiples of the step, so that all recordings share them.
+fn positions(heard: &Heard) -> Vec<(i64, f64)> {
+    let (from_ns, to_ns) = heard.span_ns().unwrap_or_default();
+    (from_ns / POSITION_STEP_NS..=to_ns / POSITION_STEP_NS)
+        .map(|step| step * POSITION_STEP_NS)
+        .filter_map(|at_ns| Some((at_ns, heard.position_at(at_ns)?.1)))
+        .collect()
+}
+
+fn listener(path: &Path, songs: &[Song]) -> anyhow::Result<Listener> {
+    let heard = hear(path, songs)?;
     let mut trace = path.as_os_str().to_owned();
     trace.push(".trace");
     let trace = match std::fs::read_to_string(&trace) {

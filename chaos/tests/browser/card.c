@@ -1,7 +1,7 @@
 /* A sound card in software for a program under test: an ALSA plugin that takes stereo at 48 kHz by its own clock.
  *
  * It has the type, the settings and the files that chaos/src/sound/card.rs reads: FILE.s16 is what it was given, in mono, and FILE.idx
- * has a line "start NS RATE FRAME" for each time that it began to play.
+ * has a line "start NS RATE FRAME" for each time that it began to play, and "stop NS PLAYED GIVEN stop|xrun" when that ended.
  *
  * Settings that make it as imperfect as real cards:
  *   ppm            its clock is fast by this much
@@ -9,6 +9,8 @@
  *   delay_runs_on  1: the delay is interpolated between steps
  *   jitter_us      the timestamp of each step is late by up to this much
  * A plugin can't set timestamps. They move with the pointer only if this library is also in LD_PRELOAD.
+ *
+ * Benchmarks build it with -DEXACT_WAKEUPS: it then wakes the program only when there is room, so it adds no delay or CPU time.
  */
 #include <alsa/asoundlib.h>
 #include <alsa/pcm_external.h>
@@ -29,6 +31,7 @@ struct card {
     long long before;     /* frames in the file before this stretch */
     long long given;      /* frames of this stretch */
     long long step;       /* frames that the pointer moves at a time */
+    long long room;       /* free frames at which the program is woken; 0: a period */
     double jitter_ns;
     int delay_runs_on;
 };
@@ -49,6 +52,30 @@ static long long stepped(const struct card *card) {
     return played(card) / card->step * card->step;
 }
 
+/* The program may write again once the pointer has passed this frame. */
+static long long writable_at(const struct card *card) {
+    return card->given - (long long)card->plug.buffer_size + (card->room ? card->room : (long long)card->plug.period_size);
+}
+
+static void schedule_wakeup(const struct card *card) {
+#ifdef EXACT_WAKEUPS
+    long long frame = writable_at(card);
+    /* 1 is in the past, and 0 disarms the timer. */
+    long long ns = frame <= 0 ? 1 : card->began_ns ? card->began_ns + (long long)(frame * 1e9 / card->rate) + 2000 : 0;
+    const struct itimerspec wakeup = {.it_value = {ns / 1000000000, ns % 1000000000}};
+    timerfd_settime(card->plug.poll_fd, TFD_TIMER_ABSTIME, &wakeup, NULL);
+#endif
+}
+
+static int sw_params(snd_pcm_ioplug_t *plug, snd_pcm_sw_params_t *params) {
+#ifdef EXACT_WAKEUPS
+    struct card *card = plug->private_data;
+    snd_pcm_uframes_t room;
+    if (!snd_pcm_sw_params_get_avail_min(params, &room)) card->room = room;
+#endif
+    return 0;
+}
+
 /* Replaces ALSA's function: as in Linux, a running card's timestamp is that of the pointer's last move. */
 void snd_pcm_status_get_htstamp(const snd_pcm_status_t *status, snd_htimestamp_t *timestamp) {
     const struct card *card = running;
@@ -65,6 +92,7 @@ static int start(snd_pcm_ioplug_t *plug) {
     struct card *card = plug->private_data;
     card->began_ns = monotonic_ns();
     running = card;
+    schedule_wakeup(card);
     fprintf(card->index, "start %lld %f %lld\n", card->began_ns, card->rate, card->before);
     return fflush(card->index) ? -EIO : 0;
 }
@@ -72,8 +100,15 @@ static int start(snd_pcm_ioplug_t *plug) {
 static int stop(snd_pcm_ioplug_t *plug) {
     struct card *card = plug->private_data;
     if (running == card) running = NULL;
+    if (card->began_ns) {
+        long long frames = played(card);
+        int ran_dry = frames > card->given;
+        fprintf(card->index, "stop %lld %lld %lld %s\n", monotonic_ns(), ran_dry ? card->given : frames, card->given,
+                ran_dry ? "xrun" : "stop");
+    }
     card->before += card->given;
     card->began_ns = card->given = 0;
+    schedule_wakeup(card);
     return 0;
 }
 
@@ -97,6 +132,7 @@ static snd_pcm_sframes_t transfer(snd_pcm_ioplug_t *plug, const snd_pcm_channel_
         fwrite(&mono, sizeof mono, 1, card->sound);
     }
     card->given += frames;
+    schedule_wakeup(card);
     return fflush(card->sound) ? -EIO : (snd_pcm_sframes_t)frames;
 }
 
@@ -104,7 +140,8 @@ static int poll_revents(snd_pcm_ioplug_t *plug, struct pollfd *polled, unsigned 
     const struct card *card = plug->private_data;
     uint64_t ticks;
     if (read(plug->poll_fd, &ticks, sizeof ticks) < 0 && errno != EAGAIN) return -errno;
-    *events = card->given - stepped(card) <= (long long)(plug->buffer_size - plug->period_size) ? POLLOUT : 0;
+    *events = stepped(card) >= writable_at(card) ? POLLOUT : 0;
+    schedule_wakeup(card);
     return 0;
 }
 
@@ -120,7 +157,7 @@ static int release(snd_pcm_ioplug_t *plug) {
 
 static const snd_pcm_ioplug_callback_t callbacks = {
     .start = start, .stop = stop, .prepare = stop, .pointer = pointer, .delay = delay, .transfer = transfer, .close = release,
-    .poll_revents = poll_revents,
+    .poll_revents = poll_revents, .sw_params = sw_params,
 };
 
 static FILE *append(const char *file, const char *extension) {
