@@ -1,6 +1,6 @@
 """Scans, search, memory and restart of a library, beside mpd and Meilisearch. Prints a Markdown table.
 
-DATA has:
+Without DATA, songs and queries are generated. DATA has:
   songs.tsv           the columns id (from 0), title, artist and album
   queries.tsv         the columns query and right_ids (with commas)
   make-collection.py  `make-collection.py DIR COUNT` writes the first COUNT songs as files, and repeats the list with
@@ -26,6 +26,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import generated
 from library_servers import Jam, Meilisearch, Mpd, Song, running
 
 SYSTEMS = ("Jam", "mpd", "Meilisearch")
@@ -180,16 +181,18 @@ def read_queries(path: Path, songs: list[Song]) -> list[Query]:
 
 def read_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("data", type=Path, metavar="DATA")
+    parser.add_argument("data", type=Path, metavar="DATA", nargs="?")
     parser.add_argument("--bin", type=Path, required=True, help="the folder with jamd and jam")
     parser.add_argument("--dir", type=Path, required=True, help="for the songs (12 GB a million) and library.json")
     parser.add_argument("--runs", type=int, default=1)
-    parser.add_argument("--sizes", type=int, nargs="+", help="numbers of songs [default: all of DATA, and 100000]")
+    parser.add_argument(
+        "--sizes", type=int, nargs="+", help="numbers of songs [default: all of DATA or 28000, and 100000]"
+    )
     parser.add_argument("--meilisearch", default="meilisearch", help="the program; conda-forge has it")
     parser.add_argument("--alone", action="store_true", help="leave out mpd and Meilisearch")
     options = parser.parse_args()
     for name in "songs.tsv", "queries.tsv", "make-collection.py":
-        if not (options.data / name).is_file():
+        if options.data and not (options.data / name).is_file():
             parser.error(f"there is no {name} in {options.data}")
     if program := shutil.which(options.meilisearch):
         options.meilisearch = os.path.abspath(program)
@@ -200,14 +203,19 @@ def read_options() -> argparse.Namespace:
 
 def main() -> None:
     options = read_options()
-    songs, programs = read_table(options.data / "songs.tsv"), options.bin.resolve()
+    data, programs = options.data, options.bin.resolve()
+    listed = read_table(data / "songs.tsv") if data else []
     figures: Figures = {}
-    for size in options.sizes or [len(songs), 100_000]:
-        queries = read_queries(options.data / "queries.tsv", songs[:size])
+    for size in options.sizes or [len(listed) or 28_000, 100_000]:
+        songs = listed if data else generated.songs(size)
+        queries = read_queries(data / "queries.tsv", songs[:size]) if data else generated.queries(songs)
         jam, mpd, meilisearch = (Column(figures, system, size, queries) for system in SYSTEMS)
         with scratch(options.dir) as (_, folder):
             music = folder / "music"
-            subprocess.run([sys.executable, options.data / "make-collection.py", music, str(size)], check=True)
+            if data:
+                subprocess.run([sys.executable, data / "make-collection.py", music, str(size)], check=True)
+            else:
+                generated.write_songs(music, size)
             os.sync()
             for _run in range(options.runs):
                 measure_jam(jam, programs, music)
@@ -217,6 +225,13 @@ def main() -> None:
     for _run in range(options.runs):
         measure_sound(Column(figures, "Jam", 1), programs, options.dir)
     (options.dir / "library.json").write_text(json.dumps(figures) + "\n")
+    if not data:
+        print(
+            "Generated songs and queries, which are easier to search than real ones. Real titles are in TidyTuesday's"
+        )
+        print(
+            "Spotify songs (rfordatascience/tidytuesday on GitHub, 2020-01-21); see docs/internals/benchmarking.md.\n"
+        )
     print(f"| songs | median of {options.runs} | {' | '.join(SYSTEMS)} |\n{'| --- ' * 5}|")
     for row, values in figures.items():
         cells = [f"{statistics.median(values[system]):.2f}" if system in values else "" for system in SYSTEMS]

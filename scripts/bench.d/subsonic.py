@@ -6,7 +6,6 @@ A time covers the request and the whole body; a sync also covers parsing. Supyso
 
 import argparse
 import json
-import random
 import statistics
 import subprocess
 import time
@@ -17,39 +16,16 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
+from generated import write_songs
 from library import scratch
 from library_servers import Jam, Server
 
 USER, PASSWORD = "bench", "a password for the benchmark"
 PAGE = 500
-ALBUM_SONGS, ARTIST_SONGS = 10, 50
 REQUESTS = 20
 Request = tuple[str, dict[str, object]]
 # By row and system, in milliseconds.
 Figures = dict[str, dict[str, list[float]]]
-
-
-def words(kind: str, number: int) -> str:
-    draw = random.Random(f"{kind} {number}").choice
-    return " ".join("".join(draw("bdfgklmnprstv") + draw("aeiou") for _ in range(3)) for _ in range(2)).title()
-
-
-def write_songs(music: Path, count: int) -> None:
-    """Each is a second of silent MP3 with bytes of its own."""
-
-    def size(length: int) -> bytes:
-        return bytes([0, 0, length >> 7, length & 127])
-
-    for number in range(count):
-        album, title = number // ALBUM_SONGS, words("song", number)
-        tags = {"TIT2": title, "TPE1": words("artist", number // ARTIST_SONGS), "TALB": words("album", album)}
-        tags |= {"TRCK": str(number % ALBUM_SONGS + 1), "TDRC": str(1960 + album % 60)}
-        tags["TCON"] = words("genre", album % 20)
-        tag = b"".join(key.encode() + size(len(text) + 1) + b"\0\0\3" + text.encode() for key, text in tags.items())
-        frame = b"\xff\xfb\x18\xc0" + str(number).encode().rjust(140, b"\0")
-        folder = music / tags["TPE1"] / tags["TALB"]
-        folder.mkdir(parents=True, exist_ok=True)
-        (folder / f"{title}.mp3").write_bytes(b"ID3\4\0\0" + size(len(tag)) + tag + frame * 27)
 
 
 @dataclass

@@ -58,6 +58,27 @@ pub fn read(folder: &Path, is_tuning: bool) -> Result<Data, String> {
     Ok(Data { people: people.into_values().collect(), genres: genres.collect() })
 }
 
+/// 500 people who each listen to three of 40 scenes of 100 artists. Four scenes share a genre.
+pub fn generate() -> Data {
+    let person = |id: u64| {
+        let (mut artists, draw) = (Vec::new(), |number| scramble(id * 1000 + number));
+        for pick in 3..60 {
+            // Squared, so that some artists are popular.
+            let rank = (draw(pick) % 100).pow(2) / 100;
+            let artist = (draw(pick % 3) % 40 * 100 + (rank * 37 + 50) % 100) as u32;
+            if !artists.contains(&artist) {
+                artists.push(artist);
+            }
+        }
+        let wanted = artists.split_off(artists.len() * 9 / 10);
+        Person { train: artists.clone(), known: artists, wanted }
+    };
+    Data {
+        people: (1..=500).map(person).collect(),
+        genres: (0..4000).map(|it| 1 + it / 400).collect(),
+    }
+}
+
 /// One to one.
 pub fn scramble(number: u64) -> u64 {
     (0..3).fold(number, |bits, _| bits.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(32))

@@ -1,4 +1,4 @@
-//! `scripts/bench recommend DIR [--valid]`: recall on the Last.fm data of HetRec 2011, and the time of a pick.
+//! `scripts/bench recommend [DIR] [--valid]`: recall on the Last.fm data of HetRec 2011 or on generated data, and the time of a pick.
 
 mod baselines;
 mod data;
@@ -10,11 +10,21 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     let (flags, folders): (Vec<_>, Vec<_>) =
         std::env::args().skip(1).partition(|it| it == "--valid");
-    let [folder] = &folders[..] else {
-        eprintln!("usage: scripts/bench recommend DIR [--valid]; see docs/reference/benchmarks.md");
-        return ExitCode::from(2);
+    let data = match &folders[..] {
+        [] => {
+            println!(
+                "Generated listeners: this recall says nothing about real ones. The public data is hetrec2011-lastfm-2k,"
+            );
+            println!("from GroupLens; see docs/internals/benchmarking.md.\n");
+            Ok(data::generate())
+        }
+        [folder] => data::read(folder.as_ref(), !flags.is_empty()),
+        _ => {
+            eprintln!("usage: scripts/bench recommend [DIR] [--valid]");
+            return ExitCode::from(2);
+        }
     };
-    match data::read(folder.as_ref(), !flags.is_empty()) {
+    match data {
         Ok(data) => {
             recall::report(&data);
             speed::report();
