@@ -1,26 +1,27 @@
-"""builds.py --peers DIR --bin DIR --targets FILE,FILE --song FILE [--runs N] [--secs S]: writes, watchers and segments of two builds.
+"""builds.py --bin DIR --targets FILE,FILE --song FILE [--runs N] [--secs S]: writes, watchers and segments of two builds.
 
 Both clusters run at the same time, and are loaded in short turns, so that the machine's changes of speed fall on both. Two clusters of
-one build also differ by a few percent, so they are started several times, each first in turn. Prints a Markdown table. DIR is the
-harness's folder. --bin has jamd, jam and jam-chaos.
+one build also differ by a few percent, so they are started several times, each first in turn. Prints a Markdown table.
+--bin has jamd, jam and jam-chaos.
 """
-import argparse, contextlib, itertools, json, math, os, statistics, subprocess, sys
+import argparse, contextlib, itertools, json, math, os, statistics, subprocess
+
+from figures import dig
+from targets import Target
 
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-parser.add_argument("--peers", required=True)
 parser.add_argument("--bin", required=True)
-parser.add_argument("--targets", required=True, help="what the harness is told of this build, and of the other one")
+parser.add_argument("--targets", required=True, help="the descriptions of this build, and of the other one")
 parser.add_argument("--song", required=True)
 parser.add_argument("--runs", type=int, default=10, help="turns of each build for each figure and start, from 2 on")
 parser.add_argument("--starts", type=int, default=4, help="how often both clusters are started")
 parser.add_argument("--secs", type=float, default=0.5, help="of a turn")
 parser.add_argument("--only", default="", help="measures only what has this in its name")
+parser.add_argument("--clients-max", type=int, default=1000, help="leaves out larger loads")
 parser.add_argument("--dir", help="parent of the scratch folders")
 options = parser.parse_args()
 if options.runs < 2 or options.starts < 1:
     parser.error("--runs is a number from 2 on, and --starts from 1 on")
-sys.path.insert(0, options.peers)
-from common import Target, dig, loader
 
 WRITERS, WATCHERS, FETCHERS = (1, 16, 64, 256), (1, 100, 1000), (1, 16, 64)
 # One more turn warms up. The loader numbers its writes from the start each time, so each turn has sessions of its own.
@@ -33,7 +34,7 @@ def output_of(command):
 
 
 def load(*arguments):
-    run = output_of([loader(), *arguments])
+    run = output_of(["jam-load", *arguments])
     if run.get("errors") or run.get("lost"):
         raise SystemExit(f"builds: a turn had errors: {run}")
     return run
@@ -55,7 +56,7 @@ def by_grpc(jam, count, _session):
 
 def by_http(jam, count, _session):
     path, size = f"/audio/{segment['track']}/original/{segment['index']}/{segment['hash']}", segment["bytes"]
-    return fetch(count, "http-range", "--addr", jam.addrs[0], "--path", path, "--range", size, "--file-bytes", size)
+    return fetch(count, "http-range", "--addr", jam.addrs[0], "--path", path, "--range", size)
 
 
 def fetch(count, *arguments):
@@ -64,7 +65,7 @@ def fetch(count, *arguments):
 
 def figure_of(jam, measure, count, session, key):
     """The first client is at the leader, wherever that is by now."""
-    jam.addrs = [jam.fill(address) for address in jam.d["addrs"]]
+    jam.addrs = [jam.fill(address) for address in jam.spec["addrs"]]
     leader = jam.leader()
     jam.addrs = jam.addrs[leader:] + jam.addrs[:leader]
     return dig(measure(jam, count, session), key)
@@ -81,8 +82,8 @@ CASES = [
 def cluster(spec):
     jam = Target(spec, {"bin": options.bin, "sessions": f"0-{SESSIONS},900000-900002"})
     # Renditions would be made during the first turns.
-    jam.d["nodes"] = [node + ["--renditions", "none"] for node in jam.d["nodes"]]
-    jam.d["setup"].append(["{bin}/jam", "--servers", "{servers}", "--state-dir", "{dir}/host", "add", "{room}", song])
+    jam.spec["nodes"] = [node + ["--renditions", "none"] for node in jam.spec["nodes"]]
+    jam.spec["setup"].append(["{bin}/jam", "--servers", "{servers}", "--state-dir", "{dir}/host", "add", "{room}", song])
     return jam
 
 
@@ -90,7 +91,7 @@ def take_turns(jams, orders):
     """Yields what was measured, for how many clients, and the figure of each build."""
     session = 0
     for name, counts, measure, key in cases:
-        for count in counts:
+        for count in (count for count in counts if count <= options.clients_max):
             for turn, order in zip(range(TURNS), itertools.cycle(orders)):
                 figures = {which: figure_of(jams[which], measure, count, session, key) for which in order}
                 session += {put: count, watch: 1}.get(measure, 0)

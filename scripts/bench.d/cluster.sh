@@ -14,6 +14,7 @@ prepare_load() {
     done
     programs jam-chaos jam-load
     PATH=$bin:$PATH
+    ulimit -n hard
 }
 
 # tabulate NAME [OPTION...]: runs a benchmark that prints JSON.
@@ -40,14 +41,15 @@ bench_watch() {
     beside_etcd watch "$@"
 }
 
-benchmark failover "kill -9 of the leader to the next acknowledged write; beside etcd with fast timers (50 and 250 ms)" --after 3
+benchmark failover "kill -9 of the leader to the next acknowledged write; beside etcd with fast timers (50 and 250 ms)" \
+    --timeout-ms 400 --after 4
 bench_failover() { beside_etcd failover --var heartbeat=50 --var election=250 "$@"; }
 
 benchmark restart "all three nodes stopped and started again after 100,000 writes; beside etcd" --writes 200
 bench_restart() { beside_etcd restart "$@"; }
 
 benchmark idle "CPU of an idle cluster; beside etcd with timers for the same failover time, and with its defaults" \
-    --secs 2 --trials 1 --rounds 1 --timeout-ms 200 --after 3
+    --secs 2 --trials 1 --rounds 1 --timeout-ms 400 --after 4
 bench_idle() {
     need_etcd
     prepare_load
@@ -93,7 +95,7 @@ bench_crowd() {
 }
 
 benchmark operate "a rolling restart under 64 writers; backup and restore beside etcd; a new node with 2 GB of songs" \
-    --rooms 64 --backup-gb 0.01 --add-gb 0.02
+    --rooms 64 --backup-gb 0.04 --add-gb 0.04
 bench_operate() {
     need_etcd
     peer etcdctl etcd-client etcd

@@ -1,13 +1,15 @@
-"""ingest.py --peers DIR --bin DIR [--runs N] [--secs S] [--clients N,…]: writes beside a cluster that takes songs in and renders them,
+"""ingest.py --bin DIR [--runs N] [--secs S] [--clients N,…]: writes beside a cluster that takes songs in and renders them,
 against writes to the same cluster at rest; and how soon a node has a song again that its disk lost.
 
-Prints a Markdown table. DIR is the harness's folder. The songs are three minutes of noise each, as WAV, made on the spot. Needs
+Prints a Markdown table. The songs are three minutes of noise each, as WAV, made on the spot. Needs
 release builds of jamd, jam and jam-chaos in --bin.
 """
 import argparse, os, random, statistics, subprocess, sys, threading, time, urllib.request, wave
 
+from loads import run_loader
+from targets import Target
+
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-parser.add_argument("--peers", required=True)
 parser.add_argument("--bin", required=True)
 parser.add_argument("--runs", type=int, default=3)
 parser.add_argument("--secs", type=float, default=10)
@@ -16,8 +18,6 @@ parser.add_argument("--dir", help="parent of the scratch folder")
 options = parser.parse_args()
 if 2 * options.runs * sum(map(int, options.clients.split(","))) > 3000:
     parser.error("jam.json opens 3,000 sessions for this, and each run takes two for each client; ask for fewer")
-sys.path.insert(0, options.peers)
-from common import Target, run_loader
 
 RATE, SONG_SECS = 44_100, 180
 

@@ -17,11 +17,12 @@ parser.add_argument("--writers", required=True)
 parser.add_argument("--runs", type=int, default=3)
 parser.add_argument("--dir", default=tempfile.gettempdir())
 parser.add_argument("--parts", default="roll,state,songs,add")
-parser.add_argument("--backup-gb", type=int, default=2)
-parser.add_argument("--add-gb", type=int, default=10)
+parser.add_argument("--backup-gb", type=float, default=2)
+parser.add_argument("--add-gb", type=float, default=2)
+parser.add_argument("--rooms", type=int, default=64_000)
 parser.add_argument("--base-port", type=int, default=7900)
 options = parser.parse_args()
-WRITERS, ROOMS_EACH, SONG_BYTES = 64, 1000, 40_000_000
+WRITERS, ROOMS_EACH, SONG_BYTES = 64, max(1, options.rooms // 64), 40_000_000
 
 
 def at(node):
@@ -172,7 +173,7 @@ def padded_wav(samples, padding):
 
 def library(gigabytes):
     """The data folder of a node with so many songs, which is made if it is not there."""
-    data = f"{options.dir}/node-with-{gigabytes}-gb"
+    data = f"{options.dir}/node-with-{gigabytes:g}-gb"
     if not os.path.exists(data):
         noise = os.urandom(SONG_BYTES)
         def upload(number):
@@ -183,7 +184,7 @@ def library(gigabytes):
             os.unlink(path)
         with node(1, f"{scratch}/filled"), ThreadPoolExecutor(4) as threads:
             room = jam("create", "library")["room"]
-            list(threads.map(upload, range(gigabytes * 10**9 // SONG_BYTES)))
+            list(threads.map(upload, range(max(1, round(gigabytes * 10**9 / SONG_BYTES)))))
         os.rename(f"{scratch}/filled", data)
     return data
 
@@ -213,7 +214,7 @@ def songs():
         return took
     with node(1, data):
         runs = [once() for _ in range(options.runs)]
-    rates(f"{options.backup_gb} GB of songs", options.backup_gb * 1000, runs)
+    rates(f"{options.backup_gb:g} GB of songs", options.backup_gb * 1000, runs)
 
 
 def add():
@@ -229,7 +230,7 @@ def add():
         return secs
     with node(1, data):
         runs = [{"`cp -r`, and `sync`": copy_secs(data), "a new node, from its start to its vote": join_secs()} for _ in range(options.runs)]
-    rates(f"{options.add_gb} GB of songs", options.add_gb * 1000, runs)
+    rates(f"{options.add_gb:g} GB of songs", options.add_gb * 1000, runs)
 
 
 def fill():

@@ -56,17 +56,17 @@ def upload_tunes(jam: list[str]) -> list[str]:
     return [f"track-{json.loads(line)['track']}" for line in added.splitlines()]
 
 
-def measure(client: Client, songs: list[str], runs: int) -> dict[str, dict[int, list[float]]]:
+def measure(client: Client, songs: list[str], sizes: list[int], runs: int) -> dict[str, dict[int, list[float]]]:
     """The sizes take turns, so that a busy moment affects them alike."""
     draws = random.Random(1)
     batch = client.create(draws.choices(songs, k=BATCH))
-    playlists = {size: client.create([]) for size in SIZES}
+    playlists = {size: client.create([]) for size in sizes}
     for size, playlist in playlists.items():
         for filled in range(0, size, 10_000):
             client.call("Add", playlist=playlist, ids=[batch] * (min(10_000, size - filled) // BATCH))
     took: dict[str, dict[int, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
     for _ in range(runs):
-        for size, playlist in draws.sample(list(playlists.items()), len(SIZES)):
+        for size, playlist in draws.sample(list(playlists.items()), len(playlists)):
             entry = client.call("Add", playlist=playlist, ids=songs[:1], before=draws.randint(1, size))["first_entry"]
             took["add"][size].append(client.took_ms)
             client.call("Move", playlist=playlist, entries=[entry], before=draws.randint(1, size))
@@ -83,7 +83,10 @@ def main() -> None:
     parser.add_argument("--bin", required=True, help="the folder with jam and jamd")
     parser.add_argument("--dir", help="where the node's folder is made")
     parser.add_argument("--runs", type=int, default=200, help="more than 200 can reach the node's rate limit")
+    parser.add_argument("--sizes", type=int, nargs="+", default=SIZES, help="numbers of entries")
     options = parser.parse_args()
+    if any(size < BATCH or size % BATCH for size in options.sizes):
+        parser.error(f"--sizes takes multiples of {BATCH}")
     with socket.create_server(("127.0.0.1", 0)) as probe:
         address = f"127.0.0.1:{probe.getsockname()[1]}"
     with tempfile.TemporaryDirectory(dir=options.dir) as folder:
@@ -91,13 +94,13 @@ def main() -> None:
         jam = [f"{options.bin}/jam", f"--servers={address}", f"--state-dir={folder}/state", "--user=bench", "--json"]
         with subprocess.Popen([f"{options.bin}/jamd", *flags], stderr=subprocess.DEVNULL) as node:
             try:
-                took = measure(Client(address), upload_tunes([*jam, "--deadline=60"]), options.runs)
+                took = measure(Client(address), upload_tunes([*jam, "--deadline=60"]), options.sizes, options.runs)
             finally:
                 node.kill()
-    print("| | " + " | ".join(f"{size:,} entries" for size in SIZES) + " |")
-    print("| --- " * (len(SIZES) + 1) + "|")
+    print("| | " + " | ".join(f"{size:,} entries" for size in options.sizes) + " |")
+    print("| --- " * (len(options.sizes) + 1) + "|")
     for name, by_size in took.items():
-        medians = [statistics.median(by_size[size]) for size in SIZES]
+        medians = [statistics.median(by_size[size]) for size in options.sizes]
         print(f"| {name} | " + " | ".join(f"{ms:.2f} ms ({ms / medians[0]:.2f}x)" for ms in medians) + " |")
 
 

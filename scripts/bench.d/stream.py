@@ -1,31 +1,32 @@
-"""stream.py --peers DIR --bin DIR [--runs N] [--secs S]: writes of 16, 64 and 256 sessions in one stream to the leader, and in turn as many
+"""stream.py --bin DIR [--runs N] [--secs S]: writes of 16, 64 and 256 sessions in one stream to the leader, and in turn as many
 clients of etcd at its leader.
 
-One JSON line as the harness's own scripts print; DIR is the harness's folder. --bin has release builds of jamd and jam-chaos.
+Prints one line of JSON for table.py. --bin has release builds of jamd and jam-chaos.
 """
-import argparse, json, os, subprocess, sys
+import argparse, json, os, subprocess
+
+from figures import emit, summarise
+from loads import Sampler
+from put import write as put
+from targets import Target
 
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-parser.add_argument("--peers", required=True)
 parser.add_argument("--bin", required=True)
 parser.add_argument("--runs", type=int, default=3)
 parser.add_argument("--secs", type=int, default=4)
 parser.add_argument("--dir", help="parent of the scratch folders")
 options = parser.parse_args()
-sys.path.insert(0, options.peers)
-from common import Sampler, Target, emit, run_loader, summarise
 
 JAM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "jam.json")
 METRICS = ["ops_s", "ms.p50", "ms.p99", "errors", "server_cpu_us_per_op"]
 
 
 def calls(etcd, writers):
-    load = ["--clients", writers, "--warmup", 1, "--secs", options.secs, "--salt", writers * 1000]
-    return run_loader(["grpc-unary", *etcd.unary(), *load], etcd.pids(), options.secs)
+    return put(etcd, writers, options.secs)
 
 
 def stream(jam, writers):
-    names, sampler = jam.d["vars"], Sampler(jam.pids())
+    names, sampler = jam.spec["vars"], Sampler(jam.pids())
     flags = {"server": jam.addrs[0], "room": names["room"], "prefix": names["key"], "first": writers * 1000, "writers": writers, "secs": options.secs}
     command = [f"{options.bin}/jam-chaos", "bench", "stream", *(f"--{flag}={value}" for flag, value in flags.items())]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as loader:

@@ -28,7 +28,8 @@ bench_headline() {
 
 benchmark smoke "every benchmark, or those named, with --tiny; the figures mean nothing"
 bench_smoke() {
-    local name
-    for name in ${*:-$(names | grep -vxE 'headline|smoke')}; do section "$name" --tiny; done
+    local name chosen=("$@")
+    [ $# -gt 0 ] || mapfile -t chosen < <(names | grep -vxE 'headline|smoke')
+    for name in "${chosen[@]}"; do section "$name" --tiny; done
     report_failures
 }

@@ -1,4 +1,4 @@
-"""table.py FILE: the harness's figures (a JSON object a line) as one Markdown table, with Jam's ratios to its peers."""
+"""table.py FILE: a benchmark's figures (a JSON object a line) as one Markdown table, with Jam's ratios to its peers."""
 import json, statistics, sys
 
 # In the order of the rows; what is not named here stays in the file only.
@@ -42,7 +42,7 @@ def figures(line):
             if isinstance(found, dict):
                 for metric, figure in found.items():
                     if isinstance(figure, dict):
-                        yield target, case.replace("subs_", "watchers_"), metric, figure
+                        yield target, case, metric, figure
             elif case == "lost_trials":
                 yield target, "kill", case, spread([found])
     for target, sizes in line.get("disk_mb", {}).items():
