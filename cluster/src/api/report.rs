@@ -88,6 +88,8 @@ impl Reporter {
             certificate_expires_secs: self.certificates.first_end_secs(),
             certificates_are_fresh: self.certificates.are_fresh(),
             round_trip_ns: None,
+            clock_error_max_ns: None,
+            election_ms: u64::try_from(self.group.election_max().as_millis()).ok(),
             stall: self.group.stall(),
             is_legacy: self.is_legacy,
             is_outdated: self.group.is_outdated(),

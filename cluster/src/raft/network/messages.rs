@@ -37,7 +37,7 @@ impl Format for SnapshotHead {
 /// A message's body.
 pub fn encode<T: Format>(message: &T) -> Result<RaftMessage, Status> {
     let body = format::to_bytes(message).map_err(|error| Status::internal(error.to_string()))?;
-    Ok(RaftMessage { body: body.into(), leader_lacks_lease: false })
+    Ok(RaftMessage { body: body.into(), ..RaftMessage::default() })
 }
 
 /// A leader's heartbeat or log entries, which say whether it has a lease.

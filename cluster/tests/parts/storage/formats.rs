@@ -61,7 +61,7 @@ macro_rules! expect_message {
     ($name:literal, $type:ty, $message:expr) => {{
         let message: $type = $message;
         let body = recorded($name, &encode(&message)?.body).into();
-        let read: $type = decode(&RaftMessage { body, leader_lacks_lease: false })?;
+        let read: $type = decode(&RaftMessage { body, ..RaftMessage::default() })?;
         assert_eq!(format!("{read:?}"), format!("{message:?}"));
     }};
 }
