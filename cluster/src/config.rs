@@ -96,7 +96,7 @@ pub struct Args {
     /// How often a leader sends heartbeats, in milliseconds
     #[arg(long, value_name = "MS", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     pub heartbeat_ms: u64,
-    /// How long a follower waits for a heartbeat before it starts an election, in milliseconds; nodes that are far apart need more
+    /// How long a follower waits for a heartbeat before it starts an election, in milliseconds; nodes that are far apart raise it automatically
     #[arg(long, value_name = "MIN..MAX", default_value = "60..95")]
     pub election_ms: ElectionMs,
     /// The highest feature level that this node lets the cluster rise to, to delay an upgrade [default: the highest that this build supports]

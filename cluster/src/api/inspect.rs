@@ -53,8 +53,10 @@ impl ClusterService {
             return Ok(Some(self.reporter.report().await));
         }
         let links = self.forwarder.links();
-        let mut client = ClusterClient::new(links.to(&member.addresses.peers)?);
-        let asked = timeout(REPORT_TIMEOUT, client.inspect(links.request(InspectRequest {})));
+        let mut client =
+            ClusterClient::new(links.to_member(&member.addresses.peers, member.voter)?);
+        let limit = self.group.timeout_for(member.id, REPORT_TIMEOUT);
+        let asked = timeout(limit, client.inspect(links.request(InspectRequest {})));
         let Ok(reply) = asked.await else { return Ok(None) };
         let InspectReply { status, reports, .. } = reply?.into_inner();
         let is_ours = status.is_some_and(|status| status.cluster_id == self.cluster_id);

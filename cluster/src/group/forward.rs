@@ -91,6 +91,7 @@ impl Forwarder {
         metrics: Arc<Metrics>,
         cluster_id: Vec<u8>,
     ) -> Self {
+        links.adapt_to(group.distance().clone());
         let queues = Arc::new(ForwardQueues::new(links.clone(), cluster_id.clone()));
         Self { group, links, metrics, queues, cluster_id }
     }
@@ -148,7 +149,7 @@ impl Forwarder {
 
     /// Returns when this node has applied all that was acknowledged anywhere before the call.
     pub async fn catch_up(&self, timeout: Duration) -> Result<(), ApiError> {
-        let deadline = Instant::now() + timeout;
+        let deadline = Instant::now() + self.group.distance().allow_for(timeout);
         let goal = self
             .at_leader(RequestKind::Read, deadline, |leader| async {
                 match leader {

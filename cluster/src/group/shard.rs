@@ -38,6 +38,7 @@ pub use transfer::{Heir, TransferError};
 use crate::disk::identity::{Folder, Id, Stage};
 use crate::disk::space::DiskRoom;
 use crate::error::api_error::ApiError;
+use crate::net::peers::Distance;
 use crate::raft::contact::{self, Contact};
 use crate::raft::handle::Handle;
 use crate::raft::link;
@@ -143,6 +144,7 @@ impl Group {
         let (changes, statuses) = watch::channel(first);
         tokio::spawn(follow_status(handle.clone(), folder.clone(), changes));
         tokio::spawn(handle.clone().beat());
+        tokio::spawn(handle.clone().measure_round_trips());
         let leading =
             Arc::new(Leading { handle: handle.clone(), stopping: AtomicBool::new(false) });
         let proposals = Proposals::start(leading.clone(), stamper);
@@ -205,7 +207,7 @@ impl Group {
     /// Whether this node hears a live leader: as a follower from that leader, as the leader from a majority.
     pub fn contact(&self) -> Contact {
         let handle = &self.inner.handle;
-        contact::judge(handle.heard.silent_for(Instant::now()), handle.timing.election_max())
+        contact::judge(handle.heard.silent_for(Instant::now()), handle.election_max())
     }
 
     /// Room on the disk where Raft keeps its own.
@@ -215,7 +217,17 @@ impl Group {
 
     /// The longest time without a leader after which a node asks for votes.
     pub fn election_max(&self) -> Duration {
-        self.inner.handle.timing.election_max()
+        self.inner.handle.election_max()
+    }
+
+    /// How far away the farthest voter is.
+    pub(crate) fn distance(&self) -> &Arc<Distance> {
+        &self.inner.handle.pace().distance
+    }
+
+    /// The timeout of a call to a member that may take `near` on a LAN.
+    pub(crate) fn timeout_for(&self, node: u64, near: Duration) -> Duration {
+        self.inner.handle.timeout_for(node, near)
     }
 
     /// Whether the majority of the nodes is known to be gone. While it is not, an election is under way or about to be.

@@ -1,5 +1,7 @@
 //! Connections to other nodes: one long-lived channel to each address, opened when it is needed.
 
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use jam_link::{Address, ChannelPool, KeepAlive, Options};
@@ -17,11 +19,38 @@ use crate::task::request;
 /// the credential of a node, and at its door (`api/admission.rs`).
 pub const FORWARDED_KEY: &str = "jam-forwarded";
 
-/// A peer on the same continent answers a handshake well within it.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+/// Enough for the TCP and TLS handshakes with another continent.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// For requests that a client waits for, while all voters are near.
+const NEAR_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+const NEAR_ROUND_TRIP_MAX: Duration = Duration::from_millis(100);
 
 /// Only what is sent in this time has an unknown outcome; what comes later is refused.
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(250, 500);
+const FAR_KEEP_ALIVE: KeepAlive = KeepAlive::millis(500, 1500);
+
+/// The measured round trip to the farthest voter.
+#[derive(Debug, Default)]
+pub(crate) struct Distance {
+    micros: AtomicU64,
+}
+
+impl Distance {
+    pub fn set(&self, round_trip: Duration) {
+        self.micros.store(round_trip.as_micros() as u64, Ordering::Relaxed);
+    }
+
+    /// Zero if it is not known.
+    pub fn round_trip(&self) -> Duration {
+        Duration::from_micros(self.micros.load(Ordering::Relaxed))
+    }
+
+    /// The timeout of an exchange that may take `near` on a LAN: two round trips more to connect, one for the call, and two for
+    /// the leader to hear a majority.
+    pub fn allow_for(&self, near: Duration) -> Duration {
+        near + self.round_trip() * 5
+    }
+}
 
 /// How a node connects to its peers. Each kind of traffic says how soon a silent one is given up.
 pub const fn options(keep_alive: KeepAlive) -> Options {
@@ -41,23 +70,46 @@ pub fn parse(address: &str) -> Result<Address, ApiError> {
 #[derive(Debug)]
 pub struct NodeChannels {
     credential: Credential,
-    channels: ChannelPool,
+    near: ChannelPool,
+    far: ChannelPool,
+    distance: OnceLock<Arc<Distance>>,
 }
 
 impl NodeChannels {
     /// With what each call carries.
     pub fn new(world: &World, credential: Credential) -> Self {
-        Self { credential, channels: ChannelPool::new(world, options(KEEP_ALIVE)) }
+        let near = Options { connect_timeout: Some(NEAR_CONNECT_TIMEOUT), ..options(KEEP_ALIVE) };
+        Self {
+            credential,
+            near: ChannelPool::new(world, near),
+            far: ChannelPool::new(world, options(FAR_KEEP_ALIVE)),
+            distance: OnceLock::new(),
+        }
+    }
+
+    /// Uses longer timeouts from now on whenever the voters are far away.
+    pub(crate) fn adapt_to(&self, distance: Arc<Distance>) {
+        self.distance.get_or_init(|| distance);
+    }
+
+    fn channels(&self) -> &ChannelPool {
+        let is_far = self.distance.get().is_some_and(|it| it.round_trip() > NEAR_ROUND_TRIP_MAX);
+        if is_far { &self.far } else { &self.near }
+    }
+
+    /// The shared channel to a member. One that does not vote may be farther away than any voter.
+    pub(crate) fn to_member(&self, address: &str, votes: bool) -> Result<Channel, ApiError> {
+        if votes { self.to(address) } else { Ok(self.far.to(&parse(address)?, ())) }
     }
 
     /// The shared channel to `address`.
     pub fn to(&self, address: &str) -> Result<Channel, ApiError> {
-        Ok(self.channels.to(&parse(address)?, ()))
+        Ok(self.channels().to(&parse(address)?, ()))
     }
 
     /// A channel of one's own to `address`, which nothing else queues on.
     pub fn own(&self, address: &str) -> Result<Channel, ApiError> {
-        Ok(self.channels.own(&parse(address)?))
+        Ok(self.channels().own(&parse(address)?))
     }
 
     /// A request to a peer, with the credential and marked as passed on.

@@ -20,6 +20,7 @@ use super::machine::{Machine, SharedState};
 use super::network::Network;
 use super::observer::ApplyObserver;
 use super::reach::{self, Reach};
+use super::runtime::paced;
 use super::store::Store;
 use super::transfers::Transfers;
 use super::types::{PeerNode, Types};
@@ -31,7 +32,7 @@ const BACKOFF: &str = "25ms 50ms 100ms ...400ms";
 /// Openraft's handle to our group.
 pub type Raft = openraft::Raft<Types, Machine>;
 
-/// Raft's numbers.
+/// Raft's numbers. A node stretches the election timeouts and the lease where round trips need more.
 #[derive(Clone, Copy, Debug)]
 pub struct Timing {
     /// How often a leader says that it is there.
@@ -186,7 +187,9 @@ impl Handle {
             reach: reach.clone(),
             lease: lease.clone(),
         };
-        let started = Raft::new(node, config, network, store.log(), machine).await;
+        let pace = links.pace().clone();
+        pace.configure(Duration::from_millis(timing.election_ms_min), timing.lease());
+        let started = paced(pace, Raft::new(node, config, network, store.log(), machine)).await;
         let raft = started.map_err(|error| match state.newer() {
             Some(newer) => newer.to_owned(),
             None => format!("the log can't be continued: {error}"),
@@ -234,7 +237,7 @@ impl Handle {
     /// Whether the majority is known to be gone: this node has heard neither a live leader nor a majority of the voters for
     /// [`reach::timeout`]. A leader counts as live while it has its lease.
     pub fn lacks_majority(&self) -> bool {
-        let (now, timeout) = (Instant::now(), reach::timeout(self.timing.election_max()));
+        let (now, timeout) = (Instant::now(), reach::timeout(self.election_max()));
         let silent = self.heard.silent_for(now).duration();
         if silent < timeout {
             return false;

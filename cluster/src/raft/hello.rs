@@ -28,7 +28,8 @@ impl Handle {
     /// The ids of those of `members` that say that they are drained.
     pub async fn drained_among(&self, members: &[Member]) -> BTreeSet<u64> {
         let asking = members.iter().map(|member| async {
-            let answer = self.hello(&member.addresses.peers, DRAINED_TIMEOUT).await.ok()?;
+            let ttl = self.timeout_for(member.id, DRAINED_TIMEOUT);
+            let answer = self.hello(&member.addresses.peers, ttl).await.ok()?;
             (answer.node == member.id && answer.is_drained).then_some(member.id)
         });
         join_all(asking).await.into_iter().flatten().collect()

@@ -20,6 +20,7 @@ use super::handle::Handle;
 use super::incoming_snapshot::{Part, check_content};
 use super::link;
 use super::network::{SnapshotHead, decode, encode};
+use super::runtime::paced;
 use super::types::{Snapshot, Types};
 
 /// A sender that repeats what is refused fills no log.
@@ -120,7 +121,7 @@ impl Handle {
         self.check(from, |bounds| bounds.candidate(&request))?;
         // Whoever was not asked by the leader gets a vote as anybody else does: once the lease has run out.
         request.leadership_transfer = request.leadership_transfer
-            && self.transfers.is_announced(&request.vote, self.timing.lease() / 2).await;
+            && self.transfers.is_announced(&request.vote, self.election_max() / 2).await;
         encode(&self.raft.vote(request).await.map_err(stopped)?)
     }
 
@@ -157,10 +158,11 @@ impl Handle {
         let reason = Arc::<Mutex<Option<Status>>>::default();
         let (this, refused) = (self.clone(), reason.clone());
         let checked = requests.scan((), move |(), request| {
-            let lacks_lease = request.leader_lacks_lease;
+            let (lacks_lease, lease_ms) = (request.leader_lacks_lease, request.lease_ms);
             let request = decode::<AppendEntriesRequest<Types>>(&request).and_then(|request| {
                 this.check(&from, |bounds| bounds.append(&request))?;
                 this.note_leader(&request, lacks_lease);
+                this.pace().promise(lease_ms, Instant::now());
                 Ok(request)
             });
             let request = request.map_err(|status| {
@@ -169,7 +171,9 @@ impl Handle {
             future::ready(request.ok())
         });
         let answers = self.raft.stream_append(checked);
-        let answers = answers.map(|answer| encode(&answer.map_err(stopped)?));
+        let answers = answers.map(|answer| -> Result<RaftMessage, Status> {
+            Ok(RaftMessage { grants_lease: true, ..encode(&answer.map_err(stopped)?)? })
+        });
         let last = stream::once(async move {
             reason.lock().unwrap_or_else(PoisonError::into_inner).take().map(Err)
         });
@@ -214,13 +218,14 @@ impl Handle {
         let request: TransferLeaderRequest<Types> = decode(request)?;
         self.check(from, |bounds| bounds.transfer(&request))?;
         self.announce_transfer(&request);
-        encode(&self.raft.handle_transfer_leader(request).await.map_err(stopped)?)
+        let answer = paced(self.pace().clone(), self.raft.handle_transfer_leader(request)).await;
+        encode(&answer.map_err(stopped)?)
     }
 
     fn announce_transfer(&self, request: &TransferLeaderRequest<Types>) {
         let leader = *request.from_leader();
         if self.raft.metrics().borrow_watched().vote == leader {
-            let lasts = self.timing.lease() * ELECTIONS_PER_TRANSFER;
+            let lasts = self.election_max() * ELECTIONS_PER_TRANSFER;
             self.transfers.announce(leader, *request.to_node_id(), lasts);
         }
     }

@@ -14,6 +14,7 @@ use tonic::metadata::{Binary, MetadataMap, MetadataValue};
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 
+use super::pace::Pace;
 use super::types::PeerNode;
 use crate::disk::identity::{Id, Identity};
 use crate::net::credential::{CERTIFIED_PLACE_KEY, Credential};
@@ -50,6 +51,7 @@ pub struct RaftChannels {
     members: Arc<Mutex<BTreeMap<u64, String>>>,
     /// Members that answer elsewhere: the address in the membership, and the one to call instead of it.
     elsewhere: Arc<Mutex<BTreeMap<u64, (String, String)>>>,
+    pace: Arc<Pace>,
 }
 
 impl RaftChannels {
@@ -61,7 +63,12 @@ impl RaftChannels {
             large_snapshots: Arc::new(ChannelPool::new(world, peers::options(LARGE_KEEP_ALIVE))),
             members: Arc::default(),
             elsewhere: Arc::default(),
+            pace: Arc::default(),
         }
+    }
+
+    pub(super) fn pace(&self) -> &Arc<Pace> {
+        &self.pace
     }
 
     /// A client for the node at `address`.
@@ -85,7 +92,7 @@ impl RaftChannels {
     }
 
     /// Where a member is called; `first` is where it was when there was no membership yet.
-    fn address_of(&self, node: u64, first: &str) -> String {
+    pub(super) fn address_of(&self, node: u64, first: &str) -> String {
         let members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
         let known = members.get(&node).map_or(first, String::as_str);
         let elsewhere = self.elsewhere.lock().unwrap_or_else(PoisonError::into_inner);
@@ -135,6 +142,10 @@ impl Link {
             return self.client(Traffic::Bulk);
         }
         Ok(PeerClient::new(self.links.large_snapshots.own(&peers::parse(&self.address())?)))
+    }
+
+    pub(super) fn pace(&self) -> &Pace {
+        &self.links.pace
     }
 
     fn address(&self) -> String {

@@ -14,6 +14,7 @@ use tonic::Status;
 use super::addresses::Addresses;
 use super::handle::Handle;
 use super::status::{GroupStatus, Member};
+use super::ticks::Ticks;
 use super::types::{PeerNode, StoredMembership, Types};
 use crate::disk::identity::{Folder, Id, Stage, Step};
 use crate::error::api_error::ApiError;
@@ -72,7 +73,7 @@ pub async fn follow_status(
 ) {
     let mut metrics = handle.raft.metrics();
     let mut rare = handle.raft.server_metrics();
-    let lease = handle.timing.lease();
+    let mut ticks = Ticks::default();
     let mut lacking_since = None;
     while !changes.is_closed() {
         let now = metrics.borrow_watched().clone();
@@ -99,6 +100,7 @@ pub async fn follow_status(
             lacking_since = None;
         }
         let lacking = hopes.then(|| *lacking_since.get_or_insert_with(tokio::time::Instant::now));
+        let (pause, lease) = (ticks.adjust(&handle, now.state.is_leader()), handle.election_max());
         // A leader that was elected a moment ago has the votes of a majority, which say as much.
         handle.lease.set_lost(lacking.is_some_and(|since| since.elapsed() > lease * 2));
         changes.send_if_modified(|last| {
@@ -111,7 +113,7 @@ pub async fn follow_status(
         let changed = tokio::select! {
             changed = rare.changed() => changed,
             changed = metrics.changed(), if hopes => changed,
-            () = tokio::time::sleep(lease / 2) => Ok(()),
+            () = tokio::time::sleep(pause) => Ok(()),
         };
         if changed.is_err() {
             return;

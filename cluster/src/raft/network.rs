@@ -139,6 +139,7 @@ impl Peer {
         request: &Q,
         ttl: Duration,
     ) -> Result<A, RPCError<Types>> {
+        let ttl = self.link.pace().call_timeout(self.target, ttl);
         let call = async {
             let request = self.link.request(encode(request)?, Some(ttl));
             let mut client = self.link.client(Traffic::Quick)?;
@@ -228,13 +229,21 @@ impl Peer {
         request: &AppendEntriesRequest<Types>,
         ttl: Duration,
     ) -> Result<StreamAppendResult<Types>, RPCError<Types>> {
+        let ttl = self.link.pace().call_timeout(self.target, ttl);
         let beating = async {
             if self.pulse.is_none() {
                 self.pulse = Some(self.open_pulse().await?);
             }
             let pulse = self.pulse.as_mut().expect("it was opened");
-            let answer = pulse.ask(encode_append(request, &self.lease)?).await?;
-            self.read(&answer)
+            let lease_ms = self.link.pace().wanted_lease_ms();
+            let until = Instant::now() + Duration::from_millis(lease_ms.into());
+            let message = RaftMessage { lease_ms, ..encode_append(request, &self.lease)? };
+            let answer = pulse.ask(message).await?;
+            let result: StreamAppendResult<Types> = self.read(&answer)?;
+            if lease_ms > 0 && answer.grants_lease && result.is_ok() {
+                self.link.pace().note_grant(self.target, request.vote.leader_id.term, until);
+            }
+            Ok::<_, Status>(result)
         };
         match tokio::time::timeout(ttl, beating).await {
             Ok(Ok(answer)) => Ok(answer),

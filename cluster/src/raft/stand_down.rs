@@ -6,6 +6,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use openraft::RaftMetrics;
+use tokio::time::Instant;
 
 use super::handle::Handle;
 use super::members::status;
@@ -15,11 +16,22 @@ use super::types::Types;
 impl Handle {
     /// Where the group stands, by what Raft has reported.
     pub fn status(&self, metrics: &RaftMetrics<Types>) -> GroupStatus {
-        let status = status(metrics, self.timing.lease());
+        let mut status = status(metrics, self.timing.lease());
+        status.leads_with_lease = status.leads_with_lease || self.has_granted_lease(metrics);
         match status.leader == Some(status.id) && self.has_stood_down(status.term) {
             true => GroupStatus { leader: None, leads_with_lease: false, ..status },
             false => status,
         }
+    }
+
+    /// Whether this node leads by a lease that is longer than the configured one. A transfer releases the followers from it.
+    fn has_granted_lease(&self, metrics: &RaftMetrics<Types>) -> bool {
+        let (term, now) = (metrics.current_term, Instant::now());
+        let voters = metrics.membership_config.membership().get_joint_config();
+        metrics.state.is_leader()
+            && metrics.current_leader == Some(metrics.id)
+            && !self.transfers.is_pending_in(term, now)
+            && self.pace().has_lease(metrics.id, term, voters, now)
     }
 
     /// Whether this node, which was elected for `term`, leads no more.

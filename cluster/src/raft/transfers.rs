@@ -33,6 +33,11 @@ impl Transfers {
         self.0.borrow().is_some_and(|transfer| transfer.leader.leader_id.term == term)
     }
 
+    /// Whether a transfer that the leader of this term asked for may still happen.
+    pub(super) fn is_pending_in(&self, term: u64, now: Instant) -> bool {
+        self.0.borrow().is_some_and(|it| it.leader.leader_id.term == term && now < it.until)
+    }
+
     /// Whether the leader asked this candidate. The leader tells all voters at the same time, so the candidate may be heard
     /// first: then this waits for so long.
     pub async fn is_announced(&self, candidate: &Vote, wait: Duration) -> bool {

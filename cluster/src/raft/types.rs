@@ -9,6 +9,7 @@ use prost::Message;
 use serde::{Deserialize, Serialize};
 
 use super::addresses::Addresses;
+pub use super::runtime::{PacedInstant, PacedRuntime};
 
 openraft::declare_raft_types!(
     /// Standard Raft: at most one leader in a term, so that a term names its leader.
@@ -18,7 +19,7 @@ openraft::declare_raft_types!(
         NodeId = u64,
         Node = PeerNode,
         LeaderId = openraft::impls::leader_id_std::LeaderId<Self::Term, Self::NodeId>,
-        AsyncRuntime = openraft::impls::TokioRuntime,
+        AsyncRuntime = PacedRuntime,
 );
 
 /// A log entry with its id.

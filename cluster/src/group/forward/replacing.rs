@@ -29,9 +29,12 @@ pub enum Asked {
 impl Forwarder {
     /// Asks another member how it is.
     pub async fn ask(&self, member: &Member) -> Asked {
-        let Ok(channel) = self.links.to(&member.addresses.peers) else { return Asked::Silent };
+        let Ok(channel) = self.links.to_member(&member.addresses.peers, member.voter) else {
+            return Asked::Silent;
+        };
         let request = self.links.request(ClusterStatusRequest {});
-        match timeout(ASK_TIMEOUT, ClusterClient::new(channel).status(request)).await {
+        let limit = self.group.timeout_for(member.id, ASK_TIMEOUT);
+        match timeout(limit, ClusterClient::new(channel).status(request)).await {
             Ok(Ok(reply)) => {
                 let status = reply.into_inner();
                 let is_member =

@@ -73,7 +73,7 @@ impl Leading {
             return Err(ProposeError::NotLeader { leader: None });
         }
         let voters: BTreeSet<u64> = metrics.membership_config.voter_ids().collect();
-        if !heard_within(&metrics, &voters, self.handle.timing.lease() * LEASES_UNTIL_REFUSED) {
+        if !heard_within(&metrics, &voters, self.handle.election_max() * LEASES_UNTIL_REFUSED) {
             return Err(ProposeError::NoQuorum);
         }
         Ok(metrics.current_term)

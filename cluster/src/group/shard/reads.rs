@@ -49,6 +49,7 @@ impl Leading {
     async fn confirm(&self) -> Result<(), ProposeError> {
         let (deadline, raft) = (Instant::now() + TIMEOUT_MAX, &self.handle.raft);
         self.check_running(&raft.metrics().borrow_watched())?;
+        // Openraft stretches this as it does the lease.
         let wait = self.handle.timing.lease() * LEASES_PER_READ;
         let option = LinearizerOption::new(Some(Duration::ZERO), true)
             .with_wait_timeout(wait.min(TIMEOUT_MAX));

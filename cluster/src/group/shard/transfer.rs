@@ -21,6 +21,8 @@ use crate::raft::types::Types;
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 /// On shutdown another node gets this long to take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(1);
+/// Two for a heartbeat, and one each for the announcement, the vote and the first append.
+const TRANSFER_ROUND_TRIPS: u32 = 5;
 
 /// Why leadership was not handed over.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -45,7 +47,8 @@ pub struct Heir {
 impl Group {
     /// Hands leadership to the voter `to`, and returns who leads then: `to`, or another node that was elected before it.
     pub async fn transfer(&self, to: u64, timeout: Duration) -> Result<u64, TransferError> {
-        let deadline = Instant::now() + timeout;
+        let deadline =
+            Instant::now() + timeout + self.distance().round_trip() * TRANSFER_ROUND_TRIPS;
         let handle = &self.inner.handle;
         let mut metrics = handle.raft.metrics();
         let (own, term, leader) = {
@@ -95,7 +98,7 @@ impl Group {
                 }
             }
         };
-        timeout(ANSWER_TIMEOUT, heard).await.unwrap_or(false)
+        timeout(self.timeout_for(node, ANSWER_TIMEOUT), heard).await.unwrap_or(false)
     }
 
     /// The other voters that could lead, the best one first: it is not drained, it answers, and it lags least.

@@ -1,0 +1,47 @@
+//! The recent round trips to one node.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+const WINDOW: usize = 12;
+/// One quick round trip among this many of the latest shows that the slow ones were stalls, and not distance.
+const LATEST: usize = 3;
+/// The estimate is at most this multiple of that round trip.
+const SPREAD_MAX: u32 = 3;
+const ROUND_TRIP_MAX: Duration = Duration::from_millis(600);
+/// Differences below this change no timeout.
+const NOISE: Duration = Duration::from_millis(10);
+/// A node that is down counts until well after the election that replaces it.
+const VALID_FOR: Duration = Duration::from_secs(30);
+
+#[derive(Debug, Default)]
+pub(super) struct Samples {
+    /// The newest first.
+    round_trips: VecDeque<Duration>,
+    estimate: Duration,
+    expires: Option<Instant>,
+}
+
+impl Samples {
+    /// Returns whether another sample is needed to confirm this one.
+    pub fn add(&mut self, round_trip: Duration, now: Instant) -> bool {
+        let round_trip = round_trip.min(ROUND_TRIP_MAX);
+        self.round_trips.push_front(round_trip);
+        self.round_trips.truncate(WINDOW);
+        self.expires = Some(now + VALID_FOR);
+        let mut sorted: Vec<Duration> = self.round_trips.iter().copied().collect();
+        sorted.sort_unstable();
+        // The slowest may have included opening the connection.
+        let high = sorted.iter().nth_back(1).copied().unwrap_or_default();
+        let low = self.round_trips.iter().take(LATEST).min().copied().unwrap_or_default();
+        self.estimate = high.min(low * SPREAD_MAX);
+        sorted.len() < LATEST || round_trip > self.estimate + NOISE
+    }
+
+    /// A round trip that few exceed; zero if it is not known.
+    pub fn estimate(&self, now: Instant) -> Duration {
+        if self.expires.is_some_and(|at| now < at) { self.estimate } else { Duration::ZERO }
+    }
+}
