@@ -23,7 +23,7 @@ use crate::group::shard::Group;
 use crate::metrics::Metrics;
 use crate::metrics::last_backup;
 use crate::songs::blobs::{Blobs, SONGS};
-use crate::time::clock::NodeClock;
+use crate::time::clock::{NodeClock, continued_bound_ns_max};
 
 /// A report leaves out a disk that takes longer. The rest is needed most when the disk hangs.
 const DISK_TIMEOUT: Duration = Duration::from_millis(500);
@@ -88,7 +88,7 @@ impl Reporter {
             certificate_expires_secs: self.certificates.first_end_secs(),
             certificates_are_fresh: self.certificates.are_fresh(),
             round_trip_ns: None,
-            clock_error_max_ns: None,
+            clock_error_max_ns: Some(continued_bound_ns_max(self.group.distance().round_trip())),
             election_ms: u64::try_from(self.group.election_max().as_millis()).ok(),
             stall: self.group.stall(),
             is_legacy: self.is_legacy,

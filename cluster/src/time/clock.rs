@@ -22,7 +22,8 @@ use tokio::sync::watch;
 use super::awake::Awake;
 use super::saved::Saved;
 pub use following::Learned;
-use state::{Lead, State};
+pub(crate) use state::continued_bound_ns_max;
+use state::{CONTINUED_BOUND_NS_MAX, Lead, State};
 
 /// What a sleep is measured against is renewed this often, ns: NTP steers one of the two clocks all the time.
 const LOOK_EVERY_NS: i64 = 1_000_000_000;
@@ -73,6 +74,7 @@ impl NodeClock {
                 reference: saved.reference.into(),
                 heard: saved.reference.into(),
                 lead: Lead::Following,
+                bound_ns_max: CONTINUED_BOUND_NS_MAX,
             },
             None => State {
                 map: SlewedMap::settled(SharedMap {
@@ -89,6 +91,7 @@ impl NodeClock {
                 reference: Succession::default(),
                 heard: Succession::default(),
                 lead: Lead::Following,
+                bound_ns_max: CONTINUED_BOUND_NS_MAX,
             },
         };
         Self {

@@ -56,6 +56,7 @@ async fn open(
     let shard = group.read(Shard::clone);
     let (succession, last_stamp) = (shard.succession(), shard.last_stamp());
     let committed = succession.epoch;
+    clock.set_round_trip(group.distance().round_trip());
     // Before the first epoch there is nothing to continue.
     let others = match committed == 0 || clock.continues(succession, last_stamp) {
         true => Vec::new(),

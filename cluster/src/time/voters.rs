@@ -36,7 +36,7 @@ pub struct Voters {
 impl Voters {
     /// What they say within [`ASK_TIMEOUT`], the quickest reading of each one that answered.
     pub async fn read(&self) -> Vec<Reading> {
-        let deadline = Instant::now() + ASK_TIMEOUT;
+        let deadline = Instant::now() + self.group.distance().allow_for(ASK_TIMEOUT);
         let status = self.group.status();
         let others = status.members.iter().filter(|one| one.voter && one.id != status.id);
         let readings = join_all(others.map(|voter| self.read_one(voter, deadline))).await;

@@ -18,7 +18,7 @@ const DISK_LOW_BYTES: u64 = 1_000_000_000;
 const CERTIFICATE_SOON_SECS: i64 = 14 * 24 * 3600;
 /// Reports are not taken at one instant, so a busy node seems some entries behind.
 const LAG_ENTRIES_MAX: u64 = 1000;
-/// A node that is further off can't continue shared time as the leader (decision 6).
+/// A node that is further off can't continue shared time as the leader (decision 6), unless it reports a limit of its own.
 const CLOCK_ERROR_NS_MAX: i64 = 10_000_000;
 
 /// A daily backup may fail once.
@@ -165,7 +165,7 @@ fn judge_quorum(survey: &Survey, found: &mut Findings) {
         found.add(
             Kind::NoLeader,
             "A majority answers but has no leader, so edits are refused.",
-            "Check again in a moment. If it persists, fix the network between the nodes or raise their --election-ms.",
+            "Check again in a moment. If it persists, look for packet loss between the nodes, and for overloaded CPUs or disks.",
         );
         return;
     }
@@ -343,13 +343,14 @@ fn judge_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
         }
         _ => {}
     }
-    let is_off = report.clock_error_ns.is_none_or(|error| error > CLOCK_ERROR_NS_MAX);
+    let limit = report.clock_error_max_ns.unwrap_or(CLOCK_ERROR_NS_MAX);
+    let is_off = report.clock_error_ns.is_none_or(|error| error > limit);
     // An edge never leads, and may be far away.
     if report.hears_leader && is_off && !jam_proto::place::is_edge(report.id) {
         found.add(
             Kind::ClockOff,
             format!("has poor clock sync ({}).", text::error(report.clock_error_ns)),
-            "Check again in a moment. If it persists, its connection to the leader is slow or overloaded.",
+            "Check again in a moment. If it persists, its connection to the leader is unsteady or overloaded.",
         );
     }
     let Some(asked) = survey.report_of(survey.status.answered_by) else { return };

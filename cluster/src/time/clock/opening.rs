@@ -1,5 +1,7 @@
 //! How a leadership begins: whether the node's own time is continued, another node's is, or a new epoch is opened.
 
+use std::time::Duration;
+
 use jam_proto::sync::readings::{self, CRYSTALS_APART_PPB, Found, Reading};
 use jam_proto::sync::{Doubt, SharedMap, SlewedMap, Succession, floor};
 use jam_proto::time::SharedTime;
@@ -7,13 +9,18 @@ use jam_proto::wire::log::v1::ClockEpoch;
 use jam_proto::wire::peer::v1::ReadClockReply;
 
 use super::NodeClock;
-use super::state::{CONTINUED_BOUND_NS_MAX, Lead, State};
+use super::state::{Lead, State, continued_bound_ns_max};
 
 /// How far the time of a leader that begins anew may be from that of those before, where no epoch is left to say it: 52 days.
 /// The log sums bounds up, and sums of many of these are still none of the unknown ones.
 pub(super) const LOST_BOUND_NS: i64 = 1 << 52;
 
 impl NodeClock {
+    /// Sets the round trip to the farthest voter, which limits how well their time can be known.
+    pub(crate) fn set_round_trip(&self, round_trip: Duration) {
+        self.change(|state| state.bound_ns_max = continued_bound_ns_max(round_trip));
+    }
+
     /// Whether this node would go on with its own time if it led now, after the leaders of `succession`. If not, the voters
     /// are asked for theirs before [`Self::open`].
     pub fn continues(&self, succession: &Succession, last_stamp: SharedTime) -> bool {
@@ -126,7 +133,7 @@ fn begin_with_others(
     let mut all = others.to_vec();
     all.push(state.reading(raw_ns));
     let known = match readings::judge(&all, succession, last_stamp, raw_ns) {
-        Found::Now(reading, doubt) if adopts && doubt.bound_ns < CONTINUED_BOUND_NS_MAX => {
+        Found::Now(reading, doubt) if adopts && doubt.bound_ns < state.bound_ns_max => {
             // The crystals' rates are known if this map followed the epoch in force.
             let followed = state.epoch == succession.epoch
                 && state.doubt_at(raw_ns).drift_ppb <= CRYSTALS_APART_PPB;

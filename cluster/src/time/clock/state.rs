@@ -1,5 +1,7 @@
 //! What a node's clock knows: its map, and how far that may be off whose time.
 
+use std::time::Duration;
+
 use jam_proto::sync::readings::{Reading, is_behind};
 use jam_proto::sync::{Doubt, SharedMap, SlewedMap, Succession};
 use jam_proto::time::SharedTime;
@@ -9,6 +11,12 @@ use jam_proto::time::SharedTime;
 /// maps that are really lost: on a machine whose cores are all busy the bound, three sigmas and half a round
 /// trip, passes a millisecond now and then while the map itself is some microseconds off.
 pub const CONTINUED_BOUND_NS_MAX: i64 = 10_000_000;
+
+/// The same limit among voters that are `round_trip` apart. No measurement removes half a round trip from the bound, and a young
+/// estimate or an unmeasured leader in between multiplies that. A new epoch would be known no better.
+pub fn continued_bound_ns_max(round_trip: Duration) -> i64 {
+    CONTINUED_BOUND_NS_MAX + 4 * round_trip.as_nanos() as i64
+}
 
 /// How fast a map that is not disciplined may drift off its leader's even if the drift was known exactly: room for
 /// two machines that warm up. Parts in 10^9.
@@ -34,6 +42,8 @@ pub struct State {
     /// The leaders up to the last one that was heard of.
     pub heard: Succession,
     pub lead: Lead,
+    /// Time is continued below this bound, ns.
+    pub bound_ns_max: i64,
 }
 
 /// Whose map it is.
@@ -74,7 +84,7 @@ impl State {
         let (here, doubt) = (self.map.at(raw_ns), self.doubt_at(raw_ns));
         let goes_on = succession.epoch > 0
             && self.epoch == succession.epoch
-            && doubt.bound_ns < CONTINUED_BOUND_NS_MAX
+            && doubt.bound_ns < self.bound_ns_max
             && !is_behind(here, doubt, last_stamp);
         goes_on.then_some(doubt)
     }
