@@ -19,6 +19,7 @@ mod inspect;
 pub(crate) mod large;
 mod level;
 pub(crate) mod library;
+mod listeners;
 mod lost;
 mod lyrics;
 mod members;

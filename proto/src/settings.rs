@@ -133,11 +133,6 @@ impl Settings {
         default.min(cap.ceiling())
     }
 
-    /// How many listeners of one room a node tracks. It allows for visitors and for several devices per member.
-    pub fn room_listeners(&self) -> usize {
-        5 * self.cap(Cap::Members).max(limits::MEMBERS_MAX)
-    }
-
     /// Whether the object store is the primary home of songs, and the nodes' disks are caches.
     pub fn is_store_primary(&self) -> bool {
         self.is_store_primary

@@ -24,6 +24,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.ClusterSettings",
     "jam.v1.Catalog",
     "jam.v1.Library",
+    "jam.v1.Listeners",
     "jam.v1.Lyrics",
     "jam.v1.Machines",
     "jam.v1.Offline",

@@ -72,13 +72,16 @@ impl Forward for ForwardService {
         let request = request.into_inner();
         self.check(&request.cluster_id)?;
         let room = RoomCode::parse(&request.room).map_err(ApiError::from)?;
+        if self.rooms.group.is_edge() {
+            return Ok(Response::new(self.rooms.local_status(&room)?));
+        }
         Ok(Response::new(self.rooms.status_here(&room).await?))
     }
 
     async fn pages(&self, request: Request<PagesRequest>) -> Result<Response<PagesReply>, Status> {
         let request = request.into_inner();
         self.check(&request.cluster_id)?;
-        Ok(Response::new(self.rooms.hear_pages(&request)?))
+        Ok(Response::new(self.rooms.hear_pages(request)?))
     }
 }
 

@@ -13,9 +13,9 @@ use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::peer::v1::forward_client::ForwardClient;
-use jam_proto::wire::peer::v1::{RoomStatusReply, RoomStatusRequest};
+use jam_proto::wire::peer::v1::{PagesRequest, RoomStatusReply, RoomStatusRequest};
 use jam_proto::wire::v1::rooms_client::RoomsClient;
-use jam_proto::wire::v1::{ListRoomsRequest, StatusReply, StatusRequest};
+use jam_proto::wire::v1::{ListRoomsReply, ListRoomsRequest, StatusReply, StatusRequest};
 use prost::Message as _;
 use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -31,6 +31,7 @@ use crate::net::responses::Message;
 use crate::net::send_budget::Line;
 use crate::people::Requester;
 use crate::task::single_flight::SingleFlight;
+use crate::time::presence::LISTED_MAX;
 
 /// A current read that takes longer than this has no use any more.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
@@ -42,6 +43,7 @@ const LIST_BYTES: usize = 3 << 20;
 pub struct Questions {
     statuses: SingleFlight<(String, RoomCode), Result<StatusAnswer, ApiError>>,
     lists: SingleFlight<Option<String>, Result<Bytes, ApiError>>,
+    own_lists: SingleFlight<PersonId, Result<Bytes, ApiError>>,
     /// Of what this node has.
     stale_lists: SingleFlight<Option<PersonId>, Result<Bytes, ApiError>>,
 }
@@ -96,10 +98,10 @@ impl RoomsService {
 
     /// What this node knows of a room as the leader, but for the room.
     pub(crate) async fn status_here(&self, code: &RoomCode) -> Result<RoomStatusReply, ApiError> {
+        let (listeners, unlisted) = self.all_listeners(code).await;
         self.barrier().await?;
         let (applied, expires_in_secs) = self.look_up(code)?;
         let Now { leader, term, epoch, shared } = self.time_here()?;
-        let listeners = self.presence.listeners(code);
         let shared_time = shared.0;
         let status = StatusReply {
             room: None,
@@ -108,6 +110,7 @@ impl RoomsService {
             term,
             epoch,
             listeners,
+            unlisted,
             stale_ms: None,
             expires_in_secs,
         };
@@ -116,6 +119,11 @@ impl RoomsService {
 
     /// What this node has of a room, but for the room. Asks nobody.
     pub(super) fn stale_status_here(&self, code: &RoomCode) -> Result<StatusAnswer, ApiError> {
+        self.local_status(code).map(StatusAnswer::But)
+    }
+
+    pub(super) fn local_status(&self, code: &RoomCode) -> Result<RoomStatusReply, ApiError> {
+        let page = self.presence.page(code, LISTED_MAX, 0, 0);
         let (applied, expires_in_secs) = self.look_up(code)?;
         let (status, stale_ms) = (self.group.status(), self.group.contact().stale_ms());
         let status = StatusReply {
@@ -124,11 +132,12 @@ impl RoomsService {
             leader: status.leader.filter(|_| stale_ms.is_none()).unwrap_or(0),
             term: status.term,
             epoch: self.clock.epoch(),
-            listeners: self.presence.listeners(code),
+            unlisted: page.total.saturating_sub(page.listeners.len() as u32),
+            listeners: page.listeners,
             stale_ms,
             expires_in_secs,
         };
-        Ok(StatusAnswer::But(RoomStatusReply { status: Some(status), applied }))
+        Ok(RoomStatusReply { status: Some(status), applied })
     }
 
     /// The log index at which this node has a room, and the warning of its expiry.
@@ -224,10 +233,31 @@ impl RoomsService {
         Ok(Message::encoded(list, source))
     }
 
-    /// The current list of somebody who has logged in. Each has another one, so the leader is not asked for it.
+    /// The current list of somebody who has logged in. Each has another one, so the leader is asked only for the listeners.
     pub(super) async fn list_of(&self, line: &Line, person: PersonId) -> Result<Message, ApiError> {
         self.forwarder.catch_up(READ_TIMEOUT).await?;
-        in_time(self.stale_list(line, Some(person))).await?
+        if self.clock.leads_in().is_some() {
+            return in_time(self.stale_list(line, Some(person))).await?;
+        }
+        let source = in_time(line.source(LIST_BYTES)).await?;
+        let asks = self.clone();
+        let ask = move || async move { asks.counted_list(person).await };
+        let list = in_time(self.questions.own_lists.ask(person, Handle::current(), ask)).await??;
+        Ok(Message::encoded(list, source))
+    }
+
+    /// The rooms that this node has for a person, with the leader's counts of listeners.
+    async fn counted_list(&self, person: PersonId) -> Result<Bytes, ApiError> {
+        let list = self.encode_list(Some(person), self.clock.now(), None).await?;
+        let mut list =
+            ListRoomsReply::decode(list).map_err(|error| ApiError::Internal(error.to_string()))?;
+        let rooms = list.rooms.iter().map(|room| room.code.clone()).collect();
+        let request = PagesRequest { rooms, counts_only: true, ..PagesRequest::default() };
+        let (counts, _) = self.exchange_presence(request).await?;
+        for (room, count) in list.rooms.iter_mut().zip(counts.rooms) {
+            room.listeners = count.total;
+        }
+        self.encode(move || list.encode_to_vec()).await
     }
 
     async fn encode_list(

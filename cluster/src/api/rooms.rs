@@ -41,6 +41,7 @@ use crate::net::responses::attach;
 use crate::net::send_budget::{Line, Lines};
 use crate::people::{Requester, names};
 use crate::rooms::expiry::Expiry;
+use crate::rooms::here::HereFeeds;
 use crate::rooms::rates::Rates;
 use crate::rooms::watch::{Subscription, WatchHub};
 use crate::server::RemoteAddress;
@@ -71,6 +72,8 @@ pub struct RoomsService {
     pub hub: Arc<WatchHub>,
     /// Who listens.
     pub presence: Arc<Presence>,
+    /// Pushes who listens.
+    pub here: Arc<HereFeeds>,
     /// Shared time.
     pub clock: Arc<NodeClock>,
     /// How fast sessions send commands.

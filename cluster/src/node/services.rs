@@ -13,6 +13,7 @@ use jam_proto::wire::v1::auth_server::AuthServer;
 use jam_proto::wire::v1::cluster_server::ClusterServer;
 use jam_proto::wire::v1::cluster_settings_server::ClusterSettingsServer;
 use jam_proto::wire::v1::commands_server::CommandsServer;
+use jam_proto::wire::v1::listeners_server::ListenersServer;
 use jam_proto::wire::v1::machines_server::MachinesServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
 use jam_proto::wire::v1::time_server::TimeServer;
@@ -94,6 +95,7 @@ impl Parts {
         tasks.spawn(web.clone().relay());
         let time = TimeServer::new(time).max_decoding_message_size(limit);
         let library = self.open_library(joined, rooms.clone(), tasks)?;
+        let listeners = ListenersServer::new(rooms.clone()).max_decoding_message_size(limit);
         let rooms = RoomsServer::new(rooms).max_decoding_message_size(limit);
         let pages = Arc::new(self.pages(joined, reporter, receipt.clone()));
         let router = library
@@ -102,6 +104,7 @@ impl Parts {
             .add_service(rooms.clone())
             .add_service(CommandsServer::new(commands).max_decoding_message_size(limit))
             .add_service(time)
+            .add_service(listeners)
             .add_service(auth.max_decoding_message_size(auth::REQUEST_BYTES_MAX))
             .add_service(
                 AccountsServer::new(accounts).max_decoding_message_size(auth::REQUEST_BYTES_MAX),
@@ -178,6 +181,7 @@ impl Parts {
             hub: self.hub.clone(),
             presence: self.presence.clone(),
             clock: self.clock.clone(),
+            here: Arc::default(),
             rates: Arc::default(),
             watchers_max: self.watchers_max,
             expiry: self.expiry,

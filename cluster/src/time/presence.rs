@@ -1,26 +1,38 @@
-//! Who is listening: soft state on the leader, told by the listeners' own reports.
+//! Who is listening: soft state on the leader, told by the listeners' own reports and by the summaries of edges.
 //!
 //! Nothing here is logged. A leader that just took over knows nobody until the reports come in,
 //! and so it counts a room as unheard only from when it began to lead.
 
+mod edges;
 mod guests;
+mod heard;
 mod mishaps;
+mod outbox;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use jam_proto::author::Author;
 use jam_proto::ids::{Origin, PersonId, RoomCode};
-use jam_proto::sync::lead::{Audience, Reported, Stream};
+use jam_proto::sync::lead::{Audience, Party, Reported};
 use jam_proto::time::Flicks;
+use jam_proto::wire::peer::v1::RoomListeners;
 use jam_proto::wire::v1::{Listener, ListenerReport};
 use tokio::time::Instant;
 
+pub(crate) use self::edges::EdgeListeners;
+use self::heard::{Heard, Present, SAMPLE_SITES, person_key};
+pub(crate) use self::outbox::Outbox;
+
 /// A listener that said nothing for this long is gone.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Listeners that a node keeps track of in one room. More may listen; they are not shown.
-const ROOM_LISTENERS_MAX: usize = 10_000;
+/// A room's status lists this many listeners, and counts the others.
+pub(crate) const LISTED_MAX: usize = 10_000;
+/// The page of names that is pushed to listeners, and that a summary has.
+pub(crate) const NAMES_MAX: usize = 50;
+/// The lead of an entry that concerns all rooms is computed from this many. Codes are random, so the first are a fair sample.
+const SAMPLE_ROOMS: usize = 64;
 /// How long a look at all the listeners of a room serves its commands, of which thousands may
 /// come in that time.
 const LOOK_FOR: Duration = Duration::from_millis(100);
@@ -53,40 +65,27 @@ pub struct Presence {
 #[derive(Debug, Default)]
 struct Inner {
     rooms: BTreeMap<RoomCode, Heard>,
-    /// Where each stream is, so that its end finds it.
-    streams: BTreeMap<StreamId, RoomCode>,
+    /// Where each stream is, so that its end finds it, and when it last reported.
+    streams: BTreeMap<StreamId, (RoomCode, Instant)>,
+    /// By node id.
+    edges: BTreeMap<u64, edges::Edge>,
+    /// The devices in all summaries.
+    edge_devices: u64,
+    /// The last version that a room was given.
+    version: u64,
     /// Since when nobody listens, in rooms where somebody did or may have.
     unheard: BTreeMap<RoomCode, Instant>,
     /// Those who wait for entries that concern all rooms.
-    looked: Option<Looked>,
+    looked: Option<(Audience, Instant)>,
     /// When the listeners' needs are known, after this node began to lead.
     known_from: Option<Instant>,
     mishaps: mishaps::Mishaps,
     guests: guests::Guests,
 }
 
-/// A room that somebody listens to.
-#[derive(Debug, Default)]
-struct Heard {
-    listeners: BTreeMap<StreamId, Present>,
-    looked: Option<Looked>,
-    /// How many people these were, and when.
-    counted: Option<(usize, Instant)>,
-}
-
-/// Those who wait for commands, as they were at some instant.
-#[derive(Debug)]
-struct Looked {
-    audience: Audience,
-    at: Instant,
-}
-
-#[derive(Debug)]
-struct Present {
-    listener: Listener,
-    measured: Measured,
-    reported: Reported,
-    seen: Instant,
+/// The fields of a listener that are not statistics.
+pub(crate) fn identity(listener: &Listener) -> [&str; 3] {
+    [listener.user.as_str(), listener.device.as_str(), listener.state.as_str()]
 }
 
 impl Presence {
@@ -100,12 +99,8 @@ impl Presence {
         now: Instant,
     ) {
         let inner = &mut *self.lock();
-        if inner.streams.get(&stream).is_some_and(|before| before != room) {
+        if inner.streams.get(&stream).is_some_and(|(before, _)| before != room) {
             inner.remove(stream, now);
-        }
-        let listeners = &mut inner.rooms.entry(room.clone()).or_default().listeners;
-        if listeners.len() >= ROOM_LISTENERS_MAX && !listeners.contains_key(&stream) {
-            return;
         }
         let listener = Listener {
             user: report.user.clone(),
@@ -119,15 +114,15 @@ impl Presence {
             silences: report.silences,
             silent_ns: report.silent_ns,
         };
-        let before = listeners.get(&stream);
+        let before = inner.rooms.get(room).and_then(|heard| heard.listeners.get(&stream));
         inner.mishaps.note(before.map(|present| &present.listener), &listener);
         let mut reported = before.map_or_else(Reported::default, |present| present.reported);
-        let since =
-            before.map_or(Duration::ZERO, |present| now.saturating_duration_since(present.seen));
+        let seen = inner.streams.insert(stream, (room.clone(), now)).map_or(now, |(_, at)| at);
+        let since = now.saturating_duration_since(seen);
         reported.take(report, i64::try_from(since.as_nanos()).unwrap_or(i64::MAX));
-        listeners.insert(stream, Present { listener, measured, reported, seen: now });
-        inner.streams.insert(stream, room.clone());
-        inner.unheard.remove(room);
+        let key = person_key(measured.person, &report.user);
+        let present = Present { listener, measured, reported, key };
+        inner.change(room, now, |heard| heard.set_listener(stream, Some(present)));
     }
 
     /// A stream ended: its listener is gone.
@@ -139,11 +134,11 @@ impl Presence {
     pub fn drop_silent(&self, now: Instant) {
         let mut inner = self.lock();
         inner.guests.sweep(now);
+        inner.drop_silent_edges(now);
         let silent: Vec<StreamId> = inner
-            .rooms
-            .values()
-            .flat_map(|heard| &heard.listeners)
-            .filter(|(_, present)| now.saturating_duration_since(present.seen) >= SILENCE_TIMEOUT)
+            .streams
+            .iter()
+            .filter(|(_, (_, seen))| now.saturating_duration_since(*seen) >= SILENCE_TIMEOUT)
             .map(|(stream, _)| *stream)
             .collect();
         for stream in silent {
@@ -179,46 +174,67 @@ impl Presence {
         self.lock().unheard.remove(room);
     }
 
-    /// Who listens to `room`, in the order in which they came.
+    /// Who listens to `room` and reports to this node, in the order in which they came.
     pub fn listeners(&self, room: &RoomCode) -> Vec<Listener> {
         let inner = self.lock();
-        let listeners = inner.rooms.get(room).into_iter().flat_map(Heard::present);
-        listeners.map(|present| present.listener.clone()).collect()
+        let listeners = inner.rooms.get(room).into_iter().flat_map(|it| it.listeners.values());
+        listeners.take(LISTED_MAX).map(|present| present.listener.clone()).collect()
     }
 
-    /// The people who listen to `room`, once for each device.
+    /// The counts of a room, with up to `names` listeners unless its version is the `known` one. Versions differ between terms.
+    pub(crate) fn page(
+        &self,
+        room: &RoomCode,
+        names: usize,
+        term: u64,
+        known: u64,
+    ) -> RoomListeners {
+        let inner = self.lock();
+        let Some(heard) = inner.rooms.get(room) else { return RoomListeners::default() };
+        let version = heard.version ^ term.reverse_bits();
+        let named = heard.named().take(if version == known { 0 } else { names });
+        RoomListeners {
+            total: u32::try_from(heard.devices()).unwrap_or(u32::MAX),
+            people: heard.people.len() as u32,
+            listeners: named.map(|(_, listener)| listener.clone()).collect(),
+            version,
+        }
+    }
+
+    /// The people who listen to `room`, once for each device. Of an edge, only those that its summary names.
     pub(crate) fn authors(&self, room: &RoomCode) -> Vec<Author> {
         let inner = self.lock();
-        let listeners = inner.rooms.get(room).into_iter().flat_map(Heard::present);
-        listeners.map(|it| Author::new(it.measured.person, &it.listener.user)).collect()
+        let named = inner.rooms.get(room).into_iter().flat_map(|heard| heard.named());
+        named.map(|(id, listener)| Author::new(id, &listener.user)).collect()
     }
 
     /// How many listen to `room`.
     pub fn count(&self, room: &RoomCode) -> usize {
+        self.lock().rooms.get(room).map_or(0, Heard::devices)
+    }
+
+    /// How many of those report to this node.
+    pub(crate) fn direct_count(&self, room: &RoomCode) -> usize {
         self.lock().rooms.get(room).map_or(0, |heard| heard.listeners.len())
     }
 
     /// How many people listen to `room`, on however many devices. `None`: this node has just begun to lead, and does not know.
     pub fn people(&self, room: &RoomCode, now: Instant) -> Option<usize> {
-        let mut inner = self.lock();
+        let inner = self.lock();
         let is_known = inner.known_from.is_none_or(|known_from| known_from <= now);
-        let people = inner.rooms.get_mut(room).map_or(0, |heard| heard.people(now));
+        let people = inner.rooms.get(room).map_or(0, |heard| heard.people.len());
         is_known.then_some(people)
     }
 
     /// How many of `people` do not listen to `room`.
     pub(crate) fn absent(&self, room: &RoomCode, people: &[Author]) -> usize {
         let inner = self.lock();
-        let listens = |person: &Author| {
-            inner.rooms.get(room).into_iter().flat_map(Heard::present).any(|it| {
-                it.measured.person == person.id()
-                    && (person.id().is_some() || it.listener.user == person.name())
-            })
-        };
+        let Some(heard) = inner.rooms.get(room) else { return people.len() };
+        let listens = |it: &Author| heard.people.contains_key(&person_key(it.id(), it.name()));
         people.iter().filter(|person| !listens(person)).count()
     }
 
-    /// How many listen to any room.
+    /// How many report to this node, in any room.
     pub fn total(&self) -> usize {
         self.lock().streams.len()
     }
@@ -247,59 +263,38 @@ impl Presence {
     }
 }
 
-impl Heard {
-    fn people(&mut self, now: Instant) -> usize {
-        self.counted.take_if(|(_, at)| now.saturating_duration_since(*at) >= LOOK_FOR);
-        let people = self.listeners.values().map(|it| (it.measured.person, &it.listener.user));
-        self.counted.get_or_insert_with(|| (people.collect::<BTreeSet<_>>().len(), now)).0
-    }
-
-    fn present(&self) -> impl Iterator<Item = &Present> {
-        self.listeners.values()
-    }
-}
-
-impl Looked {
-    fn at<'a>(present: impl Iterator<Item = &'a Present>, at: Instant) -> Self {
-        let streams = present.map(|Present { listener, measured, reported, .. }| Stream {
-            origin: measured.origin,
-            user: &listener.user,
-            has_sound: measured.has_sound,
-            rtt_ns: measured.rtt_ns,
-            need: reported.need(),
-        });
-        Self { audience: Audience::of(streams), at }
-    }
-}
-
 impl Inner {
     fn audience(&mut self, room: Option<&RoomCode>, now: Instant) -> Option<&Audience> {
-        let serves = |looked: &Looked| now.saturating_duration_since(looked.at) < LOOK_FOR;
-        let looked = match room {
-            Some(room) => {
-                let heard = self.rooms.get_mut(room)?;
-                let looked = heard.looked.take().filter(serves);
-                heard
-                    .looked
-                    .insert(looked.unwrap_or_else(|| Looked::at(heard.listeners.values(), now)))
-            }
-            None => {
-                let all = || self.rooms.values().flat_map(Heard::present);
-                let looked = self.looked.take().filter(serves);
-                self.looked.insert(looked.unwrap_or_else(|| Looked::at(all(), now)))
-            }
-        };
-        Some(&looked.audience)
+        if let Some(room) = room {
+            return Some(self.rooms.get_mut(room)?.audience(now));
+        }
+        let cached = self.looked.take().filter(|(_, at)| now < *at + LOOK_FOR);
+        let looked = cached.unwrap_or_else(|| {
+            let rooms = self.rooms.values().take(SAMPLE_ROOMS);
+            let each = SAMPLE_SITES / rooms.len().max(1);
+            let mut sites = Party::of_streams(rooms.clone().flat_map(|it| it.streams().take(each)));
+            sites.extend(rooms.flat_map(|it| it.sample_edges(each)));
+            (Audience::of_parties(sites), now)
+        });
+        Some(&self.looked.insert(looked).0)
     }
 
     fn remove(&mut self, stream: StreamId, now: Instant) {
-        let Some(room) = self.streams.remove(&stream) else { return };
-        if let Some(heard) = self.rooms.get_mut(&room) {
-            heard.listeners.remove(&stream);
-            if heard.listeners.is_empty() {
-                self.rooms.remove(&room);
-                self.unheard.insert(room, now);
-            }
+        let Some((room, _)) = self.streams.remove(&stream) else { return };
+        self.change(&room, now, |heard| heard.set_listener(stream, None));
+    }
+
+    /// Changes the listeners of a room, and notes whether it still has any.
+    fn change(&mut self, room: &RoomCode, now: Instant, change: impl FnOnce(&mut Heard)) {
+        let heard = self.rooms.entry(room.clone()).or_default();
+        change(heard);
+        self.version += 1;
+        heard.version = self.version;
+        if heard.listeners.is_empty() && heard.summaries.is_empty() {
+            self.rooms.remove(room);
+            self.unheard.insert(room.clone(), now);
+        } else {
+            self.unheard.remove(room);
         }
     }
 }

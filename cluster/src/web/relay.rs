@@ -1,23 +1,21 @@
 //! Tells the leader of this node's pages. A page talks to one node only, and the leader must count it: for the idle pause, for
 //! votes, for the lead, and for who is here. The answer says who else listens.
+//!
+//! An edge counts its pages itself, beside its other listeners, and sends the leader summaries of them all.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use jam_proto::ids::RoomCode;
-use jam_proto::wire::peer::v1::forward_client::ForwardClient;
-use jam_proto::wire::peer::v1::{PageReport, PagesReply, PagesRequest};
+use jam_proto::wire::peer::v1::{PageReport, PagesReply, PagesRequest, RoomListeners};
 use jam_proto::wire::v1::ListenerReport;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep};
 
 use super::feeds::Feeds;
-use crate::api::MESSAGE_BYTES_MAX;
 use crate::api::rooms::RoomsService;
 use crate::error::api_error::ApiError;
-use crate::group::forward::{Leader, RequestKind};
-use crate::net::peers::judge;
-use crate::time::presence::Measured;
+use crate::time::presence::{Measured, Outbox};
 
 const EVERY: Duration = Duration::from_secs(1);
 /// A page reports each second. One that has stopped is not told of any more.
@@ -72,31 +70,18 @@ impl Relay {
 
     /// Runs for as long as the node does. What does not reach the leader is made good a second later.
     pub async fn run(&self, rooms: &RoomsService, feeds: &Feeds) {
-        let mut leader_rtt = Duration::ZERO;
+        let outbox = Outbox::new(rooms.group.status().id);
+        let mut link = LeaderLink { rooms, rtt: Duration::ZERO, outbox, known: BTreeMap::new() };
         loop {
             sleep(EVERY).await;
-            let (mut pages, mut gone) = self.take(leader_rtt);
-            let (mut wanted, mut guests) = (feeds.rooms(), rooms.presence.local_guests());
-            while !(pages.is_empty() && gone.is_empty() && wanted.is_empty() && guests.is_empty()) {
-                let codes = last(&mut wanted);
-                let request = PagesRequest {
-                    cluster_id: rooms.cluster_id.clone().into(),
-                    pages: last(&mut pages),
-                    gone: last(&mut gone),
-                    guests: last(&mut guests).iter().map(|id| id.to_wire().into()).collect(),
-                    rooms: codes.iter().map(|code| code.as_str().to_owned()).collect(),
-                };
-                match tell(rooms, &request).await {
-                    Ok((reply, rtt)) => {
-                        // The call's own work is in it, so a shorter one is nearer to the truth.
-                        leader_rtt = rtt.min(leader_rtt + (rtt.saturating_sub(leader_rtt)) / 4);
-                        hand_out(feeds, &codes, reply);
-                    }
-                    Err(error) => {
-                        tracing::debug!(%error, "could not report this node's web listeners to the leader");
-                        break;
-                    }
-                }
+            let wanted: BTreeSet<_> = feeds.rooms().into_iter().chain(rooms.here.rooms()).collect();
+            link.known.retain(|code, _| wanted.contains(code));
+            if let Err(error) = link.round(self, Vec::from_iter(wanted)).await {
+                tracing::debug!(%error, "could not report this node's listeners to the leader");
+            }
+            for (code, listeners) in &link.known {
+                feeds.tell_listeners(code, listeners);
+                rooms.here.publish(code, listeners);
             }
         }
     }
@@ -123,28 +108,74 @@ fn last<T>(all: &mut Vec<T>) -> Vec<T> {
     all.split_off(all.len().saturating_sub(IN_ONE_CALL))
 }
 
-/// The leader's answer, and the round trip to it.
-async fn tell(
-    rooms: &RoomsService,
-    request: &PagesRequest,
-) -> Result<(PagesReply, Duration), ApiError> {
-    let deadline = Instant::now() + EVERY;
-    let attempt = |leader| async {
-        let Leader::There(way) = leader else {
-            return Ok((rooms.hear_pages(request)?, Duration::ZERO));
-        };
-        let mut client =
-            ForwardClient::new(way.channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
-        let (began, call) = (Instant::now(), rooms.forwarder.links().request(request.clone()));
-        let reply =
-            timeout_at(deadline, client.pages(call)).await.map_err(|_| ApiError::Unknown)?;
-        Ok((reply.map_err(|status| judge(&status))?.into_inner(), began.elapsed()))
-    };
-    rooms.forwarder.at_leader(RequestKind::Read, deadline, attempt).await
+/// What this node and the leader know of each other's listeners.
+struct LeaderLink<'a> {
+    rooms: &'a RoomsService,
+    rtt: Duration,
+    outbox: Outbox,
+    /// The leader's last page for each room that is watched here.
+    known: BTreeMap<RoomCode, RoomListeners>,
 }
 
-fn hand_out(feeds: &Feeds, codes: &[RoomCode], reply: PagesReply) {
-    for (code, listeners) in codes.iter().zip(&reply.rooms) {
-        feeds.tell_listeners(code, listeners);
+impl LeaderLink<'_> {
+    /// Reports this node's listeners, and updates the pages of the `wanted` rooms.
+    async fn round(&mut self, relay: &Relay, mut wanted: Vec<RoomCode>) -> Result<(), ApiError> {
+        if self.rooms.group.is_edge() {
+            self.send_summaries(relay).await?;
+        } else {
+            self.send_pages(relay).await?;
+        }
+        while !wanted.is_empty() {
+            let codes = last(&mut wanted);
+            let version = |code: &RoomCode| self.known.get(code).map_or(0, |it| it.version);
+            let versions = codes.iter().map(version).collect();
+            let rooms = codes.iter().map(RoomCode::to_string).collect();
+            let reply = self.call(PagesRequest { rooms, versions, ..Default::default() }).await?;
+            for (code, page) in codes.into_iter().zip(reply.rooms) {
+                let known = self.known.entry(code).or_default();
+                if page.version == 0 || page.version != known.version {
+                    *known = page;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn send_pages(&mut self, relay: &Relay) -> Result<(), ApiError> {
+        let (mut pages, mut gone) = relay.take(self.rtt);
+        let mut guests = self.rooms.presence.local_guests();
+        while !(pages.is_empty() && gone.is_empty() && guests.is_empty()) {
+            let request = PagesRequest {
+                pages: last(&mut pages),
+                gone: last(&mut gone),
+                guests: last(&mut guests).iter().map(|id| id.to_wire().into()).collect(),
+                ..PagesRequest::default()
+            };
+            self.call(request).await?;
+        }
+        Ok(())
+    }
+
+    async fn send_summaries(&mut self, relay: &Relay) -> Result<(), ApiError> {
+        let (pages, gone) = relay.take(Duration::ZERO);
+        self.rooms.record_pages(&PagesRequest { pages, gone, ..PagesRequest::default() })?;
+        self.outbox.fill(&self.rooms.presence, self.rtt);
+        while let Some(report) = self.outbox.front() {
+            let request = PagesRequest { edge: Some(report), ..PagesRequest::default() };
+            if self.call(request).await?.start_over {
+                self.outbox = Outbox::new(self.rooms.group.status().id);
+                self.outbox.fill(&self.rooms.presence, self.rtt);
+            } else {
+                self.outbox.acknowledge();
+            }
+        }
+        Ok(())
+    }
+
+    async fn call(&mut self, request: PagesRequest) -> Result<PagesReply, ApiError> {
+        let (reply, rtt) = self.rooms.exchange_presence(request).await?;
+        // The call's own work is in it, so a shorter one is nearer to the truth.
+        self.rtt = rtt.min(self.rtt + rtt.saturating_sub(self.rtt) / 4);
+        Ok(reply)
     }
 }

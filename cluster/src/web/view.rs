@@ -252,6 +252,7 @@ impl You {
 #[serde(tag = "type", rename = "here")]
 pub struct Here<'a> {
     total: u32,
+    people: u32,
     listeners: Vec<Listener<'a>>,
 }
 
@@ -271,7 +272,7 @@ impl<'a> Here<'a> {
             state: &listener.state,
             bound_ns: listener.offset_error_ns.map(round_up),
         });
-        Self { total: room.total, listeners: listeners.collect() }
+        Self { total: room.total, people: room.people, listeners: listeners.collect() }
     }
 }
 

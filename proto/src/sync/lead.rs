@@ -66,27 +66,16 @@ const UNKNOWN_NS: i64 = i64::MAX;
 
 /// A person, or the people of one place.
 #[derive(Clone, Copy, Debug)]
-struct Party {
-    rtt_ns: i64,
-    need: Need,
+pub struct Party {
+    /// The round trip to the leader, nanoseconds.
+    pub rtt_ns: i64,
+    /// What it needs; `i64::MAX` nanoseconds if it does not say.
+    pub need: Need,
 }
 
 impl Party {
-    /// Half a round trip is the way there.
-    fn way_ns(&self) -> i64 {
-        self.rtt_ns / 2
-    }
-
-    fn beyond_and_need_ns(&self) -> (i64, i64) {
-        (self.need.ns.saturating_sub(self.way_ns()), self.need.ns)
-    }
-}
-
-impl Audience {
-    /// A person is as far as their farthest stream, and needs what their slowest one does. A place has the median of its
-    /// people, the lower one of two. Places above `max(3 × their median, 500 ms)` are left out, and so are those whose needs
-    /// can't be relied on, while they are fewer than the others.
-    pub fn of<'a>(streams: impl Iterator<Item = Stream<'a>>) -> Self {
+    /// One party for each origin that has fetched sound.
+    pub fn of_streams<'a>(streams: impl Iterator<Item = Stream<'a>>) -> Vec<Self> {
         let unknown = Need { ns: UNKNOWN_NS, is_unsteady: false };
         let mut people: BTreeMap<(Option<Origin>, &str), Party> = BTreeMap::new();
         for stream in streams.filter(|stream| stream.has_sound) {
@@ -103,7 +92,29 @@ impl Audience {
             let rtt_ns = median(people.iter().map(|person| person.rtt_ns))?;
             Some(Party { rtt_ns, need: median(people.iter().map(|person| person.need))? })
         };
-        let mut places: Vec<Party> = homes.into_values().filter_map(place).collect();
+        homes.into_values().filter_map(place).collect()
+    }
+
+    /// Half a round trip is the way there.
+    fn way_ns(&self) -> i64 {
+        self.rtt_ns / 2
+    }
+
+    fn beyond_and_need_ns(&self) -> (i64, i64) {
+        (self.need.ns.saturating_sub(self.way_ns()), self.need.ns)
+    }
+}
+
+impl Audience {
+    /// A person is as far as their farthest stream, and needs what their slowest one does. A place has the median of its
+    /// people, the lower one of two. Places above `max(3 × their median, 500 ms)` are left out, and so are those whose needs
+    /// can't be relied on, while they are fewer than the others.
+    pub fn of<'a>(streams: impl Iterator<Item = Stream<'a>>) -> Self {
+        Self::of_parties(Party::of_streams(streams))
+    }
+
+    /// As [`Self::of`], from what [`Party::of_streams`] returned, possibly on several nodes.
+    pub fn of_parties(mut places: Vec<Party>) -> Self {
         places.sort_unstable_by_key(|place| place.rtt_ns);
         let Some(middle_rtt_ns) = median(places.iter().map(|place| place.rtt_ns)) else {
             return Self::default();

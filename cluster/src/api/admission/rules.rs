@@ -201,7 +201,7 @@ pub fn need(path: &str) -> Need {
         Some(("Speakers", "List" | "Watch") | ("Plays", "Recent" | "Stats" | "ListeningNow")) => {
             Need::Read
         }
-        Some(("Lyrics", "Get")) => Need::Read,
+        Some(("Lyrics", "Get") | ("Listeners", "Watch")) => Need::Read,
         Some(("Podcasts", "List")) => Need::Read,
         Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
         Some(("Radio", "Similar")) => Need::Read,

@@ -8,6 +8,7 @@ use jam_proto::ids::PersonId;
 use tokio::time::Instant;
 
 use super::Presence;
+use super::heard::release;
 
 /// A guest counts as connected for this long after the last report, which covers a move to another node.
 const GRACE: Duration = Duration::from_secs(30);
@@ -18,9 +19,20 @@ pub(super) struct Guests {
     local: BTreeMap<PersonId, usize>,
     /// When a node last reported each guest.
     reported: BTreeMap<PersonId, Instant>,
+    /// The number of edges that each guest is connected to. Edges report only changes.
+    at_edges: BTreeMap<PersonId, u32>,
 }
 
 impl Guests {
+    pub(super) fn arrive_at_edge(&mut self, guest: PersonId) {
+        *self.at_edges.entry(guest).or_default() += 1;
+    }
+
+    pub(super) fn leave_edge(&mut self, guest: PersonId, now: Instant) {
+        release(&mut self.at_edges, guest);
+        self.reported.insert(guest, now);
+    }
+
     pub(super) fn sweep(&mut self, now: Instant) {
         self.reported.retain(|_, at| now < *at + GRACE);
     }
@@ -57,6 +69,7 @@ impl Presence {
         let inner = self.lock();
         inner.known_from.is_none_or(|known_from| known_from <= now)
             && !inner.guests.local.contains_key(&guest)
+            && !inner.guests.at_edges.contains_key(&guest)
             && !inner.guests.reported.contains_key(&guest)
     }
 }

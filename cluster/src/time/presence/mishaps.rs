@@ -44,6 +44,8 @@ impl Presence {
         page.counter("jam_listener_underruns_total", help, underruns);
         let help = "Times that a listener was silent while its room played.";
         page.counter("jam_listener_gaps_total", help, gaps);
+        let help = "Listeners in the summaries that edges have sent to this node.";
+        page.gauge("jam_listeners_at_edges", help, self.lock().edge_devices as f64);
         let opts = Opts::new("jam_listeners_by_kind", "Listeners that report to this node.");
         let kinds = IntGaugeVec::new(opts, &["kind"]).expect("the name and the label are valid");
         let streams = &self.lock().streams;

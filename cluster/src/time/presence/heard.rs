@@ -1,0 +1,156 @@
+//! The listeners of one room: those who report to this node, and the summaries of edges. Counts are kept up to date, so reading
+//! one costs the same in a room of any size.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jam_proto::ids::PersonId;
+use jam_proto::sync::lead::{Audience, Need, Party, Reported, Stream};
+use jam_proto::wire::peer::v1::{PresenceSummary, SiteDelay};
+use jam_proto::wire::v1::Listener;
+use tokio::time::Instant;
+
+use super::{LOOK_FOR, Measured, StreamId};
+
+/// The lead is computed from about this many sites of edges.
+pub(super) const SAMPLE_SITES: usize = 1024;
+/// With more direct listeners, a room's lead is computed only as often as they report.
+const CROWD: usize = 500;
+const CROWD_LOOK_FOR: Duration = Duration::from_secs(1);
+
+/// A room that somebody listens to.
+#[derive(Debug, Default)]
+pub(super) struct Heard {
+    pub listeners: BTreeMap<StreamId, Present>,
+    /// By the edge's node id. Boxed, because a map allocates room for eleven values at once.
+    pub summaries: BTreeMap<u64, Box<PresenceSummary>>,
+    /// For each [`person_key`], the number of streams and summaries that have it.
+    pub people: BTreeMap<u64, u32>,
+    /// Changes with each report, summary and departure.
+    pub version: u64,
+    audience: Option<(Audience, Instant)>,
+}
+
+#[derive(Debug)]
+pub(super) struct Present {
+    pub listener: Listener,
+    pub measured: Measured,
+    pub reported: Reported,
+    pub key: u64,
+}
+
+/// Identifies a person on all nodes: by id, or by name without a login.
+pub(super) fn person_key(id: Option<PersonId>, name: &str) -> u64 {
+    let mut hasher = blake3::Hasher::new();
+    match id {
+        Some(id) => hasher.update(&[1]).update(&id.0),
+        None => hasher.update(&[0]).update(name.as_bytes()),
+    };
+    let mut key = [0; 8];
+    key.copy_from_slice(&hasher.finalize().as_bytes()[..8]);
+    u64::from_le_bytes(key)
+}
+
+/// `count` evenly spaced items, of which the last is the last of `all`. Items repeat if there are too few.
+pub(super) fn resample<T>(all: &[T], count: usize) -> impl Iterator<Item = &T> {
+    (1..=count).filter_map(move |nth| all.get((nth * all.len()).div_ceil(count).checked_sub(1)?))
+}
+
+pub(super) fn party(site: &SiteDelay) -> Party {
+    Party { rtt_ns: site.rtt_ns, need: Need { ns: site.need_ns, is_unsteady: site.is_unsteady } }
+}
+
+/// Counts a key down, and removes it at zero.
+pub(super) fn release<K: Ord>(counts: &mut BTreeMap<K, u32>, key: K) {
+    if let Some(count @ 2..) = counts.remove(&key) {
+        counts.insert(key, count - 1);
+    }
+}
+
+impl Heard {
+    /// Adds, replaces or removes a direct listener.
+    pub fn set_listener(&mut self, stream: StreamId, present: Option<Present>) {
+        let new = present.as_ref().map(|it| it.key);
+        let old = match present {
+            Some(present) => self.listeners.insert(stream, present),
+            None => self.listeners.remove(&stream),
+        };
+        self.replace_people(old.map(|it| it.key).as_slice(), new.as_slice());
+    }
+
+    /// Replaces the summary of an edge. One without devices removes it.
+    pub fn set_summary(&mut self, edge: u64, summary: PresenceSummary) {
+        let old = self.summaries.remove(&edge).map(|it| it.people).unwrap_or_default();
+        if summary.devices == 0 {
+            return self.replace_people(&old, &[]);
+        }
+        self.replace_people(&old, &summary.people);
+        self.summaries.insert(edge, Box::new(summary));
+    }
+
+    /// With sorted lists, only their difference touches the map.
+    fn replace_people(&mut self, old: &[u64], new: &[u64]) {
+        let mut old = old.iter().copied().peekable();
+        for key in new {
+            while let Some(gone) = old.next_if(|it| it < key) {
+                release(&mut self.people, gone);
+            }
+            if old.next_if_eq(key).is_none() {
+                *self.people.entry(*key).or_default() += 1;
+            }
+        }
+        old.for_each(|gone| release(&mut self.people, gone));
+    }
+
+    pub fn devices(&self) -> usize {
+        self.listeners.len() + self.summaries.values().map(|it| it.devices as usize).sum::<usize>()
+    }
+
+    /// The listeners that are known by name, with their ids. Direct ones come first.
+    pub fn named(&self) -> impl Iterator<Item = (Option<PersonId>, &Listener)> {
+        let direct = self.listeners.values().map(|it| (it.measured.person, &it.listener));
+        let at_edges = self.summaries.values().flat_map(|it| &it.named);
+        direct.chain(
+            at_edges.filter_map(|it| {
+                Some((PersonId::from_wire(&it.person).ok(), it.listener.as_ref()?))
+            }),
+        )
+    }
+
+    /// The direct listeners, as they count for the lead.
+    pub fn streams(&self) -> impl Iterator<Item = Stream<'_>> {
+        self.listeners.values().map(|Present { listener, measured, reported, .. }| Stream {
+            origin: measured.origin,
+            user: &listener.user,
+            has_sound: measured.has_sound,
+            rtt_ns: measured.rtt_ns,
+            need: reported.need(),
+        })
+    }
+
+    /// How many sites the edges have.
+    fn edge_sites(&self) -> usize {
+        self.summaries.values().map(|it| it.sites as usize).sum()
+    }
+
+    /// About `most` of the edges' sites. Each edge weighs as much as it has sites.
+    pub fn sample_edges(&self, most: usize) -> impl Iterator<Item = Party> {
+        let all = self.edge_sites().max(most);
+        let share = move |sites: u32| (sites as usize * most).div_ceil(all);
+        self.summaries.values().flat_map(move |it| resample(&it.delays, share(it.sites))).map(party)
+    }
+
+    pub fn audience(&mut self, now: Instant) -> &Audience {
+        let kept = if self.listeners.len() > CROWD { CROWD_LOOK_FOR } else { LOOK_FOR };
+        let cached = self.audience.take().filter(|(_, at)| now < *at + kept);
+        let audience = cached.unwrap_or_else(|| {
+            let mut direct = Party::of_streams(self.streams());
+            direct.sort_unstable_by_key(|it| it.need);
+            // Thinned out as much as the edges' sites are.
+            let share = (direct.len() * SAMPLE_SITES).div_ceil(self.edge_sites().max(SAMPLE_SITES));
+            let sites = resample(&direct, share).copied().chain(self.sample_edges(SAMPLE_SITES));
+            (Audience::of_parties(sites.collect()), now)
+        });
+        &self.audience.insert(audience).0
+    }
+}
