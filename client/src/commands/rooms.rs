@@ -174,7 +174,7 @@ fn status_field(view: &View, field: StatusField) -> String {
         StatusField::Position => text::clock(sounding.position),
         StatusField::Repeat => repeat_name(view.room.repeat()).to_owned(),
         StatusField::Songs => view.room.queue_len_at(view.settled()).to_string(),
-        StatusField::Listeners => view.reply.listeners.len().to_string(),
+        StatusField::Listeners => listener_count(view).to_string(),
         StatusField::Current(field) => {
             sounding.entry.map(|entry| field.of(&entry)).unwrap_or_default()
         }
@@ -188,7 +188,7 @@ fn status_json(view: &View) -> Value {
     let queue: Vec<Value> =
         view.room.queue_at(view.settled()).iter().map(|entry| remarks.json(entry)).collect();
     let listeners: Vec<Value> = view.reply.listeners.iter().map(listener_json).collect();
-    json!({
+    let mut status = json!({
         "room": view.room.code().as_str(),
         "name": view.room.name(),
         "revision": view.room.revision().0,
@@ -209,7 +209,15 @@ fn status_json(view: &View) -> Value {
         "expires_in_secs": view.reply.expires_in_secs,
         "queue": queue,
         "listeners": listeners,
-    })
+    });
+    if view.reply.unlisted > 0 {
+        status["unlisted"] = view.reply.unlisted.into();
+    }
+    status
+}
+
+fn listener_count(view: &View) -> usize {
+    view.reply.listeners.len() + view.reply.unlisted as usize
 }
 
 fn listener_json(listener: &wire::Listener) -> Value {
@@ -280,6 +288,9 @@ fn status_text(view: &View) -> String {
         let rows: Vec<Vec<String>> = view.reply.listeners.iter().map(listener_row).collect();
         out +=
             &format!("Here ({}):\n{}", one_each(&view.reply.listeners).len(), text::table(&rows));
+    }
+    if view.reply.unlisted > 0 {
+        out += &format!("\n  and {}", text::count(view.reply.unlisted as usize, "more device"));
     }
     out
 }

@@ -49,6 +49,8 @@ pub(super) struct LineView<'a> {
     /// All of the current song is on this machine.
     pub song_here: bool,
     pub here: &'a [wire::Listener],
+    /// How many more people listen.
+    pub unlisted: usize,
     pub volume: u8,
     pub muted: bool,
 }
@@ -134,7 +136,7 @@ impl LineView<'_> {
         };
         let parts = [
             Part(vec![name.clone(), text::fit(&name, SONG_MIN)]),
-            Part(people(&one_each(self.here))),
+            Part(people(&one_each(self.here), self.unlisted)),
             Part(followed::in_words(self.followed).into_iter().collect()),
             Part(sync.unwrap_or_default()),
             Part(
@@ -179,13 +181,13 @@ fn shortened<const N: usize>(mut parts: [Part; N], yielding: &[usize], width: us
 }
 
 /// Who is here: with how well each is in time, by name, some by name, counted, or not at all.
-fn people(here: &[wire::Listener]) -> Vec<String> {
+fn people(here: &[wire::Listener], unlisted: usize) -> Vec<String> {
     if here.is_empty() {
         return Vec::new();
     }
     let named = |most: usize, name: &dyn Fn(&wire::Listener) -> String| {
         let names: Vec<String> = here.iter().take(most).map(name).collect();
-        let more = match here.len().saturating_sub(most) {
+        let more = match here.len().saturating_sub(most) + unlisted {
             0 => String::new(),
             more => format!(" and {more} more"),
         };
@@ -199,7 +201,7 @@ fn people(here: &[wire::Listener]) -> Vec<String> {
         named(NAMES_MAX, &in_time),
         named(NAMES_MAX, &name),
         named(NAMES_FEW, &name),
-        format!("{} here", here.len()),
+        format!("{} here", here.len() + unlisted),
         String::new(),
     ]
 }

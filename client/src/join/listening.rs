@@ -4,13 +4,13 @@ use std::future::pending;
 use std::time::Duration;
 
 use jam_proto::author::Author;
-use jam_proto::wire::v1 as wire;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use super::device::Device;
 use super::expelled;
 use super::notices::Notices;
+use super::presence::Here;
 use super::summary::Summary;
 use crate::error::Failure;
 use crate::join::signals::EndSignals;
@@ -35,7 +35,7 @@ pub(super) struct Listening {
     pub device: Device,
     /// Who presses the keys.
     pub user: Author,
-    pub here: watch::Receiver<Vec<wire::Listener>>,
+    pub here: watch::Receiver<Here>,
     pub summary: Summary,
     /// Why no leader's clock is heard, while none is.
     pub unheard: Option<Unheard>,
@@ -47,7 +47,7 @@ impl Listening {
         listener: Listener,
         device: Device,
         user: Author,
-        here: watch::Receiver<Vec<wire::Listener>>,
+        here: watch::Receiver<Here>,
         is_json: bool,
     ) -> Self {
         let (summary, notices) = (Summary::default(), Notices::new(is_json));

@@ -104,6 +104,7 @@ impl<'a> Plain<'a> {
             self.screen.tell(line.to_string());
         }
         if is_live {
+            let here = listening.here.borrow();
             let line = LineView {
                 room: look.room.as_deref(),
                 now: look.now,
@@ -114,7 +115,8 @@ impl<'a> Plain<'a> {
                 with_keys: self.with_keys,
                 status: &look.status,
                 song_here: look.song_here,
-                here: &listening.here.borrow(),
+                here: &here.listeners,
+                unlisted: here.unlisted,
                 volume: listening.device.volume().percent,
                 muted: listening.device.volume().is_muted,
             };

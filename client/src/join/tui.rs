@@ -235,7 +235,8 @@ impl<'a> Tui<'a> {
     fn tick(&mut self, listening: &mut Listening) {
         let (_, lines) = listening.look(true);
         if listening.here.has_changed().unwrap_or(false) {
-            self.model.here = listening.here.borrow_and_update().clone();
+            let here = listening.here.borrow_and_update().clone();
+            (self.model.here, self.model.unlisted) = (here.listeners, here.unlisted);
         }
         self.model.unheard = listening.unheard.clone();
         self.model.tick(&lines);

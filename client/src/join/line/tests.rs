@@ -78,6 +78,7 @@ fn lines_among(
         status,
         song_here: false,
         here: &here,
+        unlisted: 0,
         volume: 80,
         muted: false,
     }

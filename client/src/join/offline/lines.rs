@@ -99,6 +99,7 @@ fn block(look: &ListenerSnapshot, volume: Volume, with_keys: bool) -> Vec<String
         status: &look.status,
         song_here: true,
         here: &[],
+        unlisted: 0,
         volume: volume.percent,
         muted: volume.is_muted,
     };

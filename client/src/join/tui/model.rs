@@ -97,6 +97,8 @@ pub(super) struct Model {
     pub theme: Theme,
     pub look: ListenerSnapshot,
     pub here: Vec<wire::Listener>,
+    /// How many more people listen.
+    pub unlisted: usize,
     pub unheard: Option<Unheard>,
     pub volume: Volume,
     pub speakers: Speakers,
@@ -145,6 +147,7 @@ impl Model {
             theme,
             look,
             here: Vec::new(),
+            unlisted: 0,
             unheard: None,
             volume,
             speakers: Speakers::default(),

@@ -12,6 +12,7 @@ use jam_proto::wire::v1::accounts_client::AccountsClient;
 use jam_proto::wire::v1::auth_client::AuthClient;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::cluster_settings_client::ClusterSettingsClient;
+use jam_proto::wire::v1::listeners_client::ListenersClient;
 use jam_proto::wire::v1::machines_client::MachinesClient;
 use jam_proto::wire::v1::plays_client::PlaysClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
@@ -46,6 +47,10 @@ impl NodeClient {
     pub fn rooms(&self) -> RoomsClient<Signed> {
         // A snapshot of a room holds its whole queue, 10,000 entries of up to 1 KiB.
         RoomsClient::new(self.0.clone()).max_decoding_message_size(64 << 20)
+    }
+    /// Who listens to a room.
+    pub fn listeners(&self) -> ListenersClient<Signed> {
+        ListenersClient::new(self.0.clone())
     }
     /// Uploads and fetches.
     pub fn songs(&self) -> SongsClient<Signed> {

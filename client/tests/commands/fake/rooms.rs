@@ -96,6 +96,7 @@ impl Rooms for FakeNode {
             term: 1,
             epoch: 1,
             listeners: Vec::new(),
+            unlisted: 0,
             stale_ms,
         };
         Ok(Response::new(reply))

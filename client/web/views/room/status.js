@@ -60,8 +60,9 @@ export function roomTabs(part) {
   return chips(labels, base + part);
 }
 
-/** The node counts devices, and lists the first of them. Among those, a person counts once. */
+/** A person counts once. An older node counts only devices, and lists the first of them. */
 export function headcount() {
-  const { total = 0, listeners = [] } = visit.room?.here ?? {};
+  const { total = 0, people = 0, listeners = [] } = visit.room?.here ?? {};
+  if (people && total > listeners.length) return people;
   return total - listeners.length + new Set(listeners.map(({ user }) => user)).size;
 }

@@ -78,7 +78,7 @@ fn listeners(model: &Model) -> String {
     let present = model.people().into_iter().filter(|person| person.device.is_some());
     let mut names: Vec<String> = present.map(|person| text::clean(person.name)).collect();
     names.dedup();
-    match names.len() {
+    match names.len() + model.unlisted {
         0 => String::new(),
         count => format!("{count} listening: {}", names.join(", ")),
     }

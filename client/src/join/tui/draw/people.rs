@@ -35,7 +35,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
     let votes = model.sounding().entry.map(|entry| room.votes(entry.id)).unwrap_or_default();
     let tally = format!("{} to skip", text::tally(votes.voters.len(), votes.needed));
     let parts = [
-        Some(format!("{} here", one_each(&model.here).len())),
+        Some(format!("{} here", one_each(&model.here).len() + model.unlisted)),
         (!votes.voters.is_empty()).then_some(tally),
         Some(format!("code {}", room.code())),
     ];
@@ -43,20 +43,22 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
     if has_rights {
         canvas.line(&mut area, &rights::in_words(&model.user, room, model.at()), model.theme.muted);
     }
+    // A member who is not on a partial list may be listening.
+    let absent = if model.unlisted == 0 { "away" } else { "" };
     let table = Table::new(COLUMNS, area.width);
     table.list(canvas, area, &model.people_cursor, people.len(), |row| {
         let person = people.get(row)?;
         let style = if person.device.is_some() { Style::new() } else { model.theme.muted };
-        Some((cells(person, person.name == model.user.name()), style))
+        Some((cells(person, person.name == model.user.name(), absent), style))
     });
 }
 
-fn cells(person: &Person, is_user: bool) -> [String; 10] {
+fn cells(person: &Person, is_user: bool, absent: &str) -> [String; 10] {
     let name = format!("{}{}", text::clean(person.name), if is_user { " (you)" } else { "" });
     let (role, vote) =
         (person.role.as_str().to_owned(), if person.has_voted { "skip" } else { "" });
     let Some(device) = person.device else {
-        return [&*name, &role, vote, "", "", "", "", "", "", "away"].map(str::to_owned);
+        return [&*name, &role, vote, "", "", "", "", "", "", absent].map(str::to_owned);
     };
     [
         name,
