@@ -60,7 +60,7 @@ impl Forward for ForwardService {
         request: Request<BarrierRequest>,
     ) -> Result<Response<BarrierReply>, Status> {
         self.check(&request.into_inner().cluster_id)?;
-        let deadline = Instant::now() + BARRIER_TIMEOUT;
+        let deadline = Instant::now() + self.rooms.group.distance().allow_for(BARRIER_TIMEOUT);
         let applied = self.forwarder.barrier_here(deadline).await?;
         Ok(Response::new(BarrierReply { applied }))
     }
