@@ -20,6 +20,7 @@
  * @property {number} from_ns
  * @property {number | null} until_ns
  * @property {boolean} playing
+ * @property {boolean} [interrupted] A new clock epoch holds the song.
  * @property {number} position_ns In the song, at `from_ns`.
  * @property {Song | null} song
  */

@@ -24,6 +24,8 @@ pub struct RenderedBlock {
     pub state: PlayerState,
     /// The quality of what sounds.
     pub quality: Option<Quality>,
+    /// Whether it is silent because a new clock epoch holds the song.
+    pub is_interrupted: bool,
 }
 
 impl RenderedBlock {

@@ -70,6 +70,7 @@ impl SilenceMeter {
             match piece.state {
                 PlayerState::Playing => sounding += frames,
                 PlayerState::Starved => starved += frames,
+                PlayerState::Paused if piece.is_interrupted => starved += frames,
                 PlayerState::Joining | PlayerState::Paused | PlayerState::Ended => {}
             }
         }

@@ -7,7 +7,7 @@ import { Output } from './output.js';
 import { keepAwake, release, route } from './phone.js';
 import { Scheduler } from './scheduler.js';
 import { Songs } from './songs.js';
-import { lengthOf, positionAt, sounding, spanAt } from './timeline.js';
+import { interruptedNs, lengthOf, positionAt, sounding, spanAt } from './timeline.js';
 
 /** @import {Span} from '../api.js' */
 
@@ -51,6 +51,7 @@ export class Player {
   /** The output's steps while it settled, before it first sounded. @type {number | null} */
   #stepsBefore = null;
   #lookedNs = 0;
+  #wasInterrupted = false;
   #turned = { wallMs: Date.now(), pageMs: performance.now() };
   #ranMs = 0;
   /** Shared time at the last turn, if a song was audible then. @type {number | null} */
@@ -212,6 +213,7 @@ export class Player {
       this.#counts.changes += 1;
       this.#stampNs = null;
     }
+    if (this.#stepsBefore !== null) this.#countInterruption(spans, nowNs);
     this.#judge(spanAt(spans, line.originNs + earliest * line.stepNs), scheduler.soundsAt(earliest), nowNs);
     if (this.state === 'playing') this.#stepsBefore ??= output.stamps.steps;
     return hasMore;
@@ -222,6 +224,16 @@ export class Player {
     const lacking = this.state === 'joining' ? 'joining' : 'starved';
     if (sounding(due)) this.#setState(sounds ? 'playing' : lacking, nowNs);
     else this.#setState(!due ? lacking : due.song ? 'paused' : 'ended', nowNs);
+  }
+
+  /** Counts the silence that a new clock epoch has caused since the last turn. @param {Span[]} spans @param {number} nowNs */
+  #countInterruption(spans, nowNs) {
+    const elapsedNs = localNs() - this.#lookedNs;
+    if (elapsedNs <= 0) return;
+    const silentNs = interruptedNs(spans, nowNs - elapsedNs, nowNs);
+    if (silentNs > 0 && !this.#wasInterrupted) this.#counts.silences += 1;
+    this.#counts.silent_ns += silentNs;
+    this.#wasInterrupted = silentNs > 0;
   }
 
   /** Counts each silence while a song is due. @param {Player['state']} state @param {number | null} nowNs */

@@ -20,6 +20,17 @@ export const lengthOf = (song) => (song.frames * 1e9) / song.sample_rate;
 /** The song that a span plays. @param {Span | null} span */
 export const sounding = (span) => (span?.playing ? span.song : null);
 
+/**
+ * For how long new clock epochs hold the song between two instants.
+ * @param {Span[]} spans
+ * @param {number} fromNs
+ * @param {number} untilNs
+ */
+export const interruptedNs = (spans, fromNs, untilNs) =>
+  spans
+    .filter((span) => span.interrupted)
+    .reduce((sum, span) => sum + Math.max(0, Math.min(endOf(span), untilNs) - Math.max(span.from_ns, fromNs)), 0);
+
 /** Whether a span ends because its song does, and not by a command. @param {Span} span */
 export const playsToEnd = (span) => !!span.song && positionAt(span, endOf(span)) >= lengthOf(span.song) - ROUNDING_NS;
 

@@ -64,6 +64,8 @@ struct Span {
     from_ns: i64,
     until_ns: Option<i64>,
     playing: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    interrupted: bool,
     position_ns: i64,
     song: Option<Song>,
 }
@@ -123,6 +125,7 @@ impl Spans {
             from_ns: span.from.max(SharedTime(0)).as_nanos(),
             until_ns: span.until.map(SharedTime::as_nanos),
             playing: span.playing,
+            interrupted: !span.playing && span.entry.is_some() && room.is_interrupted_at(span.from),
             position_ns: span.position.as_nanos(),
             song: span.entry.map(|entry| Song::of(shard, &entry)),
         });

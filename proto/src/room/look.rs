@@ -189,6 +189,15 @@ impl Room {
         self.last_action.as_ref()
     }
 
+    /// Whether a new clock epoch holds a song at `time`: it is paused, and resumes although nobody has acted since.
+    pub fn is_interrupted_at(&self, time: SharedTime) -> bool {
+        let now = self.at(time);
+        !now.playing
+            && now.entry.is_some()
+            && self.last_action().is_none_or(|action| action.at <= time)
+            && now.until.is_some_and(|until| self.at(until).playing)
+    }
+
     /// While the clock stands: who stopped it. `None` in a room that was never played.
     pub fn stopped(&self) -> Option<&LastAction> {
         self.stopped.as_ref()

@@ -57,7 +57,10 @@ impl Renderer {
             state => state,
         };
         let quality = self.mixer.quality().filter(|_| voiced && is_whole);
-        let piece = RenderedBlock { block, playhead: self.playhead, step, due, state, quality };
+        let playhead = self.playhead;
+        let is_interrupted =
+            state == PlayerState::Paused && room.is_interrupted_at(playhead.time());
+        let piece = RenderedBlock { block, playhead, step, due, state, quality, is_interrupted };
         self.written += frames as u64;
         self.playhead = self.playhead.after(frames as f64 * step);
         self.last_dt_s = frames as f64 / f64::from(self.rate);

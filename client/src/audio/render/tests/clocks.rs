@@ -41,3 +41,23 @@ fn a_new_epoch_is_followed_at_once() {
     assert!(worst < CLOSE, "{worst}");
     assert_eq!(sim.renderer.jumps, 1);
 }
+
+#[test]
+fn the_gap_of_a_new_epoch_is_a_silence_and_a_pause_is_not() {
+    let mut sim = Sim::new(0.0, &[(44_100, 20.0)]);
+    sim.run_until(2.0);
+    sim.event(2.2, EventKind::Paused { nobody_listening: false });
+    sim.event(2.5, EventKind::Played);
+    sim.publish();
+    sim.run_until(3.0);
+    assert_eq!(sim.renderer.silence().times, 0);
+
+    let floor = SharedTime(Flicks::from_millis(3200).0);
+    sim.event(3.5, EventKind::EpochBumped { epoch: 2, floor });
+    sim.publish();
+    sim.view.epoch = 2;
+    sim.run_until(4.0);
+    let silence = sim.renderer.silence();
+    assert_eq!(silence.times, 1);
+    assert!((silence.total_ns - 300_000_000).abs() < 1_000_000, "{silence:?}");
+}
