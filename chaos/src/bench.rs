@@ -5,6 +5,7 @@
 //! systems beside it, come from a harness of their own, which `scripts/bench` calls; what it needs from Jam is here.
 
 pub mod curves;
+mod distant;
 pub mod handoff;
 pub mod keys;
 mod leader;
@@ -86,6 +87,11 @@ impl Bench {
 pub(crate) enum AnyBench {
     #[command(flatten)]
     Public(Bench),
+    /// Measure commands, a handover and a failover between distant nodes, and what a listener hears of them
+    #[command(
+        after_help = "Example:\n  jam-chaos bench distant --rtt-ms 80,120,150 --jitter-ms 20 --tls"
+    )]
+    Distant(distant::Distant),
     /// Measure pauses while a large state is saved, and the size of a room, a guest and a song
     #[command(after_help = "Example:\n  jam-chaos bench snapshot --rooms 10000")]
     Snapshot(curves::snapshot::Snapshot),
@@ -98,6 +104,7 @@ impl AnyBench {
     pub(crate) fn run(&self, output: Output) -> anyhow::Result<()> {
         match self {
             Self::Public(bench) => bench.run(output),
+            Self::Distant(distant) => distant.run(output),
             Self::Snapshot(snapshot) => block_on(snapshot.run(output)),
             Self::Edges(edges) => block_on(edges.run(output)),
         }

@@ -81,6 +81,20 @@ impl LocalCluster {
     }
 
     fn spawn_on(wires: Wires, dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
+        let mut cluster = Self::prepare(wires, dir, count, flags)?;
+        for node in 1..=count {
+            cluster.start_node(node)?;
+        }
+        Ok(cluster)
+    }
+
+    /// Ports, folders and certificates for nodes, none of which runs yet.
+    pub(crate) fn prepare(
+        wires: Wires,
+        dir: &Path,
+        count: usize,
+        flags: &[&str],
+    ) -> anyhow::Result<Self> {
         let bin = binaries()?;
         let tls = (wires == Wires::Encrypted).then(|| Tls::create(dir, count as u64));
         let tls = tls.transpose()?;
@@ -92,11 +106,14 @@ impl LocalCluster {
         let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
         let nodes = Nodes::new(dir, count)?;
         let dir = dir.to_owned();
-        let mut cluster = Self { dir, bin, world, tls, peer_ports, flags, nodes };
-        for node in 1..=count {
-            cluster.start_node(node)?;
-        }
-        Ok(cluster)
+        Ok(Self { dir, bin, world, tls, peer_ports, flags, nodes })
+    }
+
+    /// Where other nodes reach a node.
+    pub(crate) fn peer_address(&self, node: usize) -> String {
+        self.peer_ports
+            .get(node - 1)
+            .map_or_else(|| self.address(node), |port| format!("127.0.0.1:{port}"))
     }
 
     /// Starts a node (counted from 1) that is down.
@@ -107,10 +124,7 @@ impl LocalCluster {
     /// As [`Self::start_node`], with more flags for this node and this start only.
     pub fn start_node_with(&mut self, node: usize, flags: &[&str]) -> anyhow::Result<()> {
         let own_ports = !self.peer_ports.is_empty();
-        let peer_address = |node: usize| match own_ports {
-            true => format!("127.0.0.1:{}", self.peer_ports[node - 1]),
-            false => self.address(node),
-        };
+        let peer_address = |node: usize| self.peer_address(node);
         let own_door = own_ports.then(|| ["--peer-listen".to_owned(), peer_address(node)]);
         let certificates = self.tls.as_ref().map(|tls| tls.node_flags(node as u64));
         let origins: Vec<String> = self.nodes.ids().map(|node| self.url(node)).collect();

@@ -4,6 +4,7 @@ mod bench;
 mod catalog;
 mod check_script;
 mod cluster_script;
+mod distant;
 mod listening;
 mod people;
 mod rules;
