@@ -157,6 +157,7 @@ impl Session<'_> {
         let mut tasks = JoinSet::new();
         let mut listening = self.start(&target, cache, &mut tasks)?;
         let cluster = target.cluster.with_directory(listening.listener.nodes().clone());
+        target.cluster = cluster.clone();
         let edited = Target::new(options, cluster.clone(), target.room.clone());
         let ended = match settings {
             Some(settings) => {
@@ -197,7 +198,7 @@ impl Session<'_> {
         tasks: &mut JoinSet<()>,
     ) -> Result<Listening, Failure> {
         let (Target { cluster, room, .. }, Self { options, args, spec, user, .. }) = (target, self);
-        let listener = Listener::start(ListenerConfig {
+        let config = ListenerConfig {
             dialer: cluster.dialer().clone(),
             cluster: cluster.id().to_vec(),
             addresses: cluster.addresses(),
@@ -206,7 +207,8 @@ impl Session<'_> {
             cache,
             quality: args.quality,
             player: player_config(spec.clone(), args, options.trims()?),
-        })?;
+        };
+        let listener = Listener::start_among(config, cluster.directory())?;
         let (Identity { id, name, start }, is_json) = (&self.identity, self.output.is_json());
         let account = options.login.as_ref().filter(|login| !login.saved().reach.as_guest);
         let speaker = account.map(|_| Speaker::new(&listener, *id, name, args.volume, *start));

@@ -129,8 +129,16 @@ impl Listener {
     /// # Errors
     /// If the output can't be opened, or there is no thread.
     pub fn start(config: ListenerConfig) -> Result<Self, Failure> {
+        let nodes = NodeDirectory::new(config.dialer.clone(), config.addresses.clone());
+        Self::start_among(config, nodes)
+    }
+
+    /// As [`Self::start`], with nodes whose roles are already known.
+    pub(crate) fn start_among(
+        config: ListenerConfig,
+        nodes: Arc<NodeDirectory>,
+    ) -> Result<Self, Failure> {
         let world = config.dialer.world().clone();
-        let nodes = NodeDirectory::new(config.dialer, config.addresses);
         let (reporter, news) = Reporter::new();
         let room: Arc<ArcSwapOption<Room>> = Arc::default();
         let view: Arc<ArcSwapOption<ClockView>> = Arc::default();

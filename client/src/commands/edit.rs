@@ -64,16 +64,21 @@ impl<'a> Editor<'a> {
         Self { options, target, output, seen: None, edited: Some(Revision(0)) }
     }
 
-    /// Gets ready for one more edit over the same connection. What a listener has `seen` saves a round trip.
+    /// Gets ready for one more edit at the listener's home node. What a listener has `seen` saves a round trip.
     pub(super) async fn go_on(&mut self, seen: Option<Seen>) {
         let cluster = &mut self.target.cluster;
         cluster.extend(self.options.deadline);
-        if seen.as_ref().is_some_and(|seen| seen.leader != cluster.status().leader) {
+        if !cluster.use_home() {
             // The node in use may hang. If no other one answers, the edit says so.
             let _ = cluster.refind().await;
         }
         let is_current = |seen: &Seen| self.edited.is_some_and(|last| seen.room.revision() >= last);
         self.seen = seen.filter(is_current).map(|seen| View::at(&seen.room, seen.now));
+    }
+
+    /// Holds no connection until the next edit.
+    pub(super) fn release(&mut self) {
+        self.target.cluster.release();
     }
 
     /// `jam play`

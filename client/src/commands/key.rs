@@ -18,7 +18,13 @@ pub(super) fn edits(options: &Options, target: Target) -> Edit<'_> {
     let editor = Rc::new(Mutex::new(Editor::of(options, target, Output::silent())));
     Box::new(move |pressed| {
         let editor = editor.clone();
-        async move { press(&mut *editor.lock().await, pressed).await }.boxed_local()
+        let pressing = async move {
+            let mut editor = editor.lock().await;
+            let result = press(&mut editor, pressed).await;
+            editor.release();
+            result
+        };
+        pressing.boxed_local()
     })
 }
 
@@ -30,7 +36,9 @@ pub(super) fn submit(options: &Options, target: Target) -> Submit<'_> {
         let submitting = async move {
             let mut editor = editor.lock().await;
             editor.go_on(seen).await;
-            Ok(editor.send(&format!("{command:?}"), &command).await?.reply)
+            let sent = editor.send(&format!("{command:?}"), &command).await;
+            editor.release();
+            Ok(sent?.reply)
         };
         submitting.boxed_local()
     })

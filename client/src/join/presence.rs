@@ -51,8 +51,12 @@ pub(super) fn watch(
     tasks.spawn(async move {
         loop {
             sleep(PAUSE).await;
+            let moved = nodes.home_changed();
             if let Some(node) = nodes.dial_next().await {
-                follow(&node, &room, &here).await;
+                tokio::select! {
+                    () = follow(&node, &room, &here) => {}
+                    () = moved => {}
+                }
             }
         }
     });

@@ -1,8 +1,8 @@
 //! Shared time, as a listener knows it.
 //!
-//! Every node is asked, each on a connection of its own that carries nothing else, so that a probe never queues behind a
-//! song: the leader often, since its time is the reference, the others now and then, so that whoever leads next is
-//! known already. What is published is a map from this machine's raw clock to shared time that bends but never steps
+//! Two nodes are asked, each on a connection that carries nothing else, so that a probe never queues behind a song: the
+//! source often, and a spare now and then. The source is the home node if that is an edge, and otherwise the leader.
+//! What is published is a map from this machine's raw clock to shared time that bends but never steps
 //! while something sounds (`jam_proto::sync::slew`).
 //!
 //! All of it runs on a thread of its own: decoding or drawing must not delay a time stamp.
@@ -36,7 +36,7 @@ pub struct ClockConfig {
     pub view: Arc<ArcSwapOption<ClockView>>,
     /// Something sounds: no steps.
     pub sounding: Arc<AtomicBool>,
-    /// What the leader is told of this listener, about once a second.
+    /// What the source is told of this listener, about once a second.
     pub report: watch::Receiver<Option<ListenerReport>>,
     /// Where it is noted how far leaders say that the log is committed.
     pub commits: Arc<Commits>,

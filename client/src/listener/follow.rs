@@ -29,7 +29,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use crate::error::Failure;
 use crate::listener::clock::Commits;
-use crate::net::connection::nodes::NodeDirectory;
+use crate::net::connection::nodes::{Departure, NodeDirectory};
 use crate::net::news::{News, Outdated, Reporter};
 
 use freshness::Leaving;
@@ -99,6 +99,7 @@ impl Follower {
                 Err(ended) => ended,
             };
             self.config.followed.store(None);
+            self.config.nodes.lose_home();
             match ended {
                 Ended::Refused(failure) if self.config.room.load().is_none() => return failure,
                 Ended::Refused(failure) if FINAL.contains(&failure.code()) => {
@@ -165,15 +166,8 @@ impl Follower {
                 }
                 found = searched => {
                     search = None;
-                    let now = Instant::now();
-                    match (found, self.look(&watch, now)) {
-                        (Some(found), Some(why)) => {
-                            self.change(&watch, &found, why);
-                            (watch, heard, leaving) = (found, now, Leaving::default());
-                        }
-                        (None, Some(why)) => self.stay(&watch, why),
-                        // It has caught up meanwhile.
-                        (_, None) => {}
+                    if let Some(found) = self.choose(&watch, found) {
+                        (watch, heard, leaving) = (found, Instant::now(), Leaving::default());
                     }
                 }
                 _ = look.tick() => {
@@ -181,8 +175,12 @@ impl Follower {
                     if now.saturating_duration_since(heard) > SILENCE_TIMEOUT {
                         return Ended::Lost("the node stopped responding".into());
                     }
-                    let is_outdated = self.look(&watch, now).is_some();
-                    let is_due = leaving.is_due(is_outdated, now, rand::random_range(0.0..1.0));
+                    self.config.nodes.close_sound_except(&watch.address);
+                    let departs = self.config.nodes.departure().is_some();
+                    let is_outdated = self.look(&watch, now).is_some() || departs;
+                    // The clock's probes already spread departures over a second.
+                    let jitter = if departs { 0.0 } else { rand::random_range(0.0..1.0) };
+                    let is_due = leaving.is_due(is_outdated, now, jitter);
                     if !is_outdated {
                         search = None;
                     } else if is_due && search.is_none() {
@@ -198,6 +196,7 @@ impl Follower {
     /// and then have to wait.
     fn greet(&mut self, watch: &Watch) {
         self.config.cluster.clone_from(&watch.cluster);
+        self.config.nodes.set_home(watch.address.clone(), watch.client.clone());
         self.look(watch, Instant::now());
         if !self.was_following {
             let again = self.config.room.load().is_some();
@@ -219,12 +218,26 @@ impl Follower {
         outdated
     }
 
-    /// Another node sends the room from now on.
-    fn change(&mut self, from: &Watch, to: &Watch, why: Outdated) {
-        self.config.reporter.tell(News::Changed { from: from.node, to: to.node, why });
+    /// Takes the result of a search. Returns the node that sends the room from now on, if it is another one.
+    fn choose(&mut self, from: &Watch, found: Option<Watch>) -> Option<Watch> {
+        let outdated = self.look(from, Instant::now());
+        let Some(to) = found else {
+            self.stay(from, outdated?);
+            return None;
+        };
+        let changed = |why| News::Changed { from: from.node, to: to.node, why };
+        self.config.reporter.tell(match (outdated, self.config.nodes.departure()) {
+            (Some(why), _) => changed(why),
+            (None, Some(Departure::Slow)) => changed(Outdated::Lags),
+            (None, Some(Departure::Return)) => News::Following { node: to.node, again: true },
+            // It has caught up meanwhile.
+            (None, None) => return None,
+        });
         self.config.nodes.shun(&from.address);
+        self.config.nodes.set_home(to.address.clone(), to.client.clone());
         self.stays = false;
-        self.look(to, Instant::now());
+        self.look(&to, Instant::now());
+        Some(to)
     }
 
     /// No node is better than the one that is followed.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use jam_proto::error_code::ErrorKind;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status};
 
 use crate::error::call_error::CallError;
@@ -16,12 +16,14 @@ use crate::net::connection::nodes::NodeDirectory;
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3_500);
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// After a failure, calls avoid the home node for this long: the listener may not have noticed yet that it hangs.
+const DETOUR_FOR: Duration = Duration::from_secs(5);
 
-/// A connection to any node, opened when it is needed. Clones share it.
+/// Calls the home node, and other nodes after a failure. Clones share the connection to those.
 #[derive(Clone)]
 pub(super) struct Retrying {
     nodes: Arc<NodeDirectory>,
-    connection: Arc<ArcSwapOption<NodeClient>>,
+    connection: Arc<ArcSwapOption<(NodeClient, Instant)>>,
 }
 
 impl Retrying {
@@ -34,10 +36,10 @@ impl Retrying {
     where
         F: Future<Output = Result<Response<T>, Status>>,
     {
-        let mut pause = PAUSE_MIN;
+        let (mut pause, mut has_failed) = (PAUSE_MIN, false);
         loop {
             let mut wait = Duration::ZERO;
-            if let Some(node) = self.connect().await
+            if let Some(node) = self.connect(has_failed).await
                 && let Ok(answer) = timeout(ATTEMPT_TIMEOUT, attempt(node)).await
             {
                 match answer.map_err(|status| CallError::of(&status)) {
@@ -48,18 +50,27 @@ impl Retrying {
             }
             if wait.is_zero() {
                 self.connection.store(None);
+                has_failed = true;
             }
             sleep(pause.max(wait)).await;
             pause = PAUSE_MAX.min(pause * 2);
         }
     }
 
-    async fn connect(&self) -> Option<NodeClient> {
-        if let Some(open) = self.connection.load_full() {
-            return Some(NodeClient::clone(&open));
+    async fn connect(&self, has_failed: bool) -> Option<NodeClient> {
+        let home = self.nodes.home().filter(|_| !has_failed);
+        if let Some(open) = self.connection.load_full()
+            && (home.is_none() || Instant::now() < open.1)
+        {
+            return Some(open.0.clone());
         }
-        let node = self.nodes.dial_next().await?;
-        self.connection.store(Some(Arc::new(node.clone())));
+        if home.is_some() {
+            self.connection.store(None);
+            return home;
+        }
+        let node = self.nodes.dial_other().await?;
+        let until = Instant::now() + if has_failed { DETOUR_FOR } else { Duration::ZERO };
+        self.connection.store(Some(Arc::new((node.clone(), until))));
         Some(node)
     }
 }

@@ -138,9 +138,35 @@ impl ClusterConnection {
         all
     }
 
-    /// A copy that can also fail over to the nodes that a listener learns of.
+    /// The nodes and their roles, for a listener.
+    pub fn directory(&self) -> Arc<NodeDirectory> {
+        let directory = NodeDirectory::new(self.dialer.clone(), self.addresses());
+        directory.note_status(&self.status);
+        directory
+    }
+
+    /// A copy that uses a listener's nodes, and holds no connection until it is used.
     pub(crate) fn with_directory(&self, directory: Arc<NodeDirectory>) -> Self {
-        Self { directory: Some(directory), ..self.clone() }
+        let mut copy = Self { directory: Some(directory), ..self.clone() };
+        copy.release();
+        copy
+    }
+
+    /// Switches to the listener's connection to its home node. Returns false if there is none.
+    pub(crate) fn use_home(&mut self) -> bool {
+        let Some(home) = self.directory.as_ref().and_then(|nodes| nodes.home()) else {
+            return false;
+        };
+        self.door = home;
+        true
+    }
+
+    /// In a listener, replaces the connection in use by one that connects only when it is needed.
+    pub(crate) fn release(&mut self) {
+        let order = self.directory.as_ref().map(|nodes| nodes.best_first()).unwrap_or_default();
+        if let Some(best) = order.first() {
+            self.door = self.dialer.door(jam_link::channel(self.dialer.world(), best, OPTIONS));
+        }
     }
 
     /// Switches to a node whose id is not `excluded`. Returns false, and keeps the current node, if none answers.

@@ -1,27 +1,27 @@
 //! Fetches manifests and segments from whichever node gives them. Segments come from the CDN if there is one.
 //!
-//! A node is asked, and kept as long as it answers. If nothing comes from it for [`HEDGE_AFTER`], another one is asked as
+//! The listener's home node is asked first. If nothing comes from it for [`HEDGE_AFTER`], another one is asked as
 //! well, and whoever is done first has given it.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use jam_link::{Address, ChannelPool, Options, first_success};
+use jam_link::{Address, first_success};
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::TrackId;
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::segments_client::SegmentsClient;
-use tokio::time::{error::Elapsed, sleep, timeout};
+use tokio::time::{Instant, error::Elapsed, sleep, timeout};
 
 use super::cdn::{Cdn, Wanted};
 use super::local::LocalRendition;
 use crate::error::call_error::CallError;
-use crate::net::connection::OPTIONS;
 use crate::net::connection::Signed;
 use crate::net::connection::nodes::NodeDirectory;
 
@@ -32,19 +32,15 @@ const HEDGE_AFTER: Duration = Duration::from_millis(300);
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Nodes that are asked for the same at once.
 const ASKED_AT_ONCE: usize = 2;
-
-/// Few bytes of a segment may be on their way. A poor line needs seconds for them after the segment was called off, and three
-/// segments at once make good for it on a long one.
-const SEGMENTS: Options = Options { window_bytes: Some(64 << 10), ..OPTIONS };
+/// A node that failed to give sound, or was outrun, is asked last for this long.
+const AVOID_FOR: Duration = Duration::from_secs(20);
 
 type Client = SegmentsClient<Signed>;
 
 /// Asks nodes.
 pub struct Fetcher {
     nodes: Arc<NodeDirectory>,
-    channels: ChannelPool,
-    /// Which node is asked first.
-    preferred: AtomicUsize,
+    avoided: Mutex<BTreeMap<Address, Instant>>,
     received: AtomicU64,
     /// What came with the last segment.
     receipt: Mutex<Bytes>,
@@ -65,11 +61,9 @@ pub enum FetchError {
 impl Fetcher {
     /// From these nodes, whichever answer.
     pub fn new(nodes: Arc<NodeDirectory>) -> Self {
-        let preferred = AtomicUsize::new(rand::random_range(0..nodes.all().len().max(1)));
         Self {
-            channels: ChannelPool::new(nodes.dialer().world(), SEGMENTS),
             nodes,
-            preferred,
+            avoided: Mutex::default(),
             received: AtomicU64::new(0),
             receipt: Mutex::default(),
             cdn: Cdn::default(),
@@ -95,30 +89,27 @@ impl Fetcher {
         track: TrackId,
         quality: Quality,
     ) -> Result<Vec<wire::Rendition>, FetchError> {
-        let first = self.preferred.load(Ordering::Relaxed);
-        let turns = (0..self.nodes.all().len().max(1)).map(|place| first.wrapping_add(place));
-        let asked = turns.map(|turn| async move {
-            let given = self.manifests_of(turn, track, quality).await;
-            given.map(|renditions| (turn, renditions)).inspect_err(|_| self.avoid(turn))
+        let order = &self.order();
+        let asked = (0..order.len()).map(|turn| async move {
+            let given = self.manifests_of(&order[turn], track, quality).await;
+            given.map(|renditions| (turn, renditions)).inspect_err(|_| self.avoid(&order[turn]))
         });
         let (turn, renditions) = first_success(asked)
             .await
             .map_err(|mut errors| errors.pop().unwrap_or(FetchError::Passing))?;
-        if turn != first {
-            self.avoid(first);
-        }
+        order[..turn].iter().for_each(|outrun| self.avoid(outrun));
         Ok(renditions)
     }
 
     async fn manifests_of(
         &self,
-        turn: usize,
+        address: &Address,
         track: TrackId,
         quality: Quality,
     ) -> Result<Vec<wire::Rendition>, FetchError> {
         let request =
             wire::ManifestsRequest { track: track.to_wire(), kbps: vec![quality.to_wire()] };
-        let (address, mut client) = self.node(turn)?;
+        let mut client = self.client(address);
         let answer = timeout(SILENCE_TIMEOUT, client.manifests(request)).await;
         if let Ok(Ok(response)) = &answer {
             let header = |name: &str| response.metadata().get(name).and_then(|it| it.to_str().ok());
@@ -127,7 +118,7 @@ impl Fetcher {
                 *self.receipt.lock().unwrap_or_else(PoisonError::into_inner) = receipt.into();
             }
         }
-        self.answered(&address, answer).map(|reply| reply.renditions)
+        self.answered(address, answer).map(|reply| reply.renditions)
     }
 
     /// A segment's bytes; they are still to be checked.
@@ -145,30 +136,31 @@ impl Fetcher {
         if let Some(bytes) = self.cdn.segment(wanted, renew).await {
             return Ok(bytes);
         }
-        let first = self.preferred.load(Ordering::Relaxed);
+        let order = &self.order();
+        if order.is_empty() {
+            return Err(FetchError::Passing);
+        }
         let heard = AtomicU64::new(0);
         let ask = |turn: usize| {
             let heard = &heard;
-            async move { (turn, self.ask(turn, track, rendition, index, heard).await) }
+            async move { (turn, self.ask(&order[turn], track, rendition, index, heard).await) }
         };
         let mut asked = 1;
-        let mut racing = FuturesUnordered::from_iter([ask(first)]);
-        let may_ask = self.nodes.all().len().max(1);
+        let mut racing = FuturesUnordered::from_iter([ask(0)]);
+        let may_ask = order.len();
         let mut before = 0;
         loop {
             tokio::select! {
                 Some((turn, given)) = racing.next() => match given {
                     Ok(bytes) => {
-                        if turn != first {
-                            self.avoid(first);
-                        }
+                        order[..turn].iter().for_each(|outrun| self.avoid(outrun));
                         return Ok(bytes);
                     }
                     Err(error) => {
-                        self.avoid(turn);
+                        self.avoid(&order[turn]);
                         let last = matches!(error, FetchError::Changed) || asked >= may_ask;
                         if !last {
-                            racing.push(ask(first + asked));
+                            racing.push(ask(asked));
                             asked += 1;
                         } else if racing.is_empty() {
                             return Err(error);
@@ -180,7 +172,7 @@ impl Fetcher {
                     let silent = now == before;
                     before = now;
                     if silent && asked < may_ask && racing.len() < ASKED_AT_ONCE {
-                        racing.push(ask(first + asked));
+                        racing.push(ask(asked));
                         asked += 1;
                     }
                 }
@@ -190,7 +182,7 @@ impl Fetcher {
 
     async fn ask(
         &self,
-        turn: usize,
+        address: &Address,
         track: TrackId,
         rendition: &LocalRendition,
         index: usize,
@@ -204,17 +196,17 @@ impl Fetcher {
             hash: info.hash.to_vec(),
             offset: 0,
         };
-        let (address, mut client) = self.node(turn)?;
+        let mut client = self.client(address);
         let answer = timeout(SILENCE_TIMEOUT, client.segment(request)).await;
-        let mut chunks = self.answered(&address, answer)?;
+        let mut chunks = self.answered(address, answer)?;
         let mut bytes = Vec::with_capacity(info.bytes as usize);
         loop {
             let next = timeout(SILENCE_TIMEOUT, chunks.message()).await;
             let chunk = match next {
                 Ok(Ok(Some(chunk))) => chunk,
                 Ok(Ok(None)) => break,
-                Ok(Err(status)) => return Err(self.refused(&address, &status)),
-                Err(_) => return Err(self.silent(&address)),
+                Ok(Err(status)) => return Err(self.refused(address, &status)),
+                Err(_) => return Err(self.silent(address)),
             };
             heard.fetch_add(chunk.data.len() as u64, Ordering::Relaxed);
             self.received.fetch_add(chunk.data.len() as u64, Ordering::Relaxed);
@@ -235,19 +227,22 @@ impl Fetcher {
         }
     }
 
-    /// The node whose turn it is.
-    fn node(&self, turn: usize) -> Result<(Address, Client), FetchError> {
-        let all = self.nodes.all();
-        let address = all.get(turn % all.len().max(1)).ok_or(FetchError::Passing)?;
-        let door = self.nodes.dialer().door(self.channels.to(address, ()));
-        Ok((address.clone(), door.segments()))
+    fn client(&self, address: &Address) -> Client {
+        self.nodes.sound_client(address).segments()
     }
 
-    /// Another node is asked first from here on.
-    fn avoid(&self, turn: usize) {
-        // If somebody did so meanwhile, that will do.
-        let (order, next) = (Ordering::Relaxed, turn.wrapping_add(1));
-        let _ = self.preferred.compare_exchange(turn, next, order, order);
+    /// The nodes, in the order in which they are asked.
+    fn order(&self) -> Vec<Address> {
+        let mut order = self.nodes.best_first();
+        let mut avoided = self.avoided.lock().unwrap_or_else(PoisonError::into_inner);
+        avoided.retain(|_, since| since.elapsed() < AVOID_FOR);
+        order.sort_by_key(|address| avoided.get(address).copied());
+        order
+    }
+
+    fn avoid(&self, address: &Address) {
+        let mut avoided = self.avoided.lock().unwrap_or_else(PoisonError::into_inner);
+        avoided.insert(address.clone(), Instant::now());
     }
 
     fn answered<T>(
@@ -276,7 +271,7 @@ impl Fetcher {
 
     fn silent(&self, address: &Address) -> FetchError {
         // The next time it is dialled anew.
-        self.channels.forget(address, ());
+        self.nodes.close_sound(address);
         FetchError::Passing
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_link::{Address, Backoff, ProbeStream};
+use jam_link::{Address, Backoff, Options, ProbeStream, connect};
 use jam_proto::sync::clock_follower::{Burst, LinkId, ProbePolicy, Prober};
 use jam_proto::wire::v1::{ListenerReport, TimeProbe};
 use jam_world::Clock;
@@ -12,9 +12,12 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::audio::clocks::{differ, slept_ns};
 use crate::error::call_error::CallError;
+use crate::net::connection::OPTIONS;
 use crate::net::connection::nodes::NodeDirectory;
 
-/// The leader is told of this listener no more often.
+/// Probes have their own timeouts, and need no pings.
+const PROBES: Options = Options { keep_alive: None, ..OPTIONS };
+/// The source is told of this listener no more often.
 const REPORT_PAUSE: Duration = Duration::from_millis(700);
 /// While connections keep failing, the least time between two of them grows to this.
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
@@ -87,12 +90,13 @@ impl Link {
             return Err("it is no longer a member".into());
         }
         let dialer = self.nodes.dialer();
-        let door = dialer.dial(&self.address).await.map_err(|no_answer| no_answer.why)?;
+        let channel = connect(dialer.world(), &self.address, PROBES).await;
+        let door = dialer.door(channel.map_err(|no_answer| no_answer.why)?);
         let (machine, prober) = (dialer.world().clock.clone(), Prober::new(self.id));
         let sync = |probes| async move { door.time().sync(probes).await };
         let opening = ProbeStream::open(machine.clone(), sync);
         match timeout(prober.reply_timeout(), opening).await {
-            Ok(Ok(probes)) => Ok(Exchange { machine, probes, prober, members: Vec::new() }),
+            Ok(Ok(probes)) => Ok(Exchange { machine, probes, prober, members: Default::default() }),
             Ok(Err(status)) => Err(CallError::of(&status).message),
             Err(_) => Err("no answer".into()),
         }
@@ -122,8 +126,8 @@ struct Exchange {
     machine: Arc<dyn Clock>,
     probes: ProbeStream,
     prober: Prober,
-    /// The node sends these only when they change; each burst passes them on.
-    members: Vec<String>,
+    /// Addresses and ids. The node sends these only when they change; each burst passes them on.
+    members: (Vec<String>, Vec<u64>),
 }
 
 impl Exchange {
@@ -137,9 +141,9 @@ impl Exchange {
                 None => self.probes.exchange(probe, longest).await.map(|answer| vec![answer]),
             };
             let mut answers = answers.map_err(|status| status.message().to_owned())?.into_iter();
-            let mut lists = answers.as_slice().iter().map(|(_, reply)| &reply.members);
-            if let Some(members) = lists.rfind(|members| !members.is_empty()) {
-                self.members.clone_from(members);
+            let mut replies = answers.as_slice().iter().map(|(_, reply)| reply);
+            if let Some(reply) = replies.rfind(|reply| !reply.members.is_empty()) {
+                self.members = (reply.members.clone(), reply.member_ids.clone());
             }
             let slept_now_ns = slept_ns(self.machine.as_ref());
             if differ(slept_now_ns, slept_before_ns) {
@@ -148,7 +152,7 @@ impl Exchange {
             } else if let Some(mut burst) =
                 answers.find_map(|(probe, reply)| self.prober.take(probe, reply))
             {
-                burst.last.members.clone_from(&self.members);
+                (burst.last.members, burst.last.member_ids) = self.members.clone();
                 return Ok(burst);
             }
         }

@@ -1,6 +1,9 @@
-//! Asks all nodes what time it is, and publishes what the clock follower makes of their answers
+//! Asks nodes what time it is, and publishes what the clock follower makes of their answers
 //! ([`jam_proto::sync::clock_follower`]).
 
+mod choice;
+mod edge_time;
+mod links;
 mod unheard;
 
 use std::sync::Arc;
@@ -8,18 +11,23 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use jam_link::Address;
-use jam_proto::sync::clock_follower::{Burst, ClockFollower, LinkId, ProbePolicy, Published};
+use jam_proto::place;
+use jam_proto::sync::clock_follower::{
+    Burst, ClockFollower, LeaderChange, LinkId, ProbePolicy, Published,
+};
 use jam_world::Clock;
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::ClockConfig;
 use super::link::{Answer, Link};
 use crate::audio::clocks::{differ, slept_ns};
 use crate::audio::{ClockStanding, ClockView};
-use crate::net::connection::nodes::parse_all;
+use crate::net::connection::nodes::{Departure, Ranked, parse_all};
 use crate::net::news::News;
+use choice::{Choice, Situation};
+use edge_time::EdgeTime;
+use links::Links;
 use unheard::LeaderSilence;
 
 /// How often the published map is steered: well within the second that it fades errors over.
@@ -29,13 +37,10 @@ const TICK: Duration = Duration::from_millis(200);
 pub(super) async fn run(config: ClockConfig, mut until: oneshot::Receiver<()>) {
     let (answers, mut answered) = mpsc::channel(64);
     let mut task = ClockTask::new(config);
-    let mut links = JoinSet::new();
     let mut tick = interval(TICK);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
-        while let Some(link) = task.next_link(&answers) {
-            links.spawn(link.run());
-        }
+        task.update_links(&answers);
         tokio::select! {
             Some(answer) = answered.recv() => task.take(answer),
             _ = tick.tick() => {
@@ -45,7 +50,7 @@ pub(super) async fn run(config: ClockConfig, mut until: oneshot::Receiver<()>) {
             _ = &mut until => break,
         }
     }
-    links.shutdown().await;
+    task.links.shutdown().await;
 }
 
 struct ClockTask {
@@ -54,8 +59,9 @@ struct ClockTask {
     follower: ClockFollower,
     /// What all links are to do.
     policy: watch::Sender<ProbePolicy>,
-    /// Where each link leads to.
-    addresses: Vec<Address>,
+    links: Links,
+    choice: Choice,
+    edge_time: EdgeTime,
     slept_ns: i64,
     told_of_stranger: bool,
     silence: LeaderSilence,
@@ -70,70 +76,146 @@ impl ClockTask {
             config,
             follower: ClockFollower::default(),
             policy: watch::Sender::default(),
-            addresses: Vec::new(),
+            links: Links::default(),
+            choice: Choice::default(),
+            edge_time: EdgeTime::default(),
             told_of_stranger: false,
             silence: LeaderSilence::new(Instant::now()),
         }
     }
 
-    /// A link to a node that has none yet.
-    fn next_link(&mut self, answers: &mpsc::Sender<Answer>) -> Option<Link> {
-        let all = self.config.nodes.all();
-        let address = all.iter().find(|address| !self.addresses.contains(address))?;
-        let id = LinkId(self.addresses.len());
-        self.addresses.push(address.clone());
-        Some(Link {
-            id,
-            address: address.clone(),
-            nodes: self.config.nodes.clone(),
-            policy: self.policy.subscribe(),
-            report: self.config.report.clone(),
-            answers: answers.clone(),
-        })
+    /// The node whose time is used, if it answers.
+    fn source(&self) -> Option<Ranked> {
+        let address = self.links.address(self.follower.policy().leader?)?;
+        Some(self.config.nodes.describe(address))
+    }
+
+    /// Opens and closes links, and tells them what to do.
+    fn update_links(&mut self, answers: &mpsc::Sender<Answer>) {
+        let (nodes, source) = (&self.config.nodes, self.source());
+        let wanted = self.choice.update(&Situation {
+            nodes: &nodes.ranked(),
+            source: source.as_ref(),
+            leader: nodes.leader().as_ref(),
+            has_time: self.config.view.load().is_some(),
+        });
+        // Without a source all links stay, and with them their backoff.
+        if let Some((source, link)) = source.zip(self.follower.policy().leader) {
+            self.links.close_except(&wanted);
+            if source.is_edge() && self.choice.edge != Some(source.address) {
+                self.follower.miss(link);
+            }
+        }
+        let policy = self.follower.policy();
+        self.policy.send_if_modified(|old| std::mem::replace(old, policy) != policy);
+        for address in wanted {
+            if !self.links.has(&address) {
+                self.links.open(|id| Link {
+                    id,
+                    address,
+                    nodes: nodes.clone(),
+                    policy: self.policy.subscribe(),
+                    report: self.config.report.clone(),
+                    answers: answers.clone(),
+                });
+            }
+        }
     }
 
     fn take(&mut self, Answer { link, burst }: Answer) {
+        let Some(address) = self.links.address(link).cloned() else { return };
         match burst {
-            Ok(burst) => self.take_burst(link, &burst),
-            Err(why) => {
-                self.silence.failed(&self.addresses[link.0], why);
-                let lost = self.follower.miss(link);
-                lost.into_iter().for_each(|change| self.config.reporter.tell(change.into()));
+            Ok(burst) if burst.last.cluster_id != self.config.cluster => self.ignore(&address),
+            Ok(Burst { last, .. })
+                if place::is_edge(last.node)
+                    && (last.epoch == 0 || last.error_bound_ns == i64::MAX) =>
+            {
+                self.miss(link, &address, "it does not know the time".to_owned());
             }
+            Ok(burst) => self.take_burst(link, &address, burst),
+            Err(why) => self.miss(link, &address, why),
         }
         self.publish();
-        let policy = self.follower.policy();
-        self.policy.send_if_modified(|old| std::mem::replace(old, policy) != policy);
     }
 
-    fn take_burst(&mut self, link: LinkId, burst: &Burst) {
-        let (address, last) = (&self.addresses[link.0], &burst.last);
-        if last.cluster_id != self.config.cluster {
-            if !self.told_of_stranger {
-                self.told_of_stranger = true;
-                let trouble =
-                    format!("the node at {address} belongs to another cluster; ignoring it");
-                self.config.reporter.tell(News::Trouble(trouble));
-            }
-            return;
+    fn ignore(&mut self, address: &Address) {
+        self.config.nodes.shun(address);
+        if !std::mem::replace(&mut self.told_of_stranger, true) {
+            let trouble = format!("the node at {address} belongs to another cluster; ignoring it");
+            self.config.reporter.tell(News::Trouble(trouble));
         }
+    }
+
+    fn miss(&mut self, link: LinkId, address: &Address, why: String) {
+        self.silence.failed(address, why);
+        self.links.failed(link);
+        match self.config.nodes.describe(address).is_edge() {
+            true => self.config.nodes.leave(address, Departure::Slow),
+            false => self.config.nodes.shun(address),
+        }
+        if let Some(change) = self.follower.miss(link) {
+            self.tell(change);
+        }
+    }
+
+    fn take_burst(&mut self, link: LinkId, address: &Address, mut burst: Burst) {
+        self.check_pace(link, address, &burst);
+        let (nodes, last, raw_ns) = (&self.config.nodes, &mut burst.last, self.machine.raw_ns());
         self.silence.answered(address, last, Instant::now());
-        if let Ok(leader) = Address::parse(&last.leader_address) {
-            self.config.nodes.learn(leader);
+        nodes.note_reply(address, last);
+        self.config.commits.name(last.commit_index, Instant::now());
+        // To the clock follower, the chosen edge is the leader, and no other node's word deposes it.
+        if place::is_edge(last.node) && self.choice.edge.as_ref() == Some(address) {
+            last.leads = true;
+            if let Some(news) = self.edge_time.observe(last, raw_ns) {
+                self.config.reporter.tell(news);
+            }
+        } else if let Some(source) = self.source().filter(Ranked::is_edge) {
+            let term = self.follower.estimate(raw_ns).map_or(0, |(source, _)| source.term);
+            if last.node == source.id || last.term > term {
+                return;
+            }
+            last.leads = false;
         }
         // A follower's list may be stale, so it only adds addresses, and only while the leader is silent.
         if last.leads {
-            self.config.nodes.set_members(parse_all(&last.members), address);
+            nodes.set_members(parse_all(&last.members), address);
         } else if !self.follower.hears_leader() {
-            parse_all(&last.members).into_iter().for_each(|member| self.config.nodes.learn(member));
+            parse_all(&last.members).into_iter().for_each(|member| nodes.learn(member));
         }
-        self.config.commits.name(last.commit_index, Instant::now());
-        let changes = self.follower.observe(link, burst, self.machine.raw_ns());
-        changes.into_iter().for_each(|change| self.config.reporter.tell(change.into()));
+        for change in self.follower.observe(link, &burst, raw_ns) {
+            self.tell(change);
+        }
+    }
+
+    /// Leaves a slow edge, and returns to one that works again.
+    fn check_pace(&mut self, link: LinkId, address: &Address, burst: &Burst) {
+        let (nodes, pace) = (&self.config.nodes, self.links.answered(link, burst));
+        if pace.is_slow() && self.choice.edge.as_ref() == Some(address) {
+            nodes.leave(address, Departure::Slow);
+        } else if pace.is_proven()
+            && self.choice.candidate.as_ref() == Some(address)
+            && let Some(home) = nodes.best_first().first()
+        {
+            nodes.leave(home, Departure::Return);
+        }
+    }
+
+    /// Edges do not lead, so changes that involve one are no news.
+    fn tell(&self, change: LeaderChange) {
+        let nodes = match change {
+            LeaderChange::Answers(source) => [source.node; 2],
+            LeaderChange::Lost(node) => [node; 2],
+            LeaderChange::HandedOver { from, to, .. } => [from, to],
+        };
+        if !nodes.into_iter().any(place::is_edge) {
+            self.config.reporter.tell(change.into());
+        }
     }
 
     fn tell_if_unheard(&mut self) {
-        let all = self.config.nodes.all();
+        let mut all = self.config.nodes.all().to_vec();
+        all.retain(|address| self.links.has(address));
         if let Some(why) = self.silence.look(self.follower.hears_leader(), &all, Instant::now()) {
             let has_time = self.config.view.load().is_some();
             self.config.reporter.tell(News::Unheard { why, has_time });
@@ -143,7 +225,13 @@ impl ClockTask {
     fn publish(&mut self) {
         self.notice_sleep();
         let sounding = self.config.sounding.load(Ordering::Relaxed);
-        if let Some(published) = self.follower.publish(self.machine.raw_ns(), sounding) {
+        let raw_ns = self.machine.raw_ns();
+        if let Some(mut published) = self.follower.publish(raw_ns, sounding) {
+            if place::is_edge(published.source.node) {
+                published.source.node = self.edge_time.leader;
+                published.bound_ns =
+                    published.bound_ns.saturating_add(self.edge_time.bound_ns(raw_ns));
+            }
             self.config.view.store(Some(Arc::new(view(&published, self.slept_ns))));
         }
     }
@@ -187,8 +275,8 @@ mod tests {
     use crate::net::connection::nodes::NodeDirectory;
     use crate::net::news::Reporter;
 
-    #[test]
-    fn another_cluster_is_left_out() {
+    #[tokio::test]
+    async fn another_cluster_is_left_out() {
         let (reporter, mut news) = Reporter::new();
         let address = Address::parse("127.0.0.1:1").expect("an address");
         let dialer = Dialer::new(World::real(), Bearer::default());
@@ -202,10 +290,12 @@ mod tests {
             commits: Arc::default(),
             reporter,
         });
-        let link = task.next_link(&mpsc::channel(1).0).expect("one for the node").id;
+        let (link, answers) = (LinkId(0), mpsc::channel(1).0);
+        task.update_links(&answers);
         let stranger =
             TimeReply { cluster_id: vec![9], leads: true, term: 1, ..Default::default() };
         task.take(Answer { link, burst: Ok(Burst { last: stranger, ..Burst::default() }) });
+        task.update_links(&answers);
         assert!(view.load().is_none());
         let Ok(News::Trouble(told)) = news.try_recv() else { panic!("it is told") };
         assert!(told.contains("another cluster"), "{told}");

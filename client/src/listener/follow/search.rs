@@ -17,6 +17,7 @@ use super::freshness::Freshness;
 use crate::error::Failure;
 use crate::error::call_error::CallError;
 use crate::listener::clock::Commits;
+use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::Outdated;
 
@@ -28,6 +29,7 @@ const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 /// A node's stream of a room's events, once it has greeted.
 pub(super) struct Watch {
     pub address: Address,
+    pub client: NodeClient,
     pub node: u64,
     pub cluster: Vec<u8>,
     pub freshness: Freshness,
@@ -53,7 +55,7 @@ pub(super) struct Search {
 impl Search {
     /// The first node that is up to date. If none is: one that answers at all.
     pub async fn any(self) -> Result<Watch, Ended> {
-        let (found, rest) = self.among(self.nodes.in_turn(), BETTER_NODE_TIMEOUT).await;
+        let (found, rest) = self.among(self.nodes.best_first(), BETTER_NODE_TIMEOUT).await;
         match (found, rest) {
             (Some(watch), _) => Ok(watch),
             (None, Rest { outdated: Some(watch), .. }) => Ok(watch),
@@ -66,7 +68,7 @@ impl Search {
 
     /// The first node other than `current` that is up to date.
     pub async fn better_than(self, current: Address) -> Option<Watch> {
-        let mut order = self.nodes.in_turn();
+        let mut order = self.nodes.best_first();
         order.retain(|address| *address != current);
         self.among(order, FIRST_ANSWER_TIMEOUT).await.0
     }
@@ -129,7 +131,7 @@ impl Search {
             return Err(Ended::Lost(why));
         }
         let freshness = Freshness::of_hello(hello.stale_ms, hello.applied);
-        Ok(Watch { address, node, cluster: hello.cluster_id, freshness, stream })
+        Ok(Watch { address, client: door, node, cluster: hello.cluster_id, freshness, stream })
     }
 }
 

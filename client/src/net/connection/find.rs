@@ -28,7 +28,7 @@ const VOTER_TIMEOUT: Duration = Duration::from_secs(1);
 /// On which node to settle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Settles {
-    /// The leader, wherever it is, if it can be reached.
+    /// The leader, wherever it is, if it can be reached; but an edge if that answers first.
     OnLeader,
     /// One at the addresses that were given, which passes on what the leader must do.
     WhereTold,
@@ -194,14 +194,15 @@ async fn probe(dialer: &Dialer, address: &Address) -> Result<Answer, ProbeError>
     }
 }
 
-/// The leader's own connection, or `door` where that can't be had before `until`.
+/// The leader's own connection, or `door` where that can't be had before `until`. An edge keeps its clients.
 async fn to_leader(
     dialer: &Dialer,
     door: NodeClient,
     status: ClusterStatusReply,
     until: Instant,
 ) -> Answer {
-    if status.leader == status.answered_by {
+    let is_at_edge = jam_proto::place::is_edge(status.answered_by) && takes_clients(&status);
+    if is_at_edge || status.leader == status.answered_by {
         return (door, status);
     }
     let leader = status.nodes.iter().find(|node| node.id == status.leader);

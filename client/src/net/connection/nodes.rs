@@ -1,19 +1,24 @@
 //! The nodes that a listener knows: the servers it was given, and those that they told it of since.
 
+mod home;
+mod ranking;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use jam_link::{Address, first_success};
+use jam_proto::place;
+use jam_proto::wire::v1::{ClusterStatusReply, TimeReply};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::net::connection::{Dialer, NodeClient};
-
-/// A node that was not up to date is asked after the others for so long.
-const SHUN_FOR: Duration = Duration::from_secs(10);
+pub(crate) use home::Departure;
+use home::Home;
+pub(crate) use ranking::Ranked;
+use ranking::Ranking;
 
 /// Shared by all that needs any node.
 pub struct NodeDirectory {
@@ -22,8 +27,10 @@ pub struct NodeDirectory {
     /// The members, as the leader listed them last.
     members: watch::Sender<Vec<Address>>,
     next: AtomicUsize,
-    /// Nodes that were not up to date, with when.
-    shunned: Mutex<BTreeMap<Address, Instant>>,
+    ranking: Mutex<Ranking>,
+    home: watch::Sender<Option<Home>>,
+    /// Connections for sound, and when each was last used.
+    sound: Mutex<BTreeMap<Address, (NodeClient, Instant)>>,
 }
 
 impl NodeDirectory {
@@ -35,8 +42,70 @@ impl NodeDirectory {
             addresses: ArcSwap::from_pointee(addresses),
             members: watch::Sender::default(),
             next,
-            shunned: Mutex::default(),
+            ranking: Mutex::default(),
+            home: watch::Sender::default(),
+            sound: Mutex::default(),
         })
+    }
+
+    /// Learns the roles from a status. If the first address is an edge's, that edge is preferred from now on.
+    pub(super) fn note_status(&self, status: &ClusterStatusReply) {
+        let mut ranking = self.ranking();
+        for node in &status.nodes {
+            let Ok(address) = Address::parse(&node.address) else { continue };
+            if node.id == status.leader {
+                ranking.leader = Some((node.id, address.clone()));
+            }
+            if !node.alive || node.is_drained {
+                ranking.failed.insert(address.clone(), Instant::now());
+            }
+            ranking.ids.insert(address, node.id);
+        }
+        let Some(first) = self.all().first().cloned() else { return };
+        let id = ranking.ids.get(&first).copied().unwrap_or(status.answered_by);
+        if place::is_edge(id) {
+            ranking.ids.insert(first.clone(), id);
+            ranking.entry = Some(first);
+        }
+    }
+
+    /// Learns the roles from a reply that came from `source`.
+    pub(crate) fn note_reply(&self, source: &Address, reply: &TimeReply) {
+        let mut ranking = self.ranking();
+        for (member, id) in reply.members.iter().zip(&reply.member_ids) {
+            if let Ok(address) = Address::parse(member) {
+                ranking.ids.entry(address).or_insert(*id);
+            }
+        }
+        ranking.ids.insert(source.clone(), reply.node);
+        if place::is_edge(reply.node) && self.all().first() == Some(source) {
+            ranking.entry.get_or_insert_with(|| source.clone());
+        }
+        if let Ok(leader) = Address::parse(&reply.leader_address) {
+            self.learn(leader.clone());
+            ranking.leader = Some((reply.leader, leader));
+        }
+    }
+
+    /// The leader that was named last.
+    pub(crate) fn leader(&self) -> Option<Ranked> {
+        let ranking = self.ranking();
+        ranking.leader.as_ref().map(|(_, address)| ranking.describe(address))
+    }
+
+    pub(crate) fn describe(&self, address: &Address) -> Ranked {
+        self.ranking().describe(address)
+    }
+
+    /// All nodes, best first.
+    pub(crate) fn ranked(&self) -> Vec<Ranked> {
+        let home = self.home.borrow().as_ref().map(|home| home.address.clone());
+        self.ranking().sort(&self.all(), home.as_ref())
+    }
+
+    /// The addresses of [`Self::ranked`].
+    pub(crate) fn best_first(&self) -> Vec<Address> {
+        self.ranked().into_iter().map(|node| node.address).collect()
     }
 
     /// All of them.
@@ -98,27 +167,36 @@ impl NodeDirectory {
             let first = turn % order.len();
             order.rotate_left(first);
         }
-        let now = Instant::now();
-        let mut shunned = self.shunned();
-        shunned.retain(|_, since| now.saturating_duration_since(*since) < SHUN_FOR);
-        order.sort_by_key(|address| shunned.contains_key(address));
+        order.sort_by_cached_key(|address| self.is_shunned(address));
         order
     }
 
     /// This one is not up to date.
     pub fn shun(&self, address: &Address) {
-        self.shunned().insert(address.clone(), Instant::now());
+        self.ranking().failed.insert(address.clone(), Instant::now());
     }
 
-    /// A connection to one of them, each time to another; `None`: none answered. One that does not does not hold up the rest.
+    /// A listener's connection to its home node. Without one, a new connection, each time to another node; `None`: none answered.
     pub async fn dial_next(&self) -> Option<NodeClient> {
+        match self.home() {
+            Some(home) => Some(home),
+            None => self.dial_other().await,
+        }
+    }
+
+    /// A new connection, each time to another node. One that does not answer does not hold up the rest.
+    pub(crate) async fn dial_other(&self) -> Option<NodeClient> {
         let order = self.in_turn();
         let attempts: Vec<_> = order.iter().map(|address| self.dialer.dial(address)).collect();
         first_success(attempts).await.ok()
     }
 
-    fn shunned(&self) -> MutexGuard<'_, BTreeMap<Address, Instant>> {
-        self.shunned.lock().unwrap_or_else(PoisonError::into_inner)
+    fn is_shunned(&self, address: &Address) -> bool {
+        self.describe(address).is_shunned
+    }
+
+    fn ranking(&self) -> MutexGuard<'_, Ranking> {
+        self.ranking.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,0 +1,102 @@
+//! The running links, and how promptly each one answers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use jam_link::Address;
+use jam_proto::sync::clock_follower::{Burst, LinkId};
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::Instant;
+
+use crate::listener::clock::link::Link;
+
+/// A burst is slow if its slowest reply takes this much longer than twice another node's, ns.
+const SLOW_MARGIN_NS: i64 = 150_000_000;
+/// A node is slow when three of its last eight bursts were.
+const SLOW_BURSTS: u32 = 3;
+/// Covers two bursts to a node that is not the source.
+const PROVEN_AFTER: Duration = Duration::from_secs(9);
+
+#[derive(Default)]
+pub(super) struct Links {
+    tasks: JoinSet<()>,
+    open: BTreeMap<LinkId, Open>,
+    opened: usize,
+}
+
+struct Open {
+    address: Address,
+    task: AbortHandle,
+    pace: Pace,
+}
+
+/// How a node has answered since it last failed.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Pace {
+    slowest_ns: Option<i64>,
+    /// One bit for each recent burst.
+    slow_bursts: u8,
+    prompt_since: Option<Instant>,
+}
+
+impl Pace {
+    pub fn is_slow(self) -> bool {
+        self.slow_bursts.count_ones() >= SLOW_BURSTS
+    }
+
+    pub fn is_proven(self) -> bool {
+        self.prompt_since.is_some_and(|since| since.elapsed() >= PROVEN_AFTER)
+    }
+}
+
+impl Links {
+    /// `None`: the link was closed.
+    pub fn address(&self, link: LinkId) -> Option<&Address> {
+        self.open.get(&link).map(|open| &open.address)
+    }
+
+    pub fn has(&self, address: &Address) -> bool {
+        self.open.values().any(|open| open.address == *address)
+    }
+
+    pub fn open(&mut self, link: impl FnOnce(LinkId) -> Link) {
+        let link = link(LinkId(self.opened));
+        self.opened += 1;
+        let (id, address) = (link.id, link.address.clone());
+        let task = self.tasks.spawn(link.run());
+        self.open.insert(id, Open { address, task, pace: Pace::default() });
+    }
+
+    pub fn close_except(&mut self, wanted: &BTreeSet<Address>) {
+        self.open.retain(|_, open| {
+            let is_wanted = wanted.contains(&open.address);
+            if !is_wanted {
+                open.task.abort();
+            }
+            is_wanted
+        });
+        while self.tasks.try_join_next().is_some() {}
+    }
+
+    pub fn failed(&mut self, link: LinkId) {
+        if let Some(open) = self.open.get_mut(&link) {
+            open.pace = Pace::default();
+        }
+    }
+
+    /// Compares a burst with the last one of the quickest other link.
+    pub fn answered(&mut self, link: LinkId, burst: &Burst) -> Pace {
+        let others = self.open.iter().filter(|(id, _)| **id != link);
+        let other_ns = others.filter_map(|(_, open)| open.pace.slowest_ns).min();
+        let Some(Open { pace, .. }) = self.open.get_mut(&link) else { return Pace::default() };
+        pace.slowest_ns = burst.probes.iter().map(|probe| probe.back_ns - probe.sent_ns).max();
+        let is_slow = other_ns.is_some_and(|ns| pace.slowest_ns > Some(SLOW_MARGIN_NS + 2 * ns));
+        pace.slow_bursts = (pace.slow_bursts << 1) | u8::from(is_slow);
+        pace.prompt_since = (!is_slow).then_some(pace.prompt_since.unwrap_or_else(Instant::now));
+        *pace
+    }
+
+    pub async fn shutdown(mut self) {
+        self.tasks.shutdown().await;
+    }
+}

@@ -1,0 +1,103 @@
+//! A listener's home node: the one that sends it the room. Calls share that connection, and sound has a second one.
+
+use std::collections::BTreeMap;
+use std::sync::{MutexGuard, PoisonError};
+use std::time::Duration;
+
+use jam_link::{Address, KeepAlive, Options, channel};
+use tokio::time::Instant;
+
+use super::NodeDirectory;
+use crate::net::connection::{NodeClient, OPTIONS};
+
+const SOUND: Options = Options {
+    // A slow link needs seconds to drain the window of a cancelled segment. Three segments at once make up for it on a long one.
+    window_bytes: Some(64 << 10),
+    // Mostly idle, and fetches have their own timeouts.
+    keep_alive: Some(KeepAlive::millis(15_000, 4000)),
+    ..OPTIONS
+};
+/// A sound connection to another node is closed after this long without a request.
+const SOUND_IDLE_MAX: Duration = Duration::from_secs(3);
+
+pub(super) struct Home {
+    pub address: Address,
+    client: NodeClient,
+    departure: Option<Departure>,
+}
+
+/// Why a home node that may still send the room is to be left.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Departure {
+    /// It answers clock probes late, or not at all.
+    Slow,
+    /// An edge that suits better works again.
+    Return,
+}
+
+impl NodeDirectory {
+    pub(crate) fn set_home(&self, address: Address, client: NodeClient) {
+        self.home.send_replace(Some(Home { address, client, departure: None }));
+    }
+
+    pub(crate) fn lose_home(&self) {
+        if let Some(home) = self.home.send_replace(None) {
+            self.shun(&home.address);
+        }
+    }
+
+    /// The shared connection, unless its node has just failed.
+    pub(crate) fn home(&self) -> Option<NodeClient> {
+        let home = self.home.borrow();
+        let home = home.as_ref().filter(|home| !self.is_shunned(&home.address))?;
+        Some(home.client.clone())
+    }
+
+    /// Resolves at the first change of the home node after this call.
+    pub(crate) fn home_changed(&self) -> impl Future<Output = ()> + use<> {
+        let mut home = self.home.subscribe();
+        async move {
+            let _ = home.changed().await;
+        }
+    }
+
+    /// Shuns a node, and has the room followed elsewhere if it is the home node.
+    pub(crate) fn leave(&self, address: &Address, why: Departure) {
+        self.shun(address);
+        self.home.send_if_modified(|home| {
+            if let Some(home) = home.as_mut().filter(|home| home.address == *address) {
+                home.departure = Some(why);
+            }
+            false
+        });
+    }
+
+    /// Set by [`Self::leave`], for as long as the node is shunned.
+    pub(crate) fn departure(&self) -> Option<Departure> {
+        self.home.borrow().as_ref().filter(|home| self.is_shunned(&home.address))?.departure
+    }
+
+    /// The connection for sound from a node. It connects when it is first used.
+    pub(crate) fn sound_client(&self, address: &Address) -> NodeClient {
+        let mut open = self.sound();
+        let (client, used) = open.entry(address.clone()).or_insert_with(|| {
+            (self.dialer.door(channel(self.dialer.world(), address, SOUND)), Instant::now())
+        });
+        *used = Instant::now();
+        client.clone()
+    }
+
+    pub(crate) fn close_sound(&self, address: &Address) {
+        self.sound().remove(address);
+    }
+
+    /// Closes idle sound connections to other nodes. Fetches in progress finish.
+    pub(crate) fn close_sound_except(&self, home: &Address) {
+        self.sound()
+            .retain(|address, (_, used)| address == home || used.elapsed() < SOUND_IDLE_MAX);
+    }
+
+    fn sound(&self) -> MutexGuard<'_, BTreeMap<Address, (NodeClient, Instant)>> {
+        self.sound.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
