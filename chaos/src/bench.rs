@@ -98,6 +98,9 @@ pub(crate) enum AnyBench {
     /// Measure the leader's processor time per write, by the number of edges
     #[command(after_help = "Example:\n  jam-chaos bench edges --edges 1 2")]
     Edges(curves::edges::Edges),
+    /// Measure what the presence summaries of many listeners cost the leader
+    #[command(after_help = "Example:\n  jam-chaos bench summaries --listeners 100000")]
+    Summaries(curves::summaries::Summaries),
 }
 
 impl AnyBench {
@@ -106,6 +109,7 @@ impl AnyBench {
             Self::Public(bench) => bench.run(output),
             Self::Distant(distant) => distant.run(output),
             Self::Snapshot(snapshot) => block_on(snapshot.run(output)),
+            Self::Summaries(summaries) => block_on(summaries.run(output)),
             Self::Edges(edges) => block_on(edges.run(output)),
         }
     }

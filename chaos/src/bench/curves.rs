@@ -17,6 +17,7 @@ pub(super) mod snapshot;
 pub mod spread;
 mod stage;
 mod steady;
+pub(super) mod summaries;
 mod tls;
 pub mod usage;
 
