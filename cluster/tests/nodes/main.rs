@@ -41,6 +41,7 @@ mod playlists;
 mod podcasts;
 #[path = "../common/ports.rs"]
 mod ports;
+mod presence;
 mod proxy;
 mod recipes;
 mod releases;

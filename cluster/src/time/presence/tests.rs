@@ -104,3 +104,61 @@ fn who_reports_a_need_is_announced_to_as_far_ahead() {
     presence.report(StreamId(1), &code(1), &needs, hears(2), whole);
     assert_eq!(lead(room, true, whole), 65);
 }
+
+/// One round of an edge. Returns how many summaries it sent.
+fn round(edge: &Presence, outbox: &mut Outbox, leader: &Presence, now: Instant) -> usize {
+    outbox.fill(edge, Duration::ZERO);
+    let mut sent = 0;
+    while let Some(report) = outbox.front() {
+        sent += report.rooms.len();
+        assert!(leader.report_edge(report, now).expect("a valid report"));
+        outbox.acknowledge();
+    }
+    sent
+}
+
+#[test]
+fn a_summary_gives_the_same_answers_as_direct_reports() {
+    let (edge, leader, mut outbox) = (Presence::default(), Presence::default(), Outbox::new(4));
+    let (room, now) = (code(1), Instant::now());
+    for nth in 0..200_u8 {
+        let needs = ListenerReport { need_ns: Some(i64::from(nth) * 500_000), ..report("ann") };
+        let (origin, person) = (Some(Origin([nth; 8])), Some(PersonId([nth / 2; 16])));
+        edge.report(
+            StreamId(nth.into()),
+            &room,
+            &needs,
+            Measured { origin, person, ..hears(5) },
+            now,
+        );
+    }
+    assert_eq!(round(&edge, &mut outbox, &leader, now), 1);
+    let voters = [0, 99, 100].map(|byte| Author::new(Some(PersonId([byte; 16])), ""));
+    for node in [&edge, &leader] {
+        assert_eq!((node.count(&room), node.people(&room, now)), (200, Some(100)));
+        assert_eq!(node.absent(&room, &voters), 1);
+        assert_eq!(node.lead(Some(&room), true, 0, now), Flicks::from_nanos(119_500_000));
+    }
+    assert_eq!(leader.authors(&room), edge.authors(&room)[..NAMES_MAX]);
+    let refreshes: usize = (0..10).map(|_| round(&edge, &mut outbox, &leader, now)).sum();
+    assert_eq!(refreshes, 1, "nothing has changed");
+}
+
+#[test]
+fn the_rooms_and_guests_of_an_edge_last_as_long_as_it_reports() {
+    let (edge, leader) = (std::sync::Arc::<Presence>::default(), Presence::default());
+    let (mut outbox, guest, start) = (Outbox::new(4), PersonId([1; 16]), Instant::now());
+    let _connected = edge.connect(guest);
+    edge.report(StreamId(1), &code(1), &report("ann"), hears(5), start);
+    for now in [start, start + MINUTE] {
+        round(&edge, &mut outbox, &leader, now);
+        leader.drop_silent(now);
+        assert_eq!((leader.count(&code(1)), leader.is_idle(guest, now)), (1, false));
+    }
+    let dead = start + MINUTE + SILENCE_TIMEOUT;
+    leader.drop_silent(dead);
+    assert_eq!(leader.unheard_for(Duration::ZERO, dead), [code(1)]);
+    assert!(!leader.is_idle(guest, dead), "the guest may be moving to another node");
+    leader.drop_silent(dead + MINUTE);
+    assert!(leader.is_idle(guest, dead + MINUTE));
+}
