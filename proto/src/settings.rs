@@ -99,6 +99,7 @@ pub struct InvalidClusterSetting(String);
 pub struct Settings {
     caps: [Option<usize>; Cap::ALL.len()],
     is_store_primary: bool,
+    store_id: Option<u64>,
 }
 
 impl Settings {
@@ -138,6 +139,29 @@ impl Settings {
         self.is_store_primary
     }
 
+    /// The marker of the store that songs depend on. It outlasts [`Self::is_store_primary`] until the songs are copied back.
+    pub fn store_id(&self) -> Option<u64> {
+        self.store_id
+    }
+
+    /// Nodes append a store's id to the operator's value. `returned:ID` says that songs no longer depend on that store.
+    fn with_home(self, value: &str) -> Option<Self> {
+        let (home, store_id) = match value.split_once(':') {
+            Some((home, id)) => (home, Some(id.parse::<u64>().ok()?)),
+            None => (value, self.store_id),
+        };
+        match home {
+            "nodes" | "store" | DEFAULT => {
+                Some(Self { is_store_primary: home == "store", store_id, ..self })
+            }
+            "returned" if home != value => {
+                let stays = self.is_store_primary || store_id != self.store_id;
+                Some(Self { store_id: self.store_id.filter(|_| stays), ..self })
+            }
+            _ => None,
+        }
+    }
+
     /// The value of [`SONGS_HOME`].
     pub fn songs_home(&self) -> &'static str {
         if self.is_store_primary { "store" } else { "nodes" }
@@ -146,10 +170,8 @@ impl Settings {
     /// These settings with one changed. The value `default` resets it.
     pub fn with(mut self, name: &str, value: &str) -> Result<Self, InvalidClusterSetting> {
         if name == SONGS_HOME {
-            if !["nodes", "store", DEFAULT].contains(&value) {
-                return Err(InvalidClusterSetting(format!("`{name}` must be `nodes` or `store`")));
-            }
-            return Ok(Self { is_store_primary: value == "store", ..self });
+            let invalid = || InvalidClusterSetting(format!("`{name}` must be `nodes` or `store`"));
+            return self.with_home(value).ok_or_else(invalid);
         }
         let Some(&cap) = Cap::ALL.iter().find(|cap| cap.name() == name) else {
             let names: Vec<_> = Cap::ALL.iter().map(|cap| cap.name()).collect();
@@ -163,9 +185,13 @@ impl Settings {
     }
 
     pub(crate) fn to_wire(self) -> Vec<log::ClusterSetting> {
+        let home = match self.store_id {
+            Some(id) => Some(format!("{}:{id}", self.songs_home())),
+            None => self.is_store_primary.then(|| self.songs_home().to_owned()),
+        };
         let caps = Cap::ALL.iter().filter(|cap| self.is_set(**cap));
         caps.map(|cap| (cap.name(), self.cap(*cap).to_string()))
-            .chain(self.is_store_primary.then(|| (SONGS_HOME, self.songs_home().to_owned())))
+            .chain(home.map(|home| (SONGS_HOME, home)))
             .map(|(name, value)| log::ClusterSetting { name: name.to_owned(), value })
             .collect()
     }

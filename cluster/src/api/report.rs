@@ -92,6 +92,7 @@ impl Reporter {
             election_ms: u64::try_from(self.group.election_max().as_millis()).ok(),
             stall: self.group.stall(),
             is_legacy: self.is_legacy,
+            store_problem: None,
             is_outdated: self.group.is_outdated(),
         }
     }
