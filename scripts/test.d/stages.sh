@@ -88,7 +88,7 @@ stage_ignored() {
 }
 
 stage_web() { tests --profile ignored --run-ignored all -E 'binary(browser) | test(/^web_(api|core)::/)'; }
-stage_app() { JAM_BIN=$bin node --test --test-reporter=spec chaos/tests/app/{journeys,listening}.test.js; }
+stage_app() { JAM_BIN=$bin node --test --test-reporter=spec chaos/tests/app/{cdn,journeys,listening}.test.js; }
 stage_subsonic() { JAM_BIN=$bin scripts/test.d/subsonic; }
 stage_views() { JAM_BIN=$bin scripts/test.d/web; }
 stage_demo() { JAM_BIN=$bin scripts/demo --headless; }

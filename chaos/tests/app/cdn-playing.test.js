@@ -47,7 +47,9 @@ async function enter({ isPlain, isPcm } = {}, room = song.room) {
   const { link } = await trio.jam('invite', room);
   const url = `http://${trio.addresses[0]}/j/${room}#${link.split('#')[1]}`;
   [tab, answers] = [await Tab.open(browser, 'phone'), []];
-  tab.page.on('response', (it) => answers.push(`${it.status()} ${it.request().method()} ${it.url()} ${it.request().postData() ?? ''}`));
+  tab.page.on('response', (it) =>
+    answers.push(`${it.status()} ${it.request().method()} ${it.url()} ${it.request().postData() ?? ''}`),
+  );
   if (isPcm) await tab.page.evaluateOnNewDocument(withoutDecoders);
   await tab.enter(isPlain ? insecure(url) : url, `Sam ${Date.now() % 1e6}`, '#come-in');
   assert.equal(await tab.run(() => isSecureContext), !isPlain);
@@ -81,7 +83,8 @@ for (const [name, kind] of Object.entries({
 for (const name of ['dead', 'slow', 'refusing']) {
   test(`nobody runs dry when the cache turns ${name} after the first segment`, async () => {
     const { room } = await trio.jam('create', 'Party');
-    relay.fault = (response, bytes) => (response.req.url.includes('/0/') ? response.end(bytes) : FAULTS[name](response, bytes));
+    relay.fault = (response, bytes) =>
+      response.req.url.includes('/0/') ? response.end(bytes) : FAULTS[name](response, bytes);
     const listener = trio.listen(name, room);
     await enter({}, room);
     await trio.jam('play', room);
@@ -106,14 +109,17 @@ test('hours later and without its first node, a page renews its token and its si
   const track = await trio.add(room, 60);
   await enter({ isPcm: true }, room);
   await trio.jam('play', room);
-  await until('the next song and all modules', () => got(`^200 .*${track}/original/5/`) && got('/wall.js'));
+  await until('the next song and all modules', () => got(`^200 .*${track}/original/6/.*token`) && got('/wall.js'));
   const old = relay.requests.findLast((it) => it.url.includes(track)).url.split('?')[1];
   await trio.nodes[0].kill();
   setHours(3);
   // nginx keeps real time, and remembers a check for a minute.
   relay.fault = (response, bytes) => (response.req.url.endsWith(old) ? FAULTS.refusing(response) : response.end(bytes));
   for (const address of trio.addresses.slice(1)) {
-    await until('the expiry', async () => (await fetch(`http://${address}/audio/${track}/check?${old}`)).status === 403);
+    await until(
+      'the expiry',
+      async () => (await fetch(`http://${address}/audio/${track}/check?${old}`)).status === 403,
+    );
   }
   await trio.jam('skip', room);
   await until('a renewal', () => got('^200 POST http://127.0.0.[23]:\\d+/web/session .*"renew"'));

@@ -94,7 +94,10 @@ export function signedLater({ tokens }, at, secs) {
 /** Segments that the nodes have sent, by their own count. */
 export async function served() {
   const pages = await Promise.all([0, 1, 2].map(async (at) => (await trio.get(at, '/metrics')).text()));
-  return [...pages.join('').matchAll(/^jam_segments_served_total\S* (\d+)/gm)].reduce((sum, it) => sum + Number(it[1]), 0);
+  return [...pages.join('').matchAll(/^jam_segments_served_total\S* (\d+)/gm)].reduce(
+    (sum, it) => sum + Number(it[1]),
+    0,
+  );
 }
 
 /** The cache has seen only signed requests for segments, and no login. */

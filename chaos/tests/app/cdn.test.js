@@ -69,12 +69,22 @@ test('a cached segment needs a valid signature of its own song', async () => {
     }
   }
   assert.equal((await ask(path.replace(song.track, other.track), other.tokens[0])).status, 404);
-  for (const hidden of ['/check', '/metrics', `/audio/${song.track}`]) assert.equal((await ask(hidden, token)).status, 404);
+  for (const hidden of ['/check', '/metrics', `/audio/${song.track}`])
+    assert.equal((await ask(hidden, token)).status, 404);
+});
+
+test('the cache may not remember a check beyond the expiry', async () => {
+  const { exp } = JSON.parse(atob(song.tokens[0].split('.')[1]));
+  const token = signedLater(song, 0, Math.floor(Date.now() / 1000) + 20 - exp);
+  const { headers } = await fetch(`http://${trio.addresses[1]}/audio/${song.track}/check?token=${token}`);
+  assert.ok(Number(headers.get('cache-control').split('max-age=')[1]) <= 20);
 });
 
 test('a login passes no check, and a signature earns no new one', async () => {
   assert.equal((await trio.get(0, `/audio/${song.track}/check`)).status, 403);
-  const answer = await fetch(`http://${trio.addresses[0]}/audio/${song.track}/original/manifest.json?token=${song.tokens[0]}`);
+  const answer = await fetch(
+    `http://${trio.addresses[0]}/audio/${song.track}/original/manifest.json?token=${song.tokens[0]}`,
+  );
   assert.deepEqual([answer.status, answer.headers.get('jam-cdn')], [200, null]);
 });
 

@@ -72,7 +72,17 @@ export class Trio {
   async add(room, secs) {
     this.#songs += 1;
     const file = `${this.dir}/Song ${this.#songs}.flac`;
-    await run('ffmpeg', ['-v', 'error', '-f', 'lavfi', '-i', `anoisesrc=d=${secs}:a=0.01:seed=${this.#songs}`, '-sample_fmt', 's16', file]);
+    await run('ffmpeg', [
+      '-v',
+      'error',
+      '-f',
+      'lavfi',
+      '-i',
+      `anoisesrc=d=${secs}:a=0.01:seed=${this.#songs}`,
+      '-sample_fmt',
+      's16',
+      file,
+    ]);
     await this.jam('add', room, file);
     return (await this.jam('status', room)).queue.at(-1).track;
   }

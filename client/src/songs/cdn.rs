@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Result, anyhow, ensure};
 use futures_util::future::BoxFuture;
 use jam_proto::ids::TrackId;
 use jam_proto::quality::Quality;
@@ -94,7 +94,7 @@ impl Cdn {
         }
         let (fetched, backoff) = tokio::select! {
             biased;
-            fetched = self.fetch(&wanted, renew) => (fetched, BACKOFF),
+            fetched = self.fetch(&wanted, renew) => (fetched.transpose()?, BACKOFF),
             backoff = self.time_out() => (Err(anyhow!("it is too slow")), backoff),
         };
         let mut state = self.state();
@@ -123,14 +123,20 @@ impl Cdn {
         }
     }
 
-    async fn fetch(&self, wanted: &Wanted<'_>, renew: BoxFuture<'_, ()>) -> Result<Vec<u8>> {
+    /// `None`: no node has signed a URL, which is not the cache's fault.
+    async fn fetch(
+        &self,
+        wanted: &Wanted<'_>,
+        renew: BoxFuture<'_, ()>,
+    ) -> Result<Option<Vec<u8>>> {
         let refusals = [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN];
         let mut response = self.request(wanted).await?;
         if response.as_ref().is_none_or(|it| refusals.contains(&it.status())) {
+            self.state().urls.retain(|(known, _)| *known != wanted.track);
             renew.await;
             response = self.request(wanted).await?;
         }
-        let mut response = response.context("no node has signed a URL")?;
+        let Some(mut response) = response else { return Ok(None) };
         ensure!(response.status() == StatusCode::OK, "it answers {}", response.status());
         let manifest = &wanted.rendition.manifest;
         let length = manifest.segments()[wanted.index].bytes as usize;
@@ -141,7 +147,7 @@ impl Cdn {
             bytes.extend_from_slice(&chunk);
         }
         ensure!(manifest.check(wanted.index, &bytes).is_ok(), "its data does not match the hash");
-        Ok(bytes)
+        Ok(Some(bytes))
     }
 
     /// `None`: the track has no signed URL.

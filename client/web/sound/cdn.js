@@ -35,7 +35,10 @@ export class Cdn {
     const late = new Promise((resolve) => abort.signal.addEventListener('abort', () => resolve(null)));
     const both = Promise.all([this.#download(rendition, index, abort.signal), this.#hash(rendition, index)]);
     const verified = both.then(([bytes, hash]) => (bytes && blake3(bytes) === hash ? bytes : null));
-    const bytes = await Promise.race([verified.catch(() => null), late]);
+    let hasNodeFailed = false;
+    const bytes = await Promise.race([verified, late]).catch((failure) => {
+      hasNodeFailed = 'outcome' in failure;
+    });
     const backoffMs = abort.signal.aborted && this.#isUrgent() ? 0 : BACKOFF_MS;
     clearInterval(timer);
     abort.abort();
@@ -43,7 +46,7 @@ export class Cdn {
       if (this.#retryAtMs <= performance.now()) this.#retryAtMs = 0;
       return { bytes: bytes.buffer, headers: rendition.headers };
     }
-    this.#retryAtMs = Math.max(this.#retryAtMs, performance.now() + backoffMs);
+    if (!hasNodeFailed) this.#retryAtMs = Math.max(this.#retryAtMs, performance.now() + backoffMs);
     // A refusal without CORS headers looks like any other failure.
     this.#stale.add(rendition);
     return null;

@@ -11,7 +11,8 @@ use crate::people::tokens::{Grant, Payload};
 
 /// A node gives everybody the same URL for a track for this long, so a cache checks it once. It stays valid for as long again.
 const URL_SECS: i64 = 3600;
-const PUBLISH_INTERVAL: Duration = Duration::from_millis(500);
+const PUBLISH_RETRY: Duration = Duration::from_secs(1);
+const PUBLISH_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Directory {
     /// A track's signed URL and its expiry. `None` without a CDN, or until this node's key is published: sound never waits for a
@@ -29,10 +30,11 @@ impl Directory {
     /// Publishes this node's key ahead of its first signature, so that every node can check that.
     pub(crate) async fn keep_key_published(self: Arc<Self>) {
         loop {
-            if let Err(error) = self.signer().await {
+            let published = self.signer().await.map(drop);
+            if let Err(error) = &published {
                 tracing::debug!(%error, "CDN URLs can't be signed yet");
             }
-            sleep(PUBLISH_INTERVAL).await;
+            sleep(if published.is_ok() { PUBLISH_INTERVAL } else { PUBLISH_RETRY }).await;
         }
     }
 }

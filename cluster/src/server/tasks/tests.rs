@@ -247,3 +247,21 @@ async fn the_page_loads_of_invited_guests_do_not_use_up_their_address() {
     }
     assert_eq!(began.elapsed(), Duration::ZERO);
 }
+
+#[tokio::test(start_paused = true)]
+async fn signed_requests_are_charged_to_their_track_and_not_to_the_cache() {
+    let party = Party::new().await;
+    let signed = |track| {
+        let tasks = party.stranger.charged_to(Party::ADDRESS.into());
+        tasks.charge_to_track(TrackId([track; 32]));
+        tasks
+    };
+    let wait = |tasks: &Tasks| tasks.0.reserve().expect("it counts").wait;
+    party.stranger.task(async {}).await;
+    let busy = signed(1);
+    for tasks in [&busy, &party.stranger] {
+        cpu_share::Payer::charge(tasks.0.as_ref(), 2 * BURST_US);
+        assert!(!wait(tasks).is_zero());
+    }
+    assert!(wait(&signed(2)).is_zero());
+}
