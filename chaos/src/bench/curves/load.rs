@@ -88,7 +88,7 @@ impl Client {
 }
 
 /// Whether a command may be settled later: nobody leads just now, or its outcome is not known.
-fn is_passing(status: &Status) -> bool {
+pub(super) fn is_passing(status: &Status) -> bool {
     matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded)
 }
 

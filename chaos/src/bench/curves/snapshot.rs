@@ -16,11 +16,12 @@ use jam_proto::wire::v1::{Credentials, ForgetRequest, InviteRequest, SnapshotReq
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
 
-use super::load::{dial, seek};
+use super::load::{dial, is_passing, seek};
 use super::paced::Paced;
 use super::spread::{Spread, percentile, table};
 use super::stage::Stage;
 use super::usage::{disk_mib, memory};
+use crate::harness::cluster::TIMEOUT;
 use crate::history::output::Output;
 use crate::history::seed::Stream;
 use crate::workload::guest::{drawn, invitation};
@@ -100,7 +101,7 @@ impl Snapshot {
             "Longest pause, ms",
             "Elections",
         ];
-        output.say(table(head, rows));
+        output.say(format_args!("\n{}", table(head, rows)));
         Ok(())
     }
 
@@ -146,7 +147,8 @@ impl Snapshot {
             row("Guest", self.guests, empty, with_guests),
             row("Room", self.rooms, with_guests, with_rooms),
         ];
-        output.say(table(["Bytes per node", "Memory", "Peak memory", "Snapshot", "Disk"], rows));
+        let head = ["Bytes per node", "Memory", "Peak memory", "Snapshot", "Disk"];
+        output.say(format_args!("\n{}", table(head, rows)));
         Ok(rooms.into())
     }
 }
@@ -197,10 +199,19 @@ async fn admit(node: Channel, room: &str, count: usize, draws: &mut Stream) -> a
     for together in tokens.chunks(CLIENTS) {
         let logins = together.iter().map(|token| {
             let guest = Credentials { refresh_token: token.to_vec(), ..guest.clone() };
-            let mut node = AuthClient::new(node.clone());
-            async move { node.enter(guest).await }
+            enter(AuthClient::new(node.clone()), guest)
         });
-        try_join_all(logins).await.context("a guest was refused")?;
+        timeout(TIMEOUT, try_join_all(logins)).await?.context("a guest was refused")?;
     }
     Ok(())
+}
+
+/// Repeats the login through an election.
+async fn enter(mut node: AuthClient<Channel>, guest: Credentials) -> anyhow::Result<()> {
+    loop {
+        match node.enter(guest.clone()).await {
+            Err(status) if is_passing(&status) => sleep(POLL_INTERVAL).await,
+            answer => return Ok(answer.map(drop)?),
+        }
+    }
 }
