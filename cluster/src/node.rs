@@ -134,6 +134,7 @@ async fn run_until(
     (parts.lost_lines, parts.certificates) = (lost_lines, certificates);
     (parts.is_founder, parts.is_legacy) = (local.may_found(), exceptions.is_legacy());
     parts.watchers_max = parts.watchers_max.max(startup.max_connections);
+    parts.songs_cache_bytes = startup.songs_cache_mb.saturating_mul(1_000_000);
     parts.music.clone_from(&startup.music);
     let runtime = doors.runtime();
     let group = tokio::select! {

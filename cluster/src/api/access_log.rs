@@ -39,6 +39,7 @@ const SERVICES: &[&str] = &[
     "jam.peer.v1.Enrollment",
     "jam.peer.v1.SourceFiles",
     "jam.peer.v1.Blobs",
+    "jam.peer.v1.SongsHome",
     "jam.peer.v1.Clocks",
     "jam.peer.v1.Forward",
 ];

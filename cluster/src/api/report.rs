@@ -92,7 +92,7 @@ impl Reporter {
             election_ms: u64::try_from(self.group.election_max().as_millis()).ok(),
             stall: self.group.stall(),
             is_legacy: self.is_legacy,
-            store_problem: None,
+            store_problem: self.blobs.store_problem(),
             is_outdated: self.group.is_outdated(),
         }
     }
@@ -105,7 +105,8 @@ impl Reporter {
         }
         let blobs = self.blobs.clone();
         let count = move || {
-            let missing = shard.needed().filter(|hash| !blobs.holds_every([hash]));
+            let missing =
+                Blobs::required(&shard).into_iter().filter(|hash| !blobs.holds_every([hash]));
             let missing: BTreeSet<_> = missing.collect();
             let tracks = missing.iter().filter(|hash| shard.track(&hash.track()).is_some());
             (missing.len() as u64, tracks.take(TRACKS_NAMED_MAX).map(|id| id.to_wire()).collect())

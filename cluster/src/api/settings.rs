@@ -32,8 +32,18 @@ impl ClusterSettings for ClusterService {
 }
 
 impl ClusterService {
-    async fn change_setting(&self, setting: ClusterSetting) -> Result<(), ApiError> {
-        self.check_change(&setting).await?;
+    async fn change_setting(&self, mut setting: ClusterSetting) -> Result<(), ApiError> {
+        let after = self.check_change(&setting).await?;
+        if setting.name == SONGS_HOME {
+            // Only nodes append a store's id.
+            if setting.value.contains(':') {
+                return Err(ApiError::Invalid(format!(
+                    "`{SONGS_HOME}` must be `nodes` or `store`"
+                )));
+            }
+            let state = self.group.read(Shard::clone);
+            setting.value = self.blobs.prepare_home(after.is_store_primary(), &state).await?;
+        }
         match self.forwarder.propose(Op::SetSetting(setting.clone()), TIMEOUT).await? {
             Outcome::Level(_) => {}
             other => return Err(ApiError::strange(&other)),

@@ -12,6 +12,8 @@ use super::{Args, Config, ConfigError};
 use crate::library::sources::MusicFolder;
 use crate::server::{CLIENTS_MAX, Proxies, check_descriptors};
 
+const SONGS_CACHE_MB: u64 = 8192;
+
 // A doc comment would replace the description in `--help`, which comes from `Args`.
 #[allow(missing_docs)]
 #[derive(Clone, Debug, Parser)]
@@ -34,6 +36,9 @@ pub struct CommandLine {
     /// The most client connections that this node accepts; it needs 3072 more open files than that [default: 6912]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(16..=1_000_000), help_heading = "Resource options")]
     max_connections: Option<u32>,
+    /// The size of the cache of songs in megabytes, on an edge or while the setting songs-home is store
+    #[arg(long, value_name = "MB", default_value_t = SONGS_CACHE_MB, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Resource options")]
+    songs_cache_mb: u64,
     /// Stop when standard input closes, so that the node ends with the program that started it
     #[arg(long, help_heading = "Resource options")]
     pub exit_with_stdin: bool,
@@ -51,6 +56,7 @@ pub struct Startup {
     pub(crate) expects_edge: bool,
     pub(crate) domain: Option<Domain>,
     pub(crate) max_connections: usize,
+    pub(crate) songs_cache_mb: u64,
     pub(crate) exceptions: Exceptions,
     pub(crate) music: Vec<MusicFolder>,
 }
@@ -95,6 +101,7 @@ impl From<Config> for Startup {
             expects_edge: false,
             domain: None,
             max_connections: CLIENTS_MAX,
+            songs_cache_mb: SONGS_CACHE_MB,
             exceptions: Exceptions::default(),
             music: Vec::new(),
         }
@@ -110,6 +117,7 @@ impl CommandLine {
             acme,
             mdns,
             max_connections,
+            songs_cache_mb,
             exit_with_stdin: _,
             open_access,
             music,
@@ -145,7 +153,16 @@ impl CommandLine {
                     .to_owned(),
             ));
         }
-        Ok(Startup { config, managed, expects_edge, domain, max_connections, exceptions, music })
+        Ok(Startup {
+            config,
+            managed,
+            expects_edge,
+            domain,
+            max_connections,
+            songs_cache_mb,
+            exceptions,
+            music,
+        })
     }
 }
 

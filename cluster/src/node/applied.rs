@@ -49,7 +49,10 @@ impl Applied {
         self.hub.trace_as(group.status().id);
         // Called once, by the node. In this order, nothing is missed; what comes twice does no harm.
         let _ = self.songs.set((group.clone(), blobs.clone()));
-        group.read(|shard| shard.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes)));
+        group.read(|shard| {
+            blobs.follow(shard);
+            shard.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes));
+        });
     }
 
     /// Changes whenever the speakers of any account do.
@@ -74,9 +77,8 @@ impl Applied {
         let applied = Arc::clone(self);
         Box::pin(async move {
             let (group, blobs) = applied.songs.get()?;
-            let (index, needed) =
-                group.read_at(|index, shard| (index, shard.needed().collect::<Vec<_>>()));
-            blobs.holds_every(&needed).then_some(index)
+            let (index, state) = group.read_at(|index, shard| (index, shard.clone()));
+            blobs.holds_every(&Blobs::required(&state)).then_some(index)
         })
     }
 }
@@ -89,6 +91,7 @@ impl ApplyObserver for Applied {
     fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard) {
         self.clock.hear(state.succession());
         if let Some((_, blobs)) = self.songs.get() {
+            blobs.follow(state);
             for change in &entry.songs {
                 match change {
                     SongChange::Needed(track) => blobs.want_all(track),
@@ -109,6 +112,7 @@ impl ApplyObserver for Applied {
         self.hub.replaced(index, state);
         self.announce_revisions(state);
         if let Some((_, blobs)) = self.songs.get() {
+            blobs.follow(state);
             blobs.want_only(|id| state.blob(id).is_some());
             state.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes));
         }

@@ -74,6 +74,7 @@ pub(super) struct Parts {
     pub scrub: Pace,
     pub ladder: Vec<u32>,
     pub packs_bytes: u64,
+    pub songs_cache_bytes: u64,
     pub hot_bytes: u64,
     pub forget_after: Duration,
     pub expiry: Expiry,
@@ -130,6 +131,7 @@ impl Parts {
             scrub: Pace::mb_per_s(config.scrub_mb_per_s),
             ladder: config.renditions.clone(),
             packs_bytes: config.packs_bytes,
+            songs_cache_bytes: u64::MAX,
             hot_bytes: config.hot_bytes,
             forget_after: config.forget_after,
             expiry: Expiry::after(config.expire_rooms_after),
@@ -163,7 +165,9 @@ impl Parts {
 
     /// Finds out whether the songs' store can be used, if there is to be one.
     pub(super) async fn mirror(&self, group: &Group) -> anyhow::Result<Option<Mirror>> {
-        let Some(store) = &self.songs_store else { return Ok(None) };
+        let Some(store) = self.songs_store.as_ref().filter(|_| !group.is_edge()) else {
+            return Ok(None);
+        };
         Mirror::open(store, &self.world, &self.data, &group.cluster_id().to_string()).await
     }
 
@@ -221,6 +225,7 @@ impl Parts {
         let segments = Segments::new(&self.world, blobs.clone(), packs, self.hot_bytes);
         self.applied.connect(group, &blobs);
         tasks.spawn(blobs.clone().run());
+        tasks.spawn(blobs.clone().run_cache(group.clone(), self.songs_cache_bytes));
         tasks.spawn(leader().repeat(MarkLostSongs(blobs.clone())));
         let (world, ladder) = (self.world.clone(), self.ladder.clone());
         let rendering = Rendering {

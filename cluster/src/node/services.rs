@@ -118,6 +118,7 @@ impl Parts {
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))
             .add_service(ForwardServer::new(forward))
             .add_service(blobs::peer_service(blobs.clone()))
+            .add_service(blobs::home_service(blobs.clone()))
             .add_service(songs::service(blobs.clone(), self.lines.clone()))
             .add_service(segments::service(segments.clone(), receipt, self.lines.clone()))
             .into_axum_router()

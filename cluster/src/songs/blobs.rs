@@ -5,16 +5,21 @@
 //! as soon as it applies the commit. Bytes are named by their hash and checked against it before
 //! they count, so it never matters which node they came from. They are checked again for as long as they are kept, and
 //! repaired from another node.
+//!
+//! On an edge, and while the song store is the home of songs (`home.rs`), the disk is a cache instead (`cache.rs`).
 
 mod ahead;
 mod arriving;
 mod backlog;
+mod cache;
 mod copy;
+mod demand;
 mod derived;
 mod error;
 mod fetch;
 mod gc;
 mod gone;
+mod home;
 mod judge;
 mod lifecycle;
 mod lock;
@@ -37,7 +42,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::wire::v1::Track;
 use jam_world::{File, World};
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, Semaphore, watch};
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
@@ -47,6 +52,7 @@ pub use mirror::{
 };
 pub use scrub::Pace;
 
+pub(crate) use home::home_service;
 pub use serve::peer_service;
 pub use slots::Origin;
 pub(crate) use store::SONGS;
@@ -130,6 +136,11 @@ pub struct Blobs {
     metrics: BlobMetrics,
     /// Where songs are kept besides, if anywhere.
     mirror: Option<Mirror>,
+    is_edge: bool,
+    home: watch::Sender<home::Home>,
+    /// Why the store that songs depend on can't be used.
+    outage: watch::Sender<Option<String>>,
+    cache: cache::Cache,
     /// Committed songs that this node lacks.
     wanted: Mutex<BTreeMap<ContentHash, Want>>,
     wake: Notify,
@@ -172,6 +183,10 @@ impl Blobs {
             world: world.clone(),
             store: Arc::new(Store::open(world, data, packs.room.clone())?),
             packs,
+            is_edge: jam_proto::place::is_edge(cluster.own_id()),
+            home: watch::Sender::default(),
+            outage: watch::Sender::default(),
+            cache: cache::Cache::new(),
             cluster,
             peers: Peers::new(world),
             pace,
@@ -206,10 +221,13 @@ impl Blobs {
         self.applied.notify_waiters();
     }
 
-    /// Bytes are committed: if they are not here, they are fetched. Quick: may be called for each
+    /// Bytes are committed: if they are not here, they are fetched, unless the disk is a cache. Quick: may be called for each
     /// applied entry, and again for all of them at the start and after a snapshot.
     pub fn want(&self, id: &ContentHash, bytes: u64) {
         let copy = self.store.copy(id);
+        if copy.is_none() && self.is_cache() {
+            return;
+        }
         if copy.is_none_or(|copy| copy.bytes != bytes) {
             // Cut off, maybe: what is fetched takes its place.
             let damaged = copy.is_some_and(|copy| self.store.disown(id, copy));

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::level::FeatureLevel;
+use jam_proto::settings::SONGS_HOME;
 use jam_proto::shard::{Outcome, Shard};
-use jam_proto::wire::log::v1::MarkLost;
 use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{ClusterSetting, MarkLost};
 use jam_proto::wire::v1::{LostSong, Track};
 
 use crate::error::api_error::ApiError;
@@ -35,6 +36,7 @@ impl Job for MarkLostSongs {
             return;
         }
         let blobs = &self.0;
+        release_store(group, blobs).await;
         let lost = blobs.surely_lost();
         let is_new = |shard: &Shard, id: &TrackId| shard.track(id).is_some() && !shard.is_lost(id);
         let lost: Vec<_> = group.read(|shard| {
@@ -52,6 +54,20 @@ impl Job for MarkLostSongs {
             // If this is not known to have failed, somebody may have added the file again by the next look.
             blobs.ask_again(&id.into());
         }
+    }
+}
+
+/// After a change back to `nodes`, only the store may have a song. That ends once the leader has them all.
+async fn release_store(group: &Group, blobs: &Blobs) {
+    let settings = group.read(|shard| *shard.settings());
+    let Some(id) = settings.store_id().filter(|_| !settings.is_store_primary()) else { return };
+    if !group.read(Shard::clone).needed().all(|hash| blobs.holds_every([&hash])) {
+        return;
+    }
+    let setting = ClusterSetting { name: SONGS_HOME.to_owned(), value: format!("returned:{id}") };
+    match group.propose(Op::SetSetting(setting), MARK_TIMEOUT).await {
+        Ok(_) => tracing::info!("the leader has every song again; the song store is only a mirror"),
+        Err(error) => tracing::debug!(%error, "could not release the song store"),
     }
 }
 
@@ -75,6 +91,7 @@ pub async fn mark_for_operator(group: &Group, blobs: &Blobs, id: &TrackId) -> Re
             "the leader has an intact copy of song {id}, so it is not lost; the other nodes fetch it from there"
         )));
     }
+    blobs.expect_not_stored((*id).into()).await?;
     mark(group, id).await.map(drop)
 }
 

@@ -1,6 +1,8 @@
 //! The order in which rooms need songs, for work that should serve listeners first.
 
-use jam_proto::ids::TrackId;
+use std::collections::BTreeSet;
+
+use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
 
@@ -10,6 +12,19 @@ const ENTRIES: usize = 100;
 const PLAYED: usize = 10;
 /// A paused room counts as if it resumed after this time.
 const PAUSE: Flicks = Flicks::from_secs(600);
+
+/// The files of all songs in any queue, unless they are lost. Looks at every room.
+pub(super) fn queued_files(state: &Shard) -> BTreeSet<ContentHash> {
+    let mut tracks = BTreeSet::new();
+    for (_, room) in state.rooms() {
+        let now = state.last_stamp().max(room.last_effective());
+        tracks.extend(room.queue_at(now).iter().map(|entry| entry.track));
+    }
+    let kept = tracks.iter().filter(|id| !state.is_lost(id)).filter_map(|id| state.track(id));
+    kept.flat_map(|it| std::iter::once(&it.id).chain(it.derived.iter().map(|made| &made.id)))
+        .filter_map(|id| ContentHash::from_wire(id).ok())
+        .collect()
+}
 
 /// The tracks of all rooms, by the time until they play. A track may come twice. Looks at every room.
 pub(super) fn soonest_first(state: &Shard) -> Vec<TrackId> {

@@ -11,6 +11,7 @@ mod serve;
 
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use bytes::Bytes;
 use jam_proto::ids::{ContentHash, TrackId};
@@ -20,6 +21,7 @@ use jam_world::World;
 use lru::LruCache;
 use prometheus::IntCounterVec;
 use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout_at};
 
 pub use serve::{Receipt, service};
 
@@ -52,6 +54,8 @@ const OPENED_MAX: NonZeroUsize = NonZeroUsize::new(128).expect("it is not 0");
 const TURNS: usize = 16;
 /// Packs that are made at once: it takes the disk, and a core.
 const CUT_AT_ONCE: usize = 2;
+/// How long a list of qualities waits for renditions that are not in the cache.
+const RENDITIONS_TIMEOUT: Duration = Duration::from_secs(1);
 /// One in so many of the bytes in memory are for messages.
 const MESSAGES_SHARE: u64 = 4;
 
@@ -97,6 +101,10 @@ impl Segments {
     async fn open_in_turn(self: Arc<Self>, of: Rendition) -> Result<Arc<Pack>, SongError> {
         let track = self.blobs.committed(&of.track).await?;
         let blob = Blobs::bytes_in(&track, of).ok_or(SongError::ManifestChanged)?;
+        // Before the turn: cached songs must not wait behind a slow fetch.
+        if self.blobs.fetches_on_demand() && self.find(of).await?.is_none() {
+            self.blobs.demand(blob).await?;
+        }
         let _turn = self.turns[usize::from(of.track.0[0]) % TURNS].lock().await;
         if let Some(pack) = self.opened(of, &blob) {
             return Ok(pack);
@@ -131,7 +139,15 @@ impl Segments {
     ) -> Result<Vec<(Quality, Arc<Pack>)>, SongError> {
         let original = Rendition { track, quality: Quality::Original };
         let mut packs = vec![(Quality::Original, self.pack(original).await?)];
-        for quality in renditions(&self.blobs.committed(&track).await?) {
+        let (song, deadline) =
+            (self.blobs.committed(&track).await?, Instant::now() + RENDITIONS_TIMEOUT);
+        for quality in renditions(&song) {
+            if self.blobs.fetches_on_demand()
+                && let Some(blob) = Blobs::bytes_in(&song, Rendition { track, quality })
+                && !matches!(timeout_at(deadline, self.blobs.demand(blob)).await, Ok(Ok(())))
+            {
+                continue;
+            }
             // One that is still on its way is not promised.
             if let Ok(pack) = self.pack(Rendition { track, quality }).await {
                 packs.push((quality, pack));

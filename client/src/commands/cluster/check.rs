@@ -36,6 +36,7 @@ enum Kind {
     NodeSuperseded,
     NodeCutOff,
     CertificateExpired,
+    StoreFails,
     DiskFull,
     DiskSilent,
     SongsLost,
@@ -322,6 +323,13 @@ fn judge_storage(report: &NodeReport, found: &mut Findings) {
             found.add(Kind::DiskLow, what, advice);
         }
         Some(_) => {}
+    }
+    if let Some(problem) = &report.store_problem {
+        found.add(
+            Kind::StoreFails,
+            format!("has a problem with the song store: {problem}."),
+            "Uploads and songs that are not cached depend on the store. The node's log has the details.",
+        );
     }
     if report.songs_missing > 0 {
         found.add(

@@ -10,8 +10,9 @@ use jam_proto::wire::peer::v1::HoldRequest;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tonic::Status;
+use tonic::metadata::MetadataValue;
 
-use super::peers::signed;
+use super::peers::{TO_STORE_HEADER, signed};
 use super::{Blobs, Neighbour, SongError};
 use crate::task::request;
 
@@ -19,9 +20,36 @@ use crate::task::request;
 const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Blobs {
+    /// As [`Blobs::copy_to_majority`]. If the song store is the home of songs, the file is also verified there.
+    pub(super) async fn make_durable(
+        self: &Arc<Self>,
+        id: ContentHash,
+        bytes: u64,
+    ) -> Result<Vec<u64>, SongError> {
+        let _lease = self.lease(id);
+        let holders = self.copy_to_majority(id, bytes).await?;
+        if !self.home().is_store {
+            return Ok(holders);
+        }
+        if !self.is_edge {
+            return Box::pin(self.ensure_stored(id)).await.map(|()| holders);
+        }
+        // An edge has no credentials for the store.
+        let mut failure = SongError::Unreachable(id);
+        for node in self.others() {
+            if holders.contains(&node.id) {
+                match self.hold_at(&node, id, bytes, true).await {
+                    Ok(()) => return Ok(holders),
+                    Err(status) => failure = SongError::Relayed(status),
+                }
+            }
+        }
+        Err(failure)
+    }
+
     /// Returns once a majority of the voters, this node counted if it votes, holds the song durably, with the nodes that do.
     /// A voter whose place was given away does not count: it will lose its vote. The rest go on copying.
-    pub(super) async fn copy_to_majority(
+    async fn copy_to_majority(
         self: &Arc<Self>,
         id: ContentHash,
         bytes: u64,
@@ -33,10 +61,10 @@ impl Blobs {
         let mut copies = members.iter().filter(|node| node.voter && node.id == own).count();
         let mut holders = vec![own];
         let mut under_way = JoinSet::new();
-        for node in members.into_iter().filter(|node| node.id != own) {
+        for node in members.into_iter().filter(|node| node.id != own && !place::is_edge(node.id)) {
             let blobs = self.clone();
             under_way.spawn(request::scope(request::current(), async move {
-                let held = blobs.hold_at(&node, id, bytes).await;
+                let held = blobs.hold_at(&node, id, bytes, false).await;
                 (node, held)
             }));
         }
@@ -57,12 +85,21 @@ impl Blobs {
         Ok(holders)
     }
 
-    async fn hold_at(&self, node: &Neighbour, id: ContentHash, bytes: u64) -> Result<(), Status> {
+    async fn hold_at(
+        &self,
+        node: &Neighbour,
+        id: ContentHash,
+        bytes: u64,
+        to_store: bool,
+    ) -> Result<(), Status> {
         let stalled = |_| Status::deadline_exceeded("the node stopped copying");
         let ask = async || {
             let from = self.cluster.own_id();
             let message = HoldRequest { id: id.to_wire().into(), bytes, from };
-            let request = signed(&*self.cluster, node.id, message)?;
+            let mut request = signed(&*self.cluster, node.id, message)?;
+            if to_store {
+                request.metadata_mut().insert(TO_STORE_HEADER, MetadataValue::from_static("1"));
+            }
             timeout(STALL_TIMEOUT, self.peers.to(node)?.hold(request)).await.map_err(stalled)?
         };
         let mut progress = match ask().await {

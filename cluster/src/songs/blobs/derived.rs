@@ -66,7 +66,7 @@ impl Blobs {
     pub(crate) async fn spread(self: &Arc<Self>, derived: &[Derived]) -> Result<(), SongError> {
         let copies = derived.iter().map(|one| async move {
             let id = ContentHash::from_wire(&one.id)?;
-            self.copy_to_majority(id, one.bytes).await.map(drop)
+            self.make_durable(id, one.bytes).await.map(drop)
         });
         try_join_all(copies).await.map(drop)
     }

@@ -13,10 +13,11 @@ use jam_proto::place;
 use jam_proto::wire::v1::{DoubtRequest, FetchChunk, FetchRequest};
 use tokio::time::{Instant, sleep_until, timeout};
 use tonic::Streaming;
+use tonic::metadata::MetadataValue;
 
 use super::backlog::Backlog;
 use super::mirror::Restored;
-use super::peers::signed;
+use super::peers::{FETCH_HEADER, signed};
 use super::{Blobs, LockKind, Neighbour, SongError, Want};
 
 /// A song's bytes on their way in.
@@ -32,6 +33,8 @@ const RETRY_FIRST: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// Another node that sends nothing for this long is given up.
 pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(5);
+/// For a node that first gets the whole file from the song store. The connection's keep-alive detects a dead one sooner.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 /// For telling another node that it gave wrong bytes.
 const DOUBT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -46,6 +49,7 @@ impl Blobs {
             self.keep_looked_at(),
             self.collect_garbage(),
             self.keep_outside(),
+            self.watch_store(),
         );
     }
 
@@ -91,8 +95,17 @@ impl Blobs {
         }
     }
 
-    async fn fetch(&self, id: ContentHash) -> bool {
+    pub(super) async fn fetch(&self, id: ContentHash) -> bool {
         let Some(want) = self.still_wanted(&id) else { return true };
+        // Other caches seldom have it, and a node that is down would delay the listener.
+        let mut outside = None;
+        if self.home().is_store {
+            outside = Some(self.take_outside(id, want.bytes).await);
+        }
+        if outside == Some(Restored::Here) {
+            self.settle(id, want).await;
+            return true;
+        }
         let mut full = None;
         let mut gone = true;
         for node in self.others() {
@@ -124,7 +137,11 @@ impl Blobs {
             self.note_gone(&id, false);
             return false;
         }
-        match self.take_outside(id, want.bytes).await {
+        let outside = match outside {
+            Some(asked) => asked,
+            None => self.take_outside(id, want.bytes).await,
+        };
+        match outside {
             Restored::Here => {
                 self.settle(id, want).await;
                 return true;
@@ -145,9 +162,13 @@ impl Blobs {
         wanted.get_mut(id).is_some_and(Want::is_first_complaint)
     }
 
+    /// The other nodes that keep songs. Edges don't.
     pub(super) fn others(&self) -> impl Iterator<Item = Neighbour> + use<> {
         let own = self.cluster.own_id();
-        self.cluster.members().into_iter().filter(move |node| node.id != own)
+        self.cluster
+            .members()
+            .into_iter()
+            .filter(move |node| node.id != own && !place::is_edge(node.id))
     }
 
     /// Whether all said at this try that they have none.
@@ -263,6 +284,7 @@ impl Blobs {
         patience: Duration,
         mut progress: impl FnMut(u64),
     ) -> Result<(), SongError> {
+        let _lease = self.lease(id);
         self.leave_ahead(&id);
         let lock = self.store.lock_blob(id, LockKind::Pull).await;
         if self.pin(id).await? == Some(bytes) {
@@ -312,9 +334,14 @@ impl Blobs {
         node: &Neighbour,
         request: FetchRequest,
     ) -> Result<Streaming<FetchChunk>, SongError> {
-        let request = signed(&*self.cluster, node.id, request).map_err(SongError::Relayed)?;
+        let mut request = signed(&*self.cluster, node.id, request).map_err(SongError::Relayed)?;
+        let mut patience = STALL_TIMEOUT;
+        if self.home().store_id.is_some() && !self.reaches_store() {
+            request.metadata_mut().insert(FETCH_HEADER, MetadataValue::from_static("1"));
+            patience = FETCH_TIMEOUT;
+        }
         let mut client = self.peers.to(node).map_err(SongError::Relayed)?;
-        match timeout(STALL_TIMEOUT, client.read(request)).await {
+        match timeout(patience, client.read(request)).await {
             Ok(reply) => Ok(reply.map_err(SongError::Relayed)?.into_inner()),
             Err(_) => Err(SongError::Relayed(tonic::Status::deadline_exceeded(
                 "the node does not answer",

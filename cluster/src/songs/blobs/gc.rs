@@ -18,6 +18,7 @@ impl Blobs {
     pub fn forget(&self, id: &ContentHash) {
         self.wanted().remove(id);
         if let Some(mirror) = &self.mirror {
+            self.cache.note_deleted(*id);
             mirror.forget(*id);
         }
         self.forgotten().insert(*id);
@@ -34,6 +35,7 @@ impl Blobs {
             if let Err(error) = self.store.expire(self.world.clock.wall()) {
                 tracing::error!(%error, "could not look for uploads that have expired");
             }
+            self.cache.expire_deletions();
             self.drop_uncommitted(self.store.all_held()).await;
             let all_again = sleep(TIDY_EVERY);
             tokio::pin!(all_again);
@@ -79,7 +81,8 @@ impl Blobs {
         let cluster = self.cluster.clone();
         let is_committed = move || cluster.blob(&id).is_some();
         let removed = self.store.remove_left(id, self.world.clock.wall(), is_committed).await?;
-        if removed {
+        // A pack outlasts the eviction of its song.
+        if removed || (self.is_cache() && self.length(&id).is_none()) {
             let packs = self.packs.clone();
             self.world.try_blocking(move || packs.remove_all(&id.track())).await?;
         }

@@ -97,6 +97,7 @@ impl Blobs {
             "Songs that were removed since the cluster does not have them any more.",
             &metrics.collected,
         );
+        self.cache.tell(page);
         if let Some(mirror) = &self.mirror {
             mirror.tell(page);
         }

@@ -5,10 +5,13 @@
 //! a mirror that is slow, down or lost costs nothing but itself. The leader keeps it complete behind what is committed
 //! (`sync.rs`), and a node that gets a song from no peer takes it from there and checks it as always (`restore.rs`). Why:
 //! `docs/decisions/0019-songs-outside-the-nodes.md`.
+//!
+//! The setting `songs-home` can make the same store the home of songs. Then they do depend on it (`primary.rs`).
 
 mod claim;
 mod metrics;
 mod object;
+mod primary;
 mod restore;
 mod state;
 mod sync;
@@ -49,6 +52,14 @@ pub trait MirrorStore: fmt::Debug + Send + Sync + 'static {
     async fn list(&self) -> Result<Listing, MirrorError>;
     /// Removes a song. It is no error if there is none.
     async fn remove(&self, id: &ContentHash) -> Result<(), MirrorError>;
+    /// Writes a marker by which all nodes recognize this store. One without markers can't be the home of songs.
+    async fn put_marker(&self, _id: u64) -> Result<(), MirrorError> {
+        Err(failed(io::ErrorKind::Unsupported.into()))
+    }
+    /// Fails with [`MirrorError::Missing`] unless the marker exists.
+    async fn find_marker(&self, _id: u64) -> Result<(), MirrorError> {
+        Err(MirrorError::Missing)
+    }
 }
 
 /// A song as a mirror lists it.
@@ -84,6 +95,10 @@ pub enum MirrorError {
     /// What was to be put there could not be read here.
     #[error("the song could not be read here")]
     Unread(#[source] io::Error),
+}
+
+fn failed(error: io::Error) -> MirrorError {
+    MirrorError::Failed(object_store::Error::Generic { store: "songs", source: Box::new(error) })
 }
 
 impl From<object_store::Error> for MirrorError {

@@ -10,6 +10,11 @@ use super::{Neighbour, NodeContext};
 use crate::net::peers;
 use crate::task::request;
 
+/// On `Hold`: the node also verifies the song in the song store.
+pub(super) const TO_STORE_HEADER: &str = "jam-to-store";
+/// On `Read`: the caller has no song store, so the node fetches what its cache lacks.
+pub(super) const FETCH_HEADER: &str = "jam-fetch";
+
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(1000, 2000);
 
 /// One long-lived channel to each address.
@@ -24,7 +29,11 @@ impl Peers {
 
     /// A client for a node's songs.
     pub(super) fn to(&self, node: &Neighbour) -> Result<BlobsClient<Channel>, Status> {
-        Ok(BlobsClient::new(self.0.to(&peers::parse(&node.address)?, ())))
+        self.channel(node).map(BlobsClient::new)
+    }
+
+    pub(super) fn channel(&self, node: &Neighbour) -> Result<Channel, Status> {
+        Ok(self.0.to(&peers::parse(&node.address)?, ()))
     }
 }
 

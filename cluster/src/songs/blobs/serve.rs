@@ -19,6 +19,8 @@ use tokio::time::{MissedTickBehavior, interval};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
+use super::cache::Lease;
+use super::peers::{FETCH_HEADER, TO_STORE_HEADER};
 use super::store::Copied;
 use super::{Blobs, Neighbour, SongError};
 
@@ -50,10 +52,11 @@ impl blobs_server::Blobs for ForPeers {
         &self,
         request: Request<HoldRequest>,
     ) -> Result<Response<Self::HoldStream>, Status> {
+        let to_store = request.metadata().contains_key(TO_STORE_HEADER);
         let (from, id, bytes) = self.to_be_copied(request)?;
         let (tell, told) = mpsc::channel(2);
         // On its own: a copy that was begun is of use even if the one who asked is gone.
-        tokio::spawn(hold(self.blobs.clone(), from, id, bytes, tell));
+        tokio::spawn(hold(self.blobs.clone(), from, id, bytes, to_store, tell));
         Ok(Response::new(ReceiverStream::new(told)))
     }
 
@@ -78,9 +81,13 @@ impl blobs_server::Blobs for ForPeers {
         request: Request<FetchRequest>,
     ) -> Result<Response<Self::ReadStream>, Status> {
         self.blobs.cluster.admit(request.metadata())?;
+        let fetches = request.metadata().contains_key(FETCH_HEADER);
         let request = request.into_inner();
         let id = ContentHash::from_wire(&request.id).map_err(SongError::from)?;
-        let Some(song) = self.blobs.song(&id).await else {
+        if fetches {
+            self.blobs.demand_for_peer(id).await;
+        }
+        let Some(song) = self.blobs.held_song(&id).await else {
             if let Some(chunks) = self.blobs.unjudged_chunks(&request, &id) {
                 return Ok(Response::new(chunks));
             }
@@ -124,12 +131,22 @@ async fn hold(
     from: Neighbour,
     id: ContentHash,
     bytes: u64,
+    to_store: bool,
     tell: mpsc::Sender<Result<HoldProgress, Status>>,
 ) {
     let (progress, seen) = watch::channel(0);
     let pull = blobs.pull(&from, id, bytes, |held| {
         progress.send_replace(held);
     });
+    let pull = async {
+        pull.await?;
+        if to_store {
+            // This node may not have applied the setting that names the store.
+            blobs.cluster.catch_up().await.map_err(SongError::Relayed)?;
+            Box::pin(blobs.ensure_stored(id)).await?;
+        }
+        Ok::<(), SongError>(())
+    };
     tokio::pin!(pull);
     let mut ticks = interval(TOLD_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -154,24 +171,40 @@ pub(crate) struct Song {
     blobs: Arc<Blobs>,
     id: ContentHash,
     copy: Copied,
+    _lease: Option<Lease>,
 }
 
 impl Blobs {
     /// The song, if it is here and looks whole. One that turns out not to be is repaired from here on.
-    pub(crate) async fn song(self: &Arc<Self>, id: &ContentHash) -> Option<Song> {
+    pub(super) async fn held_song(self: &Arc<Self>, id: &ContentHash) -> Option<Song> {
         self.open_song(id).await.map(|(song, _)| song)
+    }
+
+    /// As [`Blobs::held_song`], but a cache fetches the song first.
+    pub(crate) async fn song(self: &Arc<Self>, id: &ContentHash) -> Option<Song> {
+        self.open_on_demand(id).await.map(|(song, _)| song)
     }
 
     /// The song's file, as [`Blobs::song`].
     pub(crate) async fn file(self: &Arc<Self>, id: &ContentHash) -> Option<Arc<dyn File>> {
-        self.open_song(id).await.map(|(_, file)| file)
+        self.open_on_demand(id).await.map(|(_, file)| file)
+    }
+
+    async fn open_on_demand(self: &Arc<Self>, id: &ContentHash) -> Option<(Song, Arc<dyn File>)> {
+        let held = self.open_song(id).await;
+        if held.is_some() || !self.fetches_on_demand() {
+            return held;
+        }
+        self.demand(*id).await.ok()?;
+        self.open_song(id).await
     }
 
     async fn open_song(self: &Arc<Self>, id: &ContentHash) -> Option<(Song, Arc<dyn File>)> {
+        let lease = self.lease(*id);
         let (id, copy) = (*id, self.store.copy(id)?);
         let store = self.store.clone();
         match self.world.try_blocking(move || store.open_copy(&id, copy)).await {
-            Ok(Ok(file)) => Some((Song { blobs: self.clone(), id, copy }, file)),
+            Ok(Ok(file)) => Some((Song { blobs: self.clone(), id, copy, _lease: lease }, file)),
             Ok(Err(damage)) => {
                 self.lose(id, copy, damage).await;
                 None

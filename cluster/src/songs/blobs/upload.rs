@@ -119,7 +119,9 @@ impl Blobs {
 
     /// The committed track, unless its bytes are lost: then it is taken like a new one.
     pub(super) fn kept(&self, id: &TrackId) -> Option<Track> {
-        self.cluster.track(id).filter(|_| !self.cluster.is_lost(id))
+        self.cluster
+            .track(id)
+            .filter(|_| !self.cluster.is_lost(id) && !self.is_beyond_repair(&(*id).into()))
     }
 
     /// Takes a song and returns once it is committed. Whatever goes wrong, nobody sees any of it, and what came
@@ -163,6 +165,7 @@ impl Blobs {
         if let Some(track) = self.kept(&start.id) {
             return Ok(Added { track, missing_frames: 0 });
         }
+        self.expect_store()?;
         // What is copied ahead stays until the others hold it.
         let ((mut track, mut found), _ahead) = match self.inspect_held(&start).await? {
             Some(inspected) => (inspected, None),
@@ -188,8 +191,7 @@ impl Blobs {
         loop {
             // The lock is given back by now: two nodes that take the same song at once
             // copy it to each other.
-            let copies =
-                (self.copy_to_majority(id.into(), track.bytes), self.spread(&track.derived));
+            let copies = (self.make_durable(id.into(), track.bytes), self.spread(&track.derived));
             // Both to their end: a call that is given up leaves the error of its connection to the next one.
             let (holders, spread) = tokio::join!(copies.0, copies.1);
             let (holders, ()) = (holders?, spread?);
@@ -334,13 +336,12 @@ impl Blobs {
             return song.chunks(request.offset, request.length);
         }
         self.want(&hash, bytes);
-        let own = self.cluster.own_id();
-        for node in self.cluster.members().into_iter().filter(|node| node.id != own) {
+        for node in self.others() {
             if let Ok(chunks) = self.read_from(&node, request.clone()).await {
                 return Ok(Box::pin(chunks));
             }
         }
-        Err(SongError::Unreachable(hash))
+        Err(self.not_fetched(hash))
     }
 
     /// The track, also if this node is a moment behind.

@@ -34,6 +34,10 @@ impl ObjectMirror {
         self.base.clone().join("songs")
     }
 
+    fn marker(&self, id: u64) -> Path {
+        self.base.clone().join("homes").join(id.to_string().as_str())
+    }
+
     fn place(&self, id: &ContentHash) -> Path {
         let name = id.to_string();
         self.songs().join(&name[..2]).join(name.as_str())
@@ -125,6 +129,16 @@ impl MirrorStore for ObjectMirror {
             songs.insert(ContentHash(*hash.as_bytes()), stored);
         }
         Ok(songs)
+    }
+
+    async fn put_marker(&self, id: u64) -> Result<(), MirrorError> {
+        self.store.put(&self.marker(id), PutPayload::from(format!("{id}\n"))).await?;
+        Ok(())
+    }
+
+    async fn find_marker(&self, id: u64) -> Result<(), MirrorError> {
+        self.store.head(&self.marker(id)).await?;
+        Ok(())
     }
 
     async fn remove(&self, id: &ContentHash) -> Result<(), MirrorError> {

@@ -28,6 +28,27 @@ impl Blobs {
         id: ContentHash,
         bytes: u64,
     ) -> Restored {
+        if self.is_edge {
+            return Restored::Unknown;
+        }
+        let restored = tokio::select! {
+            biased;
+            _ = self.store_goes_down() => Restored::Unknown,
+            restored = Box::pin(self.restore(id, bytes)) => restored,
+        };
+        if restored == Restored::Missing && self.home().store_id.is_some() {
+            // A wrong bucket and an unmounted folder also say that there is no such object.
+            if self.probe_store().await.is_err() {
+                return Restored::Unknown;
+            }
+            if let Some(mirror) = &self.mirror {
+                mirror.spoilt(id);
+            }
+        }
+        restored
+    }
+
+    async fn restore(&self, id: ContentHash, bytes: u64) -> Restored {
         let Some(mirror) = &self.mirror else { return Restored::Missing };
         let (mut from_start, mut missing) = (false, false);
         let open = async |offset: u64| {
@@ -47,7 +68,9 @@ impl Blobs {
         match taken {
             Ok(()) => {
                 one_more(&mirror.metrics.taken);
-                tracing::info!(song = %id, "restored a song from the song store: no other node provided it");
+                if !self.home().is_store {
+                    tracing::info!(song = %id, "restored a song from the song store: no other node provided it");
+                }
                 return Restored::Here;
             }
             // If it went on where a peer's bytes ended, those may have been the wrong ones: the next try begins anew.
@@ -60,6 +83,10 @@ impl Blobs {
                 );
             }
             Err(error) => {
+                if self.home().is_store && matches!(error, SongError::Incomplete { .. }) {
+                    // Its length may be wrong. It is verified, and replaced if so.
+                    mirror.spoilt(id);
+                }
                 tracing::warn!(song = %id, %error, "could not restore a song from the song store");
             }
         }

@@ -134,6 +134,10 @@ impl Mirror {
         self.tasks().owed.range((from, Bound::Unbounded)).next().map(|(id, _)| *id)
     }
 
+    pub(super) fn owes(&self, id: &ContentHash) -> bool {
+        self.tasks().owed.contains_key(id)
+    }
+
     /// How many songs are to be put there.
     pub(super) fn owed(&self) -> usize {
         self.tasks().owed.len()

@@ -15,7 +15,7 @@ use jam_proto::ids::ContentHash;
 use tokio::time::{Instant, sleep};
 
 use super::metrics::one_more;
-use super::{Data, Listing, Mirror, MirrorError, told};
+use super::{Data, Listing, Mirror, MirrorError, failed, told};
 use crate::songs::blobs::Blobs;
 use crate::songs::blobs::serve::{ByteStream, Song};
 
@@ -23,7 +23,7 @@ use crate::songs::blobs::serve::{ByteStream, Song};
 /// an older copy of the log, the newer songs must still be there for a newer copy.
 const UNKNOWN_KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
 /// A list takes a request for each 1,000 songs.
-const LIST_PATIENCE: u32 = 10;
+pub(super) const LIST_PATIENCE: u32 = 10;
 /// After so many songs in a row that could not be put there, it is not about those songs.
 const FAILURES_IN_A_ROW: u32 = 3;
 
@@ -66,6 +66,11 @@ impl Blobs {
         mirror: &Mirror,
         round: &mut Round,
     ) -> Result<(), MirrorError> {
+        if self.store_outage().is_some() {
+            // The store may come back with fewer objects.
+            round.compared = None;
+            return Ok(());
+        }
         mirror.claim().await?;
         let Some(term) = self.cluster.leads_in() else {
             mirror.leave_to_leader();
@@ -121,14 +126,13 @@ impl Blobs {
             if self.cluster.leads_in() != term {
                 break;
             }
-            if self.cluster.blob(&id).is_none() {
+            let Some(bytes) = self.cluster.blob(&id) else {
                 mirror.settled(&id);
                 continue;
-            }
-            // What this node lacks it fetches, and then it is its turn.
-            let Some(song) = self.song(&id).await else { continue };
-            match self.put(mirror, id, song).await {
-                Ok(()) => in_a_row = 0,
+            };
+            match self.put_if_held(mirror, id, bytes).await {
+                Ok(true) => in_a_row = 0,
+                Ok(false) => {}
                 Err(error) => {
                     tracing::debug!(song = %id, error = told(&error), "could not put a song into the song store");
                     in_a_row += 1;
@@ -143,7 +147,31 @@ impl Blobs {
         failure.map_or(Ok(()), Err)
     }
 
-    async fn put(&self, mirror: &Mirror, id: ContentHash, song: Song) -> Result<(), MirrorError> {
+    /// Whether the song is in the store now. What this node lacks it fetches, and then it is its turn.
+    async fn put_if_held(
+        self: &Arc<Self>,
+        mirror: &Mirror,
+        id: ContentHash,
+        bytes: u64,
+    ) -> Result<bool, MirrorError> {
+        let is_wanted = self.wanted().contains_key(&id);
+        if self.home().is_store && !is_wanted {
+            if mirror.is_intact(id, bytes).await? {
+                mirror.settled(&id);
+                return Ok(true);
+            }
+            self.prefetch(id);
+        }
+        let Some(song) = self.held_song(&id).await else { return Ok(false) };
+        self.put(mirror, id, song).await.map(|()| true)
+    }
+
+    pub(super) async fn put(
+        &self,
+        mirror: &Mirror,
+        id: ContentHash,
+        song: Song,
+    ) -> Result<(), MirrorError> {
         let bytes = song.length();
         let patience = Duration::from_secs(bytes / mirror.rhythm.slowest_bytes_per_s);
         let put = mirror.store.put(&id, checked(id, song.bytes(0, bytes)));
@@ -153,6 +181,9 @@ impl Blobs {
             self.doubt(&id);
         }
         put?;
+        if self.home().store_id.is_some() && !mirror.is_intact(id, bytes).await? {
+            return Err(failed(io::Error::other("it does not return the bytes that it was given")));
+        }
         mirror.settled(&id);
         one_more(&mirror.metrics.put);
         mirror.metrics.put_bytes.fetch_add(bytes, Relaxed);
