@@ -82,6 +82,9 @@ stage_ignored() {
     PATH=$PATH:$target/tools/traefik/bin
     command -v traefik >/dev/null || micromamba create -qy -p "$target/tools/traefik" -c conda-forge traefik=3.7 ||
         die "install Traefik 3, or micromamba"
+    PATH=$PATH:$target/tools/minio/bin
+    command -v minio >/dev/null || micromamba create -qy -p "$target/tools/minio" -c conda-forge minio-server ||
+        die "install MinIO, or micromamba"
     export SONGS=${SONGS:-/usr/share/hyperrogue/music}
     # `ingest_one` is the child process of the other tests in its module.
     tests --profile ignored --run-ignored only -E 'not test(=hostile::ingest_one)'

@@ -1,6 +1,8 @@
 //! The song mirror and backups in stores that are slow or lack features.
 
+mod home;
 mod s3;
+mod site;
 
 use std::fs;
 use std::process::Command;
