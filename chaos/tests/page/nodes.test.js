@@ -70,3 +70,45 @@ test('basic authentication and blocked WebSockets are named while they last', as
   nodes.learn([]);
   assert.equal(nodes.proxyProblem, '');
 });
+
+test('pages spread over the nodes of their own kind, and keep their order', () => {
+  for (const [edges, expected] of [
+    [['http://home', 'e1', 'e2'], 'e1,e2'],
+    [['e1', 'e2'], 'v1,v2'],
+  ]) {
+    const spares = Array.from({ length: 100 }, () => {
+      const nodes = new Nodes();
+      const visited = Array.from({ length: 5 }, () => {
+        nodes.learn(['v1', 'v2', 'e1', 'e2'], edges);
+        nodes.leave(nodes.origin);
+        return nodes.origin;
+      });
+      assert.equal(new Set(visited).size, 5);
+      return visited[0];
+    });
+    assert.equal([...new Set(spares)].sort().join(), expected);
+  }
+});
+
+test('a slow edge is left only for a quicker node, and returned to when it serves again', async (t) => {
+  let [nowMs, tookMs, status] = [0, 400, 426];
+  t.mock.method(performance, 'now', () => nowMs);
+  const nodes = await pageWith(() => {
+    nowMs += tookMs;
+    return new Response('', { status });
+  });
+  nodes.learn(['http://other'], ['http://home']);
+  const originAfter = async (...probesMs) => {
+    nowMs += 60_000;
+    for (const ms of probesMs) await nodes.noteRoundTrip(ms);
+    return nodes.origin;
+  };
+  assert.equal(await originAfter(400, 400, 400), 'http://home');
+  tookMs = 5;
+  assert.equal(await originAfter(400, 5, 5), 'http://home');
+  assert.equal(await originAfter(400, 400, 400), 'http://other');
+  status = 503;
+  assert.equal(await originAfter(5), 'http://other');
+  status = 426;
+  assert.equal(await originAfter(5), 'http://home');
+});

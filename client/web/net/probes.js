@@ -34,6 +34,7 @@ export class Probes {
   #seq = 0;
   #timer = 0;
   #socket;
+  #nodes;
   #clock;
   #player;
   #device;
@@ -46,6 +47,7 @@ export class Probes {
    * @param {string | null} device What others see this device called. Null: a wall screen, which counts only while it sounds.
    */
   constructor(nodes, hello, clock, player, device) {
+    this.#nodes = nodes;
     this.#clock = clock;
     this.#player = player;
     this.#device = device;
@@ -84,6 +86,7 @@ export class Probes {
   /** @param {TimeReply} reply @param {number} backNs */
   #take(reply, backNs) {
     this.#burst.push({ sentNs: this.#sentNs, receivedNs: reply.received_ns, repliedNs: reply.sent_ns, backNs });
+    this.#nodes.noteRoundTrip((backNs - this.#sentNs) / 1e6);
     if (this.#burst.length < this.#wanted) return this.#probe();
     if (reply.bound_ns !== null) this.#clock.observe(this.#burst, reply.epoch, reply.bound_ns);
     this.#player.turn();

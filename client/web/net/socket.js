@@ -25,6 +25,7 @@ export class Socket {
   /** @type {WebSocket | null} */
   #socket = null;
   #origin = '';
+  #moves = 0;
   #timer = 0;
   #isClosed = false;
   #waitMs = REDIAL_MS.first;
@@ -84,7 +85,7 @@ export class Socket {
 
   #dial() {
     this.#dialledMs = performance.now();
-    this.#origin = this.#nodes.origin;
+    [this.#origin, this.#moves] = [this.#nodes.origin, this.#nodes.moves];
     try {
       this.#socket = new WebSocket(this.#origin.replace(/^http/, 'ws') + this.#path);
     } catch {
@@ -106,7 +107,7 @@ export class Socket {
   #take(cameNs, text) {
     const message = JSON.parse(text);
     this.#closes = 0;
-    if (message.origins) this.#nodes.learn(message.origins);
+    if (message.origins) this.#nodes.learn(message.origins, [...(message.edges ?? []), ...(message.is_edge ? [this.#origin] : [])]);
     if (message.type === 'bye') return void this.redial(message.error);
     this.#expectMore();
     if (message.type === 'welcome') {
@@ -115,6 +116,7 @@ export class Socket {
       this.#waitMs = REDIAL_MS.first;
     }
     this.#handlers.message(message, cameNs);
+    if (this.isOpen && this.#moves !== this.#nodes.moves && this.#origin !== this.#nodes.origin) this.redial();
   }
 
   #expectMore() {

@@ -174,8 +174,15 @@ impl Socket {
         entered.who.expect_enter(&room).await?;
         extensions.insert(entered.who.clone());
         let (node, origins) = (web.rooms.group.place(), web.node_urls());
-        let welcome =
-            json!({"type": "welcome", "version": VERSION, "node": node, "origins": origins});
+        let mut members = web.rooms.group.status().members;
+        members.retain(|member| member.is_edge());
+        // Origins that flags name can't be matched to members.
+        let known = &web.settings.origins;
+        let edges = if known.named.is_empty() { known.urls_of(&members) } else { Vec::new() };
+        let welcome = json!({
+            "type": "welcome", "version": VERSION, "node": node, "origins": origins,
+            "is_edge": web.rooms.group.is_edge(), "edges": edges,
+        });
         self.send(encode(&welcome)).await?;
         Ok(Visitor { entered, extensions, room, user, takes_changes: changes, origins })
     }
