@@ -139,7 +139,7 @@ impl ClusterConnection {
     }
 
     /// The nodes and their roles, for a listener.
-    pub fn directory(&self) -> Arc<NodeDirectory> {
+    pub(crate) fn directory(&self) -> Arc<NodeDirectory> {
         let directory = NodeDirectory::new(self.dialer.clone(), self.addresses());
         directory.note_status(&self.status);
         directory

@@ -122,8 +122,9 @@ pub(crate) struct Exchange {
     service: TimeService,
     who: Requester,
     last_sent_ns: Option<i64>,
-    /// The members' addresses that the client was sent last.
-    members: Vec<String>,
+    /// The log index of the membership and the leader, as the client was sent them last.
+    sent: Option<(u64, u64)>,
+    leader_address: String,
     /// What this node knows of the client, whatever its reports say.
     pub measured: Measured,
     second: Instant,
@@ -133,8 +134,17 @@ pub(crate) struct Exchange {
 impl Exchange {
     pub fn new(service: TimeService, who: Requester, origin: Option<Origin>) -> Self {
         let (measured, second) = (Measured { origin, ..Measured::default() }, Instant::now());
-        let members = Vec::new();
-        Self { service, who, last_sent_ns: None, members, measured, second, probes_in_second: 0 }
+        let (sent, leader_address) = (None, String::new());
+        Self {
+            service,
+            who,
+            last_sent_ns: None,
+            sent,
+            leader_address,
+            measured,
+            second,
+            probes_in_second: 0,
+        }
     }
 
     /// A message came at the raw instant `received_ns`. `is_immediate`: it was sent at once on the last reply.
@@ -153,9 +163,17 @@ impl Exchange {
     /// The reply to a probe.
     pub fn stamped(&mut self, seq: u64, received_ns: i64) -> TimeReply {
         let service = &self.service;
-        let status = service.group.status();
+        let (status, membership) = service.group.brief_status();
         let leader = status.leader.unwrap_or(0);
-        let member = status.members.iter().find(|member| member.id == leader);
+        let (before, mut members) = (self.sent.replace((membership, leader)), Vec::new());
+        if before != self.sent {
+            members = service.group.status().members;
+            let member = members.iter().find(|member| member.id == leader);
+            self.leader_address = member.map(|it| it.addresses.clients.clone()).unwrap_or_default();
+            if before.is_some_and(|(sent, _)| sent == membership) {
+                members.clear();
+            }
+        }
         let clock = &service.clock;
         service.metrics.probes.fetch_add(1, Relaxed);
         let leads = status.leads_with_lease && clock.leads_in() == Some(status.term);
@@ -170,20 +188,12 @@ impl Exchange {
             error_bound_ns: clock.error_bound_ns(),
             leads,
             leader,
-            leader_address: member
-                .map(|member| member.addresses.clients.clone())
-                .unwrap_or_default(),
+            leader_address: self.leader_address.clone(),
             commit_index: if leads { status.committed } else { 0 },
             set_raw_ns: clock.set_raw_ns(),
-            members: Vec::new(),
-            member_ids: Vec::new(),
+            member_ids: members.iter().map(|member| member.id).collect(),
+            members: members.into_iter().map(|member| member.addresses.clients).collect(),
         };
-        let members = status.members.iter().map(|member| &member.addresses.clients);
-        if members.clone().ne(&self.members) {
-            self.members = members.cloned().collect();
-            reply.members.clone_from(&self.members);
-            reply.member_ids = status.members.iter().map(|member| member.id).collect();
-        }
         // Both by the map of one instant, and the last thing that is done.
         let sent_ns = clock.raw_ns();
         (reply.received, reply.sent) = clock.span(received_ns, sent_ns);

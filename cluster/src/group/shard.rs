@@ -204,6 +204,15 @@ impl Group {
         handle.status(&handle.raft.metrics().borrow_watched())
     }
 
+    /// The status without the members, whose number does not add to its cost, and the log index of the membership.
+    pub(crate) fn brief_status(&self) -> (GroupStatus, u64) {
+        let handle = &self.inner.handle;
+        let receiver = handle.raft.metrics();
+        let metrics = receiver.borrow_watched();
+        let membership = metrics.membership_config.log_id().as_ref().map_or(0, |id| id.index);
+        (handle.brief_status(&metrics), membership)
+    }
+
     /// Whether this node hears a live leader: as a follower from that leader, as the leader from a majority.
     pub fn contact(&self) -> Contact {
         let handle = &self.inner.handle;

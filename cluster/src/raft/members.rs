@@ -45,6 +45,13 @@ pub fn status(metrics: &RaftMetrics<Types>, lease: Duration) -> GroupStatus {
             alive: leads.then_some(alive),
         }
     });
+    GroupStatus { members: members.collect(), ..brief_status(metrics, lease) }
+}
+
+/// As [`status`], without the members.
+pub(super) fn brief_status(metrics: &RaftMetrics<Types>, lease: Duration) -> GroupStatus {
+    let leads = metrics.current_leader == Some(metrics.id) && metrics.state.is_leader();
+    let voters: BTreeSet<u64> = metrics.membership_config.membership().voter_ids().collect();
     GroupStatus {
         id: metrics.id,
         term: metrics.current_term,
@@ -54,7 +61,7 @@ pub fn status(metrics: &RaftMetrics<Types>, lease: Duration) -> GroupStatus {
         applied: metrics.last_applied.map_or(0, |applied| applied.index),
         snapshot: metrics.snapshot.map_or(0, |snapshot| snapshot.index),
         purged: metrics.purged.map_or(0, |purged| purged.index),
-        members: members.collect(),
+        members: Vec::new(),
     }
 }
 

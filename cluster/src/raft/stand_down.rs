@@ -9,14 +9,22 @@ use openraft::RaftMetrics;
 use tokio::time::Instant;
 
 use super::handle::Handle;
-use super::members::status;
+use super::members::{brief_status, status};
 use super::status::GroupStatus;
 use super::types::Types;
 
 impl Handle {
     /// Where the group stands, by what Raft has reported.
     pub fn status(&self, metrics: &RaftMetrics<Types>) -> GroupStatus {
-        let mut status = status(metrics, self.timing.lease());
+        self.corrected(status(metrics, self.timing.lease()), metrics)
+    }
+
+    /// As [`Self::status`], without the members.
+    pub(crate) fn brief_status(&self, metrics: &RaftMetrics<Types>) -> GroupStatus {
+        self.corrected(brief_status(metrics, self.timing.lease()), metrics)
+    }
+
+    fn corrected(&self, mut status: GroupStatus, metrics: &RaftMetrics<Types>) -> GroupStatus {
         status.leads_with_lease = status.leads_with_lease || self.has_granted_lease(metrics);
         match status.leader == Some(status.id) && self.has_stood_down(status.term) {
             true => GroupStatus { leader: None, leads_with_lease: false, ..status },
