@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use jam_testkit::Nodes;
 use jam_world::World;
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use crate::harness::tls::Tls;
@@ -159,6 +160,21 @@ impl LocalCluster {
         Ok(())
     }
 
+    /// Sends a signal to a running node.
+    pub fn signal(&self, node: usize, signal: Signal) -> anyhow::Result<()> {
+        let child = self.nodes.child(node).context("the node is down")?;
+        Ok(kill_process(Pid::from_child(child), signal)?)
+    }
+
+    /// Stops a node for less than any timeout, and lets it run for a moment. In a loop, this makes a slow node.
+    pub fn stutter(&self, node: usize) -> anyhow::Result<()> {
+        for (signal, ms) in [(Signal::STOP, 700), (Signal::CONT, 60)] {
+            self.signal(node, signal)?;
+            std::thread::sleep(Duration::from_millis(ms));
+        }
+        Ok(())
+    }
+
     /// The nodes that run.
     pub fn running(&self) -> impl Iterator<Item = usize> {
         self.nodes.running()
@@ -256,6 +272,22 @@ impl LocalCluster {
         self.join(user, room, &output, true)
     }
 
+    /// As [`Self::listen`], with only one node in `--servers`.
+    pub fn listen_at(
+        &self,
+        node: usize,
+        user: &str,
+        room: &str,
+        drift_ppm: i32,
+    ) -> anyhow::Result<JoinProcess> {
+        let wav = self.dir.join(format!("{user}.wav"));
+        let output = format!("virtual:drift={drift_ppm},wav={}", wav.display());
+        let mut command = self.command_at(&self.url(node), user);
+        command.args(["join", room, "--headless", "--output", &output, "--trace"]);
+        command.arg(JoinProcess::trace_path(&self.dir, user)).stdin(Stdio::null());
+        JoinProcess::start(command, &self.dir, user)
+    }
+
     /// Somebody who joins `room` and leaves neither a recording nor a trace.
     pub fn listen_unrecorded(&self, user: &str, room: &str) -> anyhow::Result<JoinProcess> {
         self.join(user, room, "virtual", false)
@@ -278,8 +310,12 @@ impl LocalCluster {
 
     /// `jam`, as this user of this cluster.
     pub fn command(&self, user: &str) -> Command {
+        self.command_at(&self.servers(), user)
+    }
+
+    fn command_at(&self, servers: &str, user: &str) -> Command {
         let mut command = program(self.bin.join("jam"));
-        command.args(["--servers", &self.servers(), "--user", user, "--deadline", "30"]);
+        command.args(["--servers", servers, "--user", user, "--deadline", "30"]);
         command.args(self.tls.iter().flat_map(|tls| ["--ca".to_owned(), tls.ca()]));
         // Each person has a home of their own.
         command.arg("--state-dir").arg(self.dir.join(user).join("state"));

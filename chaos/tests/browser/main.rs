@@ -3,6 +3,7 @@
 mod chromium;
 mod devices;
 mod driver;
+mod edges;
 mod hosting;
 mod library;
 mod party;

@@ -26,9 +26,13 @@ pub struct Party {
 impl Party {
     /// The host has an account, and owns the room.
     pub fn start(dir: &Path) -> Result<Self> {
-        let origins = format!("--web-origins={{origins}},http://{INSECURE_HOST}");
+        Self::start_with(dir, &format!("--web-origins={{origins}},http://{INSECURE_HOST}"))
+    }
+
+    /// The same, with this flag instead of the origins.
+    pub fn start_with(dir: &Path, flag: &str) -> Result<Self> {
         // At a lower bitrate Opus makes other noise of noise, and the ear loses its place.
-        let cluster = LocalCluster::start_with(dir, 3, &["--renditions=320", &origins])?;
+        let cluster = LocalCluster::start_with(dir, 3, &["--renditions=320", flag])?;
         let (claim, password) = (dir.join("node1/claim"), dir.join("password"));
         wait_until("a claim", || Ok(claim.exists().then_some(())))?;
         fs::write(&password, "correct horse")?;

@@ -9,4 +9,5 @@ mod listening;
 mod people;
 mod rules;
 mod screen;
+mod spares;
 mod web_api;
