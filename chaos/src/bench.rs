@@ -4,6 +4,7 @@
 //! spread, and the command that repeats it stands beside it in `docs/reference/benchmarks.md`. Load on a cluster, and other
 //! systems beside it, come from a harness of their own, which `scripts/bench` calls; what it needs from Jam is here.
 
+mod crowd;
 pub mod curves;
 mod distant;
 pub mod handoff;
@@ -87,6 +88,9 @@ impl Bench {
 pub(crate) enum AnyBench {
     #[command(flatten)]
     Public(Bench),
+    /// Measure what thousands of listeners cost the nodes, and the skew of two real ones among them
+    #[command(after_help = "Example:\n  jam-chaos bench listeners --listeners 500 1000 --edges 2")]
+    Listeners(crowd::Crowd),
     /// Measure commands, a handover and a failover between distant nodes, and what a listener hears of them
     #[command(
         after_help = "Example:\n  jam-chaos bench distant --rtt-ms 80,120,150 --jitter-ms 20 --tls"
@@ -106,6 +110,7 @@ pub(crate) enum AnyBench {
 impl AnyBench {
     pub(crate) fn run(&self, output: Output) -> anyhow::Result<()> {
         match self {
+            Self::Listeners(crowd) => crowd.run(output),
             Self::Public(bench) => bench.run(output),
             Self::Distant(distant) => distant.run(output),
             Self::Snapshot(snapshot) => block_on(snapshot.run(output)),

@@ -1,0 +1,190 @@
+//! What thousands of settled listeners cost the nodes, and how far two real ones among them are apart.
+
+mod simulated;
+
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use anyhow::Context;
+use serde_json::json;
+
+use super::curves::usage::{cpu_us, rss_mib};
+use crate::coded_noise::{position_coded, wav};
+use crate::harness::cluster::{JoinProcess, LocalCluster, monotonic_ns};
+use crate::history::output::Output;
+use crate::promises::skew::skew;
+use crate::sound::alignment::{Heard, Recording, Reference, listen, read_song};
+use simulated::Plan;
+
+/// Listeners of one generator process. Each needs four file descriptors.
+const PER_PROCESS: usize = 1_250;
+const SONG_RATE: u32 = 16_000;
+const SETTLE: Duration = Duration::from_secs(3);
+
+#[derive(clap::Args)]
+pub(crate) struct Crowd {
+    /// The numbers of simulated listeners, in ascending order
+    #[arg(long, value_name = "N", num_args = 1.., default_values_t = [500, 1000, 2500, 5000])]
+    listeners: Vec<usize>,
+    /// How long each number is measured
+    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=120))]
+    secs: u64,
+    /// Put all listeners at this many edges instead of at the three voters
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    edges: usize,
+    /// Run as a generator process
+    #[arg(long, hide = true, value_name = "JSON")]
+    generate: Option<String>,
+}
+
+/// One period of measurement. CPU time is in µs a second.
+struct Step {
+    listeners: usize,
+    span_ns: (i64, i64),
+    cpu: f64,
+    leader_cpu: f64,
+    memory_kb: f64,
+    probes_per_sec: f64,
+}
+
+impl Crowd {
+    pub(super) fn run(&self, output: Output) -> anyhow::Result<()> {
+        if let Some(plan) = &self.generate {
+            return super::block_on(simulated::generate(serde_json::from_str(plan)?));
+        }
+        anyhow::ensure!(self.listeners.is_sorted(), "give --listeners in ascending order");
+        let dir = tempfile::tempdir()?;
+        let (mut cluster, song) = (self.cluster(dir.path())?, dir.path().join("song.wav"));
+        let secs = (self.listeners.len() + 1) as f64 * (self.secs + 30) as f64;
+        std::fs::write(&song, wav(&position_coded(1, SONG_RATE, secs), 1, SONG_RATE))?;
+        let room =
+            cluster.jam(&["create", "Crowd"])?["room"].as_str().context("no room")?.to_owned();
+        let added = cluster.jam(&["add", &room, &song.to_string_lossy()])?;
+        let track = hex::decode(added["track"].as_str().context("no track")?)?;
+        cluster.jam(&["play", &room])?;
+        let leader = cluster.wait_for_leader()?;
+        let mut real = Vec::new();
+        for (user, node, ppm) in [("ann", 3 + self.edges.min(1), 80), ("bob", 3 + self.edges, -60)]
+        {
+            real.push(cluster.listen_at(node, user, &room, ppm)?);
+        }
+        real.iter_mut().try_for_each(|listener| listener.play_on(2.0))?;
+        let nodes = cluster.running().map(|node| cluster.address(node)).collect();
+        let mut plan = Plan { nodes, leader: leader - 1, room, track, numbers: 0..0 };
+        let (mut generators, mut steps) = (Vec::new(), Vec::new());
+        for &listeners in [0].iter().chain(&self.listeners) {
+            while plan.numbers.end < listeners {
+                plan.numbers = plan.numbers.end..listeners.min(plan.numbers.end + PER_PROCESS);
+                generators.push(Generator::start(&plan)?);
+            }
+            steps.push(self.measure(&cluster, &plan, &mut generators)?);
+        }
+        drop(generators);
+        anyhow::ensure!(cluster.wait_for_leader()? == leader, "the leader changed under the load");
+        let song = read_song(&song)?;
+        let hear = |listener: JoinProcess| -> anyhow::Result<Heard> {
+            let wav = listener.wav.clone();
+            listener.leave()?;
+            let recording = Recording::open(&wav)?;
+            Ok(listen(&Reference::new(vec![song.clone()], recording.sample_rate), recording))
+        };
+        print(&steps, &real.into_iter().map(hear).collect::<anyhow::Result<Vec<_>>>()?, output);
+        Ok(())
+    }
+
+    fn cluster(&self, dir: &std::path::Path) -> anyhow::Result<LocalCluster> {
+        let most = self.listeners.last().copied().unwrap_or(0);
+        let connections = format!("--max-connections={}", 3 * most + 500);
+        // Nodes and generators share the cores, which must not cause elections.
+        let mut cluster =
+            LocalCluster::start_with(dir, 3, &[&connections, "--election-ms=1500..2500"])?;
+        for _ in 0..self.edges {
+            cluster.add_edge(&[])?;
+        }
+        Ok(cluster)
+    }
+
+    fn measure(
+        &self,
+        cluster: &LocalCluster,
+        plan: &Plan,
+        generators: &mut [Generator],
+    ) -> anyhow::Result<Step> {
+        let mut counters = || -> anyhow::Result<(i64, [f64; 3])> {
+            let probes =
+                generators.iter_mut().map(Generator::probes).sum::<anyhow::Result<f64>>()?;
+            let leader = cpu_us(cluster.pids().nth(plan.leader))?;
+            Ok((monotonic_ns(), [cpu_us(cluster.pids())?, leader, probes]))
+        };
+        std::thread::sleep(SETTLE);
+        let (from_ns, before) = counters()?;
+        std::thread::sleep(Duration::from_secs(self.secs));
+        let (to_ns, after) = counters()?;
+        let rate = |at: usize| (after[at] - before[at]) * 1e9 / (to_ns - from_ns) as f64;
+        Ok(Step {
+            listeners: plan.numbers.end,
+            span_ns: (from_ns, to_ns),
+            cpu: rate(0),
+            leader_cpu: rate(1),
+            memory_kb: cluster.pids().map(rss_mib).sum::<anyhow::Result<f64>>()? * 1048.576,
+            probes_per_sec: rate(2),
+        })
+    }
+}
+
+/// The first step has no simulated listeners, and is subtracted from the others.
+fn print(steps: &[Step], heard: &[Heard], output: Output) {
+    output.say(simulated::DESCRIPTION);
+    output.say("| listeners | CPU of all nodes, µs/s each | of the leader | memory of all nodes, KB each | probes/s each | skew p50, µs | p99 |");
+    output.say("| --- | --- | --- | --- | --- | --- | --- |");
+    for step in &steps[1..] {
+        let each = |of: fn(&Step) -> f64| (of(step) - of(&steps[0])) / step.listeners as f64;
+        let (cpu, leader, kb) =
+            (each(|it| it.cpu), each(|it| it.leader_cpu), each(|it| it.memory_kb));
+        let (listeners, probes) = (step.listeners, each(|it| it.probes_per_sec));
+        let (p50, p99) = skew(&heard[0], &heard[1], step.span_ns.0, step.span_ns.1)
+            .map_or((f64::NAN, f64::NAN), |it| (it.p50_ns as f64 / 1e3, it.p99_ns as f64 / 1e3));
+        output.say(format_args!(
+            "| {listeners} | {cpu:.0} | {leader:.0} | {kb:.0} | {probes:.1} | {p50:.0} | {p99:.0} |"
+        ));
+        output.result(|| {
+            json!({
+                "listeners": listeners, "cpu_us": cpu, "leader_cpu_us": leader, "memory_kb": kb,
+                "probes": probes, "skew_p50_us": p50, "skew_p99_us": p99,
+            })
+        });
+    }
+    let breaks: usize = heard.iter().map(|it| it.gaps.len() + it.jumps.len()).sum();
+    output.say(format_args!("\nGaps and jumps in the two recordings: {breaks}."));
+}
+
+/// A process with simulated listeners.
+struct Generator(Child);
+
+impl Generator {
+    /// Returns when all its listeners have joined.
+    fn start(plan: &Plan) -> anyhow::Result<Self> {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args(["bench", "listeners", "--generate", &serde_json::to_string(plan)?]);
+        let mut generator = Self(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?);
+        generator.probes()?;
+        Ok(generator)
+    }
+
+    /// How many probes were answered so far.
+    fn probes(&mut self) -> anyhow::Result<f64> {
+        const FAILED: &str = "a simulated listener has failed";
+        self.0.stdin.as_mut().context(FAILED)?.write_all(b"\n").context(FAILED)?;
+        let mut line = String::new();
+        BufReader::new(self.0.stdout.as_mut().context(FAILED)?).read_line(&mut line)?;
+        line.trim().parse::<f64>().context(FAILED)
+    }
+}
+
+impl Drop for Generator {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}

@@ -1,0 +1,194 @@
+//! Listeners that send what a settled `jam join` sends on a quiet network, and play nothing.
+
+use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use futures_util::{StreamExt, stream};
+use jam_link::{Address, KeepAlive, Options, ProbeStream, connect};
+use jam_media::Manifest;
+use jam_proto::sync::clock_follower::{LinkId, ProbePolicy, Prober};
+use jam_proto::wire::v1 as wire;
+use jam_world::World;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, sleep_until};
+use tonic::transport::Channel;
+
+pub(super) const DESCRIPTION: &str = "Each simulated listener holds the four connections of a settled `jam join`: the watches of the \
+room and of presence; clock probes at the client's rate for a quiet network, with a report each second; probes to a spare; and one for \
+sound, which fetches one segment and then only pings. There are no logins and no TLS.\n";
+
+const VOTERS: usize = 3;
+const JOINING_AT_ONCE: usize = 32;
+const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
+const SOURCE: LinkId = LinkId(0);
+const SPARE: LinkId = LinkId(1);
+
+static PROBES: AtomicU64 = AtomicU64::new(0);
+
+/// What one generator process does.
+#[derive(serde::Serialize, serde::Deserialize)]
+pub(super) struct Plan {
+    /// The voters, then the edges.
+    pub nodes: Vec<String>,
+    /// An index into `nodes`.
+    pub leader: usize,
+    pub room: String,
+    pub track: Vec<u8>,
+    /// Of its listeners.
+    pub numbers: Range<usize>,
+}
+
+impl Plan {
+    /// A listener's home node, source of time and spare.
+    fn nodes_of(&self, number: usize) -> [usize; 3] {
+        let follower = (self.leader + 1 + number % 2) % VOTERS;
+        match self.nodes.len() - VOTERS {
+            0 if number % VOTERS == self.leader => [self.leader, self.leader, follower],
+            0 => [number % VOTERS, self.leader, number % VOTERS],
+            1 => [VOTERS, VOTERS, follower],
+            edges => [number, number, number + 1].map(|it| VOTERS + it % edges),
+        }
+    }
+
+    async fn dial(&self, world: &World, node: usize, ping_ms: Option<u64>) -> Result<Channel> {
+        let keep_alive = ping_ms.map(|ms| KeepAlive::millis(ms, 30_000));
+        let options = Options { keep_alive, ..Options::default() };
+        Ok(connect(world, &Address::parse(&self.nodes[node])?, options).await?)
+    }
+}
+
+/// Once all have joined, answers each line of standard input with the number of probes. Ends with the input or the first failure.
+pub(super) async fn generate(plan: Plan) -> Result<()> {
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
+    let (world, mut listeners) = (World::real(), JoinSet::new());
+    let joining = stream::iter(plan.numbers.clone()).map(|number| join(&world, &plan, number));
+    let mut joining = joining.buffer_unordered(JOINING_AT_ONCE);
+    while let Some(joined) = joining.next().await {
+        listeners.spawn(joined?.listen());
+    }
+    let (end, ended) = tokio::sync::oneshot::channel::<()>();
+    std::thread::spawn(move || {
+        for _ in std::io::stdin().lines().map_while(std::io::Result::ok) {
+            println!("{}", PROBES.load(Relaxed));
+        }
+        drop(end);
+    });
+    tokio::select! {
+        _ = ended => Ok(()),
+        Some(failed) = listeners.join_next() => failed?,
+    }
+}
+
+struct Simulated {
+    number: usize,
+    world: World,
+    room: tonic::Streaming<wire::WatchMessage>,
+    presence: tonic::Streaming<wire::Here>,
+    source: ProbeStream,
+    spare: ProbeStream,
+    report: wire::ListenerReport,
+    _sound: Channel,
+}
+
+async fn join(world: &World, plan: &Plan, number: usize) -> Result<Simulated> {
+    let [home, source, spare] = plan.nodes_of(number);
+    let shared = plan.dial(world, home, Some(2_000)).await?;
+    let request = wire::WatchRequest { room: plan.room.clone(), ..Default::default() };
+    let room = wire::rooms_client::RoomsClient::new(shared.clone()).watch(request).await?;
+    let request = wire::StatusRequest { room: plan.room.clone() };
+    let presence = wire::listeners_client::ListenersClient::new(shared).watch(request).await?;
+    let sound = plan.dial(world, home, Some(15_000)).await?;
+    let report = wire::ListenerReport {
+        room: plan.room.clone(),
+        user: format!("listener{number}"),
+        device: "simulated".to_owned(),
+        state: "playing".to_owned(),
+        kbps: Some(0),
+        receipt: fetch_segment(sound.clone(), &plan.track).await?,
+        need_ns: Some(40_000_000),
+        ..Default::default()
+    };
+    let source = open_probes(world, plan.dial(world, source, None).await?).await?;
+    let spare = open_probes(world, plan.dial(world, spare, None).await?).await?;
+    let (world, room, presence) = (world.clone(), room.into_inner(), presence.into_inner());
+    Ok(Simulated { number, world, room, presence, source, spare, report, _sound: sound })
+}
+
+/// Returns the receipt.
+async fn fetch_segment(channel: Channel, track: &[u8]) -> Result<Vec<u8>> {
+    let mut client = wire::segments_client::SegmentsClient::new(channel);
+    let request = wire::ManifestsRequest { track: track.to_vec(), kbps: vec![0] };
+    let renditions = client.manifests(request).await?.into_inner().renditions;
+    let manifest = Manifest::decode(&renditions.first().context("no manifest")?.manifest)?;
+    let hash = manifest.segments().first().context("no segment")?.hash.to_vec();
+    let request = wire::SegmentRequest { track: track.to_vec(), hash, ..Default::default() };
+    let (mut chunks, mut receipt) = (client.segment(request).await?.into_inner(), Vec::new());
+    while let Some(chunk) = chunks.message().await? {
+        receipt = chunk.receipt.to_vec();
+    }
+    Ok(receipt)
+}
+
+async fn open_probes(world: &World, channel: Channel) -> Result<ProbeStream> {
+    let sync =
+        |probes| async move { wire::time_client::TimeClient::new(channel).sync(probes).await };
+    Ok(ProbeStream::open(world.clock.clone(), sync).await?)
+}
+
+impl Simulated {
+    async fn listen(self) -> Result<()> {
+        tokio::select! {
+            failed = drain(self.room) => failed,
+            failed = drain(self.presence) => failed,
+            failed = probe(&self.world, self.number, self.source, Some(self.report)) => failed,
+            failed = probe(&self.world, self.number, self.spare, None) => failed,
+        }
+    }
+}
+
+async fn drain<T>(mut stream: tonic::Streaming<T>) -> Result<()> {
+    while stream.message().await?.is_some() {}
+    bail!("a node ended a watch")
+}
+
+/// Probes by the client's own schedule: as for the source if there is a report, and otherwise as for the spare.
+async fn probe(
+    world: &World,
+    number: usize,
+    mut probes: ProbeStream,
+    mut report: Option<wire::ListenerReport>,
+) -> Result<()> {
+    let policy = ProbePolicy { leader: Some(SOURCE), ..ProbePolicy::default() };
+    let (mut prober, mut pause) =
+        (Prober::new(if report.is_some() { SOURCE } else { SPARE }), Duration::ZERO);
+    // Skips the first minutes, and spreads the listeners over the schedule.
+    for _ in 0..200 + number % 16 {
+        pause = prober.begin(policy, 0);
+    }
+    sleep(pause.mul_f64((number as f64 * 0.618_034).fract())).await;
+    loop {
+        let next = Instant::now() + prober.begin(policy, world.clock.raw_ns());
+        loop {
+            let immediate = prober.is_immediate();
+            let sent = wire::TimeProbe {
+                seq: 0,
+                immediate,
+                report: report.as_ref().filter(|_| !immediate).cloned(),
+            };
+            let (measured, reply) = probes.exchange(sent, REPLY_TIMEOUT).await?;
+            PROBES.fetch_add(1, Relaxed);
+            // Real reports differ from second to second too.
+            if let Some(report) = &mut report {
+                report.offset_error_ns = Some(measured.rtt_ns() / 2);
+            }
+            if prober.take(measured, reply).is_some() {
+                break;
+            }
+        }
+        sleep_until(next).await;
+    }
+}
