@@ -78,7 +78,7 @@ async fn move_to_the_store_and_back(store: Store) {
     assert!(refusal.message().contains("song store"), "{refusal}");
     assert_eq!(metric(&cluster, 1, "jam_songs_lost"), 0.0);
     let _listener = Listener::join(&jam, &[]).await;
-    jam.done(&["resume"]).await;
+    jam.done(&["toggle"]).await;
     Listener::expect_playing(&jam).await;
 
     // Going back during the outage gives up nothing either.
