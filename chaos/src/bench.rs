@@ -2,7 +2,7 @@
 //!
 //! Every figure comes from real processes on loopback. Nothing is asserted: a figure is recorded with its
 //! spread, and the command that repeats it stands beside it in `docs/reference/benchmarks.md`. Load on a cluster, and other
-//! systems beside it, come from a harness of their own, which `scripts/bench` calls; what it needs from Jam is here.
+//! systems beside it, come from `jam-load` and `scripts/bench`; what they need from Jam is here.
 
 mod crowd;
 pub mod curves;

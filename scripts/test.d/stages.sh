@@ -103,6 +103,13 @@ stage_all_scenarios() {
     [ ${#broken[@]} -eq 0 ] || die "these scenarios failed: ${broken[*]}"
 }
 
+stage_bench() {
+    cargo build --locked --workspace --example '*_bench'
+    python_packages numpy==2.2.6
+    JAM_BIN=$bin "${venv:?}/bin/python" -B -m unittest discover scripts/bench.d
+    JAM_BIN=$bin scripts/bench smoke
+}
+
 stage_monitoring() { JAM_BIN=$bin scripts/monitoring; }
 stage_package() { JAM_BIN=$bin scripts/package; }
 stage_install() { JAM_BIN=$bin scripts/test.d/install; }
