@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { EdgeMonitor } from '../../../client/web/net/edges.js';
 import { failureOf } from '../../../client/web/net/failure.js';
 import { Nodes } from '../../../client/web/net/nodes.js';
 
@@ -98,9 +99,10 @@ test('a slow edge is left only for a quicker node, and returned to when it serve
     return new Response('', { status });
   });
   nodes.learn(['http://other'], ['http://home']);
+  const monitor = new EdgeMonitor(nodes);
   const originAfter = async (...probesMs) => {
     nowMs += 60_000;
-    for (const ms of probesMs) await nodes.noteRoundTrip(ms);
+    for (const ms of probesMs) await monitor.observe(ms);
     return nodes.origin;
   };
   assert.equal(await originAfter(400, 400, 400), 'http://home');

@@ -14,11 +14,6 @@ const POST_TIMEOUT_MS = 12_000;
 const POST_TRIES = 4;
 const RETRY_MS = 300;
 const RENEW_RETRY_MS = 5_000;
-/** A node is slow if it takes this much longer than twice another one. */
-const SLOW_MARGIN_MS = 150;
-/** So many late replies within this time have an edge compared with the spare. */
-const LATE = { replies: 3, withinMs: 10_000 };
-const COMPARE_EVERY_MS = 15_000;
 const NO_WEBSOCKETS = 'A proxy in front of the server blocks WebSockets. Ask the host to let it pass the Upgrade and Connection headers.';
 
 export class Nodes {
@@ -31,10 +26,7 @@ export class Nodes {
   /** A random rank for each, so that pages spread. @type {Record<string, number>} */
   #ranks = {};
   /** @type {Set<string>} */
-  #edges = new Set();
-  /** When late replies came. @type {number[]} */
-  #late = [];
-  #compareFromMs = 0;
+  edges = new Set();
   /** How often the page has left a node that still answers. Sockets follow. */
   moves = 0;
   #timer = 0;
@@ -56,9 +48,9 @@ export class Nodes {
 
   /** Nodes of the same kind as the page's own come first. @param {string[]} origins @param {string[]} edges */
   learn(origins, edges = []) {
-    for (const edge of edges) this.#edges.add(edge);
+    for (const edge of edges) this.edges.add(edge);
     for (const origin of origins) this.#ranks[origin] ??= Math.random();
-    const rank = (/** @type {string} */ it) => this.#ranks[it] + Number(this.#edges.has(it) !== this.#edges.has(this.#home));
+    const rank = (/** @type {string} */ it) => this.#ranks[it] + Number(this.edges.has(it) !== this.edges.has(this.#home));
     this.#origins = [...new Set([this.#home, ...[...origins].sort((a, b) => rank(a) - rank(b))])];
     if (this.proxyProblem === NO_WEBSOCKETS) this.proxyProblem = '';
   }
@@ -75,27 +67,12 @@ export class Nodes {
 
   /** Goes on to the next node, unless that has happened since `origin` was asked. @param {string} origin */
   leave(origin) {
-    if (origin === this.origin) this.origin = this.#spare();
+    if (origin === this.origin) this.origin = this.after(origin);
   }
 
-  #spare() {
-    return this.#origins[(this.#origins.indexOf(this.origin) + 1) % this.#origins.length];
-  }
-
-  /** Leaves a slow edge, and returns to the page's own edge once that works again. @param {number} tookMs Of a clock probe. */
-  async noteRoundTrip(tookMs) {
-    const [nowMs, from] = [performance.now(), this.origin];
-    const isLate = tookMs > SLOW_MARGIN_MS && this.#edges.has(from);
-    if (isLate) this.#late = [...this.#late.filter((atMs) => nowMs - atMs < LATE.withinMs), nowMs];
-    const isSlow = isLate && this.#late.length >= LATE.replies;
-    const to = isSlow ? this.#spare() : this.#home;
-    if (to === from || !(isSlow || this.#edges.has(to)) || nowMs < this.#compareFromMs) return;
-    this.#compareFromMs = nowMs + COMPARE_EVERY_MS * (1 + Math.random());
-    const otherMs = await roundTripMs(to);
-    const isBetter = isSlow ? tookMs > SLOW_MARGIN_MS + 2 * otherMs : otherMs < SLOW_MARGIN_MS + 2 * tookMs;
-    if (isBetter && this.origin === from) [this.origin, this.moves, this.#late] = [to, this.moves + 1, []];
-    // A spare that does not answer goes to the end.
-    if (otherMs === Infinity && to !== this.#home) this.#origins = [...this.#origins.filter((it) => it !== to), to];
+  /** @param {string} origin */
+  after(origin) {
+    return this.#origins[(this.#origins.indexOf(origin) + 1) % this.#origins.length];
   }
 
   /** Takes up the login that this browser has, if it has one. */
@@ -216,19 +193,6 @@ export class Nodes {
     if (path !== '/web/session' || !needsToken(failure)) await this.recover(origin, failure);
     throw failure;
   }
-}
-
-/** The slowest of a few requests after the one that connects. Infinite if the node serves no pages. @param {string} origin */
-async function roundTripMs(origin) {
-  let slowestMs = 0;
-  for (let asked = 0; asked < 4; asked += 1) {
-    await new Promise((resolve) => setTimeout(resolve, asked && RETRY_MS));
-    const beganMs = performance.now();
-    const answer = await receive(`${origin}/web/room`, {}, SILENCE_TIMEOUT_MS).catch(() => null);
-    if (answer?.status !== 426) return Infinity;
-    if (asked > 0) slowestMs = Math.max(slowestMs, performance.now() - beganMs);
-  }
-  return slowestMs;
 }
 
 /** A whole answer, however slowly it comes. @param {string} url @param {RequestInit} request @param {number} timeoutMs */

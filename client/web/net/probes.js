@@ -35,6 +35,8 @@ export class Probes {
   #timer = 0;
   #socket;
   #nodes;
+  /** @type {Promise<import('./edges.js').EdgeMonitor | null> | null} */
+  #monitor = null;
   #clock;
   #player;
   #device;
@@ -86,7 +88,9 @@ export class Probes {
   /** @param {TimeReply} reply @param {number} backNs */
   #take(reply, backNs) {
     this.#burst.push({ sentNs: this.#sentNs, receivedNs: reply.received_ns, repliedNs: reply.sent_ns, backNs });
-    this.#nodes.noteRoundTrip((backNs - this.#sentNs) / 1e6);
+    const tookMs = (backNs - this.#sentNs) / 1e6;
+    if (this.#nodes.edges.size) this.#monitor ??= import('./edges.js').then((it) => new it.EdgeMonitor(this.#nodes)).catch(() => null);
+    this.#monitor?.then((monitor) => monitor?.observe(tookMs));
     if (this.#burst.length < this.#wanted) return this.#probe();
     if (reply.bound_ns !== null) this.#clock.observe(this.#burst, reply.epoch, reply.bound_ns);
     this.#player.turn();
