@@ -106,11 +106,14 @@ impl Accounts for AccountsService {
         if !state.people().is_operator(who.actor()) {
             return Err(ApiError::from(Denial::NeedsOperator).into());
         }
-        let people = state
-            .people()
-            .iter()
-            .filter(|person| folded.is_empty() || person.name.folded == folded);
-        Ok(Response::new(wire::ListPeopleReply { people: people.map(Person::summary).collect() }))
+        let list = self.encoder.prepare(move || {
+            let people = state
+                .people()
+                .iter()
+                .filter(|person| folded.is_empty() || person.name.folded == folded);
+            wire::ListPeopleReply { people: people.map(Person::summary).collect() }
+        });
+        Ok(Response::new(list.await.map_err(|error| ApiError::Unavailable(error.to_string()))?))
     }
 
     async fn invite(&self, request: Request<wire::InviteRequest>) -> Reply<wire::InviteReply> {

@@ -190,7 +190,7 @@ impl Parts {
         tasks.spawn_on(open_leaderships(voters, presence.clone()), runtime);
         tasks.spawn(log_leadership(group.clone()));
         let leader = || self.leader(group);
-        tasks.spawn(leader().repeat(MarkTime));
+        tasks.spawn(leader().repeat(MarkTime::default()));
         let (moves, moving) = (self.moves.clone(), group.clone());
         tasks.spawn(async move { moves.count(moving).await });
         tasks.spawn(

@@ -22,7 +22,11 @@ const PLAYING_EVERY: Flicks = Flicks::from_secs(10);
 const IDLE_EVERY: Flicks = Flicks::from_secs(3600);
 
 /// Marks the time, from the feature level on that knows the entry.
-pub(crate) struct MarkTime;
+#[derive(Default)]
+pub(crate) struct MarkTime {
+    /// The last stamp, if no room was found playing after it. None can start without a log entry.
+    quiet_since: Option<SharedTime>,
+}
 
 impl Job for MarkTime {
     const NEEDS: Needs = Needs::LeaseAndClock;
@@ -32,10 +36,14 @@ impl Job for MarkTime {
     }
 
     async fn run(&mut self, Leader { group, clock }: &Leader) {
-        // A clone costs next to nothing, and the look at all the rooms holds up nobody.
-        if is_due(&group.read(Shard::clone), clock.now())
-            && let Err(error) = group.propose(Op::TimeMark(TimeMark {}), MARK_TIMEOUT).await
-        {
+        let (shard, now) = (group.read(Shard::clone), clock.now());
+        let (stamp, silent) = (shard.last_stamp(), now.since(shard.last_stamp()));
+        if self.quiet_since == Some(stamp) && silent < IDLE_EVERY {
+            return;
+        }
+        if !is_due(&shard, now) {
+            self.quiet_since = (silent >= PLAYING_EVERY).then_some(stamp);
+        } else if let Err(error) = group.propose(Op::TimeMark(TimeMark {}), MARK_TIMEOUT).await {
             tracing::debug!(%error, "could not commit a time mark; will retry");
         }
     }
