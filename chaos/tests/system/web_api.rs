@@ -4,6 +4,7 @@ mod app;
 mod doors;
 mod offline;
 mod party;
+mod presence;
 mod site;
 mod songs;
 
