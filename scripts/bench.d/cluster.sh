@@ -88,7 +88,7 @@ bench_ingest() {
     run_python ingest "$@"
 }
 
-benchmark crowd "10,000 idle watchers; the same when they fall silent; as many connections that send nothing" --watchers 30
+benchmark crowd "10,000 idle watchers; the same when they fall silent; as many connections that send nothing" --watchers 120
 bench_crowd() {
     programs
     run_python crowd "$@"

@@ -92,7 +92,9 @@ def main() -> None:
     with tempfile.TemporaryDirectory(dir=options.dir) as folder:
         flags = ["--id=1", f"--data={folder}/node", f"--listen={address}", f"--peers=1={address}", "--renditions=none"]
         jam = [f"{options.bin}/jam", f"--servers={address}", f"--state-dir={folder}/state", "--user=bench", "--json"]
-        with subprocess.Popen([f"{options.bin}/jamd", *flags], stderr=subprocess.DEVNULL) as node:
+        with subprocess.Popen(
+            [f"{options.bin}/jamd", *flags], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+        ) as node:
             try:
                 took = measure(Client(address), upload_tunes([*jam, "--deadline=60"]), options.sizes, options.runs)
             finally:
