@@ -28,10 +28,10 @@ pub async fn add(cluster: &Cluster, node: usize, song: Vec<u8>) -> TrackId {
     };
     let data = Bytes::from(song);
     wait("an upload", async || {
-        let messages = [
-            UploadChunk { start: Some(start.clone()), data: Bytes::new() },
-            UploadChunk { start: None, data: data.clone() },
-        ];
+        let mut messages = vec![UploadChunk { start: Some(start.clone()), data: Bytes::new() }];
+        for chunk in data.chunks(jam_proto::limits::CHUNK_BYTES_MAX) {
+            messages.push(UploadChunk { start: None, data: data.slice_ref(chunk) });
+        }
         SongsClient::new(cluster.channel(node)).upload(stream::iter(messages)).await.ok()
     })
     .await;
