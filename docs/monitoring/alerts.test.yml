@@ -122,6 +122,9 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'jam_clock_error_bound_seconds{job="jam",instance="a"}', values: 0.001x20 0.1x20 }
+      - { series: 'jam_clock_error_bound_seconds{job="jam",instance="far"}', values: 0.06x40 }
+      - { series: 'jam_clock_error_limit_seconds{job="jam",instance="far"}', values: 0.49x40 }
+      - { series: 'jam_server_has_leader{job="jam",instance="far"}', values: 1x40 }
       - { series: 'jam_server_has_leader{job="jam",instance="a"}', values: 1x40 }
     alert_rule_test:
       - { alertname: JamClockErrorHigh, eval_time: 20m }

@@ -69,7 +69,9 @@ groups:
         annotations:
           summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within two weeks. Renew it."
       - alert: JamClockErrorHigh
-        expr: jam_clock_error_bound_seconds > 0.01 and jam_server_has_leader == 1
+        expr: >-
+          jam_clock_error_bound_seconds > 0.01 and jam_server_has_leader == 1
+          unless jam_clock_error_bound_seconds < jam_clock_error_limit_seconds
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -151,6 +151,7 @@ fn member_json(member: &Member) -> Value {
         ("songs_missing", json!(report.map(|report| report.songs_missing))),
         ("clock_error_ns", json!(report.and_then(|report| report.clock_error_ns))),
         ("round_trip_ns", json!(report.and_then(|report| report.round_trip_ns))),
+        ("election_ms", json!(report.and_then(|report| report.election_ms))),
         ("uptime_secs", json!(report.map(|report| report.uptime_secs))),
     ] {
         json[name] = value;

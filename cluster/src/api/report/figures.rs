@@ -13,6 +13,7 @@ impl Reporter {
     pub async fn tell(&self, page: &mut Page) {
         let report = self.report().await;
         self.tell_raft(&report, page);
+        tell_limits(&report, page);
         tell_disk(&report, page);
         tell_build(&report, page);
         let started = report.now_unix as f64 - report.uptime_secs as f64;
@@ -57,6 +58,19 @@ impl Reporter {
         );
         self.group.tell(page);
     }
+}
+
+fn tell_limits(report: &NodeReport, page: &mut Page) {
+    page.gauge(
+        "jam_server_election_timeout_seconds",
+        "The longest election timeout, as adapted to round trips.",
+        report.election_ms.unwrap_or(0) as f64 / 1e3,
+    );
+    page.gauge(
+        "jam_clock_error_limit_seconds",
+        "Below this error bound, a new leader continues shared time.",
+        report.clock_error_max_ns.unwrap_or(0) as f64 / 1e9,
+    );
 }
 
 fn tell_disk(report: &NodeReport, page: &mut Page) {

@@ -36,6 +36,18 @@ fn stop(survey: &mut Survey, id: u64) {
 }
 
 #[test]
+fn the_clock_of_a_distant_node_is_held_to_its_own_limit() {
+    let with_limit = |limit| {
+        found(|survey| {
+            survey.reports[1].clock_error_ns = Some(60_000_000);
+            survey.reports[1].clock_error_max_ns = limit;
+        })
+    };
+    assert_eq!(with_limit(Some(490_000_000)), []);
+    assert_eq!(with_limit(None), [(Kind::ClockOff, Some(2))]);
+}
+
+#[test]
 fn each_trouble_of_a_node_is_found_and_nothing_else() {
     assert_eq!(found(|_| ()), []);
     let later =
