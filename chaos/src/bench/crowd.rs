@@ -97,8 +97,11 @@ impl Crowd {
         let most = self.listeners.last().copied().unwrap_or(0);
         let connections = format!("--max-connections={}", 3 * most + 500);
         // Nodes and generators share the cores, which must not cause elections.
-        let mut cluster =
-            LocalCluster::start_with(dir, 3, &[&connections, "--election-ms=1500..2500"])?;
+        let mut cluster = LocalCluster::start_with(
+            dir,
+            3,
+            &[&connections, "--renditions=none", "--election-ms=1500..2500"],
+        )?;
         for _ in 0..self.edges {
             cluster.add_edge(&[])?;
         }

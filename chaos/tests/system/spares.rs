@@ -124,7 +124,6 @@ fn a_stopped_slow_outdated_or_dead_edge_causes_no_gap() -> Result<()> {
         cluster.stutter(4)?;
         Ok((connections(&cluster, &ann)?.get(&5) > Some(&1)).then_some(()))
     })?;
-    settle_at(&cluster, &mut ann, 5)?;
     settle_at(&cluster, &mut ann, 4)?;
 
     // Without a majority, the edges become outdated and the last voter is all that answers.

@@ -59,15 +59,13 @@ pub struct Seen {
     pub room: Arc<Room>,
     /// Shared time.
     pub now: SharedTime,
-    /// The node that leads.
-    pub leader: u64,
 }
 
 impl Seen {
     /// `None`: the room may be old, or the time is not known.
     pub(super) fn of(look: &ListenerSnapshot) -> Option<Self> {
         look.followed.filter(|followed| followed.outdated.is_none())?;
-        Some(Self { room: look.room.clone()?, now: look.now?, leader: look.clock.as_ref()?.leader })
+        Some(Self { room: look.room.clone()?, now: look.now? })
     }
 }
 

@@ -191,10 +191,13 @@ impl ClockTask {
     /// Leaves a slow edge, and returns to one that works again.
     fn check_pace(&mut self, link: LinkId, address: &Address, burst: &Burst) {
         let (nodes, pace) = (&self.config.nodes, self.links.answered(link, burst));
+        let is_candidate = self.choice.candidate.as_ref() == Some(address);
         if pace.is_slow() && self.choice.edge.as_ref() == Some(address) {
             nodes.leave(address, Departure::Slow);
-        } else if pace.is_proven()
-            && self.choice.candidate.as_ref() == Some(address)
+        } else if is_candidate && !pace.is_prompt() {
+            nodes.shun(address);
+        } else if is_candidate
+            && pace.is_proven()
             && let Some(home) = nodes.best_first().first()
         {
             nodes.leave(home, Departure::Return);

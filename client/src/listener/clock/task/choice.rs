@@ -46,6 +46,7 @@ impl Choice {
             !node.is_shunned && !excluded.any(|other| other.is_same_node(node))
         };
         let kept = nodes.iter().find(|node| Some(&node.address) == self.spare.as_ref());
+        let kept = kept.filter(|node| node.is_edge() == edge.is_some());
         let spare = [home].into_iter().chain(kept).chain(nodes).find(is_eligible);
         // A slow edge is recognized by comparison, so the leader is better than no spare.
         let spare = spare.or(edge.and(leader).filter(|leader| !leader.is_shunned));

@@ -44,6 +44,10 @@ impl Pace {
         self.slow_bursts.count_ones() >= SLOW_BURSTS
     }
 
+    pub fn is_prompt(self) -> bool {
+        self.prompt_since.is_some()
+    }
+
     pub fn is_proven(self) -> bool {
         self.prompt_since.is_some_and(|since| since.elapsed() >= PROVEN_AFTER)
     }

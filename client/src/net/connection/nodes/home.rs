@@ -37,7 +37,11 @@ pub(crate) enum Departure {
 
 impl NodeDirectory {
     pub(crate) fn set_home(&self, address: Address, client: NodeClient) {
-        self.home.send_replace(Some(Home { address, client, departure: None }));
+        let before = self.home.send_replace(Some(Home { address, client, departure: None }));
+        // It has not failed, and makes a good spare.
+        if let Some(before) = before.filter(|home| home.departure == Some(Departure::Return)) {
+            self.ranking().failed.remove(&before.address);
+        }
     }
 
     pub(crate) fn lose_home(&self) {
