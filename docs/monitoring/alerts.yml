@@ -78,7 +78,7 @@ groups:
           summary: "{{ $labels.instance }} has clock sync too poor to keep shared time as the leader. Check its network."
       - alert: JamListenersStarving
         # More than one gap a minute for each listener.
-        expr: 60 * sum by (job) (rate(jam_listener_gaps_total[10m])) > clamp_min(max by (job) (jam_listeners), 1)
+        expr: 60 * sum by (job) (rate(jam_listener_gaps_total[10m])) > clamp_min(sum by (job) (jam_listeners), 1)
         for: 10m
         labels: { severity: warning }
         annotations:
