@@ -75,6 +75,7 @@ pub(super) async fn run_machines(
 }
 
 async fn transfer(cluster: &mut ClusterConnection, to: u64, output: Output) -> Result<(), Failure> {
+    cluster.allow_slow_answers();
     // Handing over twice may hand over to a third, so an attempt without an answer is left unknown.
     let mut maybe_applied = false;
     let reply = cluster

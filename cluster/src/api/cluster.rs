@@ -91,8 +91,15 @@ impl Cluster for ClusterService {
             let leader = self.transfer_here(to).await?;
             return Ok(Response::new(TransferReply { leader }));
         }
-        let deadline = Instant::now() + TRANSFER_TIMEOUT;
+        let deadline = Instant::now() + self.group.distance().allow_for(TRANSFER_TIMEOUT);
+        let first = self.group.status().leader;
         let transferred = self.forwarder.at_leader(RequestKind::Read, deadline, |leader| async {
+            // A follower may see the new leader before the old one's answer, and must not ask for a second handover.
+            if let (0, Some(first), Some(now)) = (to, first, self.group.status().leader)
+                && now != first
+            {
+                return Ok(now);
+            }
             match leader {
                 Leader::Here => self.transfer_here(to).await,
                 Leader::There(LeaderEndpoint { channel, .. }) => {
