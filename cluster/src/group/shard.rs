@@ -48,7 +48,7 @@ use crate::raft::types::Types;
 use crate::task::opaque::Opaque;
 
 /// Between two looks at whether Raft still runs.
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// For building and storing a snapshot.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
 /// Between two requests for one: Raft ignores them while it builds one, which may end below what is asked for.
@@ -305,6 +305,8 @@ impl Group {
     /// newer build, this node must not go on, or a bug.
     pub async fn failed(&self) -> String {
         let mut fault = self.inner.handle.store.health();
+        let mut statuses = self.status_changes();
+        let mut is_running = true;
         loop {
             fault.mark_unchanged();
             if let Some(reason) = self.failure() {
@@ -313,6 +315,7 @@ impl Group {
             // The metrics change with every commit, and this is for once in a node's life.
             tokio::select! {
                 Ok(()) = fault.changed() => {}
+                changed = statuses.changed(), if is_running => is_running = changed.is_ok(),
                 () = sleep(POLL_INTERVAL) => {}
             }
         }

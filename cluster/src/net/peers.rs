@@ -28,6 +28,8 @@ const NEAR_ROUND_TRIP_MAX: Duration = Duration::from_millis(100);
 /// Only what is sent in this time has an unknown outcome; what comes later is refused.
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(250, 500);
 const FAR_KEEP_ALIVE: KeepAlive = KeepAlive::millis(500, 1500);
+/// Longer than the pause between bursts of clock probes, which notice a silent peer themselves.
+const PROBED_KEEP_ALIVE: KeepAlive = KeepAlive::millis(1200, 800);
 
 /// The measured round trip to the farthest voter.
 #[derive(Debug, Default)]
@@ -72,6 +74,7 @@ pub struct NodeChannels {
     credential: Credential,
     near: ChannelPool,
     far: ChannelPool,
+    probed: ChannelPool,
     distance: OnceLock<Arc<Distance>>,
 }
 
@@ -83,6 +86,7 @@ impl NodeChannels {
             credential,
             near: ChannelPool::new(world, near),
             far: ChannelPool::new(world, options(FAR_KEEP_ALIVE)),
+            probed: ChannelPool::new(world, options(PROBED_KEEP_ALIVE)),
             distance: OnceLock::new(),
         }
     }
@@ -110,6 +114,11 @@ impl NodeChannels {
     /// A channel of one's own to `address`, which nothing else queues on.
     pub fn own(&self, address: &str) -> Result<Channel, ApiError> {
         Ok(self.channels().own(&parse(address)?))
+    }
+
+    /// As [`Self::own`], for a stream of clock probes.
+    pub(crate) fn for_probes(&self, address: &str) -> Result<Channel, ApiError> {
+        Ok(self.probed.own(&parse(address)?))
     }
 
     /// A request to a peer, with the credential and marked as passed on.

@@ -56,7 +56,7 @@ impl Follower {
     }
 
     async fn follow(&self, leader: &Member, known: &mut LeaderClock) -> Result<(), Status> {
-        let mut client = TimeClient::new(self.links.own(&leader.addresses.peers)?);
+        let mut client = TimeClient::new(self.links.for_probes(&leader.addresses.peers)?);
         let opened = ProbeStream::open(self.clock.machine(), |probes| {
             let request = self.links.request(probes);
             async move { client.sync(request).await }

@@ -8,8 +8,11 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use crate::group::shard::Group;
+use crate::group::shard::{Group, GroupStatus};
 use crate::time::clock::NodeClock;
+
+/// A follower only cleans up, which is not worth waking for more often.
+const FOLLOWER_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 /// What a job needs of this node's leadership.
 #[derive(Clone, Copy, Debug)]
@@ -45,8 +48,18 @@ pub(crate) struct Leader {
 impl Leader {
     /// Runs a job for as long as the node runs.
     pub async fn repeat<J: Job>(self, mut job: J) {
+        let mut statuses = self.group.status_changes();
         loop {
-            sleep(job.interval()).await;
+            let interval = job.interval();
+            if interval < FOLLOWER_INTERVAL_MIN && !leads(&statuses.borrow()) {
+                let elected = async { statuses.wait_for(leads).await.is_ok() };
+                tokio::select! {
+                    true = elected => {}
+                    () = sleep(FOLLOWER_INTERVAL_MIN) => {}
+                }
+            } else {
+                sleep(interval).await;
+            }
             job.clean_up();
             if self.has(J::NEEDS) {
                 job.run(&self).await;
@@ -61,4 +74,8 @@ impl Leader {
             Needs::LeaseAndClock => self.has(Needs::Clock) && self.has(Needs::Lease),
         }
     }
+}
+
+fn leads(status: &GroupStatus) -> bool {
+    status.leader == Some(status.id)
 }
