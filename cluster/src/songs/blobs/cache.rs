@@ -69,9 +69,8 @@ impl Cache {
     }
 
     fn may_evict(&self, id: &ContentHash) -> bool {
-        let is_idle = lock(&self.used).get(id).is_none_or(|(at, lease)| {
-            Arc::strong_count(lease) == 1 && at.elapsed() >= RESIDENCE_MIN
-        });
+        let is_idle =
+            lock(&self.used).get(id).is_none_or(|(_, lease)| Arc::strong_count(lease) == 1);
         is_idle && !lock(&self.deleted).contains_key(id)
     }
 
@@ -153,8 +152,9 @@ impl Blobs {
         for id in self.store.all_held() {
             let Some(bytes) = state.blob(&id) else { continue };
             total += bytes;
-            if !queued.contains(&id) && self.cache.may_evict(&id) {
-                let used = lock(&self.cache.used).get(&id).map(|(at, _)| *at);
+            let used = lock(&self.cache.used).get(&id).map(|(at, _)| *at);
+            let is_new = used.is_some_and(|at| at.elapsed() < RESIDENCE_MIN);
+            if !is_new && !queued.contains(&id) && self.cache.may_evict(&id) {
                 candidates.push((used, id, bytes));
             }
         }
