@@ -46,9 +46,9 @@ async fn move_to_the_store_and_back(store: Store) {
 
     // Every voter fetches an evicted song once it is queued, and keeps it.
     jam.done(&["create", "Friday"]).await;
+    jam.done(&["repeat", "one"]).await;
     jam.done(&["add", &file(&jam, 0)]).await;
     jam.done(&["pause"]).await;
-    jam.done(&["add", &file(&jam, 0)]).await;
     let all_hold = |cluster: &Cluster, number: u32| {
         (1..=3).all(|node| song_file(&cluster.data(node), number).exists())
     };
@@ -192,8 +192,10 @@ async fn a_backup_has_evicted_songs_and_renditions_and_restores_without_the_stor
     let (mut cluster, jam) = store.cluster(1, &["--renditions=96"]).await;
     set_home(&jam, "store").await;
     jam.done(&["create", "Friday"]).await;
+    jam.done(&["repeat", "one"]).await;
     jam.done(&["add", &file(&jam, 0)]).await;
     until("a rendition", &|| cluster.log(1).contains("transcoded a song")).await;
+    jam.done(&["skip"]).await;
     for number in 1..4 {
         jam.done(&["library", "add", &file(&jam, number)]).await;
     }
