@@ -91,7 +91,8 @@ test('both browsers decode Opus from the middle of a segment as the node does', 
     await nodes.renew();
     const manifest = JSON.parse(new TextDecoder().decode((await nodes.get(`${path}/manifest.json`)).bytes));
     const [own, nodesOwn] = await Promise.all([false, true].map((isPcm) => new Promise(async (resolve, reject) => {
-      const read = () => rendition.read(9.5e9, 10.5e9);
+      // All renditions read into the same buffer.
+      const read = () => structuredClone(rendition.read(9.5e9, 10.5e9));
       const rendition = new Rendition(path, manifest, isPcm, (succeeds) => (succeeds ? read() && resolve(read()) : reject()));
       for (const index of [1, 2]) rendition.held.set(index, (await nodes.get(rendition.pathOf(index))).bytes);
       if (read()) resolve(read());
