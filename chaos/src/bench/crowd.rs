@@ -73,15 +73,22 @@ impl Crowd {
         let nodes = cluster.running().map(|node| cluster.address(node)).collect();
         let mut plan = Plan { nodes, leader: leader - 1, room, track, numbers: 0..0 };
         let (mut generators, mut steps) = (Vec::new(), Vec::new());
-        for &listeners in [0].iter().chain(&self.listeners) {
-            while plan.numbers.end < listeners {
-                plan.numbers = plan.numbers.end..listeners.min(plan.numbers.end + PER_PROCESS);
-                generators.push(Generator::start(&plan)?);
-            }
-            steps.push(self.measure(&cluster, &plan, &mut generators)?);
-        }
+        // If the machine is too small for a step, the earlier ones are still printed.
+        let measured =
+            [0].iter().chain(&self.listeners).try_for_each(|&listeners| -> anyhow::Result<()> {
+                while plan.numbers.end < listeners {
+                    plan.numbers = plan.numbers.end..listeners.min(plan.numbers.end + PER_PROCESS);
+                    generators.push(Generator::start(&plan)?);
+                }
+                let step = self.measure(&cluster, &plan, &mut generators)?;
+                anyhow::ensure!(
+                    cluster.wait_for_leader()? == leader,
+                    "the load caused an election"
+                );
+                steps.push(step);
+                Ok(())
+            });
         drop(generators);
-        anyhow::ensure!(cluster.wait_for_leader()? == leader, "the leader changed under the load");
         let song = read_song(&song)?;
         let hear = |listener: JoinProcess| -> anyhow::Result<Heard> {
             let wav = listener.wav.clone();
@@ -90,7 +97,7 @@ impl Crowd {
             Ok(listen(&Reference::new(vec![song.clone()], recording.sample_rate), recording))
         };
         print(&steps, &real.into_iter().map(hear).collect::<anyhow::Result<Vec<_>>>()?, output);
-        Ok(())
+        measured
     }
 
     fn cluster(&self, dir: &std::path::Path) -> anyhow::Result<LocalCluster> {
@@ -141,7 +148,7 @@ fn print(steps: &[Step], heard: &[Heard], output: Output) {
     output.say(simulated::DESCRIPTION);
     output.say("| listeners | CPU of all nodes, µs/s each | of the leader | memory of all nodes, KB each | probes/s each | skew p50, µs | p99 |");
     output.say("| --- | --- | --- | --- | --- | --- | --- |");
-    for step in &steps[1..] {
+    for step in steps.iter().skip(1) {
         let each = |of: fn(&Step) -> f64| (of(step) - of(&steps[0])) / step.listeners as f64;
         let (cpu, leader, kb) =
             (each(|it| it.cpu), each(|it| it.leader_cpu), each(|it| it.memory_kb));
