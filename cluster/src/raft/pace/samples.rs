@@ -10,6 +10,8 @@ const WINDOW: usize = 12;
 const LATEST: usize = 3;
 /// The estimate is at most this multiple of that round trip.
 const SPREAD_MAX: u32 = 3;
+/// An overloaded machine is slow many times in a row. A node counts as near until this many round trips in a row exceed [`NOISE`].
+const NEAR_FOR: usize = 8;
 const ROUND_TRIP_MAX: Duration = Duration::from_millis(600);
 /// Differences below this change no timeout.
 const NOISE: Duration = Duration::from_millis(10);
@@ -37,7 +39,11 @@ impl Samples {
         let high = sorted.iter().nth_back(1).copied().unwrap_or_default();
         let low = self.round_trips.iter().take(LATEST).min().copied().unwrap_or_default();
         self.estimate = high.min(low * SPREAD_MAX);
-        sorted.len() < LATEST || round_trip > self.estimate + NOISE
+        let is_near = self.round_trips.iter().take(NEAR_FOR).any(|took| *took < NOISE);
+        if is_near {
+            self.estimate = self.estimate.min(NOISE);
+        }
+        sorted.len() < NEAR_FOR || round_trip > self.estimate + NOISE
     }
 
     /// A round trip that few exceed; zero if it is not known.
