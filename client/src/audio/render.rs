@@ -76,6 +76,8 @@ pub struct Renderer {
     first: u64,
     room_changed: bool,
     new_epoch: bool,
+    /// A new epoch has set time back to before the song began, which is at this instant.
+    resumes_at: Option<SharedTime>,
     xruns: u64,
     moves: u64,
     missing: u64,
@@ -118,6 +120,7 @@ impl Renderer {
             first: 0,
             room_changed: false,
             new_epoch: false,
+            resumes_at: None,
             xruns: 0,
             moves: 0,
             missing: 0,

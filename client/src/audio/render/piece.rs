@@ -58,8 +58,8 @@ impl Renderer {
         };
         let quality = self.mixer.quality().filter(|_| voiced && is_whole);
         let playhead = self.playhead;
-        let is_interrupted =
-            state == PlayerState::Paused && room.is_interrupted_at(playhead.time());
+        let is_interrupted = state == PlayerState::Paused
+            && (Some(playhead.time()) < self.resumes_at || room.is_interrupted_at(playhead.time()));
         let piece = RenderedBlock { block, playhead, step, due, state, quality, is_interrupted };
         self.written += frames as u64;
         self.playhead = self.playhead.after(frames as f64 * step);

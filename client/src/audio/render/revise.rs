@@ -3,6 +3,7 @@
 use jam_proto::room::Room;
 
 use super::Renderer;
+use crate::audio::due::Due;
 use crate::audio::history::RenderedBlock;
 use crate::audio::{ClockView, PlayerState};
 
@@ -54,6 +55,10 @@ impl Renderer {
         let before = self.history.at(frame - 1).filter(playing);
         let playhead = before.map(|piece| piece.playhead_at(frame));
         self.written = frame;
+        if realign && playhead.is_some() {
+            let (due, until) = Due::at(room, self.shared_at(view, frame));
+            self.resumes_at = until.filter(|_| due.state == PlayerState::Paused);
+        }
         // In one epoch the time line goes on; a new one has to be found on the clock.
         self.aligned = !realign && playhead.is_some();
         self.playhead = playhead.unwrap_or(self.playhead);

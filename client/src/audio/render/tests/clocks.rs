@@ -61,3 +61,15 @@ fn the_gap_of_a_new_epoch_is_a_silence_and_a_pause_is_not() {
     assert_eq!(silence.times, 1);
     assert!((silence.total_ns - 300_000_000).abs() < 1_000_000, "{silence:?}");
 }
+
+#[test]
+fn an_epoch_that_begins_before_the_song_is_a_silence() {
+    let mut sim = Sim::new(0.0, &[(44_100, 20.0)]);
+    sim.run_until(3.0);
+    sim.view.map.shared = SharedTime(Flicks::from_millis(-2300).0);
+    sim.view.epoch = 2;
+    sim.run_until(4.0);
+    let silence = sim.renderer.silence();
+    assert_eq!(silence.times, 1);
+    assert!((200_000_000..300_000_000).contains(&silence.total_ns), "{silence:?}");
+}
