@@ -49,13 +49,14 @@ export async function start(flags, env) {
   await trio.start((addresses) => [`--cdn-url=http://127.0.0.1:${server.address().port}`, ...flags(addresses)], env);
   const [{ dir }, port] = [trio, await freePort()];
   const site = readFileSync(new URL('../../../docs/operating/cdn.nginx.conf', import.meta.url), 'utf8')
+    .replaceAll('7790', await freePort())
     .replace(/host(\d)\.example\.net:7701/g, (_, id) => trio.addresses[id - 1])
     .replace('443 ssl http2', `127.0.0.1:${port} backlog=2048`)
     .replaceAll('cdn.example.net', '127.0.0.1')
     .replace(/^ *ssl_certificate.*/gm, '')
     .replace(/\/var\/(lib|log)\/nginx/g, dir);
   const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((it) => `${it}_temp_path ${it};`).join('');
-  const main = `daemon off; master_process off; pid pid; events { worker_connections 4096; }`;
+  const main = `daemon off; master_process off; pid pid; events { worker_connections 8192; }`;
   writeFileSync(`${dir}/nginx.conf`, `${main} http { access_log off; ${folders}\n${site} }`);
   const child = trio.spawn('nginx', '/usr/sbin/nginx', ['-p', dir, '-c', 'nginx.conf', '-e', 'stderr']);
   nginx = `http://127.0.0.1:${port}`;
