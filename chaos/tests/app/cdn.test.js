@@ -121,3 +121,11 @@ test('each node accepts the signatures of all, also of a dead one', async () => 
     assert.equal((await ask(`${path}/pcm`, signedLater(other, 0, n + 1))).status, 200);
   }
 });
+
+test('the cache remembers a check, and admits no new signature without a node', async () => {
+  const [known, unknown] = [-1, -2].map((secs) => signedLater(song, 1, secs));
+  assert.equal((await ask(song.paths[0], known)).status, 200);
+  await Promise.all(trio.nodes.map((node) => node.kill()));
+  assert.equal((await ask(song.paths[0], known)).status, 200);
+  assert.equal((await ask(song.paths[0], unknown)).status, 500);
+});
