@@ -70,6 +70,8 @@ async fn an_edge_without_a_leader_refuses_clients_until_it_is_current_again() {
 
     cluster.signal(1, Signal::CONT);
     cluster.wait_until_ready(edge).await;
+    let log = cluster.log(edge);
+    assert!(!log.contains("which is not a member"), "{log}");
 }
 
 #[tokio::test]

@@ -13,7 +13,9 @@ impl Local {
     /// Says where the flags and the membership differ, as soon as this node knows the membership.
     pub(super) async fn log_contradictions(config: GroupConfig, group: Group) {
         let mut statuses = group.status_changes();
-        let known = statuses.wait_for(|status| !status.members.is_empty()).await;
+        // A new member first replays the memberships from before it joined.
+        let known =
+            statuses.wait_for(|status| status.members.iter().any(|it| it.id == status.id)).await;
         // An error means that the group has ended.
         let Ok(mut members) = known.map(|status| status.members.clone()) else { return };
         members.retain(|member| !member.is_edge() || config.peers.contains_key(&member.place));
