@@ -82,6 +82,23 @@ fn without_a_majority_an_edit_is_shown_and_taken_back() -> Result<()> {
 }
 
 #[test]
+fn the_screen_follows_who_is_here_and_names_an_edge() -> Result<()> {
+    let mut party = Party::start(1)?;
+    let edge = party.cluster.add_edge(&[])?;
+    party.add(&["One"])?;
+    let mut ann = party.join("ann", &[])?;
+    ann.press("3")?;
+    ann.shows("1 here")?;
+    let mut bob = party.join("bob", &[])?;
+    ann.shows("2 here")?;
+    bob.press("q")?;
+    ann.shows("1 here")?;
+    ann.press("5")?;
+    ann.shows(&format!("{edge}    edge"))?;
+    Ok(())
+}
+
+#[test]
 fn two_people_drag_one_song() -> Result<()> {
     let party = Party::start(1)?;
     party.add(&["One", "Two", "Three", "Four"])?;

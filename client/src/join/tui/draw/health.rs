@@ -76,9 +76,10 @@ fn nodes(canvas: &mut Canvas, model: &Model, area: &mut Rect, has_headings: bool
     for (node, round_trip) in &model.health.nodes {
         let is_followed =
             model.look.followed.is_some_and(|followed| followed.node == place::of(node.id));
+        let role = if place::is_edge(node.id) { "edge" } else { node.role.as_str() };
         let cells = [
             node.place.to_string(),
-            if node.alive { text::clean(&node.role) } else { "down".to_owned() },
+            if node.alive { text::clean(role) } else { "down".to_owned() },
             text::clean(&node.address),
             if is_followed { "sends the room" } else { "" }.to_owned(),
             if node.alive { node.applied.to_string() } else { String::new() },
