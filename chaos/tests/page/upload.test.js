@@ -2,13 +2,16 @@
 
 import assert from 'node:assert/strict';
 import { File } from 'node:buffer';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { Nodes } from '../../../client/web/net/nodes.js';
 import { upload } from '../../../client/web/net/upload.js';
 
 const FULL = { status: 400, code: 'disk_full', responseText: 'no room' };
 const DOWN = { status: 0, code: null, responseText: '' };
 const TAKEN = { status: 200, code: null, responseText: '{"track":"1"}' };
+
+// With equal ranks, the page tries the nodes in the order given.
+mock.method(Math, 'random', () => 0.5);
 
 /** Uploads to nodes that each give one of `responses`. Returns the track or the error's code, and which nodes were asked. */
 async function uploadTo(responses) {

@@ -25,7 +25,11 @@ fn distance_stretches_the_timeouts_and_a_stall_does_not() {
     assert_eq!(factor_after(&pace, 3, &[8, 40, 25, 60, 30, 45], now), 1, "an overload");
     assert_eq!(factor_after(&pace, 3, &[150; 3], now), 8);
     assert_eq!(factor_after(&pace, 3, &[1], now), 1, "one quick answer ends it");
-    assert_eq!(factor_after(&pace, 3, &[90, 120, 80, 100, 90, 200, 80, 190], now), 10, "jitter counts");
+    assert_eq!(
+        factor_after(&pace, 3, &[90, 120, 80, 100, 90, 200, 80, 190], now),
+        10,
+        "jitter counts"
+    );
     pace.refresh(now + MS(30_000));
     assert_eq!(pace.factor(), 1, "a node that is down is forgotten");
 }
