@@ -234,3 +234,20 @@ async fn a_song_that_the_store_lacks_is_lost_and_a_deleted_one_leaves_the_store(
     until("several polls", &|| cluster.log(1).matches("could not restore").count() >= 7).await;
     until("the mark", &|| cluster.log(1).contains("it is marked as lost")).await;
 }
+
+/// As after a restore from an older backup.
+#[tokio::test]
+async fn an_old_object_that_the_log_does_not_know_stays_in_the_store() {
+    let store = Store::folder();
+    let (mut cluster, jam) = store.cluster(1, &[ORIGINALS]).await;
+    set_home(&jam, "store").await;
+    cluster.kill(1);
+    let object = store.object(1);
+    fs::create_dir_all(object.parent().expect("a parent")).expect("a folder");
+    let created = fs::File::create(&object).expect("an object");
+    created.set_modified(std::time::UNIX_EPOCH).expect("an old time");
+    store.run(&mut cluster, 1);
+    until("the comparison", &|| cluster.log(1).contains("unknown=1")).await;
+    add(&cluster, 1, song(0)).await;
+    assert!(object.exists());
+}

@@ -108,7 +108,10 @@ impl Blobs {
             listed.get(id).is_some_and(|stored| committed.get(id) == Some(&stored.bytes))
         };
         mirror.compared(owed, is_there);
-        mirror.give_back(unknown);
+        // After a restore from an older backup, such an object is the only copy of a newer song.
+        if self.home().store_id.is_none() {
+            mirror.give_back(unknown);
+        }
         Ok(())
     }
 
