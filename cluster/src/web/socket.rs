@@ -108,6 +108,11 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
     let (Ok(response), Some(tasks), Some(entrance)) =
         (response, extensions.remove::<Tasks>(), extensions.remove::<Entrance>())
     else {
+        // A page makes this request before it moves to a node, and must not move to one that would send it away.
+        let intake = *web.rooms.intake.borrow();
+        if intake != drain::Intake::Open {
+            return HttpError::from(intake.farewell()).into_response();
+        }
         let sentence = "this is a WebSocket: connect with an HTTP/1.1 upgrade request\n";
         return (StatusCode::UPGRADE_REQUIRED, sentence).into_response();
     };

@@ -50,6 +50,7 @@ async fn a_drained_leader_hands_over_and_sends_its_clients_away_until_that_is_un
     assert_eq!(ErrorCode::of(&refusal), Some(ErrorCode::Unavailable));
     assert!(cluster.page(node, "/readyz?verbose").contains("[-] takes clients"));
     expect_readiness(&cluster, node, 503).await;
+    assert!(cluster.page(node, "/web/room").starts_with("HTTP/1.1 503"), "pages stay away");
     // Who knows only this node finds the others there.
     jam.done(&["create", "Friday"]).await;
     assert_eq!(jam.refusal(&["cluster", "transfer", &name]).0, "node_not_ready");
