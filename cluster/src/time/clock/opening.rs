@@ -9,7 +9,7 @@ use jam_proto::wire::log::v1::ClockEpoch;
 use jam_proto::wire::peer::v1::ReadClockReply;
 
 use super::NodeClock;
-use super::state::{Lead, State, continued_bound_ns_max};
+use super::state::{CONTINUED_BOUND_NS_MAX, Lead, State, continued_bound_ns_max};
 
 /// How far the time of a leader that begins anew may be from that of those before, where no epoch is left to say it: 52 days.
 /// The log sums bounds up, and sums of many of these are still none of the unknown ones.
@@ -133,7 +133,8 @@ fn begin_with_others(
     let mut all = others.to_vec();
     all.push(state.reading(raw_ns));
     let known = match readings::judge(&all, succession, last_stamp, raw_ns) {
-        Found::Now(reading, doubt) if adopts && doubt.bound_ns < state.bound_ns_max => {
+        // Distance does not raise this limit: on a jittery path, a few quick readings really are off by much of their bound.
+        Found::Now(reading, doubt) if adopts && doubt.bound_ns < CONTINUED_BOUND_NS_MAX => {
             // The crystals' rates are known if this map followed the epoch in force.
             let followed = state.epoch == succession.epoch
                 && state.doubt_at(raw_ns).drift_ppb <= CRYSTALS_APART_PPB;

@@ -51,6 +51,8 @@ fn another_nodes_time_is_continued() {
 #[test]
 fn a_time_that_is_too_doubtful_raises_the_floor() {
     let (clock, log) = without_file();
+    // However distant the voters are.
+    clock.set_round_trip(std::time::Duration::from_millis(150));
     let others = [running(&log, 5000, CONTINUED_BOUND_NS_MAX)];
     let opened = clock.open(&log.0, at(4000), (2, 1), &others, 0);
     assert_eq!((opened.epoch, opened.floor), (2, at(5000).0));
