@@ -16,19 +16,22 @@ async fn status(cluster: &Cluster, room: &RoomCode) -> StatusReply {
     .await
 }
 
+const FILES: [&str; 2] = ["clock.json", "clock.synced.json"];
+
 /// Waits until a node has saved that it follows this epoch.
 async fn has_saved(cluster: &Cluster, node: usize, epoch: u64) {
     let (files, world) = (Files::of(&cluster.data(node)), jam_world::World::real());
     wait("a saved clock", async || {
         let saved = files.load(world.disk.as_ref()).expect("it can be read")?;
-        (saved.epoch == epoch).then_some(())
+        let has_both = FILES.iter().all(|file| cluster.data(node).join(file).exists());
+        (saved.epoch == epoch && has_both).then_some(())
     })
     .await;
 }
 
 fn lose(cluster: &Cluster, nodes: &[usize]) {
     for node in nodes {
-        for file in ["clock.json", "clock.synced.json"] {
+        for file in FILES {
             std::fs::remove_file(cluster.data(*node).join(file)).expect("it was there");
         }
     }
@@ -43,7 +46,9 @@ async fn a_leader_without_its_clock_goes_on_with_another_nodes() {
     cluster.in_step().await;
     let before = status(&cluster, &room).await;
     // Long after the last command: what the log knows of time is that old.
-    has_saved(&cluster, 3, before.epoch).await;
+    for node in 1..=3 {
+        has_saved(&cluster, node, before.epoch).await;
+    }
     (1..=3).for_each(|node| cluster.kill(node));
     lose(&cluster, &[1, 2]);
     // The one that knows what time it is serves, and will not be the one that leads.
