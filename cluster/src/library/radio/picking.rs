@@ -36,6 +36,8 @@ pub(super) struct Criteria {
     basis: Basis,
     /// Oldest first.
     recent: Vec<u32>,
+    /// Whether a song waits behind the current one.
+    has_next: bool,
 }
 
 /// What a room has played and queued, oldest first.
@@ -58,8 +60,19 @@ impl Criteria {
         // A removed pick is not in the history, and must not come right back.
         let removed = radio.skipped.iter().map(|id| id.0).filter(|id| !played.contains(id));
         let recent = removed.chain(played.iter().copied()).collect();
+        let has_next = room.queue_len_at(now.max(room.last_effective())) > 1;
         let (room, picks) = (room.code().to_string(), radio.picks);
-        Self { openers: Vec::new(), start: None, room, picks, viewer, taste, basis, recent }
+        Self {
+            openers: Vec::new(),
+            start: None,
+            room,
+            picks,
+            viewer,
+            taste,
+            basis,
+            recent,
+            has_next,
+        }
     }
 
     fn choose(
@@ -80,6 +93,15 @@ impl Criteria {
         let openers: Vec<u32> = self.openers.iter().copied().filter(|id| allowed(*id)).collect();
         let (item, reason) = if openers.is_empty() {
             let pick = model.pick(&self.taste, &self.recent, random, &allowed)?;
+            // New songs may be back in seconds, as when another node takes over their folder.
+            let has_outage = needs_copy || state.library().sources().any(|(_, it)| !it.is_online);
+            if has_outage
+                && self.has_next
+                && self.start.is_none()
+                && self.recent.contains(&pick.song)
+            {
+                return None;
+            }
             (pick.song, in_words(item(pick.song)?, pick.reason, self.basis))
         } else {
             (openers[random as usize % openers.len()], "The radio starts here".to_owned())
@@ -90,7 +112,7 @@ impl Criteria {
 }
 
 impl Recommender {
-    /// `None`: the room may play no song of the library.
+    /// `None`: the room may play no song of the library, or the pick is postponed.
     pub(super) async fn queue_pick(
         &self,
         caller: Option<Caller>,
