@@ -35,7 +35,7 @@ use crate::group::unique::evidence::Unfit;
 use crate::group::unique::{Asker, Unique};
 use crate::raft::addresses::Addresses;
 pub use crate::raft::config::GroupConfig;
-use crate::raft::handle::Handle;
+use crate::raft::handle::PacedHandle;
 use crate::raft::incoming_snapshot::IncomingSnapshots;
 use crate::raft::link::{MESSAGE_BYTES_MAX, RaftChannels, Traffic};
 use crate::raft::observer::ApplyObserver;
@@ -113,7 +113,7 @@ pub struct Local {
     config: GroupConfig,
     folder: Arc<Folder>,
     links: RaftChannels,
-    running: Arc<OnceLock<Arc<Handle>>>,
+    running: Arc<OnceLock<Arc<PacedHandle>>>,
     unique: Arc<Unique>,
     /// The folder holds a backup to found the cluster with.
     has_seed: bool,
@@ -205,7 +205,7 @@ impl Local {
         tokio::spawn(group.clone().stand_aside_while_stalled());
         tokio::spawn(raise_when_allowed(group.clone()));
         tokio::spawn(finish_changes(Arc::downgrade(&handle)));
-        tokio::spawn(asker.keep_asking(Arc::downgrade(&handle)));
+        tokio::spawn(asker.keep_asking_with(Arc::downgrade(&handle)));
         moved::follow(&self.config, &own, &self.links, &handle, self.advertised.subscribe());
         if own.node != Some(own.place) {
             let (config, links, group) = (self.config.clone(), self.links.clone(), group.clone());
@@ -226,7 +226,7 @@ impl Local {
         own: &Identity,
         seed: Option<Bytes>,
         observer: Arc<dyn ApplyObserver>,
-    ) -> Result<(Arc<Handle>, bool), StartError> {
+    ) -> Result<(Arc<PacedHandle>, bool), StartError> {
         let GroupConfig { timing, levels, .. } = self.config;
         let (world, raft) = (&self.world, &self.folder.raft_path());
         let open = |has_failed| async move {
@@ -248,9 +248,16 @@ impl Local {
         }
         observer.joined(own.node.unwrap_or(own.place));
         let links = self.links.clone();
-        let started =
-            Handle::start(own.clone(), store.clone(), links, timing, levels, observer, incoming)
-                .await;
+        let started = PacedHandle::start_paced(
+            own.clone(),
+            store.clone(),
+            links,
+            timing,
+            levels,
+            observer,
+            incoming,
+        )
+        .await;
         match started {
             Ok(handle) => Ok((Arc::new(handle), is_new)),
             Err(error) => {

@@ -40,11 +40,11 @@ use crate::disk::space::DiskRoom;
 use crate::error::api_error::ApiError;
 use crate::net::peers::Distance;
 use crate::raft::contact::{self, Contact};
-use crate::raft::handle::Handle;
+use crate::raft::handle::PacedHandle;
 use crate::raft::link;
 use crate::raft::members::follow_status;
 pub use crate::raft::status::{GroupStatus, Member};
-use crate::raft::types::Types;
+use crate::raft::type_config::PacedTypes;
 use crate::task::opaque::Opaque;
 
 /// Between two looks at whether Raft still runs.
@@ -126,7 +126,7 @@ pub struct Group {
 }
 
 struct Inner {
-    handle: Arc<Handle>,
+    handle: Arc<PacedHandle>,
     leading: Arc<Leading>,
     proposals: Proposals,
     folder: Arc<Folder>,
@@ -139,7 +139,11 @@ struct Inner {
 
 impl Group {
     /// A group whose Raft runs.
-    pub(crate) fn new(handle: Arc<Handle>, folder: Arc<Folder>, stamper: Arc<dyn Stamper>) -> Self {
+    pub(crate) fn new(
+        handle: Arc<PacedHandle>,
+        folder: Arc<Folder>,
+        stamper: Arc<dyn Stamper>,
+    ) -> Self {
         let first = handle.status(&handle.raft.metrics().borrow_watched());
         let (changes, statuses) = watch::channel(first);
         tokio::spawn(follow_status(handle.clone(), folder.clone(), changes));
@@ -377,7 +381,7 @@ impl Group {
     }
 }
 
-fn not_leader(forward: ForwardToLeader<Types>) -> ProposeError {
+fn not_leader(forward: ForwardToLeader<PacedTypes>) -> ProposeError {
     ProposeError::NotLeader {
         leader: forward.leader_id.zip(forward.leader_node.map(|node| node.addresses.peers)),
     }

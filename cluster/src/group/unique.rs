@@ -24,6 +24,7 @@ use crate::disk::identity::{Id, Identity, Stage};
 use crate::raft::config::GroupConfig;
 use crate::raft::handle::Handle;
 use crate::raft::link::{RaftChannels, Traffic};
+use crate::raft::type_config::TypeConfig;
 use callers::{Callers, PROCESSES_MAX, Process, Word};
 use evidence::{Evidence, Unfit};
 
@@ -65,6 +66,15 @@ impl Unique {
     /// Puts into the answer to a `Hello` which process answers, and what it knows of the one that asks, if that is one of
     /// a member and this node's Raft runs.
     pub fn answer(&self, asks: &HelloRequest, raft: Option<&Arc<Handle>>, reply: &mut HelloReply) {
+        self.answer_with(asks, raft, reply);
+    }
+
+    pub(super) fn answer_with(
+        &self,
+        asks: &HelloRequest,
+        raft: Option<&Arc<Handle<impl TypeConfig>>>,
+        reply: &mut HelloReply,
+    ) {
         reply.process = self.process.0.to_vec().into();
         let Some(handle) = raft else { return };
         let asked = asks.process.as_ref().and_then(|wire| {
@@ -150,7 +160,7 @@ impl Asker {
     pub async fn ask_first(&self) -> Result<(), Unfit> {
         match self.own.stage {
             Stage::Member => {
-                self.round(self.addresses(None), FIRST_TIMEOUT).await.map_or(Ok(()), Err)
+                self.round(self.addresses(BTreeSet::new()), FIRST_TIMEOUT).await.map_or(Ok(()), Err)
             }
             // It has promised nothing yet.
             Stage::Empty | Stage::Forming | Stage::Joining => Ok(()),
@@ -159,6 +169,10 @@ impl Asker {
 
     /// While Raft runs: asks again and again. Ends with Raft, which it stops if this node must not go on.
     pub async fn keep_asking(self, raft: Weak<Handle>) {
+        self.keep_asking_with(raft).await;
+    }
+
+    pub(super) async fn keep_asking_with(self, raft: Weak<Handle<impl TypeConfig>>) {
         let mut pause = FIRST_ROUND_AFTER;
         loop {
             // So that nodes that started together do not ask together.
@@ -176,15 +190,15 @@ impl Asker {
         }
     }
 
-    fn addresses_known_to(&self, raft: &Weak<Handle>) -> Option<BTreeSet<String>> {
-        Some(self.addresses(Some(raft.upgrade()?.as_ref())))
+    fn addresses_known_to(&self, raft: &Weak<Handle<impl TypeConfig>>) -> Option<BTreeSet<String>> {
+        Some(self.addresses(raft.upgrade()?.addresses()))
     }
 
     /// Where members may be reached, and this node itself: another process that answers there runs as this node.
-    fn addresses(&self, raft: Option<&Handle>) -> BTreeSet<String> {
+    fn addresses(&self, members: BTreeSet<String>) -> BTreeSet<String> {
         let mut addresses: BTreeSet<String> = self.config.peers.values().cloned().collect();
         addresses.insert(self.config.addresses.peers.clone());
-        addresses.extend(raft.map(Handle::addresses).unwrap_or_default());
+        addresses.extend(members);
         addresses
     }
 

@@ -13,6 +13,7 @@ use openraft::raft::{
 };
 use tonic::Status;
 
+use super::type_config::TypeConfig;
 use super::types::{LogId, SnapshotMeta, Types, Vote, after};
 
 /// How far a term may be above a node's own: more elections than a cluster holds in centuries.
@@ -92,12 +93,26 @@ impl Bounds {
 
     /// Checks what a candidate asks.
     pub fn candidate(&self, request: &VoteRequest<Types>) -> Result<(), OutOfBounds> {
+        self.check_candidate(request)
+    }
+
+    pub(super) fn check_candidate<C: TypeConfig>(
+        &self,
+        request: &VoteRequest<C>,
+    ) -> Result<(), OutOfBounds> {
         self.vote(&request.vote, false)?;
         request.last_log_id.map_or(Ok(()), |last| self.log_id(last, &request.vote))
     }
 
     /// Checks a leader's log entries, or its heartbeat.
     pub fn append(&self, request: &AppendEntriesRequest<Types>) -> Result<(), OutOfBounds> {
+        self.check_append(request)
+    }
+
+    pub(super) fn check_append<C: TypeConfig>(
+        &self,
+        request: &AppendEntriesRequest<C>,
+    ) -> Result<(), OutOfBounds> {
         self.vote(&request.vote, true)?;
         let ids = request.entries.iter().map(|entry| entry.log_id);
         for id in request.prev_log_id.into_iter().chain(ids.clone()) {
@@ -136,6 +151,13 @@ impl Bounds {
 
     /// Checks a leader's wish to hand over.
     pub fn transfer(&self, request: &TransferLeaderRequest<Types>) -> Result<(), OutOfBounds> {
+        self.check_transfer(request)
+    }
+
+    pub(super) fn check_transfer<C: TypeConfig>(
+        &self,
+        request: &TransferLeaderRequest<C>,
+    ) -> Result<(), OutOfBounds> {
         self.vote(request.from_leader(), true)?;
         request.last_log_id().map_or(Ok(()), |last| self.log_id(*last, request.from_leader()))
     }
@@ -189,19 +211,19 @@ pub trait TellsTerm {
     fn term(&self) -> Option<u64>;
 }
 
-impl TellsTerm for VoteResponse<Types> {
+impl<C: TypeConfig> TellsTerm for VoteResponse<C> {
     fn term(&self) -> Option<u64> {
         Some(self.vote.leader_id.term)
     }
 }
 
-impl TellsTerm for SnapshotResponse<Types> {
+impl<C: TypeConfig> TellsTerm for SnapshotResponse<C> {
     fn term(&self) -> Option<u64> {
         Some(self.vote.leader_id.term)
     }
 }
 
-impl TellsTerm for AppendEntriesResponse<Types> {
+impl<C: TypeConfig> TellsTerm for AppendEntriesResponse<C> {
     fn term(&self) -> Option<u64> {
         match self {
             Self::HigherVote(vote) => Some(vote.leader_id.term),
@@ -210,7 +232,7 @@ impl TellsTerm for AppendEntriesResponse<Types> {
     }
 }
 
-impl TellsTerm for StreamAppendResult<Types> {
+impl<C: TypeConfig> TellsTerm for StreamAppendResult<C> {
     fn term(&self) -> Option<u64> {
         match self {
             Err(StreamAppendError::HigherVote(vote)) => Some(vote.leader_id.term),
@@ -219,7 +241,7 @@ impl TellsTerm for StreamAppendResult<Types> {
     }
 }
 
-impl TellsTerm for TransferLeaderResponse<Types> {
+impl<C: TypeConfig> TellsTerm for TransferLeaderResponse<C> {
     fn term(&self) -> Option<u64> {
         match self {
             Err(TransferLeaderError::VoteChanged { actual, .. }) => Some(actual.leader_id.term),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jam_proto::level::FeatureLevel;
 use openraft::async_runtime::WatchReceiver;
-use openraft::{Config, SnapshotPolicy};
+use openraft::{Config, RaftNetworkFactory, SnapshotPolicy};
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -17,12 +17,13 @@ use super::incoming_snapshot::{IncomingSnapshots, SNAPSHOT_TIMEOUT};
 use super::journal::FILE_BYTES;
 use super::link::RaftChannels;
 use super::machine::{Machine, SharedState};
-use super::network::Network;
+use super::network::{Network, PacedNetwork, Peer};
 use super::observer::ApplyObserver;
 use super::reach::{self, Reach};
 use super::runtime::paced;
 use super::store::Store;
 use super::transfers::Transfers;
+use super::type_config::{PacedTypes, TypeConfig};
 use super::types::{PeerNode, Types};
 use crate::disk::identity::Identity;
 
@@ -109,9 +110,9 @@ impl Timing {
 }
 
 /// A running Raft.
-pub struct Handle {
+pub struct Handle<C: TypeConfig = Types> {
     /// Openraft's handle.
-    pub raft: Raft,
+    pub raft: openraft::Raft<C, Machine<C>>,
     /// What was applied.
     pub state: SharedState,
     /// Where it is kept.
@@ -146,6 +147,9 @@ pub struct Handle {
     pub refusals: Refusals,
 }
 
+/// A node's Raft, whose timeouts follow the measured round trips.
+pub(crate) type PacedHandle = Handle<PacedTypes>;
+
 /// The feature levels of a node.
 #[derive(Clone, Copy, Debug)]
 pub struct Levels {
@@ -172,9 +176,40 @@ impl Handle {
         observer: Arc<dyn ApplyObserver>,
         snapshots: IncomingSnapshots,
     ) -> Result<Self, String> {
+        let machine = Machine::new(store.snapshots(), observer, levels.known);
+        Self::launch(own, store, links, (timing, levels), machine, snapshots, |network| network)
+            .await
+    }
+}
+
+impl PacedHandle {
+    /// As [`Handle::start`].
+    pub(crate) async fn start_paced(
+        own: Identity,
+        store: Store,
+        links: RaftChannels,
+        timing: Timing,
+        levels: Levels,
+        observer: Arc<dyn ApplyObserver>,
+        snapshots: IncomingSnapshots,
+    ) -> Result<Self, String> {
+        let machine = Machine::new(store.snapshots(), observer, levels.known).retyped();
+        Self::launch(own, store, links, (timing, levels), machine, snapshots, PacedNetwork).await
+    }
+}
+
+impl<C: TypeConfig> Handle<C> {
+    async fn launch<N: RaftNetworkFactory<C, Network = Peer<C>>>(
+        own: Identity,
+        store: Store,
+        links: RaftChannels,
+        (timing, levels): (Timing, Levels),
+        machine: Machine<C>,
+        snapshots: IncomingSnapshots,
+        adapt: fn(Network) -> N,
+    ) -> Result<Self, String> {
         let config = Arc::new(timing.config(&own)?);
         let node = own.node.ok_or("this folder belongs to no cluster yet")?;
-        let machine = Machine::new(store.snapshots(), observer, levels.known);
         let state = machine.state();
         let stored = store.clone();
         let own_term = Arc::new(move || stored.term());
@@ -189,7 +224,8 @@ impl Handle {
         };
         let pace = links.pace().clone();
         pace.configure(Duration::from_millis(timing.election_ms_min), timing.lease());
-        let started = paced(pace, Raft::new(node, config, network, store.log(), machine)).await;
+        let (network, log) = (adapt(network), store.log().retyped());
+        let started = paced(pace, openraft::Raft::new(node, config, network, log, machine)).await;
         let raft = started.map_err(|error| match state.newer() {
             Some(newer) => newer.to_owned(),
             None => format!("the log can't be continued: {error}"),

@@ -11,11 +11,12 @@ use tonic::Status;
 use super::handle::Handle;
 use super::link::Traffic;
 use super::status::Member;
+use super::type_config::TypeConfig;
 
 /// A member that could take over as the leader answers well within this.
 const DRAINED_TIMEOUT: Duration = Duration::from_millis(200);
 
-impl Handle {
+impl<C: TypeConfig> Handle<C> {
     /// Asks whoever is at an address.
     pub(super) async fn hello(&self, address: &str, ttl: Duration) -> Result<HelloReply, Status> {
         let incarnation = self.own.incarnation.0.to_vec().into();

@@ -21,7 +21,8 @@ use super::incoming_snapshot::{Part, check_content};
 use super::link;
 use super::network::{SnapshotHead, decode, encode};
 use super::runtime::paced;
-use super::types::{Snapshot, Types};
+use super::type_config::TypeConfig;
+use super::types::Snapshot;
 
 /// A sender that repeats what is refused fills no log.
 const REFUSAL_LOGGED_EVERY: Duration = Duration::from_secs(60);
@@ -43,7 +44,7 @@ impl Refusals {
     }
 }
 
-impl Handle {
+impl<C: TypeConfig> Handle<C> {
     /// Who calls, if that node may call this one.
     pub fn caller(&self, metadata: &MetadataMap) -> Result<PeerHeader, Status> {
         let header = link::check(metadata, &self.own, |id| self.node(id))?;
@@ -103,7 +104,7 @@ impl Handle {
     }
 
     /// Notes that a leader was heard, unless it has no lease, or another one was elected since: then it does not lead any more.
-    fn note_leader(&self, request: &AppendEntriesRequest<Types>, lacks_lease: bool) {
+    fn note_leader(&self, request: &AppendEntriesRequest<C>, lacks_lease: bool) {
         let known = self.raft.server_metrics().borrow_watched().vote.leader_id.term;
         if request.vote.leader_id.term >= known && !lacks_lease {
             let committed = request.leader_commit.map_or(0, |committed| committed.index);
@@ -117,8 +118,8 @@ impl Handle {
         from: &PeerHeader,
         request: &RaftMessage,
     ) -> Result<RaftMessage, Status> {
-        let mut request: VoteRequest<Types> = decode(request)?;
-        self.check(from, |bounds| bounds.candidate(&request))?;
+        let mut request: VoteRequest<C> = decode(request)?;
+        self.check(from, |bounds| bounds.check_candidate(&request))?;
         // Whoever was not asked by the leader gets a vote as anybody else does: once the lease has run out.
         request.leadership_transfer = request.leadership_transfer
             && self.transfers.is_announced(&request.vote, self.election_max() / 2).await;
@@ -131,8 +132,8 @@ impl Handle {
         from: &PeerHeader,
         request: &RaftMessage,
     ) -> Result<RaftMessage, Status> {
-        let request: VoteRequest<Types> = decode(request)?;
-        self.check(from, |bounds| bounds.candidate(&request))?;
+        let request: VoteRequest<C> = decode(request)?;
+        self.check(from, |bounds| bounds.check_candidate(&request))?;
         encode(&self.raft.pre_vote(request).await.map_err(stopped)?)
     }
 
@@ -143,8 +144,8 @@ impl Handle {
         request: &RaftMessage,
     ) -> Result<RaftMessage, Status> {
         let lacks_lease = request.leader_lacks_lease;
-        let request: AppendEntriesRequest<Types> = decode(request)?;
-        self.check(from, |bounds| bounds.append(&request))?;
+        let request: AppendEntriesRequest<C> = decode(request)?;
+        self.check(from, |bounds| bounds.check_append(&request))?;
         self.note_leader(&request, lacks_lease);
         encode(&self.raft.append_entries(request).await.map_err(stopped)?)
     }
@@ -159,8 +160,8 @@ impl Handle {
         let (this, refused) = (self.clone(), reason.clone());
         let checked = requests.scan((), move |(), request| {
             let (lacks_lease, lease_ms) = (request.leader_lacks_lease, request.lease_ms);
-            let request = decode::<AppendEntriesRequest<Types>>(&request).and_then(|request| {
-                this.check(&from, |bounds| bounds.append(&request))?;
+            let request = decode::<AppendEntriesRequest<C>>(&request).and_then(|request| {
+                this.check(&from, |bounds| bounds.check_append(&request))?;
                 this.note_leader(&request, lacks_lease);
                 this.pace().promise(lease_ms, Instant::now());
                 Ok(request)
@@ -172,7 +173,7 @@ impl Handle {
         });
         let answers = self.raft.stream_append(checked);
         let answers = answers.map(|answer| -> Result<RaftMessage, Status> {
-            Ok(RaftMessage { grants_lease: true, ..encode(&answer.map_err(stopped)?)? })
+            Ok(RaftMessage { grants_lease: C::IS_PACED, ..encode(&answer.map_err(stopped)?)? })
         });
         let last = stream::once(async move {
             reason.lock().unwrap_or_else(PoisonError::into_inner).take().map(Err)
@@ -215,14 +216,14 @@ impl Handle {
         from: &PeerHeader,
         request: &RaftMessage,
     ) -> Result<RaftMessage, Status> {
-        let request: TransferLeaderRequest<Types> = decode(request)?;
-        self.check(from, |bounds| bounds.transfer(&request))?;
+        let request: TransferLeaderRequest<C> = decode(request)?;
+        self.check(from, |bounds| bounds.check_transfer(&request))?;
         self.announce_transfer(&request);
         let answer = paced(self.pace().clone(), self.raft.handle_transfer_leader(request)).await;
         encode(&answer.map_err(stopped)?)
     }
 
-    fn announce_transfer(&self, request: &TransferLeaderRequest<Types>) {
+    fn announce_transfer(&self, request: &TransferLeaderRequest<C>) {
         let leader = *request.from_leader();
         if self.raft.metrics().borrow_watched().vote == leader {
             let lasts = self.election_max() * ELECTIONS_PER_TRANSFER;

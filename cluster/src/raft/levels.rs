@@ -10,6 +10,7 @@ use openraft::async_runtime::WatchReceiver;
 use tonic::Status;
 
 use super::handle::Handle;
+use super::type_config::TypeConfig;
 use super::types::PeerNode;
 
 /// For one member's answer.
@@ -79,7 +80,7 @@ pub fn decide(
     Ok(lowest)
 }
 
-impl Handle {
+impl<C: TypeConfig> Handle<C> {
     /// What each member says of the feature levels, this node included. Edges have no say.
     pub async fn member_levels(&self) -> Vec<MemberLevel> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();

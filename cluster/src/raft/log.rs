@@ -6,6 +6,7 @@
 
 use std::fmt::Debug;
 use std::io;
+use std::marker::PhantomData;
 use std::ops::{Bound, RangeBounds};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard};
@@ -17,6 +18,7 @@ use tokio::sync::oneshot;
 use super::layout;
 use super::memory::{Memory, lock, size};
 use super::shared::Shared;
+use super::type_config::TypeConfig;
 use super::types::{Entry, LogId, Types, Vote, after};
 use super::writer::Op;
 
@@ -25,16 +27,24 @@ const READ_BYTES_MAX: usize = 1 << 20;
 
 /// Openraft's way to the log. Clones share it.
 #[derive(Clone)]
-pub struct Log {
+pub struct Log<C = Types> {
     shared: Arc<Shared>,
+    config: PhantomData<C>,
 }
 
 impl Log {
     /// The log of an open store.
     pub fn new(shared: Arc<Shared>) -> Self {
-        Self { shared }
+        Self { shared, config: PhantomData }
     }
 
+    /// The same log for another runtime.
+    pub(super) fn retyped<C>(self) -> Log<C> {
+        Log { shared: self.shared, config: PhantomData }
+    }
+}
+
+impl<C: TypeConfig> Log<C> {
     fn memory(&self) -> MutexGuard<'_, Memory> {
         lock(&self.shared.memory)
     }
@@ -47,10 +57,10 @@ impl Log {
     }
 }
 
-impl RaftLogStorage<Types> for Log {
+impl<C: TypeConfig> RaftLogStorage<C> for Log<C> {
     type LogReader = Self;
 
-    async fn get_log_state(&mut self) -> Result<LogState<Types>, io::Error> {
+    async fn get_log_state(&mut self) -> Result<LogState<C>, io::Error> {
         let memory = self.memory();
         Ok(LogState { last_purged_log_id: memory.purged, last_log_id: memory.last })
     }
@@ -77,7 +87,7 @@ impl RaftLogStorage<Types> for Log {
         Ok(self.memory().committed)
     }
 
-    async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types>) -> Result<(), io::Error>
+    async fn append<I>(&mut self, entries: I, callback: IOFlushed<C>) -> Result<(), io::Error>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
@@ -94,7 +104,8 @@ impl RaftLogStorage<Types> for Log {
             }
             memory.trim(self.shared.files.written.load(Ordering::Acquire));
         }
-        self.shared.send(Op::Append { entries, done: callback })
+        let done = Box::new(|result| callback.io_completed(result));
+        self.shared.send(Op::Append { entries, done })
     }
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> Result<(), io::Error> {
@@ -117,7 +128,7 @@ impl RaftLogStorage<Types> for Log {
     }
 }
 
-impl RaftLogReader<Types> for Log {
+impl<C: TypeConfig> RaftLogReader<C> for Log<C> {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
@@ -157,7 +168,7 @@ impl RaftLogReader<Types> for Log {
     }
 }
 
-impl Log {
+impl<C: TypeConfig> Log<C> {
     /// What the log holds of `first..=last`, without a hole; from the disk, it stops once `budget`
     /// bytes are read.
     ///

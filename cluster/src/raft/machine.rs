@@ -1,6 +1,7 @@
 //! The state machine: the shard in memory, rebuilt from snapshot and log.
 
 use std::io;
+use std::marker::PhantomData;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
@@ -17,6 +18,7 @@ use prost::Message;
 use super::observer::{AppliedEntry, ApplyObserver, Payload, SongChange};
 use super::snapshot_pace::SnapshotPace;
 use super::snapshots::Snapshots;
+use super::type_config::TypeConfig;
 use super::types::{Answer, LogId, Proposal, Snapshot, SnapshotMeta, StoredMembership, Types};
 
 /// What the log has made so far.
@@ -72,12 +74,13 @@ impl SharedState {
 }
 
 /// Openraft's way to the state.
-pub struct Machine {
+pub struct Machine<C = Types> {
     state: SharedState,
     snapshots: Snapshots,
     observer: Arc<dyn ApplyObserver>,
     known: FeatureLevel,
     pace: SnapshotPace,
+    config: PhantomData<C>,
 }
 
 impl Machine {
@@ -93,9 +96,18 @@ impl Machine {
             observer,
             known,
             pace: SnapshotPace::default(),
+            config: PhantomData,
         }
     }
 
+    /// The same machine for another runtime.
+    pub(super) fn retyped<C>(self) -> Machine<C> {
+        let Self { state, snapshots, observer, known, pace, .. } = self;
+        Machine { state, snapshots, observer, known, pace, config: PhantomData }
+    }
+}
+
+impl<C: TypeConfig> Machine<C> {
     /// The entries of a proposal. An entry that this build can't apply stops the node before it: skipping it would make
     /// this node's rooms differ from the others'.
     fn decode(&self, index: u64, proposal: &Proposal) -> io::Result<Vec<LogEntry>> {
@@ -113,9 +125,9 @@ impl Machine {
     }
 }
 
-impl RaftStateMachine<Types> for Machine {
+impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
     type SnapshotData = Bytes;
-    type SnapshotBuilder = Builder;
+    type SnapshotBuilder = Builder<C>;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
         let state = self.state.read();
@@ -124,7 +136,7 @@ impl RaftStateMachine<Types> for Machine {
 
     async fn apply<S>(&mut self, mut entries: S) -> Result<(), io::Error>
     where
-        S: Stream<Item = Result<EntryResponder<Types>, io::Error>> + Unpin + OptionalSend,
+        S: Stream<Item = Result<EntryResponder<C>, io::Error>> + Unpin + OptionalSend,
     {
         while let Some((entry, responder)) = entries.try_next().await? {
             let (term, index) = place(entry.log_id());
@@ -168,7 +180,7 @@ impl RaftStateMachine<Types> for Machine {
         Ok(())
     }
 
-    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<Builder> {
+    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<Builder<C>> {
         let is_demanded = self.state.is_snapshot_demanded.swap(false, Ordering::AcqRel);
         if !force && !is_demanded && self.pace.postpones(self.snapshots.bytes()) {
             return None;
@@ -177,8 +189,9 @@ impl RaftStateMachine<Types> for Machine {
         Some(self.get_snapshot_builder().await)
     }
 
-    async fn get_snapshot_builder(&mut self) -> Builder {
-        Builder { state: Some(self.state.read().clone()), snapshots: self.snapshots.clone() }
+    async fn get_snapshot_builder(&mut self) -> Builder<C> {
+        let state = Some(self.state.read().clone());
+        Builder { state, snapshots: self.snapshots.clone(), config: PhantomData }
     }
 
     async fn install_snapshot(
@@ -225,12 +238,13 @@ fn place(id: LogId) -> (u64, u64) {
 }
 
 /// A state that stands still while it is written down, once.
-pub struct Builder {
+pub struct Builder<C = Types> {
     state: Option<State>,
     snapshots: Snapshots,
+    config: PhantomData<C>,
 }
 
-impl RaftSnapshotBuilder<Types> for Builder {
+impl<C: TypeConfig> RaftSnapshotBuilder<C> for Builder<C> {
     type SnapshotData = Bytes;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {

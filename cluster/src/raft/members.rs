@@ -12,10 +12,11 @@ use tokio::sync::watch;
 use tonic::Status;
 
 use super::addresses::Addresses;
-use super::handle::Handle;
+use super::handle::{Handle, PacedHandle};
 use super::status::{GroupStatus, Member};
 use super::ticks::Ticks;
-use super::types::{PeerNode, StoredMembership, Types};
+use super::type_config::TypeConfig;
+use super::types::{PeerNode, StoredMembership};
 use crate::disk::identity::{Folder, Id, Stage, Step};
 use crate::error::api_error::ApiError;
 
@@ -27,7 +28,7 @@ const ALIVE_WITHIN: Duration = Duration::from_secs(1);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Where the group stands.
-pub fn status(metrics: &RaftMetrics<Types>, lease: Duration) -> GroupStatus {
+pub fn status(metrics: &RaftMetrics<impl TypeConfig>, lease: Duration) -> GroupStatus {
     let leads = metrics.current_leader == Some(metrics.id) && metrics.state.is_leader();
     let membership = metrics.membership_config.membership();
     let voters: BTreeSet<u64> = membership.voter_ids().collect();
@@ -49,7 +50,7 @@ pub fn status(metrics: &RaftMetrics<Types>, lease: Duration) -> GroupStatus {
 }
 
 /// As [`status`], without the members.
-pub(super) fn brief_status(metrics: &RaftMetrics<Types>, lease: Duration) -> GroupStatus {
+pub(super) fn brief_status(metrics: &RaftMetrics<impl TypeConfig>, lease: Duration) -> GroupStatus {
     let leads = metrics.current_leader == Some(metrics.id) && metrics.state.is_leader();
     let voters: BTreeSet<u64> = metrics.membership_config.membership().voter_ids().collect();
     GroupStatus {
@@ -66,7 +67,11 @@ pub(super) fn brief_status(metrics: &RaftMetrics<Types>, lease: Duration) -> Gro
 }
 
 /// Whether a leader heard a majority within `age`.
-pub fn heard_within(metrics: &RaftMetrics<Types>, voters: &BTreeSet<u64>, age: Duration) -> bool {
+pub fn heard_within(
+    metrics: &RaftMetrics<impl TypeConfig>,
+    voters: &BTreeSet<u64>,
+    age: Duration,
+) -> bool {
     let alone = voters.len() == 1 && voters.contains(&metrics.id);
     alone || metrics.last_quorum_acked.is_some_and(|at| at.elapsed() < age)
 }
@@ -74,7 +79,7 @@ pub fn heard_within(metrics: &RaftMetrics<Types>, voters: &BTreeSet<u64>, age: D
 /// Publishes a group's status whenever something in it changes that is worth waking for, and
 /// writes down that the log has begun once it has.
 pub async fn follow_status(
-    handle: Arc<Handle>,
+    handle: Arc<PacedHandle>,
     folder: Arc<Folder>,
     changes: watch::Sender<GroupStatus>,
 ) {
@@ -139,7 +144,7 @@ fn same(one: &GroupStatus, other: &GroupStatus) -> bool {
         && one.members.iter().zip(&other.members).all(|(a, b)| member(a, b))
 }
 
-impl Handle {
+impl<C: TypeConfig> Handle<C> {
     /// Stops Raft for good, with the reason for whoever looks: nothing is voted for or acknowledged any more.
     pub async fn give_up(&self, reason: String) {
         // The first reason stays.
@@ -250,7 +255,7 @@ impl Handle {
     async fn promote_pair(
         self: &Arc<Self>,
         node: u64,
-        metrics: &RaftMetrics<Types>,
+        metrics: &RaftMetrics<C>,
     ) -> Result<bool, Status> {
         let ready = self.admissions.ready_besides(node);
         let partner = self.status(metrics).members.into_iter().find(|it| {
@@ -369,7 +374,11 @@ fn check_level(request: &JoinRequest, in_force: FeatureLevel) -> Result<(), Stat
 }
 
 /// What a new node still lacks before it may vote, if anything. `required`: see [`super::admission::Admissions`].
-fn missing(metrics: &RaftMetrics<Types>, request: &JoinRequest, required: u64) -> Option<String> {
+fn missing(
+    metrics: &RaftMetrics<impl TypeConfig>,
+    request: &JoinRequest,
+    required: u64,
+) -> Option<String> {
     let matched =
         metrics.replication.as_ref().and_then(|nodes| nodes.get(&request.node)).copied().flatten();
     let last = metrics.last_log_index.unwrap_or(0);

@@ -4,11 +4,13 @@
 //! own, on a connection of their own, so that no batch of entries delays the proof that the leader lives.
 
 mod edge_lag;
+mod factory;
 mod messages;
 mod progress;
 mod pulse;
 
 use std::future::Future;
+use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,7 +26,7 @@ use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
-use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
+use openraft::{OptionalSend, RaftNetworkV2};
 use tokio::sync::{Notify, mpsc};
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
@@ -33,11 +35,13 @@ use tonic::{Code, Status};
 use super::bounds::{Bounds, TellsTerm};
 use super::contact::Lease;
 use super::format::Format;
-use super::link::{Link, RaftChannels, Traffic};
+use super::link::{Link, Traffic};
 use super::open::Open;
 use super::reach::Reach;
-use super::types::{PeerNode, Snapshot, Types, Vote};
-use crate::disk::identity::Identity;
+use super::type_config::TypeConfig;
+use super::types::{Snapshot, Types, Vote};
+pub(super) use factory::PacedNetwork;
+pub use factory::{Network, OwnTerm};
 use messages::encode_append;
 pub use messages::{SnapshotHead, decode, encode};
 use pulse::{HEARTBEATS_OPEN_MAX, Pulse};
@@ -48,51 +52,8 @@ const CHUNK_BYTES: usize = 64 << 10;
 /// Far above a slow disk's sync, so that one only slows the log down.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Makes the ways from this node to the others.
-pub struct Network {
-    /// Channels.
-    pub links: RaftChannels,
-    /// Who calls.
-    pub own: Identity,
-    /// The last term that this node knows.
-    pub own_term: OwnTerm,
-    /// Learns who answers.
-    pub reach: Arc<Reach>,
-    /// This node's own, when it leads.
-    pub lease: Lease,
-}
-
-/// Tells the last term that a node knows.
-pub type OwnTerm = Arc<dyn Fn() -> u64 + Send + Sync>;
-
-impl RaftNetworkFactory<Types> for Network {
-    type Network = Peer;
-
-    async fn new_client(&mut self, target: u64, node: &PeerNode) -> Peer {
-        self.peer(target, node, Traffic::Log)
-    }
-
-    async fn new_heartbeat_client(&mut self, target: u64, node: &PeerNode) -> Peer {
-        self.peer(target, node, Traffic::Quick)
-    }
-
-    async fn new_snapshot_client(&mut self, target: u64, node: &PeerNode) -> Peer {
-        self.peer(target, node, Traffic::Bulk)
-    }
-}
-
-impl Network {
-    fn peer(&self, target: u64, node: &PeerNode, lane: Traffic) -> Peer {
-        let link = Link::new(self.links.clone(), &self.own, target, node);
-        let id = self.own.node.unwrap_or(0);
-        let (own_term, reach) = (self.own_term.clone(), self.reach.clone());
-        let lease = self.lease.clone();
-        Peer { link, lane, id, target, own_term, reach, lease, pulse: None }
-    }
-}
-
 /// The way to one node.
-pub struct Peer {
+pub struct Peer<C = Types> {
     link: Link,
     lane: Traffic,
     id: u64,
@@ -102,10 +63,11 @@ pub struct Peer {
     lease: Lease,
     /// The stream of heartbeats, while it works.
     pulse: Option<Pulse>,
+    config: PhantomData<C>,
 }
 
-impl Peer {
-    fn failed(&self, status: &Status, action: RPCTypes, ttl: Duration) -> RPCError<Types> {
+impl<C: TypeConfig> Peer<C> {
+    fn failed(&self, status: &Status, action: RPCTypes, ttl: Duration) -> RPCError<C> {
         self.link.log_refusal(status);
         match status.code() {
             Code::DeadlineExceeded | Code::Cancelled => self.timeout(action, ttl),
@@ -127,7 +89,7 @@ impl Peer {
         Ok(answer)
     }
 
-    fn timeout(&self, action: RPCTypes, timeout: Duration) -> RPCError<Types> {
+    fn timeout(&self, action: RPCTypes, timeout: Duration) -> RPCError<C> {
         RPCError::Timeout(Timeout { action, id: self.id, target: self.target, timeout })
     }
 
@@ -138,7 +100,7 @@ impl Peer {
         method: Method,
         request: &Q,
         ttl: Duration,
-    ) -> Result<A, RPCError<Types>> {
+    ) -> Result<A, RPCError<C>> {
         let ttl = self.link.pace().call_timeout(self.target, ttl);
         let call = async {
             let request = self.link.request(encode(request)?, Some(ttl));
@@ -162,12 +124,9 @@ impl Peer {
         &self,
         mut input: S,
         setup: Duration,
-    ) -> Result<
-        BoxStream<'static, Result<StreamAppendResult<Types>, RPCError<Types>>>,
-        RPCError<Types>,
-    >
+    ) -> Result<BoxStream<'static, Result<StreamAppendResult<C>, RPCError<C>>>, RPCError<C>>
     where
-        S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
+        S: Stream<Item = AppendEntriesRequest<C>> + OptionalSend + Unpin + 'static,
     {
         // Openraft's pause after a failure is in here, in front of its first request: whoever connected before that
         // would call a node that is down again and again, as fast as it can.
@@ -226,9 +185,9 @@ impl Peer {
     /// One heartbeat and its answer, within `ttl`.
     async fn beat(
         &mut self,
-        request: &AppendEntriesRequest<Types>,
+        request: &AppendEntriesRequest<C>,
         ttl: Duration,
-    ) -> Result<StreamAppendResult<Types>, RPCError<Types>> {
+    ) -> Result<StreamAppendResult<C>, RPCError<C>> {
         let ttl = self.link.pace().call_timeout(self.target, ttl);
         let beating = async {
             if self.pulse.is_none() {
@@ -239,7 +198,7 @@ impl Peer {
             let until = Instant::now() + Duration::from_millis(lease_ms.into());
             let message = RaftMessage { lease_ms, ..encode_append(request, &self.lease)? };
             let answer = pulse.ask(message).await?;
-            let result: StreamAppendResult<Types> = self.read(&answer)?;
+            let result: StreamAppendResult<C> = self.read(&answer)?;
             if lease_ms > 0 && answer.grants_lease && result.is_ok() {
                 self.link.pace().note_grant(self.target, request.vote.leader_id.term, until);
             }
@@ -267,7 +226,7 @@ impl Peer {
         vote: Vote,
         snapshot: Snapshot,
         progress: Arc<Notify>,
-    ) -> Result<SnapshotResponse<Types>, Status> {
+    ) -> Result<SnapshotResponse<C>, Status> {
         let Snapshot { meta, snapshot: body } = snapshot;
         let head = postcard::to_stdvec(&SnapshotHead { vote, meta, bytes: body.len() as u64 });
         let head = head.map_err(|error| Status::internal(error.to_string()))?;
@@ -294,14 +253,14 @@ enum Method {
     TransferLeader,
 }
 
-impl RaftNetworkV2<Types> for Peer {
+impl<C: TypeConfig> RaftNetworkV2<C> for Peer<C> {
     type SnapshotData = Bytes;
 
     async fn append_entries(
         &mut self,
-        request: AppendEntriesRequest<Types>,
+        request: AppendEntriesRequest<C>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendEntriesResponse<C>, RPCError<C>> {
         self.call(RPCTypes::AppendEntries, Method::Append, &request, option.hard_ttl()).await
     }
 
@@ -309,12 +268,9 @@ impl RaftNetworkV2<Types> for Peer {
         &'s mut self,
         mut input: S,
         option: RPCOption,
-    ) -> BoxFuture<
-        's,
-        Result<BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>, RPCError<Types>>,
-    >
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<C>, RPCError<C>>>, RPCError<C>>>
     where
-        S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
+        S: Stream<Item = AppendEntriesRequest<C>> + OptionalSend + Unpin + 'static,
     {
         match self.lane {
             // A heartbeat is one question and one answer.
@@ -336,17 +292,17 @@ impl RaftNetworkV2<Types> for Peer {
 
     async fn vote(
         &mut self,
-        request: VoteRequest<Types>,
+        request: VoteRequest<C>,
         option: RPCOption,
-    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+    ) -> Result<VoteResponse<C>, RPCError<C>> {
         self.call(RPCTypes::Vote, Method::Vote, &request, option.hard_ttl()).await
     }
 
     async fn pre_vote(
         &mut self,
-        request: VoteRequest<Types>,
+        request: VoteRequest<C>,
         option: RPCOption,
-    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+    ) -> Result<VoteResponse<C>, RPCError<C>> {
         self.call(RPCTypes::Vote, Method::PreVote, &request, option.hard_ttl()).await
     }
 
@@ -356,7 +312,7 @@ impl RaftNetworkV2<Types> for Peer {
         snapshot: Snapshot,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
-    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+    ) -> Result<SnapshotResponse<C>, StreamingError<C>> {
         let ttl = option.hard_ttl();
         let progress = Arc::new(Notify::new());
         let sending = self.send_snapshot(vote, snapshot, progress.clone());
@@ -373,15 +329,15 @@ impl RaftNetworkV2<Types> for Peer {
 
     async fn transfer_leader(
         &mut self,
-        request: TransferLeaderRequest<Types>,
+        request: TransferLeaderRequest<C>,
         option: RPCOption,
-    ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
+    ) -> Result<TransferLeaderResponse<C>, RPCError<C>> {
         self.call(RPCTypes::TransferLeader, Method::TransferLeader, &request, option.hard_ttl())
             .await
     }
 }
 
-fn streaming(error: RPCError<Types>) -> StreamingError<Types> {
+fn streaming<C: TypeConfig>(error: RPCError<C>) -> StreamingError<C> {
     match error {
         RPCError::Timeout(error) => StreamingError::Timeout(error),
         RPCError::Unreachable(error) => StreamingError::Unreachable(error),

@@ -11,7 +11,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
 
-use super::types::{LogId, Types};
+use super::type_config::TypeConfig;
+use super::types::LogId;
 
 /// The requests, in order. Clones share them.
 #[derive(Clone, Debug, Default)]
@@ -19,13 +20,13 @@ pub struct Open(Arc<Mutex<VecDeque<Option<LogId>>>>);
 
 impl Open {
     /// A request is sent.
-    pub fn asked(&self, request: &AppendEntriesRequest<Types>) {
+    pub fn asked(&self, request: &AppendEntriesRequest<impl TypeConfig>) {
         let last = request.entries.last().map(|entry| entry.log_id);
         self.asks().push_back(last.or(request.prev_log_id));
     }
 
     /// The oldest request was answered; whether Openraft may hear of it.
-    pub fn answered(&self, answer: &StreamAppendResult<Types>) -> bool {
+    pub fn answered<C: TypeConfig>(&self, answer: &StreamAppendResult<C>) -> bool {
         let mut asks = self.asks();
         asks.pop_front();
         match answer {
@@ -49,7 +50,7 @@ mod tests {
     use openraft::entry::RaftEntry;
     use openraft::raft::StreamAppendError;
 
-    use super::super::types::{Entry, Vote};
+    use super::super::types::{Entry, Types, Vote};
     use super::*;
 
     fn at(index: u64) -> LogId {
@@ -73,10 +74,10 @@ mod tests {
         open.asked(&request(4, 7));
         open.asked(&request(7, 7));
         open.asked(&request(7, 9));
-        assert!(!open.answered(&Ok(Some(at(7)))), "the empty one is open");
-        assert!(open.answered(&Ok(Some(at(7)))));
+        assert!(!open.answered::<Types>(&Ok(Some(at(7)))), "the empty one is open");
+        assert!(open.answered::<Types>(&Ok(Some(at(7)))));
         assert!(!open.is_empty());
-        assert!(open.answered(&Ok(Some(at(9)))));
+        assert!(open.answered::<Types>(&Ok(Some(at(9)))));
         assert!(open.is_empty());
     }
 
@@ -85,6 +86,6 @@ mod tests {
         let open = Open::default();
         open.asked(&request(7, 7));
         open.asked(&request(7, 7));
-        assert!(open.answered(&Err(StreamAppendError::HigherVote(Vote::new(2, 2)))));
+        assert!(open.answered::<Types>(&Err(StreamAppendError::HigherVote(Vote::new(2, 2)))));
     }
 }

@@ -12,6 +12,7 @@ use tonic::Status;
 
 use super::addresses::Addresses;
 use super::handle::Handle;
+use super::type_config::TypeConfig;
 use super::types::PeerNode;
 use crate::disk::identity::Id;
 use crate::error::api_error::ApiError;
@@ -19,7 +20,7 @@ use crate::error::api_error::ApiError;
 /// For the node to answer at its new address.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 
-impl Handle {
+impl<C: TypeConfig> Handle<C> {
     /// Commits where a member is reached, if this node leads and the member answers there: an address that is wrong would cut
     /// it off.
     pub async fn readdress(

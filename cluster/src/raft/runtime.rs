@@ -34,7 +34,7 @@ fn factor() -> u32 {
 
 /// A real instant, whose distance to others is measured at the current task's pace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct PacedInstant(Instant);
+pub(crate) struct PacedInstant(Instant);
 
 impl Add<Duration> for PacedInstant {
     type Output = Self;
@@ -80,7 +80,7 @@ impl openraft::Instant for PacedInstant {
 
 /// Openraft's runtime.
 #[derive(Debug)]
-pub struct PacedRuntime(TokioRuntime);
+pub(crate) struct PacedRuntime(TokioRuntime);
 
 impl AsyncRuntime for PacedRuntime {
     type JoinError = tokio::task::JoinError;

@@ -11,20 +11,20 @@ use tokio::time::Instant;
 use super::handle::Handle;
 use super::members::{brief_status, status};
 use super::status::GroupStatus;
-use super::types::Types;
+use super::type_config::TypeConfig;
 
-impl Handle {
+impl<C: TypeConfig> Handle<C> {
     /// Where the group stands, by what Raft has reported.
-    pub fn status(&self, metrics: &RaftMetrics<Types>) -> GroupStatus {
+    pub fn status(&self, metrics: &RaftMetrics<C>) -> GroupStatus {
         self.corrected(status(metrics, self.timing.lease()), metrics)
     }
 
     /// As [`Self::status`], without the members.
-    pub(crate) fn brief_status(&self, metrics: &RaftMetrics<Types>) -> GroupStatus {
+    pub(crate) fn brief_status(&self, metrics: &RaftMetrics<C>) -> GroupStatus {
         self.corrected(brief_status(metrics, self.timing.lease()), metrics)
     }
 
-    fn corrected(&self, mut status: GroupStatus, metrics: &RaftMetrics<Types>) -> GroupStatus {
+    fn corrected(&self, mut status: GroupStatus, metrics: &RaftMetrics<C>) -> GroupStatus {
         status.leads_with_lease = status.leads_with_lease || self.has_granted_lease(metrics);
         match status.leader == Some(status.id) && self.has_stood_down(status.term) {
             true => GroupStatus { leader: None, leads_with_lease: false, ..status },
@@ -33,7 +33,7 @@ impl Handle {
     }
 
     /// Whether this node leads by a lease that is longer than the configured one. A transfer releases the followers from it.
-    fn has_granted_lease(&self, metrics: &RaftMetrics<Types>) -> bool {
+    fn has_granted_lease(&self, metrics: &RaftMetrics<C>) -> bool {
         let (term, now) = (metrics.current_term, Instant::now());
         let voters = metrics.membership_config.membership().get_joint_config();
         metrics.state.is_leader()

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::contact::Silence;
-use super::handle::Handle;
+use super::handle::PacedHandle;
 
 /// The state of that timer.
 #[derive(Default)]
@@ -15,7 +15,7 @@ pub(super) struct Ticks {
 
 impl Ticks {
     /// Pauses or resumes the timer, and returns when to call again. No election is due before the configured lease has ended.
-    pub fn adjust(&mut self, handle: &Handle, leads: bool) -> Duration {
+    pub fn adjust(&mut self, handle: &PacedHandle, leads: bool) -> Duration {
         let (now, lease) = (Instant::now(), handle.timing.lease());
         let silent = match handle.heard.silent_for(now) {
             Silence::For(silent) => silent,

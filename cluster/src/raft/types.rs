@@ -9,7 +9,6 @@ use prost::Message;
 use serde::{Deserialize, Serialize};
 
 use super::addresses::Addresses;
-pub use super::runtime::{PacedInstant, PacedRuntime};
 
 openraft::declare_raft_types!(
     /// Standard Raft: at most one leader in a term, so that a term names its leader.
@@ -19,7 +18,6 @@ openraft::declare_raft_types!(
         NodeId = u64,
         Node = PeerNode,
         LeaderId = openraft::impls::leader_id_std::LeaderId<Self::Term, Self::NodeId>,
-        AsyncRuntime = PacedRuntime,
 );
 
 /// A log entry with its id.

@@ -14,13 +14,14 @@ use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use tonic::Status;
 
-use super::handle::Handle;
+use super::handle::{Handle, PacedHandle};
+use super::type_config::TypeConfig;
 use super::types::LogId;
 
 /// A leader that finishes its own change takes far less between the two entries.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-impl Handle {
+impl<C: TypeConfig> Handle<C> {
     /// Takes the members at vacant places out of the membership. Only the leader can.
     pub async fn finish_removals(self: &Arc<Self>) -> Result<(), Status> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
@@ -50,7 +51,7 @@ impl Handle {
 }
 
 /// Runs for as long as the node does.
-pub async fn finish_changes(handle: Weak<Handle>) {
+pub async fn finish_changes(handle: Weak<PacedHandle>) {
     let mut seen = None;
     while let Some(handle) = handle.upgrade() {
         let unfinished = handle.unfinished();

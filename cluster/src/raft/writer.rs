@@ -26,7 +26,7 @@ use super::fault::Done;
 use super::journal::{Journal, Step};
 use super::layout;
 use super::reopen::{Files, ended};
-use super::types::{LogId, Types};
+use super::types::LogId;
 use super::vote_file::Promise;
 
 /// With nothing to write for this long, the journal's last record is sealed, and sled hears of all.
@@ -37,14 +37,14 @@ const UNTOLD_BYTES_MAX: usize = 256 << 10;
 const UNTOLD_AGE_MAX: Duration = Duration::from_millis(250);
 
 enum Waiting {
-    Append(openraft::storage::IOFlushed<Types>),
+    Append(inbox::Flushed),
     Other(Done),
 }
 
 impl Waiting {
     fn complete(self, result: io::Result<()>) {
         match self {
-            Self::Append(callback) => callback.io_completed(result),
+            Self::Append(callback) => callback(result),
             // Whoever asked may have gone; what is durable stays so.
             Self::Other(done) => drop(done.send(result)),
         }

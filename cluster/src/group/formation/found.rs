@@ -8,13 +8,17 @@ use tonic::Code;
 use super::{ASK_TIMEOUT, Local, ROUND_EVERY, StartError};
 use crate::disk::identity::{Id, Identity};
 use crate::raft::addresses::Addresses;
-use crate::raft::handle::Handle;
+use crate::raft::handle::PacedHandle;
 use crate::raft::link::Traffic;
 use crate::raft::types::PeerNode;
 
 impl Local {
     /// Adopts the peers, all of them, and begins the log.
-    pub(super) async fn found(&self, own: &Identity, handle: &Handle) -> Result<(), StartError> {
+    pub(super) async fn found(
+        &self,
+        own: &Identity,
+        handle: &PacedHandle,
+    ) -> Result<(), StartError> {
         handle.found(self.adopt_all(own).await?).await.map_err(StartError::Raft)?;
         tracing::info!(cluster = ?own.cluster.map(String::from), "formed a new cluster");
         Ok(())

@@ -12,7 +12,7 @@ use super::GroupConfig;
 use super::seek::Seeker;
 use crate::disk::identity::Identity;
 use crate::raft::addresses::Addresses;
-use crate::raft::handle::Handle;
+use crate::raft::handle::PacedHandle;
 use crate::raft::link::{RaftChannels, Traffic};
 
 /// Between two looks. Until the others know, they may not reach this node.
@@ -25,7 +25,7 @@ pub(super) fn follow(
     config: &GroupConfig,
     own: &Identity,
     links: &RaftChannels,
-    raft: &Arc<Handle>,
+    raft: &Arc<PacedHandle>,
     advertised: watch::Receiver<Addresses>,
 ) {
     let (config, own, links) = (config.clone(), own.clone(), links.clone());
@@ -42,7 +42,7 @@ struct Teller {
 }
 
 impl Teller {
-    async fn run(mut self, raft: Weak<Handle>, advertised: watch::Receiver<Addresses>) {
+    async fn run(mut self, raft: Weak<PacedHandle>, advertised: watch::Receiver<Addresses>) {
         let mut last = String::new();
         while let Some(handle) = raft.upgrade() {
             self.config.addresses = advertised.borrow().clone();
@@ -64,7 +64,7 @@ impl Teller {
     }
 
     /// Asks this node, then the others, until the leader has answered. The error says why it is not done.
-    async fn tell(&self, handle: &Arc<Handle>) -> Result<(), String> {
+    async fn tell(&self, handle: &Arc<PacedHandle>) -> Result<(), String> {
         let mut why = "no leader is reachable".to_owned();
         let mut answer = handle.readdress(&self.request()).await;
         let own = &self.config.addresses.peers;

@@ -11,7 +11,7 @@ use jam_proto::wire::peer::v1::HelloRequest;
 
 use super::GroupConfig;
 use crate::disk::identity::Identity;
-use crate::raft::handle::Handle;
+use crate::raft::handle::PacedHandle;
 use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::types::PeerNode;
 
@@ -28,7 +28,7 @@ pub(super) struct Seeker {
 }
 
 impl Seeker {
-    pub(super) async fn run(self, raft: Weak<Handle>) {
+    pub(super) async fn run(self, raft: Weak<PacedHandle>) {
         while let Some(handle) = raft.upgrade() {
             let members = if handle.lacks_majority() { handle.members() } else { Vec::new() };
             drop(handle);

@@ -18,7 +18,7 @@ use crate::disk::identity::{Folder, Id, Stage, Step};
 use crate::group::unique::Unique;
 use crate::net::credential::LogLimit;
 use crate::raft::addresses::Addresses;
-use crate::raft::handle::Handle;
+use crate::raft::handle::PacedHandle;
 use crate::raft::incoming_snapshot::Part;
 
 /// The `Peer` service.
@@ -28,7 +28,7 @@ pub struct PeerService {
     /// The lowest place among the peers: who alone may found a cluster.
     founder: u64,
     /// Set once Raft runs here.
-    running: Arc<OnceLock<Arc<Handle>>>,
+    running: Arc<OnceLock<Arc<PacedHandle>>>,
     unique: Arc<Unique>,
     /// Where this node is reached.
     addresses: Addresses,
@@ -38,10 +38,10 @@ pub struct PeerService {
 
 impl PeerService {
     /// For a data folder, whose Raft comes later.
-    pub fn new(
+    pub(super) fn new(
         folder: Arc<Folder>,
         founder: u64,
-        running: Arc<OnceLock<Arc<Handle>>>,
+        running: Arc<OnceLock<Arc<PacedHandle>>>,
         unique: Arc<Unique>,
         addresses: Addresses,
     ) -> Self {
@@ -49,12 +49,12 @@ impl PeerService {
         Self { folder, founder, running, unique, addresses, refusals }
     }
 
-    fn running(&self) -> Result<&Arc<Handle>, Status> {
+    fn running(&self) -> Result<&Arc<PacedHandle>, Status> {
         self.running.get().ok_or_else(|| Status::unavailable("this node is starting"))
     }
 
     /// Raft, for a call that is meant for this node, and who calls.
-    fn called(&self, metadata: &MetadataMap) -> Result<(&Arc<Handle>, PeerHeader), Status> {
+    fn called(&self, metadata: &MetadataMap) -> Result<(&Arc<PacedHandle>, PeerHeader), Status> {
         let handle = self.running()?;
         let caller = handle.caller(metadata).inspect_err(|refusal| {
             if self.refusals.allows(Instant::now()) {
@@ -96,7 +96,7 @@ impl Peer for PeerService {
             reply.level = handle.levels.allowed.0;
             reply.is_drained = *handle.drained.borrow();
         }
-        self.unique.answer(&asks, self.running.get(), &mut reply);
+        self.unique.answer_with(&asks, self.running.get(), &mut reply);
         Ok(Response::new(reply))
     }
 

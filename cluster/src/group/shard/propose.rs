@@ -30,10 +30,11 @@ use tracing::field::display;
 
 use super::{GroupStatus, ProposeError, Stamper, holders, not_leader};
 use crate::metrics::labels::About;
-use crate::raft::handle::Handle;
+use crate::raft::handle::PacedHandle;
 use crate::raft::link::MESSAGE_BYTES_MAX;
 use crate::raft::members::heard_within;
-use crate::raft::types::{LogId, Proposal, Types};
+use crate::raft::type_config::PacedTypes;
+use crate::raft::types::{LogId, Proposal};
 use crate::task::batches::{BatchSink, Limits, run_batches};
 use crate::task::fair::Sender;
 use crate::task::request::{self, RequestId};
@@ -49,7 +50,7 @@ const FETCHED_WITHIN: Flicks = Flicks::from_secs(1);
 
 /// Whether this node may take proposals.
 pub struct Leading {
-    pub handle: Arc<Handle>,
+    pub handle: Arc<PacedHandle>,
     pub stopping: AtomicBool,
 }
 
@@ -97,7 +98,7 @@ impl Leading {
         Ok(holders::check(&holders, membership.membership().get_joint_config())?)
     }
 
-    pub fn check_running(&self, metrics: &RaftMetrics<Types>) -> Result<(), ProposeError> {
+    pub fn check_running(&self, metrics: &RaftMetrics<PacedTypes>) -> Result<(), ProposeError> {
         if self.stopping.load(Ordering::Acquire) {
             return Err(ProposeError::Stopped("shutdown was requested".to_owned()));
         }
@@ -107,7 +108,7 @@ impl Leading {
         }
     }
 
-    pub fn stopped(&self, fatal: &Fatal<Types>) -> ProposeError {
+    pub fn stopped(&self, fatal: &Fatal<PacedTypes>) -> ProposeError {
         let fault = self.handle.store.failure();
         ProposeError::Stopped(fault.unwrap_or_else(|| fatal.to_string()))
     }

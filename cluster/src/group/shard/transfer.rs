@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::{Group, Member, ProposeError};
-use crate::raft::types::Types;
+use crate::raft::type_config::PacedTypes;
 
 /// The target answers a heartbeat within this time, or it is not asked.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -82,7 +82,7 @@ impl Group {
     /// Whether a node answers what this leader sends from now on.
     async fn is_heard(&self, node: u64) -> bool {
         let mut metrics = self.inner.handle.raft.metrics();
-        let began = InstantOf::<Types>::now();
+        let began = InstantOf::<PacedTypes>::now();
         let heard = async {
             loop {
                 {

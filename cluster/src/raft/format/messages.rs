@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{EntryRecord, Format, VoteRecord};
 use crate::raft::format;
-use crate::raft::types::{Entry, LogId, Types, Vote};
+use crate::raft::type_config::TypeConfig;
+use crate::raft::types::{Entry, LogId, Vote};
 
 /// A leader's entries, or its heartbeat.
 #[derive(Serialize, Deserialize)]
@@ -23,7 +24,7 @@ pub struct Append {
     committed: Option<LogId>,
 }
 
-impl Format for AppendEntriesRequest<Types> {
+impl<C: TypeConfig> Format for AppendEntriesRequest<C> {
     type Record = Append;
 
     fn to_record(&self) -> Append {
@@ -50,7 +51,7 @@ pub enum Appended {
     HigherVote(#[serde(with = "format")] Vote),
 }
 
-impl Format for AppendEntriesResponse<Types> {
+impl<C: TypeConfig> Format for AppendEntriesResponse<C> {
     type Record = Appended;
 
     fn to_record(&self) -> Appended {
@@ -86,7 +87,7 @@ pub enum StreamRefusal {
     HigherVote(#[serde(with = "format")] Vote),
 }
 
-impl Format for StreamAppendResult<Types> {
+impl<C: TypeConfig> Format for StreamAppendResult<C> {
     type Record = Streamed;
 
     fn to_record(&self) -> Streamed {
@@ -119,7 +120,7 @@ pub struct Candidacy {
     is_heir: bool,
 }
 
-impl Format for VoteRequest<Types> {
+impl<C: TypeConfig> Format for VoteRequest<C> {
     type Record = Candidacy;
 
     fn to_record(&self) -> Candidacy {
@@ -141,7 +142,7 @@ pub struct Ballot {
     last: Option<LogId>,
 }
 
-impl Format for VoteResponse<Types> {
+impl<C: TypeConfig> Format for VoteResponse<C> {
     type Record = Ballot;
 
     fn to_record(&self) -> Ballot {
@@ -154,7 +155,7 @@ impl Format for VoteResponse<Types> {
 }
 
 /// A snapshot is answered with the vote of the node that took it.
-impl Format for SnapshotResponse<Types> {
+impl<C: TypeConfig> Format for SnapshotResponse<C> {
     type Record = VoteRecord;
 
     fn to_record(&self) -> VoteRecord {
@@ -176,7 +177,7 @@ pub struct Transfer {
     last: Option<LogId>,
 }
 
-impl Format for TransferLeaderRequest<Types> {
+impl<C: TypeConfig> Format for TransferLeaderRequest<C> {
     type Record = Transfer;
 
     fn to_record(&self) -> Transfer {
@@ -213,7 +214,7 @@ pub enum TransferRefusal {
     },
 }
 
-impl Format for TransferLeaderResponse<Types> {
+impl<C: TypeConfig> Format for TransferLeaderResponse<C> {
     type Record = Transferred;
 
     fn to_record(&self) -> Transferred {

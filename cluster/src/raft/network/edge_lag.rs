@@ -15,22 +15,22 @@ use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
 use tokio::time::Instant;
 
 use super::{APPEND_TIMEOUT, Peer};
-use crate::raft::types::Types;
+use crate::raft::type_config::TypeConfig;
 
 /// How long an edge may take to store what is committed.
 const LAG_MAX: Duration = Duration::from_secs(10);
 
-type Answers = BoxStream<'static, Result<StreamAppendResult<Types>, RPCError<Types>>>;
+type Answers<C> = BoxStream<'static, Result<StreamAppendResult<C>, RPCError<C>>>;
 
-impl Peer {
+impl<C: TypeConfig> Peer<C> {
     /// Opens a stream of log entries, with the limit if the target is an edge.
-    pub(super) async fn open_log_stream<S>(&self, input: S) -> Result<Answers, RPCError<Types>>
+    pub(super) async fn open_log_stream<S>(&self, input: S) -> Result<Answers<C>, RPCError<C>>
     where
-        S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
+        S: Stream<Item = AppendEntriesRequest<C>> + Send + Unpin + 'static,
     {
         let mut lag = EdgeLag::new(Instant::now());
         let committed = lag.committed.clone();
-        let input = input.map(move |request: AppendEntriesRequest<Types>| {
+        let input = input.map(move |request: AppendEntriesRequest<C>| {
             committed.store(request.leader_commit.map_or(0, |id| id.index), Ordering::Relaxed);
             request
         });
@@ -39,7 +39,7 @@ impl Peer {
             return Ok(answers);
         }
         let late = self.timeout(RPCTypes::AppendEntries, LAG_MAX);
-        let limited: Answers = Box::pin(answers.map(move |answer| match answer {
+        let limited: Answers<C> = Box::pin(answers.map(move |answer| match answer {
             Ok(Ok(Some(stored))) if lag.is_exceeded(stored.index, Instant::now()) => {
                 Err(late.clone())
             }

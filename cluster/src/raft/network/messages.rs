@@ -7,7 +7,8 @@ use tonic::Status;
 
 use super::super::contact::Lease;
 use super::super::format::{self, Format};
-use super::super::types::{SnapshotMeta, Types, Vote};
+use super::super::types::{SnapshotMeta, Vote};
+use crate::raft::type_config::TypeConfig;
 
 /// What the first message of a snapshot says.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -42,7 +43,7 @@ pub fn encode<T: Format>(message: &T) -> Result<RaftMessage, Status> {
 
 /// A leader's heartbeat or log entries, which say whether it has a lease.
 pub fn encode_append(
-    request: &AppendEntriesRequest<Types>,
+    request: &AppendEntriesRequest<impl TypeConfig>,
     lease: &Lease,
 ) -> Result<RaftMessage, Status> {
     Ok(RaftMessage { leader_lacks_lease: lease.is_lost(), ..encode(request)? })

@@ -6,11 +6,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use jam_world::{Listener, Net, World};
+use openraft::RaftNetworkFactory;
 
 use super::*;
-use crate::disk::identity::{Folder, Id, Stage, Step};
+use crate::disk::identity::{Folder, Id, Identity, Stage, Step};
 use crate::net::credential::Credential;
 use crate::raft::addresses::Addresses;
+use crate::raft::link::RaftChannels;
+use crate::raft::types::PeerNode;
 
 fn network(links: RaftChannels, own: Identity, own_term: u64) -> Network {
     let lease = Lease::default();

@@ -4,10 +4,13 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::watch;
 
 use crate::raft::fault::Done;
-use crate::raft::types::{Entry, LogId, Types, Vote};
+use crate::raft::types::{Entry, LogId, Vote};
 
 /// Operations in one batch at most: bounds how long the first one waits for the rest.
 const BATCH_OPS_MAX: usize = 4096;
+
+/// Called when appended entries are durable, or have failed.
+pub type Flushed = Box<dyn FnOnce(std::io::Result<()>) + Send>;
 
 /// Something to write. They are written in the order in which they were sent.
 pub enum Op {
@@ -16,7 +19,7 @@ pub enum Op {
         /// The entries, in order. Never empty.
         entries: Vec<Entry>,
         /// Openraft's callback.
-        done: openraft::storage::IOFlushed<Types>,
+        done: Flushed,
     },
     /// Keeps a vote.
     SaveVote {
@@ -76,6 +79,7 @@ mod tests {
     use tokio::sync::mpsc::unbounded_channel;
 
     use super::*;
+    use crate::raft::types::Types;
 
     #[test]
     fn a_commit_overtakes_nothing_and_is_taken_once() {

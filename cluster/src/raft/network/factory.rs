@@ -1,0 +1,76 @@
+//! Creates a [`Peer`] for each node and kind of traffic.
+
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+use openraft::RaftNetworkFactory;
+
+use super::Peer;
+use crate::disk::identity::Identity;
+use crate::raft::contact::Lease;
+use crate::raft::link::{Link, RaftChannels, Traffic};
+use crate::raft::reach::Reach;
+use crate::raft::type_config::PacedTypes;
+use crate::raft::types::{PeerNode, Types};
+
+/// Makes the ways from this node to the others.
+pub struct Network {
+    /// Channels.
+    pub links: RaftChannels,
+    /// Who calls.
+    pub own: Identity,
+    /// The last term that this node knows.
+    pub own_term: OwnTerm,
+    /// Learns who answers.
+    pub reach: Arc<Reach>,
+    /// This node's own, when it leads.
+    pub lease: Lease,
+}
+
+/// Tells the last term that a node knows.
+pub type OwnTerm = Arc<dyn Fn() -> u64 + Send + Sync>;
+
+impl RaftNetworkFactory<Types> for Network {
+    type Network = Peer;
+
+    async fn new_client(&mut self, target: u64, node: &PeerNode) -> Peer {
+        self.peer(target, node, Traffic::Log)
+    }
+
+    async fn new_heartbeat_client(&mut self, target: u64, node: &PeerNode) -> Peer {
+        self.peer(target, node, Traffic::Quick)
+    }
+
+    async fn new_snapshot_client(&mut self, target: u64, node: &PeerNode) -> Peer {
+        self.peer(target, node, Traffic::Bulk)
+    }
+}
+
+/// [`Network`] for a node's own runtime.
+pub(in crate::raft) struct PacedNetwork(pub Network);
+
+impl RaftNetworkFactory<PacedTypes> for PacedNetwork {
+    type Network = Peer<PacedTypes>;
+
+    async fn new_client(&mut self, target: u64, node: &PeerNode) -> Self::Network {
+        self.0.peer(target, node, Traffic::Log)
+    }
+
+    async fn new_heartbeat_client(&mut self, target: u64, node: &PeerNode) -> Self::Network {
+        self.0.peer(target, node, Traffic::Quick)
+    }
+
+    async fn new_snapshot_client(&mut self, target: u64, node: &PeerNode) -> Self::Network {
+        self.0.peer(target, node, Traffic::Bulk)
+    }
+}
+
+impl Network {
+    fn peer<C>(&self, target: u64, node: &PeerNode, lane: Traffic) -> Peer<C> {
+        let link = Link::new(self.links.clone(), &self.own, target, node);
+        let id = self.own.node.unwrap_or(0);
+        let (own_term, reach) = (self.own_term.clone(), self.reach.clone());
+        let lease = self.lease.clone();
+        Peer { link, lane, id, target, own_term, reach, lease, pulse: None, config: PhantomData }
+    }
+}
