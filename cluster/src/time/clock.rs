@@ -22,8 +22,8 @@ use tokio::sync::watch;
 use super::awake::Awake;
 use super::saved::Saved;
 pub use following::Learned;
-pub(crate) use state::continued_bound_ns_max;
-use state::{CONTINUED_BOUND_NS_MAX, Lead, State};
+pub(crate) use state::{CONTINUED_BOUND_NS_MAX, continued_bound_ns_max};
+use state::{Lead, State};
 
 /// What a sleep is measured against is renewed this often, ns: NTP steers one of the two clocks all the time.
 const LOOK_EVERY_NS: i64 = 1_000_000_000;

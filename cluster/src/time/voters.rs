@@ -1,5 +1,6 @@
 //! A new leader that can't continue its clock asks the voters what time they have.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tonic::Status;
 use tonic::transport::Channel;
 
-use super::clock::NodeClock;
+use super::clock::{CONTINUED_BOUND_NS_MAX, NodeClock};
 use crate::group::shard::{Group, Member};
 use crate::net::peers::NodeChannels;
 
@@ -21,6 +22,10 @@ const ASK_TIMEOUT: Duration = Duration::from_millis(300);
 const RETRY_EVERY: Duration = Duration::from_millis(20);
 /// Readings of each voter: the first one opens the connection, and the quickest one counts.
 const READINGS: usize = 3;
+/// Error bounds near or above the limit for continuing a clock, which a quicker exchange on a busy machine may bring below it, ns.
+const IMPROVABLE_BOUND_NS: Range<i64> = CONTINUED_BOUND_NS_MAX * 4 / 5..CONTINUED_BOUND_NS_MAX * 4;
+/// For those further exchanges. It delays commands, while a new epoch would interrupt the music.
+const IMPROVE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The other voters of a group, to ask them.
 #[derive(Clone)]
@@ -34,13 +39,32 @@ pub struct Voters {
 }
 
 impl Voters {
-    /// What they say within [`ASK_TIMEOUT`], the quickest reading of each one that answered.
+    /// What they say within [`ASK_TIMEOUT`], the quickest reading of each one that answered. The best running clock is
+    /// read again if it narrowly misses the limit.
     pub async fn read(&self) -> Vec<Reading> {
         let deadline = Instant::now() + self.group.distance().allow_for(ASK_TIMEOUT);
         let status = self.group.status();
         let others = status.members.iter().filter(|one| one.voter && one.id != status.id);
-        let readings = join_all(others.map(|voter| self.read_one(voter, deadline))).await;
+        let mut readings =
+            join_all(others.clone().map(|voter| self.read_one(voter, deadline))).await;
+        let running = others.zip(&mut readings).filter_map(|(voter, reading)| {
+            Some((voter, reading.as_mut().filter(|reading| reading.continued)?))
+        });
+        let best = running.min_by_key(|(_, reading)| reading.doubt.bound_ns);
+        if let Some((voter, best)) = best {
+            self.improve(voter, best).await;
+        }
+        tracing::debug!(?readings, "read the clocks of the voters");
         readings.into_iter().flatten().collect()
+    }
+
+    async fn improve(&self, voter: &Member, best: &mut Reading) {
+        let deadline = Instant::now() + IMPROVE_TIMEOUT;
+        while IMPROVABLE_BOUND_NS.contains(&best.doubt.bound_ns) && Instant::now() < deadline {
+            sleep(RETRY_EVERY).await;
+            let reading = self.read_one(voter, deadline).await;
+            *best = reading.filter(|it| it.doubt.bound_ns < best.doubt.bound_ns).unwrap_or(*best);
+        }
     }
 
     async fn read_one(&self, voter: &Member, deadline: Instant) -> Option<Reading> {

@@ -17,14 +17,15 @@ async fn status(cluster: &Cluster, room: &RoomCode) -> StatusReply {
 }
 
 const FILES: [&str; 2] = ["clock.json", "clock.synced.json"];
+const SETTLED_BOUND_NS: i64 = 3_000_000;
 
-/// Waits until a node has saved that it follows this epoch.
+/// Waits until a node has saved that it follows this epoch. A first estimate may be too rough to be continued.
 async fn has_saved(cluster: &Cluster, node: usize, epoch: u64) {
     let (files, world) = (Files::of(&cluster.data(node)), jam_world::World::real());
     wait("a saved clock", async || {
         let saved = files.load(world.disk.as_ref()).expect("it can be read")?;
         let has_both = FILES.iter().all(|file| cluster.data(node).join(file).exists());
-        (saved.epoch == epoch && has_both).then_some(())
+        (saved.epoch == epoch && saved.error_bound_ns < SETTLED_BOUND_NS && has_both).then_some(())
     })
     .await;
 }
