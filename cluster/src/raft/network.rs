@@ -8,6 +8,7 @@ mod factory;
 mod messages;
 mod progress;
 mod pulse;
+mod revocable;
 
 use std::future::Future;
 use std::marker::PhantomData;
@@ -133,6 +134,7 @@ impl<C: TypeConfig> Peer<C> {
         let Some(first) = input.next().await else {
             return Ok(Box::pin(futures_util::stream::empty()));
         };
+        let (owner, input) = revocable::split(input);
         let input = futures_util::stream::iter([first]).chain(input);
         let open = Open::default();
         let (opens, lease) = (open.clone(), self.lease.clone());
@@ -152,9 +154,9 @@ impl<C: TypeConfig> Peer<C> {
             (self.link.clone(), self.own_term.clone(), self.reach.clone());
         let lease = self.lease.clone();
         let peer = Self { link, own_term, reach, lease, pulse: None, ..*self };
-        let state = Some((answers, open, peer));
+        let state = Some((answers, open, peer, owner));
         let answers = futures_util::stream::unfold(state, |state| async move {
-            let (mut answers, open, peer) = state?;
+            let (mut answers, open, peer, owner) = state?;
             loop {
                 let answer = match tokio::time::timeout(APPEND_TIMEOUT, answers.message()).await {
                     Ok(answer) => answer,
@@ -167,9 +169,14 @@ impl<C: TypeConfig> Peer<C> {
                 };
                 match answer.and_then(|answer| answer.map(|answer| peer.read(&answer)).transpose())
                 {
-                    Ok(None) => return None,
+                    Ok(None) if open.is_empty() => return None,
+                    // After a clean end, openraft may resume an old command whose entries are purged.
+                    Ok(None) => {
+                        let error = Unreachable::from_string("the stream ended with open requests");
+                        return Some((Err(error.into()), None));
+                    }
                     Ok(Some(answer)) if open.answered(&answer) => {
-                        return Some((Ok(answer), Some((answers, open, peer))));
+                        return Some((Ok(answer), Some((answers, open, peer, owner))));
                     }
                     Ok(Some(_)) => {}
                     Err(status) => {
