@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 pub(super) const DESCRIPTION: &str = "Each simulated listener holds the four connections of a settled `jam join`: the watches of the \
 room and of presence; clock probes at the client's rate for a quiet network, with a report each second; probes to a spare; and one for \
 sound, which fetches one segment and then only pings. There are no logins and no TLS. \
-Fewer than 5.3 probes/s mean that the machine is overloaded, and that the row understates the cost.\n";
+Fewer than 2.7 probes/s mean that the machine is overloaded, and that the row understates the cost.\n";
 
 const VOTERS: usize = 3;
 const JOINING_AT_ONCE: usize = 32;

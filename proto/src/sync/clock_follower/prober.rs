@@ -22,6 +22,10 @@ const QUICK_PAUSE: Duration = Duration::from_millis(150);
 const URGENT_PAUSE: Duration = Duration::from_millis(5);
 /// Then a burst a second for ten seconds, then one every other second, with a single probe in between.
 const SETTLED_AFTER: u32 = 14;
+/// After half a minute on a quiet path the drift is known, and one burst in eight seconds is enough. Probes are most of what a
+/// listener costs a node.
+const STEADY_AFTER: u32 = 32;
+const STEADY_BURST_EVERY: u32 = 8;
 const LEADER_PAUSE: Duration = Duration::from_secs(1);
 /// Where round trips scatter, a burst this often: at first, and from then on.
 const EAGER_PAUSE: Duration = Duration::from_millis(200);
@@ -109,6 +113,9 @@ impl Prober {
             (Some(_), _) if policy.eager => (PROBES, EAGER_LATER_PAUSE),
             (Some(_), ..=QUICK_BURSTS) => (PROBES, QUICK_PAUSE),
             (Some(_), led_for) if led_for > SETTLED_AFTER && led_for % 2 == 0 => (1, LEADER_PAUSE),
+            (Some(_), led_for @ STEADY_AFTER..) if led_for % STEADY_BURST_EVERY != 1 => {
+                (1, LEADER_PAUSE)
+            }
             (Some(_), _) => (PROBES, LEADER_PAUSE),
         };
         (self.wanted, self.made, self.began_ns) = (probes, 0, raw_now_ns);

@@ -302,6 +302,9 @@ fn a_leader_is_asked_quickly_at_first_and_more_often_where_round_trips_scatter()
     assert_eq!(calm[..3], [(8, 150); 3]);
     assert_eq!(calm[3..15], [(8, 1000); 12]);
     assert_eq!(calm[15..], [(1, 1000), (8, 1000), (1, 1000)]);
+    for steady in paces(false, 48)[32..].chunks(8) {
+        assert_eq!((steady[0], &steady[1..]), ((8, 1000), &[(1, 1000); 7][..]));
+    }
     let eager = paces(true, 202);
     assert!(eager[..200].iter().all(|pace| *pace == (8, 200)));
     assert_eq!(eager[200..], [(8, 500); 2]);
