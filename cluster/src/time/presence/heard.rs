@@ -28,6 +28,8 @@ pub(super) struct Heard {
     pub people: BTreeMap<u64, u32>,
     /// Changes with each report, summary and departure.
     pub version: u64,
+    /// The devices in all summaries.
+    edge_devices: usize,
     audience: Option<(Audience, Instant)>,
 }
 
@@ -80,7 +82,9 @@ impl Heard {
 
     /// Replaces the summary of an edge. One without devices removes it.
     pub fn set_summary(&mut self, edge: u64, summary: PresenceSummary) {
-        let old = self.summaries.remove(&edge).map(|it| it.people).unwrap_or_default();
+        let (old, devices) =
+            self.summaries.remove(&edge).map(|it| (it.people, it.devices)).unwrap_or_default();
+        self.edge_devices = self.edge_devices - devices as usize + summary.devices as usize;
         if summary.devices == 0 {
             return self.replace_people(&old, &[]);
         }
@@ -103,7 +107,7 @@ impl Heard {
     }
 
     pub fn devices(&self) -> usize {
-        self.listeners.len() + self.summaries.values().map(|it| it.devices as usize).sum::<usize>()
+        self.listeners.len() + self.edge_devices
     }
 
     /// The listeners that are known by name, with their ids. Direct ones come first.
