@@ -62,19 +62,17 @@ impl CatalogService {
         }
     }
 
-    /// The best matches of one type in the catalog itself, without playlists and the uploads of rooms.
-    pub async fn find(
+    /// The best matches of each type in the catalog itself, without playlists and the uploads of rooms.
+    pub async fn find<const N: usize>(
         &self,
         viewer: Viewer,
         words: &str,
-        kind: &str,
-        page: Range<usize>,
-    ) -> Result<Vec<Row>, ApiError> {
+        pages: [(&'static str, Range<usize>); N],
+    ) -> Result<[Vec<Row>; N], ApiError> {
         expect_few_words(words)?;
-        let asked =
-            SearchRequest { words: words.into(), r#type: kind.into(), ..SearchRequest::default() };
+        let words = words.to_owned();
         self.with(&self.searcher, move |it, state| {
-            it.search(state, &viewer, &asked, &[], page).rows
+            it.search_types(state, &viewer, &words, &[], &pages).map(|listing| listing.rows)
         })
         .await
     }

@@ -85,7 +85,8 @@ pub(super) async fn lyrics_by_id(call: &Call) -> Reply {
 pub(super) async fn lyrics_by_name(call: &Call) -> Reply {
     let artist = call.parameters.get("artist").unwrap_or_default();
     let title = call.parameters.get("title").unwrap_or_default();
-    let songs = find(call, &format!("{artist} {title}"), "song", 0..LYRICS_CANDIDATES).await?;
+    let [songs] =
+        find(call, &format!("{artist} {title}"), [("song", 0..LYRICS_CANDIDATES)]).await?;
     for song in songs {
         if fold(&song.title) != fold(title) || !fold(&song.artist).contains(&fold(artist)) {
             continue;

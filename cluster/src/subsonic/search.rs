@@ -32,25 +32,21 @@ pub(super) async fn search(call: &Call, style: Style) -> Reply {
         };
         return call.show(Box::new(everything)).await;
     }
-    let artists = keys(&find(call, words, "artist", artists).await?);
-    let albums = keys(&find(call, words, "album", albums).await?);
-    let songs = find(call, words, "song", songs).await?;
+    let pages = [("artist", artists), ("album", albums), ("song", songs)];
+    let [artists, albums, songs] = find(call, words, pages).await?;
+    let (artists, albums) = (keys(&artists), keys(&albums));
     let songs: Vec<_> = songs.iter().filter_map(|row| ItemId::parse(&row.id)).collect();
     call.show(Box::new(move |view: &View| Ok(result(view, style, &artists, &albums, &songs)))).await
 }
 
-pub(super) async fn find(
+pub(super) async fn find<const N: usize>(
     call: &Call,
     words: &str,
-    kind: &str,
-    page: Range<usize>,
-) -> Result<Vec<Row>, Failure> {
-    if page.is_empty() {
-        return Ok(Vec::new());
-    }
+    pages: [(&'static str, Range<usize>); N],
+) -> Result<[Vec<Row>; N], Failure> {
     let mut view = call.view();
     view.narrow_to_folder()?;
-    Ok(call.services().catalog.find(view.viewer, words, kind, page).await?)
+    Ok(call.services().catalog.find(view.viewer, words, pages).await?)
 }
 
 pub(super) async fn similar_songs(call: &Call, name: &'static str) -> Reply {

@@ -91,22 +91,44 @@ impl Searcher {
         extras: &[Row],
         page: Range<usize>,
     ) -> Listing {
+        let pages = [(request.r#type.as_str(), page)];
+        let [listing] = self.search_types(state, viewer, &request.words, extras, &pages);
+        listing
+    }
+
+    /// One page of each type. More typos are allowed only if no type has a match.
+    pub fn search_types<const N: usize>(
+        &mut self,
+        state: &Shard,
+        viewer: &Viewer,
+        words: &str,
+        extras: &[Row],
+        pages: &[(&str, Range<usize>); N],
+    ) -> [Listing; N] {
         self.follow(state.library());
         self.index_extras(extras);
+        let mut list = |query: Query| {
+            pages.each_ref().map(|page| self.list(state, viewer, &query, extras, page))
+        };
+        let strict = list(Query::new(words));
+        if strict.iter().any(|it| it.total > 0) { strict } else { list(Query::lenient(words)) }
+    }
+
+    fn list(
+        &mut self,
+        state: &Shard,
+        viewer: &Viewer,
+        query: &Query,
+        extras: &[Row],
+        (wanted, page): &(&str, Range<usize>),
+    ) -> Listing {
         let mut biases = vec![None; self.classes.len()];
         for (class, number) in &self.classes {
-            biases[*number as usize] = class.bias(state.library(), viewer, &request.r#type);
+            biases[*number as usize] = class.bias(state.library(), viewer, wanted);
         }
-        let (mut hits, mut total) = (Vec::new(), 0);
-        for parse in [Query::new, Query::lenient] {
-            let query = parse(&request.words);
-            let own = self.extras[0].1.search(&query, &[Some(0)], page.end);
-            let shared = self.index.search(&query, &biases, page.end);
-            (hits, total) = ([own.hits, shared.hits].concat(), own.total + shared.total);
-            if total > 0 {
-                break;
-            }
-        }
+        let own = self.extras[0].1.search(query, &[Some(0)], page.end);
+        let shared = self.index.search(query, &biases, page.end);
+        let (mut hits, total) = ([own.hits, shared.hits].concat(), own.total + shared.total);
         hits.sort();
         let rows = hits.iter().skip(page.start).take(page.len()).filter_map(|hit| {
             let key = hit.id.key;
