@@ -53,7 +53,9 @@ pub(super) async fn original(
         Ok(part) => part,
         Err(refusal) => return *refusal,
     };
-    let Some(song) = pages.blobs.song(&track.into()).await else { return lacking() };
+    let Some(song) = pages.blobs.song(&track.into()).await else {
+        return pages.blobs.outage_error().map_or_else(lacking, refused);
+    };
     let kind = song_type(&song.head().await, &codec);
     let line = pages.lines.of(RemoteAddress::of(&extensions));
     let chunks = song.bytes(part.first, part.end - part.first);
@@ -221,7 +223,9 @@ async fn derived(
     let found = track.as_ref().and_then(|track| Blobs::derived(track, what));
     let Some(id) = found else { return lacking() };
     let Some(total) = pages.group.read(|shard| shard.blob(&id)) else { return lacking() };
-    let Some(song) = pages.blobs.song(&id).await else { return lacking() };
+    let Some(song) = pages.blobs.song(&id).await else {
+        return pages.blobs.outage_error().map_or_else(lacking, refused);
+    };
     let kind = kind(&song.head().await);
     Part::whole(total).respond(Body::from_stream(song.bytes(0, total)), kind, &id.to_string())
 }

@@ -76,6 +76,8 @@ async fn move_to_the_store_and_back(store: Store) {
     expect_problems(&jam, 3).await;
     let refusal = fetch(&cluster, 1, 1).await.expect_err("it is not cached");
     assert!(refusal.message().contains("song store"), "{refusal}");
+    let page = cluster.page(1, &format!("/audio/{}", id(1)));
+    assert!(page.starts_with("HTTP/1.1 503") && page.contains("song store"), "{page}");
     assert_eq!(metric(&cluster, 1, "jam_songs_lost"), 0.0);
     let _listener = Listener::join(&jam, &[]).await;
     jam.done(&["toggle"]).await;

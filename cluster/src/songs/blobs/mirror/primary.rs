@@ -146,9 +146,12 @@ impl Blobs {
     }
 
     pub(in crate::songs::blobs) fn not_fetched(&self, id: ContentHash) -> SongError {
-        self.store_outage().map_or(SongError::Unreachable(id), |problem| {
-            unavailable(format!("this song is not cached, and {problem}"))
-        })
+        self.outage_error().unwrap_or(SongError::Unreachable(id))
+    }
+
+    /// The error for a file that is not cached, while the store is down.
+    pub(crate) fn outage_error(&self) -> Option<SongError> {
+        Some(unavailable(format!("this song is not cached, and {}", self.store_outage()?)))
     }
 
     /// Returns once the object of a file that is here was read from the cluster's store with the right hash. Puts it if needed.
