@@ -105,5 +105,7 @@ async fn a_frozen_edge_holds_up_nothing_and_its_replacement_is_an_edge() {
     jam.done(&["cluster", "replace", "2"]).await;
     cluster.set_flags(edge, &[]);
     cluster.run(edge);
+    // Between the old edge's removal and the new one's admission, the voter is the only member.
+    cluster.wait_until_ready(edge).await;
     assert_eq!(jam.all_ready().await["nodes"][1]["role"], "edge");
 }
