@@ -11,6 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use jam_cluster::raft::handle::Handle;
 use jam_cluster::raft::journal::FILE_BYTES;
 use jam_cluster::raft::log::Log;
 use jam_cluster::raft::machine::Machine;
@@ -28,6 +29,10 @@ use openraft::type_config::TypeConfigExt;
 use openraft::{EntryPayload, RaftLogReader, StorageError};
 
 type TestResult = Result<(), Box<dyn std::error::Error>>;
+
+// Released programs may name the runtime and the type of a handle's Raft.
+const _: fn() -> openraft::TokioInstant = Types::now;
+const _: fn(&Handle) -> &openraft::Raft<Types, Machine> = |handle| &handle.raft;
 
 struct NoSink;
 
