@@ -26,6 +26,7 @@ pub use crate::print::text;
 /// Each released log target, and the module that logs in its place.
 #[doc(hidden)]
 pub const MOVED_LOG_TARGETS: &[(&str, &str)] = &[
+    ("jam_client::audio", "jam_audio"),
     ("jam_client::calibrate", "jam_client::commands::calibrate"),
     ("jam_client::call_error", "jam_client::error::call_error"),
     ("jam_client::clock", "jam_client::listener::clock"),

@@ -18,8 +18,10 @@ use serde_json::json;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep};
 
-use crate::audio::cpal_device::{find, open_host};
-use crate::audio::{AudioError, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, Trims};
+use crate::audio::{
+    AudioError, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, Trims, find_output,
+    open_host,
+};
 use crate::cli::{CalibrateArgs, Options};
 use crate::error::Failure;
 use crate::listener::clock::{Clock, ClockConfig};
@@ -38,7 +40,7 @@ const SETTLES: Duration = Duration::from_secs(3);
 pub async fn run(options: &Options, args: CalibrateArgs, output: Output) -> Result<(), Failure> {
     let wanted = wanted(args.output.as_deref())?;
     let host = open_host(args.host.as_deref(), wanted.as_deref()).map_err(refusal)?;
-    let device = find(&host, wanted.as_deref()).map_err(refusal)?;
+    let device = find_output(&host, wanted.as_deref()).map_err(refusal)?;
     let id = device
         .id()
         .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?

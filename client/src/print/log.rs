@@ -9,7 +9,7 @@ use tracing_subscriber::EnvFilter;
 use crate::error::Failure;
 
 /// All that Jam says itself, ALSA's messages among it, and what its libraries complain about.
-const LEVELS: &str = "warn,jam_client=debug,jam_media=debug";
+const LEVELS: &str = "warn,jam_audio=debug,jam_client=debug,jam_media=debug";
 
 /// Appends the log to a file from now on, until the answer is dropped.
 ///

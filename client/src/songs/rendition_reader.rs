@@ -6,8 +6,7 @@ use jam_media::SegmentDecoder;
 
 use super::local::LocalRendition;
 use super::track_source::SegmentReader;
-use crate::audio::CHANNELS;
-use crate::audio::resample::{Input, Resampler};
+use crate::audio::{CHANNELS, Input, Resampler};
 
 /// What reads segments.
 pub(super) struct RenditionReader {

@@ -108,7 +108,7 @@ impl Microphone {
 
     /// The stream's clock now, ns.
     pub fn now_ns(&self) -> i64 {
-        crate::audio::stream_clock::fresh_ns(&self.stream)
+        crate::audio::stream_time_ns(&self.stream)
     }
 
     /// Ends the recording.

@@ -177,7 +177,7 @@ mod tests {
         assert!(handoff.window.is_open());
         handoff.hear(list(4, 1, false, 2_000), None);
         handoff.hear(list(3, 1, true, 1_120), None);
-        let Window { from, until } = handoff.window;
+        let Window { from, until, .. } = handoff.window;
         assert_eq!((from.as_millis(), until.as_millis()), (1_120, 2_000));
     }
 

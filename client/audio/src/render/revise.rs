@@ -3,9 +3,9 @@
 use jam_proto::room::Room;
 
 use super::Renderer;
-use crate::audio::due::Due;
-use crate::audio::history::RenderedBlock;
-use crate::audio::{ClockView, PlayerState};
+use crate::due::Due;
+use crate::history::RenderedBlock;
+use crate::{ClockView, PlayerState};
 
 /// New sound takes the place of the old as soon as there is so much of it. The rest follows in the next turn: whoever
 /// drags a seek bar has changed the room again by then.

@@ -100,11 +100,12 @@ impl Player {
     }
 
     /// When it is audible.
-    pub(crate) fn window(&self) -> Window {
+    pub fn window(&self) -> Window {
         *self.shared.window()
     }
 
-    pub(crate) fn set_window(&self, window: Window) {
+    /// Sets when it is audible.
+    pub fn set_window(&self, window: Window) {
         let before = std::mem::replace(&mut *self.shared.window(), window);
         if before != window {
             self.wake();
@@ -112,7 +113,7 @@ impl Player {
     }
 
     /// Whether it is muted, or its volume is 0.
-    pub(crate) fn is_muted(&self) -> bool {
+    pub fn is_muted(&self) -> bool {
         self.shared.gain() == 0.0
     }
 

@@ -140,7 +140,7 @@ mod tests {
     use std::sync::Mutex;
 
     use super::*;
-    use crate::audio::ring::ring;
+    use crate::ring::ring;
 
     /// The frames that a sink was told of.
     #[derive(Clone, Default)]

@@ -3,7 +3,7 @@
 use std::sync::Mutex;
 
 use super::*;
-use crate::audio::{SampleSource, SongSource};
+use crate::{SampleSource, SongSource};
 
 /// As far ahead as changes are announced where everybody is near.
 const LEAD: f64 = 0.06;

@@ -5,10 +5,10 @@ use jam_proto::sync::Steering;
 use jam_proto::time::{FLICKS_PER_SECOND, SharedTime};
 
 use super::Renderer;
-use crate::audio::due::{Due, Playhead};
-use crate::audio::history::RenderedBlock;
-use crate::audio::ring::{BLOCK_FRAMES, Block, CHANNELS};
-use crate::audio::{ClockView, PlayerState};
+use crate::due::{Due, Playhead};
+use crate::history::RenderedBlock;
+use crate::ring::{BLOCK_FRAMES, Block, CHANNELS};
+use crate::{ClockView, PlayerState};
 
 impl Renderer {
     /// Renders what comes next, up to the next change of the room.

@@ -1,7 +1,7 @@
 //! Devices that differ, are pulled out and come back, and machines that sleep.
 
 use super::*;
-use crate::audio::Silence;
+use crate::Silence;
 
 impl Sim {
     /// Another device, from now on.

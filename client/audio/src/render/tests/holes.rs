@@ -1,7 +1,7 @@
 //! Songs of which less is here than was promised.
 
 use super::*;
-use crate::audio::{SampleSource, SongSource};
+use crate::{SampleSource, SongSource};
 
 /// Says that all is here, and then a part of each song is not.
 struct Holed {

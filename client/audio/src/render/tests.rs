@@ -18,9 +18,9 @@ use jam_proto::sync::SharedMap;
 use jam_proto::time::Flicks;
 
 use super::*;
-use crate::audio::clocks::ClockPair;
-use crate::audio::ring::{CHANNELS, RingReader, ring};
-use crate::audio::{ClockStanding, SongFiles};
+use crate::clocks::ClockPair;
+use crate::ring::{CHANNELS, RingReader, ring};
+use crate::{ClockStanding, SongFiles};
 
 const DEVICE_RATE: u32 = 48_000;
 const PERIOD: usize = 512;

@@ -12,13 +12,18 @@ const FADE_SECS: f32 = 0.05;
 
 /// When a player is audible. The fades begin at both ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Window {
+#[non_exhaustive]
+pub struct Window {
+    /// When it fades in.
     pub from: SharedTime,
+    /// When it fades out.
     pub until: SharedTime,
 }
 
 impl Window {
+    /// Audible at all times.
     pub const ALWAYS: Self = Self { from: SharedTime(i64::MIN), until: SharedTime(i64::MAX) };
+    /// Silent at all times.
     pub const NEVER: Self = Self { from: SharedTime(i64::MAX), until: SharedTime(i64::MIN) };
 
     /// Whether no end is planned.
@@ -26,6 +31,7 @@ impl Window {
         self.until == Self::ALWAYS.until
     }
 
+    /// Whether it is audible at `time`.
     pub fn contains(self, time: SharedTime) -> bool {
         (self.from..self.until).contains(&time)
     }
@@ -36,6 +42,7 @@ impl Window {
         *self = Self { from, ..Self::ALWAYS };
     }
 
+    /// Closes at `at`, unless it closes earlier.
     pub fn close(&mut self, at: SharedTime) {
         self.until = self.until.min(at);
     }

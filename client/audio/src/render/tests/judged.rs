@@ -56,11 +56,11 @@ fn assert_whole(paths: &[PathBuf], ppm: f64) {
 
 #[test]
 fn the_bundled_tunes_sound_whole() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/tunes");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/tunes");
     assert_whole(&["lantern-street.mp3", "slow-tide.opus"].map(|name| folder.join(name)), 60.0);
 }
 
-/// `SONGS=~/Music cargo test -p jam-client --lib -- --ignored songs_of_a_folder`
+/// `SONGS=~/Music cargo test -p jam-audio --lib -- --ignored songs_of_a_folder`
 #[test]
 #[ignore = "takes as long as there are songs in the folder that SONGS names"]
 fn songs_of_a_folder_sound_whole() {

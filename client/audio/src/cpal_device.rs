@@ -122,10 +122,7 @@ impl CpalDevice {
 }
 
 /// The host with this name, or else the one in the id of `output`, or else the system's.
-pub(crate) fn open_host(
-    name: Option<&str>,
-    output: Option<&str>,
-) -> Result<Arc<cpal::Host>, AudioError> {
+pub fn open_host(name: Option<&str>, output: Option<&str>) -> Result<Arc<cpal::Host>, AudioError> {
     let hosts = cpal::ALL_HOSTS;
     let is_sink = output.is_some_and(|id| id.starts_with("pulseaudio:"));
     let name = name.unwrap_or(if is_sink { "pulseaudio" } else { jam_world::system::AUDIO_HOST });
@@ -144,7 +141,7 @@ pub(crate) fn open_host(
 }
 
 /// The output that `wanted` names by its id or by a part of its name; `None`: the default one.
-pub(crate) fn find(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, AudioError> {
+pub fn find(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, AudioError> {
     alsa::without_its_prints(|| find_in(host, wanted))
 }
 

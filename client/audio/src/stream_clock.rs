@@ -12,7 +12,7 @@ const POLLS_MAX: usize = 500;
 const STEPS_SEEN: usize = 3;
 
 /// Waits until the clock moves, and returns that reading, which is fresh.
-pub(crate) fn fresh_ns(stream: &cpal::Stream) -> i64 {
+pub fn fresh_ns(stream: &cpal::Stream) -> i64 {
     next_ns(stream, read_ns(stream))
 }
 
