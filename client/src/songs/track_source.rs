@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 use super::disk::DiskCache;
 use super::local::{LocalRendition, LocalSong};
 use super::rendition_reader::RenditionReader;
-use crate::audio::{CHANNELS, SampleSource};
+use crate::audio::{CHANNELS, SampleSource, cross_fade};
 
 /// A song that is being read.
 pub struct TrackSource {
@@ -156,13 +156,7 @@ impl TrackSource {
         current.read(out);
         self.mixed.resize(out.len(), 0.0);
         next.read(&mut self.mixed);
-        let pairs = out.chunks_exact_mut(CHANNELS).zip(self.mixed.chunks_exact(CHANNELS));
-        for (n, (frame, other)) in pairs.enumerate() {
-            let share = (passed + n as u64 + 1) as f32 / fade as f32;
-            for (sample, other) in frame.iter_mut().zip(other) {
-                *sample += (other - *sample) * share;
-            }
-        }
+        cross_fade(out, &self.mixed, passed, fade);
         if passed + count == fade {
             self.current = self.next.take().map(|(next, _)| next);
             self.decided = 0;

@@ -154,9 +154,7 @@ fn find(recording: &Recording, second: u64, due_ns: i64) -> Option<i64> {
         .map(|n| click(n * u64::from(RATE) / rate as u64, hz(second)))
         .collect();
     let around = recording.samples.get(from..to + template.len())?;
-    let likeness =
-        |window: &[f32]| -> f32 { window.iter().zip(&template).map(|(a, b)| a * b).sum() };
-    let likenesses: Vec<f32> = around.windows(template.len()).map(likeness).collect();
+    let likenesses = crate::audio::correlate(around, &template);
     let best = (0..likenesses.len()).max_by(|a, b| likenesses[*a].total_cmp(&likenesses[*b]))?;
     let mean = likenesses.iter().map(|one| one.abs()).sum::<f32>() / likenesses.len() as f32;
     (likenesses[best] > CLEAR * mean).then(|| instant(recording, from + best) - due_ns)
