@@ -83,15 +83,15 @@ impl Analyzer {
 
 /// The power of each bin, and how much the spectrum rises with each hop.
 fn spectrum_and_flux(mono: &[f32], gain: f32) -> (Vec<f32>, Vec<f32>) {
-    let fft = jam_fft::forward(WINDOW);
+    let mut fft = jam_fft::PowerOfTwo::new(WINDOW);
     let hann = |at| gain * (0.5 - 0.5 * (TAU * at as f32 / WINDOW as f32).cos());
     let window: Vec<_> = (0..WINDOW).map(hann).collect();
-    let (mut input, mut output) = (Vec::new(), fft.make_output_vec());
+    let mut input = Vec::new();
     let (mut spectrum, mut levels, mut flux) = (vec![0.0; BINS], [f32::MAX; BINS], Vec::new());
     for frame in mono.windows(WINDOW).step_by(HOP) {
         input.clear();
         input.extend(frame.iter().zip(&window).map(|(sample, weight)| sample * weight));
-        fft.process(&mut input, &mut output).expect("the buffers have the planned lengths");
+        let output = fft.spectrum(&input);
         let mut rise = 0.0;
         for ((bin, sum), level) in output.iter().zip(&mut spectrum).zip(&mut levels) {
             let now = bin.norm_sqr().sqrt().ln_1p();
