@@ -2,6 +2,7 @@
 //!
 //! The node's tests talk to these processes by gRPC, and `jam-chaos` through `jam`. This crate depends on neither.
 
+pub mod collection;
 mod nodes;
 
 use std::ffi::OsStr;

@@ -3,6 +3,7 @@
 mod availability;
 mod collection;
 mod files;
+mod journey;
 mod lyrics;
 mod offline;
 mod radio;

@@ -42,6 +42,18 @@ impl Collection {
         Ok(site)
     }
 
+    /// One node that has scanned the large test collection instead.
+    pub fn start_large() -> Result<(Self, jam_testkit::collection::Collection)> {
+        let dir = tempfile::tempdir()?;
+        fs::write(dir.path().join("password"), "correct horse")?;
+        let manifest = jam_testkit::collection::Collection::write(dir.path())?;
+        let music = format!("--music={}", manifest.music.display());
+        let cluster = LocalCluster::start_with(dir.path(), 1, &["--election-ms=400..700", &music])?;
+        let site = Self { cluster, dir };
+        site.jam("host", "library scan --wait")?;
+        Ok((site, manifest))
+    }
+
     pub fn path(&self, below: &str) -> PathBuf {
         self.dir.path().join(below)
     }
