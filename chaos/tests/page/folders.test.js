@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { File } from 'node:buffer';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { AlbumOrder, findSongs } from '../../../client/web/state/folders.js';
 
@@ -35,4 +36,45 @@ test('every order of arrival gives album order, and the first track does not wai
     const early = arrivals.flatMap((song) => order.push(song));
     assert.deepEqual([early, order.finish()], [album.slice(0, 2), album.slice(2)]);
   }
+});
+
+const cases = readFileSync(new URL('../../../proto/files/folder-cases.txt', import.meta.url), 'utf8')
+  .split('\n')
+  .filter((line) => line && !line.startsWith('//'))
+  .map((line) => line.split(/ (.*)/, 2));
+const paths = cases.map(([, path]) => `Music/${path}`).reverse();
+
+/** What a browser gives for a dropped file or folder. */
+function entry(path) {
+  const below = paths.filter((it) => it.startsWith(`${path}/`)).map((it) => it.slice(path.length).split('/')[1]);
+  const children = [...new Set(below)].map((name) => entry(`${path}/${name}`));
+  return {
+    name: path.split('/').at(-1),
+    fullPath: `/${path}`,
+    isFile: children.length === 0,
+    file: (resolve) => resolve(file(path)),
+    createReader: () => ({ readEntries: (resolve) => resolve(children.splice(0, 3)) }),
+  };
+}
+
+for (const [how, given] of Object.entries({ dropped: [entry('Music')], chosen: paths.map(file) }))
+  test(`a ${how} folder follows the table that jam follows`, async () => {
+    assert.deepEqual(
+      (await findSongs(given)).map(({ disc, path }) => [`${disc}`, path.replace(/^\/?Music\//, '')]),
+      cases.filter(([result]) => /\d/.test(result)),
+    );
+  });
+
+test('companions are left out of loose files', async () => {
+  const companions = cases.filter(([result]) => result === 'companion').map(([, path]) => path.split('/').at(-1));
+  const found = await findSongs([...companions, '._1.mp3', '1.mp3'].map(file));
+  assert.deepEqual(
+    found.map(({ path }) => path),
+    ['1.mp3'],
+  );
+});
+
+test('a recycle bin is read if it is the folder that was given', async () => {
+  assert.equal((await findSongs([entry('Music/#recycle')])).length, 1);
+  assert.equal((await findSongs([file('#recycle/1.mp3')])).length, 1);
 });

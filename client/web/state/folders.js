@@ -1,31 +1,38 @@
 // Finds the songs among dropped files and folders, and puts them in album order.
 
+import { discNumber, isCompanion, isLitter, sortKey } from './file-names.js';
+
 /** @import {Uploaded} from '../net/upload.js' */
-/** @typedef {{file: File, path: string, folder: string}} Found */
+/** @typedef {{file: File, path: string, folder: string, disc: number}} Found `folder` is the album's. `disc` is 0 outside a disc folder. */
 
 const SONG = /\.(aac|aif[cf]?|ape|caf|dsf|flac|m4[ab]|mka|mp[234]|og[ag]|opus|wave?|webm|wma|wv)$/i;
-/** A name that begins with an ellipsis is a title. */
-const HIDDEN = /^\.(?!\.)/;
-const COMPANION =
-  /^\.(?!\.)|\.(accurip|bmp|cue|db|gif|ini|jpe?g|log|lrc|m3u8?|md5|nfo|pdf|pls|png|sfv|txt|webp|xspf)$/i;
-const DISC_FOLDER = /\/(cd|dis[ck])\W*\d+[^/]*$/i;
-const natural = new Intl.Collator('en', { numeric: true });
 
 /** By folder, then by name. A file chosen by itself is kept, so that the node says what is wrong with it. @param {(File | FileSystemEntry)[]} dropped */
 export async function findSongs(dropped) {
   const all = (await Promise.all(dropped.map(walk))).flat();
-  const songs = all.filter(({ file: { name }, folder }) =>
-    folder ? SONG.test(name) && !HIDDEN.test(name) : all.length === 1 || !COMPANION.test(name),
+  const songs = all.filter(({ file: { name }, folder, disc }) =>
+    folder || disc ? SONG.test(name) : all.length === 1 || !(isLitter(name) || isCompanion(name)),
   );
-  return songs.sort((a, b) => natural.compare(a.folder, b.folder) || natural.compare(a.path, b.path));
+  const keyOf = (/** @type {string} */ path) => path.split('/').map(sortKey).join('');
+  return songs
+    .map((song) => ({ song, key: `${keyOf(song.folder)}\0${keyOf(song.path)}` }))
+    .sort((a, b) => Number(a.key > b.key) - Number(a.key < b.key))
+    .map(({ song }) => song);
 }
 
-/** @param {File | FileSystemEntry} entry @returns {Promise<Found[]>} */
+/** @param {File} file @param {string} path @returns {Found[]} */
+function found(file, path) {
+  const folders = path.split('/').slice(0, -1);
+  const disc = discNumber(folders.at(-1) ?? '');
+  return [{ file, path, disc, folder: (disc ? folders.slice(0, -1) : folders).join('/') }];
+}
+
+/** Leaves out the litter below an entry. @param {File | FileSystemEntry} entry @returns {Promise<Found[]>} */
 async function walk(entry) {
-  /** @param {File} file @param {string} path */
-  const found = (file, path) => [{ file, path, folder: path.replace(/\/?[^/]*$/, '').replace(DISC_FOLDER, '') }];
-  if (entry instanceof File) return found(entry, entry.webkitRelativePath || entry.name);
-  if (HIDDEN.test(entry.name)) return [];
+  if (entry instanceof File) {
+    const path = entry.webkitRelativePath || entry.name;
+    return path.split('/').slice(1).some(isLitter) ? [] : found(entry, path);
+  }
   if (entry.isFile)
     return found(
       await new Promise((...settle) => /** @type {FileSystemFileEntry} */ (entry).file(...settle)),
@@ -36,7 +43,7 @@ async function walk(entry) {
     /** A reader gives a part of its folder at a time. @type {FileSystemEntry[]} */
     const entries = await new Promise((...settle) => reader.readEntries(...settle));
     if (entries.length === 0) return all.flat();
-    all.push(...(await Promise.all(entries.map(walk))));
+    all.push(...(await Promise.all(entries.filter(({ name }) => !isLitter(name)).map(walk))));
   }
 }
 

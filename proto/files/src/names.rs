@@ -1,5 +1,6 @@
 //! What the names of files and folders in a music collection mean.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::ffi::OsStr;
 use std::path::Path;
@@ -34,6 +35,7 @@ const COMPANIONS: &[&str] = &[
     "m3u8", "md5", "nfo", "pdf", "pls", "sfv", "tif", "tiff", "toc", "txt", "url", "wvc", "xml",
     "xspf",
 ];
+const SPELLED_DISCS: [&str; 6] = ["one", "two", "three", "four", "five", "six"];
 /// The best first.
 const COVERS: &[&str] = &["cover", "folder", "front", "album", "albumart", "artwork"];
 
@@ -87,8 +89,7 @@ pub fn disc_number(folder: &OsStr) -> Option<u32> {
         .trim_start_matches([' ', '_', '-', '.', '#'])
         .split(|c: char| !c.is_alphanumeric())
         .next()?;
-    let spelled =
-        (1..).zip(["one", "two", "three", "four", "five", "six"]).find(|pair| pair.1 == word);
+    let spelled = (1..).zip(SPELLED_DISCS).find(|pair| pair.1 == word);
     spelled.map(|pair| pair.0).or(word.parse().ok()).filter(|disc| (1..1000).contains(disc))
 }
 
@@ -99,9 +100,20 @@ pub fn album_folder(song: &Path) -> &Path {
     folder.parent().filter(|_| is_disc).unwrap_or(folder)
 }
 
-/// Orders names as people do: numbers by value, and ASCII letters regardless of case. Only identical names are equal.
+/// Orders names as people do: numbers and discs by value, and ASCII letters regardless of case. Only identical names are equal.
 pub fn natural_order(a: &OsStr, b: &OsStr) -> Ordering {
-    sort_keys(a).cmp(sort_keys(b)).then_with(|| a.cmp(b))
+    sort_keys(&disc_in_digits(a)).cmp(sort_keys(&disc_in_digits(b))).then_with(|| a.cmp(b))
+}
+
+/// Turns `Disc Two` into `disc 2`.
+fn disc_in_digits(name: &OsStr) -> Cow<'_, OsStr> {
+    let replaced = disc_number(name).and_then(|disc| {
+        let name = name.to_str()?.to_ascii_lowercase();
+        let (before, after) = name.split_once(*SPELLED_DISCS.get(disc as usize - 1)?)?;
+        let is_spelled = !before.contains(|c: char| c.is_ascii_digit());
+        is_spelled.then(|| format!("{before}{disc}{after}"))
+    });
+    replaced.map_or(Cow::Borrowed(name), |name| Cow::Owned(name.into()))
 }
 
 /// One key for each number and for each other byte.
@@ -124,6 +136,23 @@ pub fn display(name: &OsStr) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_table_shared_with_the_web_page_holds() {
+        let lines = include_str!("../folder-cases.txt").lines();
+        for line in lines.filter(|line| !line.starts_with("//")) {
+            let (expected, path) = line.split_once(' ').expect("a result and a path");
+            let path = Path::new(path);
+            let found = if path.iter().any(is_litter) {
+                "litter".to_owned()
+            } else if is_companion(path.as_os_str()) {
+                "companion".to_owned()
+            } else {
+                path.iter().nth_back(1).and_then(disc_number).unwrap_or(0).to_string()
+            };
+            assert_eq!(found, expected, "{line}");
+        }
+    }
 
     #[test]
     fn litter_is_told_from_names_that_start_with_a_dot() {

@@ -80,14 +80,17 @@ export async function uploadAll(dropped, toLibrary) {
 async function send(songs, room, signal, progress) {
   const [order, titles] = [new AlbumOrder(), /** @type {string[]} */ ([])];
   let sentBytes = 0;
-  for (const [index, { file, folder }] of songs.entries()) {
+  for (const [index, { file, folder, disc }] of songs.entries()) {
     progress(index, sentBytes);
     const song = await upload(nodes, file, (share) => progress(index, sentBytes + share * file.size), signal).catch(
       (failure) => void (signal.aborted || report(file.name, failure)),
     );
     if (signal.aborted) break;
     sentBytes += file.size;
-    const ready = [...(song ? order.push(song) : []), ...(songs[index + 1]?.folder === folder ? [] : order.finish())];
+    const ready = [
+      ...(song ? order.push({ ...song, disc: song.disc || disc }) : []),
+      ...(songs[index + 1]?.folder === folder ? [] : order.finish()),
+    ];
     for (const { track, title } of ready) {
       try {
         if (room && room !== visit.code) throw new Error('you have left the room, so it was not queued');

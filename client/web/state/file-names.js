@@ -1,0 +1,33 @@
+// What the names in a music folder mean, as in proto/files/src/names.rs. The tests of both read proto/files/folder-cases.txt.
+
+const LITTER =
+  /^(#recycle|#snapshot|\$recycle\.bin|@eadir|@recently-snapshot|@recycle|__macosx|desktop\.ini|lost\+found|network trash folder|system volume information|temporary items|thumbs\.db)$/i;
+/** `...And Then` and `.38 Special` are titles, and so are the last two in another letter case. */
+const HIDDEN = /^\.(?![. ].|\d[^.]* [^.]*$)|^RECYCLE[RD]$/;
+const COMPANION =
+  /\.(accurip|bmp|cue|db|ffp|gif|html?|ini|jpe?g|json|log|lrc|m3u8?|md5|nfo|pdf|pls|png|sfv|tiff?|toc|txt|url|webp|wvc|xml|xspf)$/i;
+const DISC = /^([([]*(?:cd|disc|disk|disque|lp|диск)[ _.#-]*)(\d+|one|two|three|four|five|six)(?![\p{L}\p{N}])/iu;
+const SPELLED = ['one', 'two', 'three', 'four', 'five', 'six'];
+const DISCS_MAX = 999;
+
+/** Hidden, a recycle bin, or a system's own. @param {string} name */
+export const isLitter = (name) => HIDDEN.test(name) || LITTER.test(name);
+
+/** A picture, list or log beside the songs. @param {string} name */
+export const isCompanion = (name) => COMPANION.test(name);
+
+/** 0 if the folder is no disc. @param {string} name */
+export function discNumber(name) {
+  const word = name.match(DISC)?.[2].toLowerCase() ?? '';
+  const disc = SPELLED.indexOf(word) + 1 || Number(word);
+  return disc <= DISCS_MAX ? disc : 0;
+}
+
+/** Text that sorts as people sort names: numbers by value, and ASCII letters regardless of case. @param {string} name */
+export function sortKey(name) {
+  const disc = discNumber(name);
+  const key = (disc ? name.replace(DISC, (_, prefix) => prefix + disc) : name)
+    .replace(/[A-Z]/g, (letter) => letter.toLowerCase())
+    .replace(/0*(\d+)/g, (_, digits) => `0${String.fromCharCode(digits.length)}${digits}`);
+  return `${key}\0${name}\0`;
+}
