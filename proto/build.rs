@@ -4,6 +4,7 @@
 const JSON_FILES: &[&str] = &[
     "app_passwords.proto",
     "catalog.proto",
+    "export.proto",
     "library.proto",
     "lyrics.proto",
     "offline.proto",

@@ -13,6 +13,7 @@ pub(crate) mod cluster;
 pub(crate) mod commands;
 pub(crate) mod encodings;
 pub(crate) mod enrollment;
+pub(crate) mod export;
 pub(crate) mod forward;
 pub mod http;
 mod inspect;

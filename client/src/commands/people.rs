@@ -4,6 +4,7 @@ mod account;
 mod admit;
 pub(super) mod app_passwords;
 pub(super) mod calls;
+mod export;
 pub(super) mod invites;
 mod others;
 mod prompt;
@@ -33,7 +34,7 @@ pub(super) async fn run(typed: &Options, verb: PersonVerb) -> Result<(), Failure
             account::forget_device(options, &device).await
         }
         PersonVerb::Me(MeVerb::Rename { name }) => account::rename(options, name).await,
-        PersonVerb::Me(MeVerb::Export) => account::export(options).await,
+        PersonVerb::Me(MeVerb::Export) => export::run(options).await,
         PersonVerb::Me(MeVerb::Delete { yes }) => account::delete(options, yes).await,
         PersonVerb::Invite(args) => invites::to_room(options, &args).await,
         PersonVerb::Invites { verb: None } => invites::list(options).await,

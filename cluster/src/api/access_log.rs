@@ -23,6 +23,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.Cluster",
     "jam.v1.ClusterSettings",
     "jam.v1.Catalog",
+    "jam.v1.DataExport",
     "jam.v1.Library",
     "jam.v1.Listeners",
     "jam.v1.Lyrics",

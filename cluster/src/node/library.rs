@@ -6,12 +6,15 @@ use std::sync::Arc;
 use axum::Router;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::catalog_server::{Catalog, CatalogServer};
+use jam_proto::wire::v1::data_export_server::{DataExport, DataExportServer};
 use jam_proto::wire::v1::library_server::{Library, LibraryServer};
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
 use super::joined::Joined;
+use crate::api::accounts::AccountsService;
+use crate::api::export::ExportService;
 use crate::api::library::LibraryService;
 use crate::api::rooms::RoomsService;
 use crate::api::sources::SourcesService;
@@ -21,6 +24,7 @@ use crate::library::changes::Changes;
 use crate::library::queueing::Queueing;
 use crate::library::radio::Recommender;
 use crate::library::refill::RefillCursors;
+use crate::listening::podcasts::PodcastsService;
 use crate::subsonic;
 use crate::web::json::JsonRoutes;
 
@@ -43,6 +47,14 @@ impl LibraryRoutes {
         self.http.push(json.router);
         self.grpc.add_service(
             LibraryServer::from_arc(library).max_decoding_message_size(REQUEST_BYTES_MAX),
+        );
+    }
+
+    fn add_export(&mut self, export: Arc<ExportService>) {
+        self.http
+            .push(JsonRoutes::new("DataExport", &export).with("Read", |s, r| s.read(r)).router);
+        self.grpc.add_service(
+            DataExportServer::from_arc(export).max_decoding_message_size(REQUEST_BYTES_MAX),
         );
     }
 
@@ -80,7 +92,8 @@ impl Parts {
         let sources =
             self.open_sources(&changes, &joined.blobs, (&mut routes.grpc, &mut routes.http), tasks);
         routes.http.push(self.open_podcasts(&changes, &joined.blobs, &mut routes.grpc, tasks));
-        routes.http.extend(self.open_listening(&changes, &joined.blobs, &mut routes.grpc, tasks));
+        let (plays, json) = self.open_listening(&changes, &joined.blobs, &mut routes.grpc, tasks);
+        routes.http.extend(json);
         let (app_passwords, relay) =
             self.open_apps(&changes, &sources, (&mut routes.grpc, &mut routes.http), tasks);
         let queueing = Queueing { changes, sources };
@@ -89,6 +102,18 @@ impl Parts {
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));
         tasks.spawn(self.leader(joined.group).repeat(KeepBudget::new(queueing.clone())));
         let Queueing { changes, sources } = queueing.clone();
+        routes.add_export(Arc::new(ExportService {
+            changes: changes.clone(),
+            accounts: AccountsService {
+                directory: joined.people.clone(),
+                encoder: rooms.encoder.clone(),
+            },
+            app_passwords: app_passwords.clone(),
+            playlists: playlists.clone(),
+            plays,
+            podcasts: PodcastsService { changes: changes.clone(), blobs: joined.blobs.clone() },
+            radio: recommender.clone(),
+        }));
         routes.http.push(subsonic::router(subsonic::Services {
             app_passwords,
             catalog,

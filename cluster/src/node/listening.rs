@@ -21,14 +21,14 @@ use crate::songs::blobs::Blobs;
 use crate::web::json::JsonRoutes;
 
 impl Parts {
-    /// Returns the routes for the page.
+    /// Returns the service for plays, and the routes for the page.
     pub(super) fn open_listening(
         &self,
         changes: &Changes,
         blobs: &Arc<Blobs>,
         grpc: &mut RoutesBuilder,
         tasks: &mut JoinSet<()>,
-    ) -> [axum::Router; 3] {
+    ) -> (Arc<PlaysService>, [axum::Router; 3]) {
         let (liveness, leader) = (Arc::<Liveness>::default(), self.leader(&changes.group));
         tasks.spawn(liveness.clone().relay_to_leader(changes.forwarder.clone()));
         tasks.spawn(leader.clone().repeat(DropDeadSpeakers::new(liveness.clone())));
@@ -56,7 +56,7 @@ impl Parts {
             .with("Take", |it, asked| it.take(asked))
             .with("Adjust", |it, asked| it.adjust(asked))
             .with("SetCap", |it, asked| it.set_cap(asked));
-        let plays = JsonRoutes::new("Plays", &plays)
+        let json = JsonRoutes::new("Plays", &plays)
             .with("Record", |it, asked| it.record(asked))
             .with("Recent", |it, asked| it.recent(asked))
             .with("Stats", |it, asked| it.stats(asked))
@@ -64,7 +64,7 @@ impl Parts {
             .with("ListeningNow", |it, asked| it.listening_now(asked))
             .with("Report", |it, asked| it.report(asked))
             .with("Export", |it, asked| it.export(asked));
-        [speakers.router, plays.router, open_offline(changes, grpc)]
+        (plays, [speakers.router, json.router, open_offline(changes, grpc)])
     }
 }
 

@@ -22,7 +22,8 @@ pub(super) async fn whoami(options: &Options) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) async fn export(options: &Options) -> Result<(), Failure> {
+/// For nodes without the `DataExport` service. New data belongs in that service, not here.
+pub(super) async fn export_from_older_node(options: &Options) -> Result<(), Failure> {
     let MeReply { person, devices, roles, uploads, rooms, is_cut, play_queue } =
         me(options, true).await?;
     let mut all = person_json(&person.unwrap_or_default());

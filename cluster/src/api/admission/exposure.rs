@@ -21,9 +21,10 @@ pub(super) fn has_forwarding_header(headers: &HeaderMap) -> bool {
 /// token proves access to the data folder, so it can also make backups.
 pub(super) fn legacy_mode_allows(path: &str, pass: Pass) -> bool {
     match path.strip_prefix("/jam.v1.").and_then(|call| call.split_once('/')) {
-        Some(("Auth" | "Accounts", _)) => false,
+        Some(("Auth" | "Accounts" | "DataExport", _)) => false,
         Some(("Cluster", "Status" | "Inspect" | "Transfer" | "Replace" | "Snapshot")) => true,
         Some(("Cluster", _)) => pass == Pass::Own(Principal::Admin),
+        _ if path.starts_with("/web/api/DataExport/") => false,
         _ => !matches!(path, "/web/accept" | "/web/invites" | "/web/account" | "/web/wall"),
     }
 }

@@ -1,0 +1,158 @@
+//! The long lists of an export, one page in each part.
+
+use jam_proto::wire::v1::playlists_server::Playlists;
+use jam_proto::wire::v1::plays_server::Plays;
+use jam_proto::wire::v1::podcasts_server::Podcasts;
+use jam_proto::wire::v1::{self as wire, DataExportPart};
+use serde_json::{Value, json};
+use tonic::Status;
+
+use super::cursor::{Cursor, List};
+use super::{Caller, ExportService};
+
+/// Each service lowers this to its largest page.
+const LIMIT: u32 = u32::MAX;
+
+/// A part that is being written.
+struct Writer<'a> {
+    services: &'a ExportService,
+    caller: &'a Caller,
+    at: Cursor,
+    text: String,
+}
+
+impl ExportService {
+    pub(super) async fn part(&self, caller: &Caller, at: Cursor) -> Result<DataExportPart, Status> {
+        let (field, following) = at.list.layout();
+        let text = if at.is_open { String::new() } else { format!("\"{field}\":[") };
+        let mut writer = Writer { services: self, caller, at, text };
+        let has_more = writer.page().await?;
+        let mut next = Cursor { index: at.index.saturating_add(1), is_open: true, ..writer.at };
+        let mut part = DataExportPart { index: at.index, text: writer.text, next: String::new() };
+        if !has_more {
+            let Some(list) = following else {
+                part.text.push_str("]\n}");
+                return Ok(part);
+            };
+            (next.list, next.offset) = (list, 0);
+            if list.layout().0 != field {
+                part.text.push_str("],\n");
+                (next.is_open, next.needs_comma) = (false, false);
+            }
+        }
+        Ok(DataExportPart { next: next.encode(), ..part })
+    }
+}
+
+impl Writer<'_> {
+    /// Writes one page, and returns whether the list may have more.
+    async fn page(&mut self) -> Result<bool, Status> {
+        let count = match self.at.list {
+            List::Playlists => return self.playlist().await,
+            List::LikedSongs => self.likes("song").await,
+            List::SavedAlbums => self.likes("album").await,
+            List::FollowedArtists => self.likes("artist").await,
+            List::FollowedPlaylists => self.likes("playlist").await,
+            List::FollowedPeople => self.likes("person").await,
+            List::Plays => self.plays().await,
+            // Episodes without a key belong to the shared library.
+            List::Episodes => self.episodes("", |episode| !episode.key.is_empty()).await,
+            List::Positions => self.episodes("positions", |_| true).await,
+        }?;
+        self.at.offset = self.at.offset.saturating_add(count as u32);
+        Ok(count > 0)
+    }
+
+    async fn playlist(&mut self) -> Result<bool, Status> {
+        let (offset, user) = (self.at.offset, self.caller.name.clone());
+        let asked = wire::ListPlaylistsRequest { offset, limit: 1, user, ..Default::default() };
+        let listed = self.services.playlists.list(self.caller.request(asked)).await?;
+        let Some(list) = listed.into_inner().playlists.pop() else { return Ok(false) };
+        // A playlist that the caller only follows is somebody else's data.
+        if list.role.is_empty() || !self.entries(list).await? {
+            (self.at.offset, self.at.entry_offset) = (offset + 1, 0);
+        }
+        Ok(true)
+    }
+
+    /// Returns whether the playlist has more.
+    async fn entries(&mut self, list: wire::Playlist) -> Result<bool, Status> {
+        let (offset, user) = (self.at.entry_offset, self.caller.name.clone());
+        if offset == 0 {
+            self.push(&flattened(json!(list), "row").to_string());
+            // The object stays open for its entries.
+            self.text.pop();
+            self.text.push_str(",\"entries\":[");
+            self.at.needs_comma = false;
+        }
+        let playlist = list.row.unwrap_or_default().id;
+        let asked = wire::ShowPlaylistRequest { playlist, offset, limit: LIMIT, user };
+        let page = self.services.playlists.show(self.caller.request(asked)).await?.into_inner();
+        let count = self.write(page.entries, |entry| flattened(json!(entry), "song")).await?;
+        self.at.entry_offset += count as u32;
+        let has_more = self.at.entry_offset < page.total;
+        if !has_more {
+            self.text.push_str("]}");
+            self.at.needs_comma = true;
+        }
+        Ok(has_more)
+    }
+
+    async fn likes(&mut self, kind: &str) -> Result<usize, Status> {
+        let (offset, user) = (self.at.offset, self.caller.name.clone());
+        let asked = wire::LikesRequest { r#type: kind.to_owned(), offset, limit: LIMIT, user };
+        let page = self.services.playlists.likes(self.caller.request(asked)).await?;
+        self.write(page.into_inner().rows, |row| json!(row)).await
+    }
+
+    async fn plays(&mut self) -> Result<usize, Status> {
+        let asked =
+            wire::ExportPlaysRequest { offset: self.at.offset, user: self.caller.name.clone() };
+        let page = self.services.plays.export(self.caller.request(asked)).await?;
+        self.write(page.into_inner().lines, |line| json!(line)).await
+    }
+
+    async fn episodes(
+        &mut self,
+        id: &str,
+        is_own: fn(&wire::Episode) -> bool,
+    ) -> Result<usize, Status> {
+        let (offset, user) = (self.at.offset, self.caller.name.clone());
+        let asked = wire::ListEpisodesRequest { id: id.to_owned(), offset, limit: LIMIT, user };
+        let page = self.services.podcasts.list(self.caller.request(asked)).await?;
+        let mut episodes = page.into_inner().episodes;
+        let count = episodes.len();
+        episodes.retain(is_own);
+        self.write(episodes, |episode| json!(episode)).await?;
+        Ok(count)
+    }
+
+    /// Encodes off the threads that serve clients. Returns the number of records.
+    async fn write<T: Send + 'static>(
+        &mut self,
+        records: Vec<T>,
+        object: fn(&T) -> Value,
+    ) -> Result<usize, Status> {
+        let encode = move || records.iter().map(|it| object(it).to_string()).collect::<Vec<_>>();
+        let lines = self.services.changes.compute(encode).await?;
+        lines.iter().for_each(|line| self.push(line));
+        Ok(lines.len())
+    }
+
+    fn push(&mut self, record: &str) {
+        self.text.push_str(if self.at.needs_comma { ",\n" } else { "\n" });
+        self.text.push_str(record);
+        self.at.needs_comma = true;
+    }
+}
+
+/// Lifts the fields of an inner object. The outer ones win.
+fn flattened(mut outer: Value, inner: &str) -> Value {
+    if let Some(fields) = outer.as_object_mut()
+        && let Some(Value::Object(mut lifted)) = fields.remove(inner)
+    {
+        lifted.append(fields);
+        *fields = lifted;
+    }
+    outer
+}
