@@ -57,7 +57,7 @@
 /** @typedef {{person: Person, role: string, may: string[]}} You */
 /** @typedef {{user: string, device: string, state: string, bound_ns: number | null}} Listener */
 /** @typedef {{total: number, people?: number, listeners: Listener[]}} Here */
-/** @typedef {{kind: string} & Record<string, unknown>} Command */
+/** @typedef {import('./wire.js').Command} Command */
 
 /**
  * @typedef {object} Failure

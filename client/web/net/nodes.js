@@ -6,6 +6,7 @@ import { PROXY_LOGIN, UNANSWERED, failureOf, needsToken } from './failure.js';
 import { randomHex } from './random.js';
 
 /** @import {Failure, Person} from '../api.js' */
+/** @import {Exact, ReplyTo, Routes, SessionRequest} from '../calls.js' */
 
 /** A request is given up when nothing of its answer comes for so long. */
 const SILENCE_TIMEOUT_MS = 4_000;
@@ -84,7 +85,7 @@ export class Nodes {
 
   /** Only the cookie extends the login. But a lost host may take long to time out, so the node in use is asked first. */
   async #renewAnywhere() {
-    const byCookie = () => this.#session({ action: 'resume', salt: recall('salt') });
+    const byCookie = () => this.#session({ action: 'resume', salt: recall('salt') ?? '' });
     const byCredential = () => this.#session({ action: 'renew', renewal: this.#renewal }, this.origin);
     if (!this.#renewal) return byCookie();
     const [first, second] = this.origin === this.#home ? [byCookie, byCredential] : [byCredential, byCookie];
@@ -106,7 +107,7 @@ export class Nodes {
     return this.#session({ action: 'log_in', name, password, attempt: randomHex(32) });
   }
 
-  /** Logs in by another action of `/web/session`. @param {{action: string, attempt: string} & Record<string, string>} request */
+  /** Logs in by another action of `/web/session`. @param {SessionRequest} request */
   admit(request) {
     return this.#session(request);
   }
@@ -126,9 +127,12 @@ export class Nodes {
 
   /**
    * Each POST of the API may be repeated, so this tries other nodes too. Rejects with a failure.
-   * @param {string} path
-   * @param {object} message
+   * @template {keyof Routes} Path
+   * @template {Routes[Path]['request']} Given
+   * @param {Path} path
+   * @param {Exact<Given, Routes[Path]['request']>} message
    * @param {string} [origin] Whom to ask first.
+   * @returns {Promise<ReplyTo<Routes[Path], Given>>}
    */
   async post(path, message, origin = this.origin) {
     /** @type {RequestInit} */
@@ -144,6 +148,17 @@ export class Nodes {
         await new Promise((resolve) => setTimeout(resolve, Math.max(failure.wait_ms ?? 0, RETRY_MS)));
       }
     }
+  }
+
+  /**
+   * One attempt that outlives the page. Nobody learns its outcome.
+   * @template {keyof Routes} Path
+   * @param {Path} path
+   * @param {Routes[Path]['request']} message
+   */
+  postOnExit(path, message) {
+    const headers = { ...this.headers(), 'content-type': 'application/json' };
+    fetch(this.origin + path, { method: 'POST', headers, body: JSON.stringify(message), keepalive: true }).catch(() => {});
   }
 
   /** What a request needs. @returns {Record<string, string>} */
@@ -162,7 +177,7 @@ export class Nodes {
     }
   }
 
-  /** The cookie is of the page's own host, so that is asked first. @param {object} request */
+  /** The cookie is of the page's own host, so that is asked first. @param {SessionRequest} request */
   async #session(request, origin = this.#home) {
     clearTimeout(this.#timer);
     let renewMs = RENEW_RETRY_MS;

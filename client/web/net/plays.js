@@ -1,7 +1,7 @@
 // Tells the cluster what this page has really heard, about once a song, and keeps it until that is acknowledged.
 
 /** @import {Failure} from '../api.js' */
-/** @typedef {{entry: number, track: string, from_ms: number, until_ms: number}} HeardSpan */
+/** @typedef {import('../wire.js').HeardSpan} HeardSpan */
 
 /** A little more than a play needs, since a node counts nothing that is ahead of its own clock. */
 const ENOUGH_MS = 30_100;
@@ -65,7 +65,7 @@ export class PlayReporter {
       this.#send({ room: this.#room, spans, user: this.#user() }, this.#nodes.person?.id);
   }
 
-  /** @param {object} batch @param {string | null | undefined} person Who heard it. It is never sent under another login. */
+  /** @param {import('../calls.js').Request<'Plays/Record'>} batch @param {string | null | undefined} person Who heard it. It is never sent under another login. */
   #send(batch, person) {
     if (person !== this.#nodes.person?.id) return;
     this.#nodes.post('/web/api/Plays/Record', batch).catch((/** @type {Failure} */ failure) => {

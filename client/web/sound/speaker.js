@@ -6,21 +6,10 @@
 import { randomHex } from '../net/random.js';
 
 /** @import {Failure} from '../api.js' */
-
-/**
- * @typedef {object} SpeakerRow As `Speaker` in speakers.proto.
- * @property {string} id
- * @property {string} name
- * @property {string} room
- * @property {boolean} sounds
- * @property {number} at_ms
- * @property {number} volume
- * @property {boolean} muted
- * @property {number} take
- * @property {number} delay_ms
- * @property {string} asked_room
- * @property {boolean} asked_also
- */
+/** @import {Request} from '../calls.js' */
+/** @typedef {import('../wire.js').Speaker} SpeakerRow */
+/** @typedef {'Adjust' | 'Attach' | 'Detach' | 'Send' | 'Take' | 'Watch'} Method */
+/** @typedef {{[Name in Method]: [method: Name, request: Request<`Speakers/${Name}`>, settle?: () => unknown]}[Method]} Step */
 
 /**
  * @typedef {object} SpeakerEvents
@@ -157,7 +146,7 @@ export class Speaker {
     this.#isCalling = false;
   }
 
-  /** @returns {[method: string, request: object, settle?: () => unknown] | null} */
+  /** @returns {Step | null} */
   #next() {
     const [own, speaker] = [this.#own, this.id];
     if (!this.#entered)
@@ -198,15 +187,24 @@ export class Speaker {
     return { speaker: this.id, take: this.#takes, at_ms: atMs, also, delay_ms: delayMs };
   }
 
-  /** @param {string} method @param {object} request */
+  /**
+   * @template {'Send' | 'Adjust'} Name
+   * @param {Name} method
+   * @param {Request<`Speakers/${Name}`>} request
+   */
   #ask(method, request) {
     this.#call(method, { ...request, request: randomHex(16) }).catch((failure) => this.#events.onFailure(failure));
   }
 
-  /** @param {string} method @param {object} request */
+  /**
+   * @template {Method} Name
+   * @param {Name} method
+   * @param {Request<`Speakers/${Name}`>} request
+   */
   async #call(method, request) {
-    /** @type {{revision: number, speakers: SpeakerRow[], room: string}} */
-    const { revision, speakers, room } = await this.#nodes.post(`/web/api/Speakers/${method}`, request);
+    /** @type {[`/web/api/Speakers/${Method}`, object]} */
+    const [path, message] = [`/web/api/Speakers/${method}`, request];
+    const { revision, speakers, room } = await this.#nodes.post(path, message);
     if (revision < this.#revision) return;
     const [isNews, askedBefore] = [revision > this.#revision || room !== this.room, this.#own?.asked_room];
     [this.#revision, this.list, this.room] = [revision, speakers, room];
@@ -237,9 +235,7 @@ export class Speaker {
   }
 
   #detachOnExit() {
-    const headers = { ...this.#nodes.headers(), 'content-type': 'application/json' };
-    const request = { method: 'POST', headers, body: JSON.stringify({ speaker: this.id }), keepalive: true };
     // If this is lost, the leader removes the speaker within seconds.
-    fetch(`${this.#nodes.origin}/web/api/Speakers/Detach`, request).catch(() => {});
+    this.#nodes.postOnExit('/web/api/Speakers/Detach', { speaker: this.id });
   }
 }

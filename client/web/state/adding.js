@@ -28,7 +28,7 @@ export async function enqueue(row, { when = 'end', ...more } = {}) {
   const room = await ensureRoom();
   const [wasEmpty, isTrack] = [!visit.current, row.id.startsWith('track-')];
   const reply = isTrack
-    ? await room.send({ kind: 'enqueue', track: row.track, next: when !== 'end' })
+    ? await room.send({ kind: 'enqueue', track: row.id.slice('track-'.length), next: when !== 'end' })
     : await rpc('Library/Queue', { room: room.code, id: row.id, when, ...more });
   await new Promise((resolve) => {
     const check = () => (room.state?.revision ?? 0) >= reply.revision && resolve(null);

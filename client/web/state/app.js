@@ -7,6 +7,8 @@ import { randomHex } from '../net/random.js';
 import { Clock } from '../sound/clock.js';
 import { Player } from '../sound/player.js';
 
+/** @import {Exact, Method, Reply, Request} from '../calls.js' */
+
 /** The position advances without events. A hidden page only updates the lock screen. */
 const TICK_MS = { visible: 500, hidden: 3_000 };
 const BATCH_MS = 30;
@@ -54,9 +56,19 @@ export function changes() {
   };
 }
 
-/** Calls a JSON service. Its retries are applied once. @param {string} method @param {object} [request] */
-export const rpc = (method, request) =>
-  nodes.post(`/web/api/${method}`, { user: nodes.person ? '' : userName(), request: randomHex(16), ...request });
+/**
+ * Calls a JSON service. Its retries are applied once.
+ * @template {Method} Name
+ * @template {Request<Name>} Given
+ * @param {Name} method
+ * @param {Exact<Given, Request<Name>>} [request]
+ * @returns {Promise<Reply<Name>>}
+ */
+export function rpc(method, request) {
+  // A method without these two fields ignores them.
+  const message = { user: nodes.person ? '' : userName(), request: randomHex(16), ...request };
+  return nodes.post(/** @type {never} */ (`/web/api/${method}`), /** @type {never} */ (message));
+}
 
 /**
  * Joins the lookups of a moment into one request, and sends one request at a time.

@@ -3,12 +3,22 @@
 import { batched, events, isGuest, rpc } from './app.js';
 import { visit } from './visit.js';
 
-/** @import {Page, Row, Source} from '../types.js' */
+/** @import {Exact, Request} from '../calls.js' */
+/** @import {Row, Source} from '../types.js' */
 
-/** @param {string} method @param {object} request @returns {Promise<Page<Row>>} */
-export const catalog = (method, request) => rpc(`Catalog/${method}`, { room: isGuest() ? visit.code : '', ...request });
+/**
+ * @template {'Get' | 'List' | 'Search'} Name
+ * @template {Request<`Catalog/${Name}`>} Given
+ * @param {Name} method
+ * @param {Exact<Given, Request<`Catalog/${Name}`>>} request
+ */
+export function catalog(method, request) {
+  /** @type {[`Catalog/${'Get' | 'List' | 'Search'}`, object]} */
+  const [name, fields] = [`Catalog/${method}`, request];
+  return rpc(name, { room: isGuest() ? visit.code : '', ...fields });
+}
 
-/** @param {object} request @returns {Source<Row>} */
+/** @param {Request<'Catalog/List'>} request @returns {Source<Row>} */
 export const listing = (request) => (offset, limit) => catalog('List', { ...request, offset, limit });
 
 /** A queue entry or an upload as a row. @param {Omit<Row, 'id' | 'type'> & {has_cover?: boolean}} song @returns {Row} */

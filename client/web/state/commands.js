@@ -6,6 +6,8 @@ import { sound } from './sound.js';
 import { visit } from './visit.js';
 
 const SLOW_MS = 1_000;
+/** @type {Record<string, 'all' | 'one'>} */
+const NEXT_REPEAT = { off: 'all', all: 'one' };
 const OFFLINE = { code: 'offline', message: 'no connection, so nothing was changed', outcome: 'later', wait_ms: null };
 
 /** The room, or a failure at once if it cannot be reached. */
@@ -32,8 +34,11 @@ export async function command(request) {
   }
 }
 
-/** Names the song that was seen, so that two who skip at once skip one song. @param {string} kind */
-export const control = (kind, more = {}) => command({ kind, entry: visit.current?.entry ?? 0, ...more });
+/** Commands name the song that was seen, so that two who skip at once skip one song. */
+const seenEntry = () => visit.current?.entry ?? 0;
+
+/** @param {'play' | 'pause' | 'skip' | 'back' | 'vote'} kind */
+export const control = (kind) => command({ kind, entry: seenEntry() });
 
 export function toggle() {
   if (!visit.isPlaying) sound.listenIfAlone();
@@ -42,11 +47,14 @@ export function toggle() {
 
 /** @param {number} ms */
 export const seek = (ms) =>
-  control('seek', { position_ms: Math.round(Math.max(0, Math.min((visit.current?.length_ms ?? 0) - 1, ms))) });
+  command({
+    kind: 'seek',
+    entry: seenEntry(),
+    position_ms: Math.round(Math.max(0, Math.min((visit.current?.length_ms ?? 0) - 1, ms))),
+  });
 
 export async function shuffle() {
   if (await command({ kind: 'shuffle', seed: Math.floor(Math.random() * 2 ** 53) })) toast('Shuffled the queue');
 }
 
-export const cycleRepeat = () =>
-  command({ kind: 'repeat', repeat: { off: 'all', all: 'one' }[visit.state?.repeat ?? ''] ?? 'off' });
+export const cycleRepeat = () => command({ kind: 'repeat', repeat: NEXT_REPEAT[visit.state?.repeat ?? ''] ?? 'off' });

@@ -62,10 +62,6 @@ export function startSavingPositions() {
 
 /** @param {import('../net/positions.js').Position} position */
 function saveWhileClosing({ track, positionMs }) {
-  fetch(`${nodes.origin}/web/api/Podcasts/SetPosition`, {
-    method: 'POST',
-    keepalive: true,
-    headers: { ...nodes.headers(), 'content-type': 'application/json' },
-    body: JSON.stringify({ id: `track-${track}`, position_ms: positionMs, user: nodes.person ? '' : userName() }),
-  }).catch(() => {});
+  const user = nodes.person ? '' : userName();
+  nodes.postOnExit('/web/api/Podcasts/SetPosition', { id: `track-${track}`, position_ms: positionMs, user });
 }

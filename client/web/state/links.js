@@ -11,7 +11,6 @@ export const isLoopback = (url) => /^(localhost|127\.[\d.]+|\[::1\])$/.test(new 
 
 /** The URL of a path at a node that is running, preferring one that other machines can reach. @param {string} path */
 export async function publicLink(path) {
-  /** @type {{public_url: string | null, origins: string[]}} */
   const { public_url: url, origins } = await nodes.post('/web/address', {});
   const reachable = [nodes.origin, ...origins].find((origin) => !isLoopback(origin));
   return (url ?? reachable ?? nodes.origin) + path;

@@ -21,7 +21,7 @@ export async function startRadio({ id, title, track }) {
   toast(now ? `Playing radio from ${title}` : `Radio from ${title} follows the queued songs`);
 }
 
-/** @param {object} change Fields of `ChangeRoomRequest`. */
+/** @param {import('../calls.js').Request<'Library/ChangeRoom'>} change */
 export async function changeRoom(change) {
   await rpc('Library/ChangeRoom', { room: visit.code, ...change });
   events.dispatchEvent(new Event('room-library'));

@@ -13,7 +13,7 @@ export const listRooms = async () => (await nodes.post('/web/rooms', {})).rooms;
 export async function resumeRoom() {
   const elsewhere = hasAccount() ? await rpc('Speakers/List').catch(() => null) : null;
   let code = elsewhere?.room || recall('room');
-  if (!code && hasAccount()) code = (await listRooms().catch(() => [])).find(isOwnPersonal)?.room;
+  if (!code && hasAccount()) code = (await listRooms().catch(() => [])).find(isOwnPersonal)?.room ?? null;
   if (code && !visit.room) await visit.open(code, { isResumed: true });
 }
 

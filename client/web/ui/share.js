@@ -11,7 +11,6 @@ const QUIET_ZONE = 4;
 
 /** @param {string} text */
 export async function qrCode(text) {
-  /** @type {{rows: string[]}} */
   const { rows } = await nodes.post('/web/qr', { text });
   const side = rows.length + 2 * QUIET_ZONE;
   const canvas = h('canvas', {
@@ -52,9 +51,9 @@ export async function linkBox(url, about) {
 export const showLink = (title, path, about) =>
   dialog(title, () => later(async () => linkBox(await publicLink(path), about)));
 
-/** @param {string} name @param {unknown} data */
-export function downloadJson(name, data) {
-  const href = URL.createObjectURL(new Blob([JSON.stringify(data, null, 2)], { type: 'application/json' }));
+/** @param {string} name @param {Blob} file */
+export function download(name, file) {
+  const href = URL.createObjectURL(file);
   h('a', { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }

@@ -70,7 +70,6 @@ function playlists() {
   const load = async () => {
     if (!isAdmitted() || isGuest()) return;
     // The library's view of playlists reports errors.
-    /** @type {{playlists: import('../types.js').Playlist[]} | null} */
     const found = await rpc('Playlists/List').catch(() => null);
     if (found)
       fill(

@@ -2,6 +2,7 @@
 
 import { keep, recall } from '../../kept.js';
 import { BASE } from '../../net/base.js';
+import { readExport } from '../../net/export.js';
 import { randomHex } from '../../net/random.js';
 import { reload } from '../../state/address.js';
 import { hasAccount, isGuest, nodes, rpc, userName } from '../../state/app.js';
@@ -9,7 +10,7 @@ import { visit } from '../../state/visit.js';
 import { button, h, heading, lines, link, section } from '../../ui/dom.js';
 import { ask, field, passwordField, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
-import { downloadJson, showLink } from '../../ui/share.js';
+import { download, showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 import { showShortcuts } from '../player/shortcuts.js';
@@ -18,13 +19,10 @@ import { appPasswords } from './app-passwords.js';
 
 const LINK_DAYS = 7;
 
-/** @param {string} action @param {object} [request] */
-export const account = (action, request) => nodes.post('/web/account', { action, ...request });
-
 /** Makes and shows a link that works once. @param {string} title @param {'account' | 'operator' | {reset: string}} purpose */
 export async function accountLink(title, purpose) {
   const secret = randomHex(16);
-  await account('invite', { purpose, secret, lifetime_secs: LINK_DAYS * 86_400 });
+  await nodes.post('/web/account', { action: 'invite', purpose, secret, lifetime_secs: LINK_DAYS * 86_400 });
   const shown = showLink(
     title,
     `/${typeof purpose === 'string' ? 'register' : 'reset'}#${secret}`,
@@ -102,13 +100,13 @@ function erase() {
   );
   ask('Delete your account?', 'Delete for good', [about, field('Type your name to confirm', 'name')], ({ name }) => {
     if (name.trim() !== userName()) throw new Error('that is not your name');
-    return endLogin(() => account('delete', { person: nodes.person?.id }));
+    return endLogin(() => nodes.post('/web/account', { action: 'delete', person: nodes.person?.id ?? '' }));
   });
 }
 
 function rename() {
   ask('Change your name', 'Save', [field('Name', 'name', { value: userName(), maxLength: 32 })], async ({ name }) => {
-    if (nodes.person) await account('rename', { name }).then(() => nodes.renew());
+    if (nodes.person) await nodes.post('/web/account', { action: 'rename', name }).then(() => nodes.renew());
     keep('name', name);
     if (!nodes.person && visit.room) await visit.open(visit.code);
     reload();
@@ -120,8 +118,8 @@ function changePassword() {
     passwordField('Current password', 'old', 'current'),
     passwordField('New password, at least 8 characters', 'password', 'new'),
   ];
-  ask('Change your password', 'Save', fields, async (values) => {
-    await account('set_password', values);
+  ask('Change your password', 'Save', fields, async ({ old, password }) => {
+    await nodes.post('/web/account', { action: 'set_password', old, password });
     reload();
     toast('Password changed. Your other devices are logged out.');
   });
@@ -129,9 +127,10 @@ function changePassword() {
 
 async function privacy() {
   const values = await rpc('Plays/Privacy');
-  /** @param {string} name @param {string} label */
-  const flag = (name, label) =>
-    toggle(label, `privacy-${name}`, values[name], (isOn) => attempt(() => rpc('Plays/Privacy', { [name]: isOn })));
+  /** @param {import('../../calls.js').Request<'Plays/Privacy'>} change */
+  const save = (change) => attempt(() => rpc('Plays/Privacy', change));
+  /** @param {keyof typeof values} name @param {string} label */
+  const flag = (name, label) => toggle(label, `privacy-${name}`, values[name], (isOn) => save({ [name]: isOn }));
   return [
     flag('history', 'Keep my listening history'),
     hasAccount() && flag('listening_now', 'Show others what I am listening to'),
@@ -140,8 +139,7 @@ async function privacy() {
 
 /** @param {() => Promise<void>} again */
 async function devices(again) {
-  /** @type {{devices: {id: string, name: string, seen_unix: number, is_this: boolean}[]}} */
-  const me = await account('show');
+  const me = await nodes.post('/web/account', { action: 'show' });
   return h(
     'ul',
     { id: 'devices' },
@@ -155,46 +153,16 @@ async function devices(again) {
             ? 'This device'
             : `Last used ${new Date(seen * 1000).toLocaleDateString(undefined, { timeZone: 'UTC' })}`,
         ),
-        !isThis && button('Log out', () => attempt(() => account('log_out', { device: id }).then(again))),
+        !isThis &&
+          button('Log out', () =>
+            attempt(() => nodes.post('/web/account', { action: 'log_out', device: id }).then(again)),
+          ),
       ),
     ),
   );
 }
 
-/** Every page of a list. @param {string} method @param {string} list @param {object} [request] */
-async function all(method, list, request) {
-  const items = [];
-  for (;;) {
-    /** @type {Record<string, {row?: {id: string}, role?: string}[]>} */
-    const page = await rpc(method, { limit: 500, ...request, offset: items.length });
-    if (page[list].length === 0) return items;
-    items.push(...page[list]);
-  }
-}
-
 async function exportAll() {
   toast('Collecting your data…');
-  const data = {
-    ...(await account('export')),
-    privacy: await rpc('Plays/Privacy'),
-    plays: await all('Plays/Export', 'lines'),
-    positions: await all('Podcasts/List', 'episodes', { id: 'positions', limit: 100 }),
-    ...(await rpc('Radio/Mixes', { export: true })),
-    likes: [],
-    playlists: [],
-  };
-  if (hasAccount()) {
-    data.app_passwords = (await rpc('AppPasswords/Manage')).passwords;
-    data.episodes = await all('Podcasts/List', 'episodes', { limit: 100 });
-    for (const type of ['song', 'album', 'artist', 'playlist', 'person'])
-      data.likes = data.likes.concat(await all('Playlists/Likes', 'rows', { type }));
-    for (const playlist of await all('Playlists/List', 'playlists')) {
-      if (playlist.role)
-        data.playlists.push({
-          ...playlist,
-          entries: await all('Playlists/Show', 'entries', { playlist: playlist.row?.id }),
-        });
-    }
-  }
-  downloadJson('jam-export.json', data);
+  download('jam-export.json', await readExport((cursor) => rpc('DataExport/Read', { cursor })));
 }

@@ -9,9 +9,9 @@ import { ask, field } from '../../ui/forms.js';
 import { attempt, confirm, dialog, toast } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 
-/** @typedef {{id: string, name: string, created_unix: number}} AppPassword */
+/** @import {AppPassword} from '../../wire.js' */
 
-/** @param {object} [request] @returns {Promise<{passwords: AppPassword[], user: string, password: string}>} */
+/** @param {import('../../calls.js').Request<'AppPasswords/Manage'>} [request] */
 const manage = (request) => rpc('AppPasswords/Manage', request);
 
 export function appPasswords() {

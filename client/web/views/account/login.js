@@ -77,15 +77,15 @@ function setup(secret) {
   );
 }
 
-/** @param {string} action @param {string} secret @param {string} verb @param {HTMLElement[]} fields */
+/** @param {'register' | 'recover'} action @param {string} secret @param {string} verb @param {HTMLElement[]} fields */
 function passwordForm(action, secret, verb, fields) {
   // An attempt whose answer was lost may have used the link up, so the next tap repeats it.
   const attempt = randomHex(32);
   return form(
-    async ({ claim, ...values }) => {
+    async ({ claim, name, password }) => {
       const invite = claim === undefined ? secret : claim.match(/[0-9a-f]{32}/i)?.[0];
       if (invite === undefined) throw new Error('a claim code has 32 letters and digits');
-      await nodes.admit({ action, attempt, invite, ...values }).catch((failure) => {
+      await nodes.admit({ action, attempt, invite, name, password }).catch((failure) => {
         throw claim && failure.code === 'invite_void' ? new Error('this claim code is wrong or has expired') : failure;
       });
       proceed();

@@ -23,27 +23,12 @@ import { icon } from '../../ui/icons.js';
 import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { figures } from '../library/stats.js';
-import { account, accountLink } from './account.js';
+import { accountLink } from './account.js';
 import { editRegions, regionRules } from './regions.js';
 
 /** @import {Account} from '../../types.js' */
-/** @typedef {{id: number, address: string, role: string, alive: boolean, is_drained: boolean}} NodeStatus */
-
-/**
- * @typedef {object} Folder As `SourceStatus` in sources.proto.
- * @property {string} name
- * @property {boolean} online
- * @property {boolean} scanning
- * @property {boolean} copy_all
- * @property {boolean} restricted
- * @property {string[]} accounts
- * @property {number} items
- * @property {number} files_seen
- * @property {number} scanned_unix
- * @property {number} skipped
- * @property {string} problem
- * @property {{path: string, reason: string}[]} skipped_files
- */
+/** @import {Method, Reply, Request} from '../../calls.js' */
+/** @import {SourceStatus} from '../../wire.js' */
 
 const POLL_MS = 2_000;
 const PEOPLE_SHOWN = 100;
@@ -69,7 +54,7 @@ export async function serverView({ signal, id }) {
   return h('div', 'view narrow', heading('Server'), tabs, await content());
 }
 
-/** @template Status @param {AbortSignal} signal @param {string} method @param {(status: Status) => HTMLElement[]} build */
+/** @template {Method} Name @param {AbortSignal} signal @param {Name} method @param {(status: Reply<Name>) => HTMLElement[]} build */
 async function polled(signal, method, build) {
   let status = await rpc(method);
   const problem = h('p', { className: 'problem', role: 'status' });
@@ -102,7 +87,7 @@ function health(text, isWell) {
   return element;
 }
 
-/** @param {{nodes: NodeStatus[]}} status */
+/** @param {Reply<'Cluster/Status'>} status */
 function cluster({ nodes: all }) {
   const voters = all.filter(({ role }) => role !== 'learner');
   const spare = voters.filter(({ alive }) => alive).length - Math.floor(voters.length / 2) - 1;
@@ -130,7 +115,7 @@ function cluster({ nodes: all }) {
   ];
 }
 
-/** @param {{items: number, copied: number, missing: number, sources: Folder[]}} status */
+/** @param {Reply<'Sources/Status'>} status */
 function library({ items, copied, missing, sources }) {
   const counts = figures({
     Songs: items.toLocaleString('en'),
@@ -146,13 +131,13 @@ function library({ items, copied, missing, sources }) {
   return [counts, ...(sources.length > 0 ? sources.map(folder) : [none])];
 }
 
-/** @param {Folder} status @param {number} index */
+/** @param {SourceStatus} status @param {number} index */
 function folder({ name: source, ...status }, index) {
   const scan = () => attempt(() => rpc('Sources/Scan', { source }).then(() => toast('Scan started')));
   const progress = status.scanning
     ? `Scanning: ${counted(status.files_seen, 'file')} so far`
     : status.scanned_unix > 0 && `Scanned ${dateTime(status.scanned_unix)}`;
-  /** @param {object} change */
+  /** @param {Request<'Library/Configure'>} change */
   const configure = (change) => rpc('Library/Configure', { source, ...change });
   const limit = () => attempt(() => editRegions({ type: 'source', id: source, title: source }));
   const showSkipped = () =>
@@ -201,8 +186,7 @@ function folder({ name: source, ...status }, index) {
 }
 
 async function people() {
-  /** @type {{people: Account[]}} */
-  const { people: all } = await account('people');
+  const { people: all } = await nodes.post('/web/account', { action: 'people' });
   all.sort((a, b) => Number(a.kind === 'guest') - Number(b.kind === 'guest') || a.name.localeCompare(b.name));
   const [list, filter] = [
     h('ul', { id: 'people' }),
@@ -240,7 +224,7 @@ function personRow({ id, name, kind }) {
     )) && accountLink(`Reset link for ${name}`, { reset: id });
   const erase = async () =>
     (await confirm(`Delete ${name}?`, 'Their playlists, likes and history go too. This cannot be undone.', 'Delete')) &&
-    account('delete', { person: id }).then(reload);
+    nodes.post('/web/account', { action: 'delete', person: id }).then(reload);
   const open = (/** @type {MouseEvent} */ event) =>
     menu(event, name, [
       kind !== 'guest' && ['edit', 'Reset the password', reset],

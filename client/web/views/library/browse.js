@@ -14,7 +14,7 @@ import { chooseForLibrary } from '../room/uploads.js';
 import { newPlaylist } from './menu.js';
 import { card, songRow } from './rows.js';
 
-/** @import {Playlist, Row, Source} from '../../types.js' */
+/** @import {Row, Source} from '../../types.js' */
 
 /** @type {Record<string, Record<string, string>>} */
 const ORDERS = {
@@ -88,7 +88,6 @@ function source(type, order, within) {
   if (order === 'liked') return (offset, limit) => rpc('Playlists/Likes', { type, offset, limit });
   if (type !== 'playlist') return listing({ type, order, within, seed });
   return async (offset, limit) => {
-    /** @type {{playlists: Playlist[], total: number}} */
     const { playlists, total } = await rpc('Playlists/List', { public: order === 'public', offset, limit });
     return { rows: playlists.map(({ row }) => row), total };
   };

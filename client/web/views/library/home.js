@@ -20,7 +20,7 @@ import { likeButton } from './likes.js';
 import { mixShelf } from './mixes.js';
 import { openMenu, pathOf, shelf } from './rows.js';
 
-/** @import {Play, RoomSummary, Row} from '../../types.js' */
+/** @import {RoomSummary} from '../../types.js' */
 
 const MIXES_WAIT_MS = 400;
 const seed = Math.floor(Math.random() * 2 ** 31);
@@ -94,7 +94,6 @@ async function madeForYou() {
 }
 
 async function recentTiles() {
-  /** @type {[{plays: Play[]}, Map<string | undefined, HTMLElement>]} */
   const [{ plays }, shows] = await Promise.all([rpc('Plays/Recent', { limit: 100 }), startedTiles()]);
   const albums = new Map(plays.map(({ song }) => [song.album_id, song]));
   const tiles = [...albums].flatMap(([id, song]) =>
@@ -134,7 +133,6 @@ const roomTile = ({ room, name, owner, playing, current }) =>
 
 /** Followed people come first. */
 async function friends() {
-  /** @type {{people: {person: string, name: string, song: Row | null}[]}} */
   const { people } = await rpc('Plays/ListeningNow');
   const others = people
     .filter(({ person }) => person !== nodes.person?.id)
@@ -142,7 +140,7 @@ async function friends() {
     .map((it) => ({ ...it, id: `person-${it.person}` }));
   if (others.length === 0) return null;
   const { ids } = await rpc('Playlists/Liked', { ids: others.map(({ id }) => id) });
-  others.sort((a, b) => ids.includes(b.id) - ids.includes(a.id));
+  others.sort((a, b) => Number(ids.includes(b.id)) - Number(ids.includes(a.id)));
   return section(
     'Friends listening now',
     null,

@@ -20,7 +20,7 @@ import { lazy } from '../lazy.js';
 import { isLiked, setLiked } from './likes.js';
 import { pathOf } from './rows.js';
 
-/** @import {Playlist, Row} from '../../types.js' */
+/** @import {Row} from '../../types.js' */
 /** @import {MenuItem} from '../../ui/overlays.js' */
 
 /** The menu opens without its lookups if they take longer. */
@@ -86,7 +86,6 @@ function choosePlaylist(row) {
   dialog('Add to a playlist', ({ close }) => [
     button('New playlist', () => [close(), newPlaylist({ ids: [row.id] })], { glyph: 'add', id: 'new-playlist' }),
     later(async () => {
-      /** @type {{playlists: Playlist[]}} */
       const { playlists } = await rpc('Playlists/List', { limit: 500 });
       return h(
         'ul',
@@ -127,7 +126,8 @@ export function newPlaylist(content) {
     if (!requests.has(name)) requests.set(name, randomHex(16));
     const { playlist } = await rpc('Playlists/Create', { name, request: requests.get(name), ...content });
     events.dispatchEvent(new Event('playlists'));
-    if (content) toast(`Saved to ${name}`);
+    if (!playlist) toast(`${name} was created, and has been deleted since`);
+    else if (content) toast(`Saved to ${name}`);
     else go(pathOf(playlist.row));
   });
 }

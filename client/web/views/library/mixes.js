@@ -9,7 +9,7 @@ import { hero } from './item.js';
 import { card, openMenu, shelf, songRow } from './rows.js';
 
 /** @import {Row} from '../../types.js' */
-/** @typedef {{id: string, kind: string, title: string, until_unix: number, songs: Row[]}} Mix */
+/** @import {Mix} from '../../wire.js' */
 
 /** @type {Record<string, string>} */
 const ABOUT = { weekly: 'Songs that you have not played', new: 'From artists that you follow' };

@@ -77,12 +77,12 @@ async function follow(signal, id, refresh) {
 /** @param {VirtualList<PlaylistEntry>} list @param {Playlist} playlist @param {PlaylistEntry} item @param {number} index */
 function entryRow(list, { row: within, role, editors }, { entry, song, added_by: addedBy }, index) {
   const mayEdit = !!role && within.id !== 'likes';
-  /** @param {string} method @param {object} request */
-  const edit = (method, request) =>
-    rpc(`Playlists/${method}`, { playlist: within.id, ...request }).then(() => list.refresh());
+  const [playlist, refresh] = [within.id, () => list.refresh()];
   const remove = async () => {
-    await edit('Remove', { entries: [entry] });
-    toast(`Removed ${song.title}`, () => edit('Add', { ids: [song.id], before: entry }));
+    await rpc('Playlists/Remove', { playlist, entries: [entry] }).then(refresh);
+    toast(`Removed ${song.title}`, () =>
+      rpc('Playlists/Add', { playlist, ids: [song.id], before: entry }).then(refresh),
+    );
   };
   const row = songRow(song, {
     within,
@@ -92,7 +92,7 @@ function entryRow(list, { row: within, role, editors }, { entry, song, added_by:
   if (mayEdit)
     row.append(
       grip(list, { index, id: `reorder-${entry}`, title: song.title }, (before) =>
-        edit('Move', { entries: [entry], before }),
+        rpc('Playlists/Move', { playlist, entries: [entry], before }).then(refresh),
       ),
     );
   return row;
@@ -146,7 +146,7 @@ function editDetails({ row, description, visibility, editors }) {
       h('label', 'field', 'Visibility', select(VISIBILITY, visibility, { name: 'visibility' })),
       field('Editors, separated by commas', 'names', { value: before.join(', '), required: false }),
     ],
-    async ({ names, ...details }) => {
+    async ({ names, name, description, visibility }) => {
       const after = names
         .split(',')
         .map((name) => name.trim())
@@ -155,7 +155,14 @@ function editDetails({ row, description, visibility, editors }) {
         after.filter((name) => !before.includes(name)),
         before.filter((name) => !after.includes(name)),
       ];
-      await rpc('Playlists/Change', { playlist: row.id, ...details, add_editors: added, remove_editors: removed });
+      await rpc('Playlists/Change', {
+        playlist: row.id,
+        name,
+        description,
+        visibility,
+        add_editors: added,
+        remove_editors: removed,
+      });
       events.dispatchEvent(new Event('playlists'));
     },
   );

@@ -149,9 +149,8 @@ async function roomSongs(words, except) {
   const [list, more] = [h('ul', ''), button('Show more', () => attempt(load))];
   let offset = 0;
   const load = async () => {
-    /** @type {{songs: Row[], more: boolean}} */
     const page = await nodes.post('/web/search', { room: visit.code, words, offset });
-    const isNew = (/** @type {Row} */ song) =>
+    const isNew = (/** @type {Partial<Row>} */ song) =>
       !except.some((row) => row.track === song.track || (row.title === song.title && row.artist === song.artist));
     list.append(...page.songs.filter(isNew).map(asRow).map(itemRow));
     [offset, more.hidden] = [offset + page.songs.length, !page.more];

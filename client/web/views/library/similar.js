@@ -11,7 +11,7 @@ import { empty } from '../../ui/states.js';
 import { pathOf, shelf, songRow } from './rows.js';
 
 /** @import {Row} from '../../types.js' */
-/** @typedef {{songs: {song: Row, reason: string}[], artists: Row[]}} Similar */
+/** @import {SimilarReply as Similar} from '../../wire.js' */
 
 /** @param {string} id @param {number} limit @returns {Promise<Similar>} */
 const similar = (id, limit) => rpc('Radio/Similar', { id, limit, room: isGuest() ? visit.code : '' });

@@ -9,9 +9,8 @@ import { VirtualList } from '../../ui/list.js';
 import { empty, later } from '../../ui/states.js';
 import { pathOf, songRow } from './rows.js';
 
-/** @import {Play, Row} from '../../types.js' */
-/** @typedef {{row: Row, plays: number}} Top */
-/** @typedef {{plays: number, seconds: number, songs: Top[], artists: Top[], genres: Top[], months: string[]}} Stats */
+/** @import {Play} from '../../types.js' */
+/** @import {PlayStats as Stats, TopRow as Top} from '../../wire.js' */
 /** @typedef {{label: string, bars: number, start: (now: Date, back: number) => Date, format: Intl.DateTimeFormatOptions}} Period */
 
 /** @param {Date} now @param {number} days */
@@ -66,7 +65,6 @@ export async function statsView({ id }) {
   const name = Object.hasOwn(PERIODS, id) ? id : 'week';
   const { bars, start, format } = PERIODS[name];
   const starts = Array.from({ length: bars }, (_, bar) => start(new Date(), bars - 1 - bar));
-  /** @type {Stats} */
   const stats = await rpc('Plays/Stats', { from_unix: +starts[0] / 1000 });
   const tabs = chips(
     Object.fromEntries(Object.entries(PERIODS).map(([key, { label }]) => [`/stats/${key}`, label])),

@@ -16,17 +16,15 @@ import { gate, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 
 /** @import {Failure} from '../../api.js' */
-/** @import {LinkTarget} from '../../types.js' */
 
 /** A retry of the host's link must be the same attempt, since the link works once. */
-const hostLogin = { action: 'redeem', secret: '', attempt: randomHex(32) };
+const hostLogin = { secret: '', attempt: randomHex(32) };
 
 /** @param {import('../../types.js').Context} context */
 export async function entryView(context) {
   const [code, secret] = [roomCode(context.id), linkSecret()];
   hostLogin.secret ||= linkSecret('login=');
   if (hostLogin.secret) return landHost(code);
-  /** @type {LinkTarget | null} */
   const invite = secret ? (await nodes.post('/web/preview', { invite: secret })).invite : null;
   const known = !invite && isAdmitted() ? (await listRooms()).find(({ room }) => room === code) : null;
   if (known && isOwnPersonal(known)) {
@@ -104,7 +102,9 @@ function entryForm(code, secret, role) {
 /** The one-time link of `jam host`. That machine already plays, so the page starts as a remote. @param {string} code */
 async function landHost(code) {
   history.replaceState(history.state, '', location.pathname);
-  const failure = await nodes.admit(hostLogin).catch((/** @type {Failure} */ caught) => caught);
+  const failure = await nodes
+    .admit({ action: 'redeem', ...hostLogin })
+    .catch((/** @type {Failure} */ caught) => caught);
   if (failure && failure.outcome !== 'refused') throw failure;
   hostLogin.secret = '';
   if (failure && !hasAccount()) {

@@ -13,8 +13,6 @@ import { linkBox } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
 import { notices } from './status.js';
 
-/** @import {Invite} from '../../types.js' */
-
 const CHECK_WALL_MS = 20_000;
 
 /** The personal room becomes an ordinary one, so the music goes on, and guests never see later listening. */
@@ -100,7 +98,6 @@ export function watchWall() {
 /** The user's open invites to a room, or those for accounts. @param {string | null} room */
 export const inviteList = (room) =>
   later(async (again) => {
-    /** @type {{invites: Invite[]}} */
     const { invites } = await nodes.post('/web/account', { action: 'invites' });
     const rows = invites
       .filter((invite) => invite.room === room)

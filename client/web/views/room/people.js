@@ -17,7 +17,6 @@ export function peopleView({ signal }) {
   let reload = async () => {};
   const members = later(async (again) => {
     reload = again;
-    /** @type {{members: {person: Person, role: string}[], banned: Person[]}} */
     const all = await nodes.post('/web/members', { room: visit.code });
     const bannedRow = (/** @type {Person} */ person) =>
       h(
@@ -71,20 +70,22 @@ function here() {
   );
 }
 
-/** @param {Person} person @param {string} change */
+/** @typedef {Extract<import('../../wire.js').Command, {kind: 'member'}>['change']} MemberChange */
+
+/** @param {Person} person @param {MemberChange} change */
 const change = ({ id, name }, change) => command({ kind: 'member', ...(id ? { id } : { name }), change });
 
 /** @param {{person: Person, role: string}} member @param {() => unknown} reload */
 function memberRow({ person, role }, reload) {
   const [{ name }, isYou, isOwner] = [person, visit.room?.isYou(person), visit.may('manage')];
-  /** @param {string} what @param {[title: string, about: string, verb: string]} [question] */
+  /** @param {MemberChange} what @param {[title: string, about: string, verb: string]} [question] */
   const apply = (what, question) => async () => {
     if ((question && !(await confirm(...question))) || !(await change(person, what))) return;
     reload();
     checkWall();
   };
   /** @type {import('../../ui/overlays.js').MenuItem[]} */
-  const roles = ['dj', 'guest', 'listener'].map(
+  const roles = /** @type {const} */ (['dj', 'guest', 'listener']).map(
     (other) => isOwner && other !== role && ['artist', `Make ${ROLES[other]}`, apply(other)],
   );
   const ban =

@@ -135,6 +135,7 @@ function entryRow(list, item, index) {
   const drop = () => attempt(async () => remove(item, await follower()));
   /** @param {number} before @param {number} to */
   const move = async (before, to) => {
+    /** @type {import('../../wire.js').Command} */
     const back = { kind: 'move', entry, before: await follower() };
     if (await command({ kind: 'move', entry, before })) toast(`${title} is number ${to + 1} now`, () => command(back));
   };
@@ -176,7 +177,6 @@ function entryRow(list, item, index) {
 }
 
 export async function playedView() {
-  /** @type {{entries: Entry[]}} */
   const { entries } = await nodes.post('/web/queue', { room: visit.code, history: true });
   const save = !isGuest() && button('Save as a playlist', () => newPlaylist({ room: visit.code, evening: true }));
   const rows = entries.map((entry) => songRow(asRow(entry), { detail: `added by ${visit.nameOf(entry.added_by)}` }));

@@ -1,0 +1,76 @@
+// What each POST takes and returns. The routes that are spelled out here have no protobuf messages; see cluster/src/web.
+
+import type { Person, RoomState } from './api.js';
+import type { Account, Invite, Preview, RoomSummary, TimedEntry } from './types.js';
+import type { Methods } from './wire.js';
+
+type Call<Request, Reply = Empty> = { request: Request; reply: Reply };
+type Empty = Record<never, never>;
+type Keys<T> = T extends unknown ? keyof T : never;
+type Field<T, Name> = T extends unknown ? T[Name & keyof T] : never;
+
+/** Refuses unknown fields, which the node would ignore. By itself, tsc overlooks those in variables and spreads. */
+export type Exact<Given, Wanted> = Given & NoInfer<Known<Given, Wanted>>;
+type Known<Given, Wanted> = Given extends (infer Item)[]
+  ? Known<Item, Field<Wanted, number>>[]
+  : Given extends object
+    ? { [Name in keyof Given]: Name extends Keys<Wanted> ? Known<Given[Name], Field<Wanted, Name>> : never }
+    : Given;
+
+type NodeStatus = { id: number; address: string; role: string; alive: boolean; is_drained: boolean };
+type Services = Methods & { 'Cluster/Status': Call<Empty, { nodes: NodeStatus[] }> };
+export type Method = keyof Services;
+export type Request<Name extends Method> = Services[Name]['request'];
+export type Reply<Name extends Method> = Services[Name]['reply'];
+
+export type SessionRequest =
+  | { action: 'resume'; salt: string }
+  | { action: 'renew'; renewal: string }
+  | { action: 'enter'; name: string; invite: string; attempt: string }
+  | { action: 'log_in'; name: string; password: string; attempt: string }
+  | { action: 'register' | 'recover'; name?: string; password: string; invite?: string; attempt: string }
+  | { action: 'redeem'; secret: string; attempt: string };
+type Login = { access_token: string; lifetime_secs: number; person: Person; renewal?: string };
+
+type Device = { id: string; name: string; seen_unix: number; is_this: boolean };
+type Purpose = 'account' | 'operator' | { reset: string };
+type AccountCall =
+  | Call<{ action: 'show' }, { person: Account; devices: Device[] }>
+  | Call<{ action: 'rename'; name: string }>
+  | Call<{ action: 'set_password'; old: string; password: string }>
+  | Call<{ action: 'log_out'; device: string }>
+  | Call<{ action: 'delete'; person: string }>
+  | Call<{ action: 'people' }, { people: Account[] }>
+  | Call<{ action: 'invites' }, { invites: Invite[] }>
+  | Call<{ action: 'invite'; purpose: Purpose; secret: string; lifetime_secs: number }, { invite: Invite }>
+  | Call<{ action: 'withdraw'; invite: string }>;
+
+export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } & {
+  '/web/accept': Call<{ invite: string }>;
+  '/web/account': AccountCall;
+  '/web/address': Call<Empty, { public_url: string | null; origins: string[] }>;
+  '/web/create': Call<{ name: string; session: string; user?: string }, { room: string }>;
+  '/web/invites': Call<
+    { room: string; role: string; secret: string; uses: number; lifetime_secs: number },
+    { public_url: string | null; expires_unix: number }
+  >;
+  '/web/logout': Call<Empty>;
+  '/web/members': Call<{ room: string }, { members: RoomState['members']; banned: Person[] }>;
+  '/web/preview': Call<{ invite?: string }, Preview>;
+  '/web/qr': Call<{ text: string }, { rows: string[] }>;
+  '/web/queue': Call<
+    { room: string; offset?: number; history?: boolean; entry?: number; title?: string },
+    { entries: TimedEntry[]; total: number }
+  >;
+  '/web/rooms': Call<Empty, { rooms: RoomSummary[] }>;
+  '/web/search': Call<
+    { room: string; words: string; offset?: number },
+    { songs: { track: string; title: string; artist: string; length_ms: number }[]; more: boolean }
+  >;
+  '/web/session': Call<SessionRequest, { login: Login | null; needs_login: boolean }>;
+  '/web/wall': Call<{ room: string; key: string; create?: boolean }, { secret: string | null }>;
+};
+
+/** The reply of the call that a request selects among those of one route. */
+export type ReplyTo<Calls, Given> =
+  Calls extends Call<infer Wanted, infer Answer> ? (Given extends Wanted ? Answer : never) : never;
