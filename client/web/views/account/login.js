@@ -66,7 +66,7 @@ export async function registerView() {
 /** @param {string} secret */
 function setup(secret) {
   const claim = !secret && [
-    field('Claim code', 'claim', { spellcheck: false }),
+    field('Setup code', 'claim', { spellcheck: false }),
     h('p', 'quiet small', 'The server printed it when it started. It is also in the file “claim” in its data folder.'),
   ];
   return gate(
@@ -84,9 +84,9 @@ function passwordForm(action, secret, verb, fields) {
   return form(
     async ({ claim, name, password }) => {
       const invite = claim === undefined ? secret : claim.match(/[0-9a-f]{32}/i)?.[0];
-      if (invite === undefined) throw new Error('a claim code has 32 letters and digits');
+      if (invite === undefined) throw new Error('a setup code has 32 letters and digits');
       await nodes.admit({ action, attempt, invite, name, password }).catch((failure) => {
-        throw claim && failure.code === 'invite_void' ? new Error('this claim code is wrong or has expired') : failure;
+        throw claim && failure.code === 'invite_void' ? new Error('this setup code is wrong or has expired') : failure;
       });
       proceed();
     },
