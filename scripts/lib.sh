@@ -19,6 +19,12 @@ seconds() {
 # is_on TEXT: whether a variable sets a flag, as for the programs.
 is_on() { case ${1,,} in '' | 0 | f | false | n | no | off) return 1 ;; esac; }
 
+# not_run WHAT WHY: scripts/test repeats this at its end.
+not_run() {
+    note "not run: $1: $2"
+    [ -z "${NOT_RUN_LOG:-}" ] || say "$1: $2" >>"$NOT_RUN_LOG"
+}
+
 # The commit that this tree is of, if that is known. In an archive, git has put it here (.gitattributes).
 archived='$Format:%h$'
 commit() {
@@ -26,12 +32,8 @@ commit() {
     elif [[ $archived =~ ^[0-9a-f]+$ ]]; then echo "$archived"; fi
 }
 
-# Debian packages that building needs, and those that the tests need besides.
+# Debian packages that building needs.
 build_packages=(gcc pkg-config libasound2-dev libopus-dev)
-test_packages=(
-    caddy chromium curl dbus-bin dbus-daemon e2fsprogs ffmpeg git iproute2 lame libasound2-plugins libfaketime mount nginx-light pebble
-    pipewire pipewire-pulse pulseaudio pulseaudio-utils python3 shellcheck strace tcpdump wireplumber
-)
 
 # install PACKAGE...: what of these Debian packages is missing.
 install() {
@@ -45,6 +47,34 @@ install() {
     note "installing ${missing[*]}"
     { apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends "${missing[@]}"; } >&2 ||
         die "could not install ${missing[*]}"
+}
+
+# download_packages DIR PACKAGE...: only root may update the system's package lists, so outdated ones are replaced by private ones.
+download_packages() (
+    cd "$1" && mkdir -p lists/partial || exit
+    local private=(apt-get -q -o "Dir::State::Lists=$1/lists" -o "Dir::Cache=$1")
+    apt-get -q download "${@:2}" 2>/dev/null || { "${private[@]}" update && "${private[@]}" download "${@:2}"; }
+)
+
+# unpack_server PROGRAM [PACKAGE...]: puts a server on the PATH, from these Debian packages or the one of its name. Installing
+# them would enable a service, so they are unpacked below target/tools, and only missing shared libraries are installed.
+unpack_server() {
+    local program=$1 root archive libraries
+    [ $# -eq 1 ] || shift
+    root=$(realpath -m "${CARGO_TARGET_DIR:-target}/tools/$program")
+    PATH=$PATH:/usr/sbin:$root/usr/bin:$root/usr/sbin
+    ! command -v "$program" >/dev/null || return 0
+    command -v apt-get >/dev/null || { note "not a Debian system: put $program on the PATH yourself"; return; }
+    note "unpacking $* into $root"
+    rm -rf "$root/download"
+    mkdir -p "$root/download"
+    download_packages "$root/download" "$@" >&2 || die "could not download $*; put $program on the PATH"
+    for archive in "$root"/download/*.deb; do
+        mapfile -t libraries < <(dpkg-deb --field "$archive" Depends | tr , '\n' | awk '$1 ~ /^lib/ && $1 !~ /^libjs-|-tools$/ { print $1 }')
+        install "${libraries[@]}"
+    done
+    for archive in "$root"/download/*.deb; do dpkg-deb --extract "$archive" "$root"; done
+    rm -r "$root/download"
 }
 
 # node_packages NAME@VERSION...: has npm put these into target/node, unless they are there.
@@ -87,15 +117,36 @@ cargo_tool() {
     cargo install --locked --debug --root "$root" "$1@$2" >&2 || die "could not install $1"
 }
 
+# The release whose lints and formatting the tree satisfies. Other releases have other lints, so theirs only warn.
+checked_rust=1.95
+is_checked_rust() { [[ $(rustc --version) = "rustc $checked_rust."* ]]; }
+
 need_rust() {
     command -v cargo >/dev/null || PATH=$PATH:${CARGO_HOME:-$HOME/.cargo}/bin
     command -v cargo >/dev/null || die "Rust is missing; see https://rustup.rs"
     # `--version` names it. Only the programs themselves are built again when it changes, not their libraries.
     JAM_COMMIT=$(commit)
     export JAM_COMMIT
+    clippy=(cargo clippy --locked --workspace --all-targets --)
+    if is_checked_rust; then
+        clippy+=(-D warnings)
+    else
+        clippy+=(--cap-lints warn)
+        # Unlike RUSTFLAGS, a wrapper shares the compiled dependencies with plain cargo commands.
+        export RUSTC_WORKSPACE_WRAPPER=${RUSTC_WORKSPACE_WRAPPER:-$PWD/scripts/test.d/cap-lints}
+    fi
 }
 
-clippy=(cargo clippy --locked --workspace --all-targets -- -D warnings)
+check_clippy() {
+    is_checked_rust || not_run "Rust lints as errors" "needs Rust $checked_rust"
+    "${clippy[@]}"
+}
+
+check_format() {
+    ! cargo fmt --all --check || return 0
+    ! is_checked_rust || die "the formatting is off; run scripts/fix"
+    not_run "Rust formatting differences as errors" "needs Rust $checked_rust"
+}
 
 # build [PROGRAM...]: jam, jamd and these programs, into target/debug. Every script selects the whole workspace: another
 # selection gives the dependencies other features, and cargo builds them again.

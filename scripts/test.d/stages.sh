@@ -8,18 +8,71 @@ bin=$target/debug
 realtime='binary(/^(browser|failover|sound)$/) | test(/^cluster_script::the_(walk|demo)_/) | test(/^listening::a_hand_off_/)'
 waiting='binary(/^(commands|nodes|system)$/)'
 
-# Runs the executables that the stage `build` has listed, without taking cargo's lock.
-tests() { cargo nextest run --binaries-metadata "$target/tests.json" "$@"; }
+need_nextest() { cargo_tool cargo-nextest 0.9.132; }
+need_node() { command -v node >/dev/null || install nodejs; }
 
-# skip WHAT: this machine lacks root or a kernel feature.
+need_browser() {
+    command -v chromium >/dev/null || install chromium
+    need_puppeteer
+}
+
+need_fault_tools() {
+    install libfaketime strace
+    [ "$(id -u)" -ne 0 ] || install e2fsprogs mount
+}
+
+need_sound_servers() {
+    install libasound2-plugins pulseaudio-utils
+    unpack_server pipewire-pulse pipewire-bin pipewire-pulse
+    unpack_server wireplumber
+    unpack_server pulseaudio
+}
+
+# prepare STAGE: gets what the stage needs. Stages that are scripts of their own do so themselves.
+prepare() {
+    case $1 in
+    page) need_node ;;
+    clippy) install "${build_packages[@]:?}" ;;
+    build) install "${build_packages[@]}"; need_nextest ;;
+    fuzz-targets) install python3 ;;
+    unit) install ffmpeg lame python3; need_fault_tools; need_node ;;
+    processes)
+        install curl dbus-bin dbus-daemon ffmpeg git iproute2 python3 xz-utils
+        need_fault_tools
+        need_node
+        unpack_server caddy
+        unpack_server nginx
+        unpack_server pebble
+        ;;
+    app) install ffmpeg libfaketime python3; need_browser; unpack_server nginx ;;
+    scenarios | all-scenarios | planted) install ffmpeg; need_fault_tools ;;
+    realtime) install curl ffmpeg; need_browser; need_sound_servers ;;
+    web) install ffmpeg hyperrogue-music iproute2; need_browser ;;
+    ignored)
+        prepare web
+        need_sound_servers
+        install curl python3
+        unpack_server snapclient
+        unpack_server snapserver
+        ;;
+    esac
+}
+
+# Runs the executables that the stage `build` has listed, without taking cargo's lock.
+tests() {
+    need_nextest
+    cargo nextest run --binaries-metadata "$target/tests.json" "$@"
+}
+
+# skip WHAT WHY: this machine lacks root or a kernel feature.
 skip() {
-    ! is_on "${CI:-}" || die "cannot run $1"
-    note "not run here: $1"
+    not_run "$@"
+    ! is_on "${CI:-}" || die "CI must run $1"
 }
 
 stage_check() { scripts/check --no-clippy; }
-stage_clippy() { "${clippy[@]:?}"; }
-stage_format() { cargo fmt --all --check; }
+stage_clippy() { check_clippy; }
+stage_format() { check_format; }
 stage_page() { node --test --test-reporter=spec chaos/tests/page/*.test.js; }
 
 stage_build() {
@@ -29,6 +82,14 @@ stage_build() {
 }
 
 stage_compat() { scripts/compat check; }
+stage_signatures() { scripts/compat signatures; }
+
+stage_fuzz_targets() {
+    # After the stage `build`, this only lists the artifacts.
+    cargo build --locked --workspace --bins --tests --message-format json-render-diagnostics |
+        python3 -B scripts/test.d/fuzz_targets.py "$target/fuzz-targets"
+}
+
 simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --twice --keep "$target/sim" "${@:2}"; }
 stage_sim() { simulate 5..8; }
 stage_seeds() { simulate 9..108 && simulate 1..20 --edges 2; }
@@ -38,10 +99,11 @@ stage_processes() { tests --test-threads $((2 * $(nproc))) -E "($waiting) - ($re
 stage_realtime() { tests --test-threads 1 -E "$realtime"; }
 
 stage_eavesdrop() {
+    [ "$(id -u)" -ne 0 ] || install iproute2
     if ip netns add "jam-test-$$" 2>/dev/null && ip netns delete "jam-test-$$"; then
         JAM_BIN=$bin scripts/eavesdrop
     else
-        skip "scripts/eavesdrop, which needs root and network namespaces"
+        skip scripts/eavesdrop "needs root and network namespaces"
     fi
 }
 
@@ -55,7 +117,7 @@ stage_scenarios() {
         if grep -q "^$name *yes" <<<"$possible"; then
             scenario "$name" --for 12
         else
-            skip "jam-chaos run $name (jam-chaos doctor says why)"
+            skip "jam-chaos run $name" "$(sed -n "s/^$name *no *//p" <<<"$possible")"
         fi
     done
 }
@@ -72,13 +134,19 @@ changed_packages() {
 
 stage_changed() {
     local package filter='binary(stories)'
-    for package in $(changed_packages); do filter+=" | package(=$package)"; done
+    prepare build
+    for package in $(changed_packages); do
+        filter+=" | package(=$package)"
+        case $package in
+        jam-audio | jam-client) install ffmpeg lame ;;
+        jam-files | jam-podcasts) install ffmpeg ;;
+        esac
+    done
     # `-p` would select other features and rebuild the dependencies.
     cargo nextest run --locked --workspace --lib --test stories --status-level slow -E "$filter"
 }
 
 stage_ignored() {
-    install hyperrogue-music snapclient snapserver
     PATH=$PATH:$target/tools/traefik/bin
     command -v traefik >/dev/null || micromamba create -qy -p "$target/tools/traefik" -c conda-forge traefik=3.7 ||
         die "install Traefik 3, or micromamba"
@@ -91,7 +159,7 @@ stage_ignored() {
 }
 
 stage_web() { tests --profile ignored --run-ignored all -E 'binary(browser) | test(/^web_(api|core)::/)'; }
-stage_app() { JAM_BIN=$bin node --test --test-reporter=spec chaos/tests/app/{cdn,journeys,listening}.test.js; }
+stage_app() { JAM_BIN=$bin node --test --test-concurrency=1 --test-reporter=spec chaos/tests/app/*.test.js; }
 stage_subsonic() { JAM_BIN=$bin scripts/test.d/subsonic; }
 stage_views() { JAM_BIN=$bin scripts/test.d/web; }
 stage_demo() { JAM_BIN=$bin scripts/demo --headless; }
