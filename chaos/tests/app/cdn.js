@@ -58,7 +58,7 @@ export async function start(flags, env) {
   const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((it) => `${it}_temp_path ${it};`).join('');
   const main = `daemon off; master_process off; pid pid; events { worker_connections 8192; }`;
   writeFileSync(`${dir}/nginx.conf`, `${main} http { access_log off; ${folders}\n${site} }`);
-  const child = trio.spawn('nginx', '/usr/sbin/nginx', ['-p', dir, '-c', 'nginx.conf', '-e', 'stderr']);
+  const child = trio.spawn('nginx', 'nginx', ['-p', dir, '-c', 'nginx.conf', '-e', 'stderr']);
   nginx = `http://127.0.0.1:${port}`;
   await until('nginx', () => child.isRunning() && fetch(nginx).catch(() => null));
 }
