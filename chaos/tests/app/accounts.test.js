@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
-import { writeCollection } from './collection.js';
+import { copyCollection } from './collection.js';
 import { PASSWORD, Server } from './server.js';
 import { Tab } from './tab.js';
 
@@ -11,7 +11,7 @@ const server = new Server();
 let browser, ann, laptop, phone;
 
 before(async () => {
-  writeCollection(server.music, 2, 3, { secs: 400 });
+  copyCollection(server.dir);
   await server.start();
   server.claimAndScan();
   browser = await launch('chromium');
@@ -145,11 +145,16 @@ test('an operator resets the password, and the account deletes itself', async ()
 test('the link of `jam host` logs one browser in, and leaves the address bar', async (context) => {
   const hosted = new Server();
   context.after(() => hosted.kill('SIGINT').then(() => hosted.remove()));
-  writeCollection(hosted.music, 1, 3);
+  const titles = copyCollection(hosted.dir).songs.map(({ title }) => title);
   const link = await hosted.host();
   await laptop.load(link);
   await laptop.says('#tab-server');
-  await laptop.says('.now-card', 'The Night Ferries');
+  await laptop.says('.now-card');
+  await laptop.waitFor(
+    'a song of the collection',
+    (titles) => titles.some((title) => document.querySelector('.now-card').textContent.includes(title)),
+    titles,
+  );
   assert.equal(laptop.page.url(), link.split('#')[0]);
   await phone.load(link);
   await phone.says('h1', 'This login link has ended');

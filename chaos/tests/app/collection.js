@@ -1,8 +1,16 @@
-// A music folder of made-up albums: short tones in WAV files, and generated covers.
+// Made-up music: the test collection for journeys, and WAV files where a test or benchmark chooses the tags or the size.
 
-import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { deflateSync, gzipSync } from 'node:zlib';
+
+/** Puts the test collection into `dir`/Music, and returns its manifest. */
+export function copyCollection(dir) {
+  execFileSync(fileURLToPath(new URL('../../../scripts/collection', import.meta.url)), [dir]);
+  return JSON.parse(readFileSync(`${dir}/manifest.json`, 'utf8'));
+}
 
 const RATE = 8_000;
 const COVER_SIDE = 400;

@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
-import { writeCollection, writeSong } from './collection.js';
+import { copyCollection, writeSong } from './collection.js';
 import { PASSWORD, Server } from './server.js';
 import { Tab } from './tab.js';
 
 const HOSTILE = '<img src=x onerror=alert(1)>';
 const name = process.env.WEB_BROWSER ?? 'chromium';
 const server = new Server();
-let browser, ann, sam, link, broken;
+let collection, browser, ann, sam, link, broken;
 
 /** Each step builds on the previous one. */
 const step = (title, run) =>
@@ -22,7 +22,7 @@ const step = (title, run) =>
   });
 
 before(async () => {
-  writeCollection(server.music, 4, 3, { secs: 400 });
+  collection = copyCollection(server.dir);
   writeSong(`${server.music}/odd/1.wav`, { title: HOSTILE, artist: HOSTILE, album: HOSTILE });
   await server.start(process.env.BASE_PATH);
   browser = await launch(name);
@@ -36,26 +36,43 @@ step('the first account needs the claim, and sees the scan and the nodes', async
   await ann.fill('#name', 'Ann');
   await ann.fill('#password', PASSWORD);
   await ann.tap('#come-in');
-  await ann.says('[role=alert]', 'claim code is wrong');
+  await ann.says('[role=alert]', 'setup code is wrong');
   await ann.audit('setup');
   await ann.fill('#claim', server.claim);
   await ann.tap('#come-in');
   await ann.tap('#tab-server');
-  await ann.says('#view', '13 songs');
+  await ann.says('#view', `${(collection.songs.length + 1).toLocaleString('en')} songs`);
   await ann.audit('server');
   await ann.tap('.chips a', 'Nodes');
   await ann.says('#nodes', 'Leader');
 });
 
+step('the library shows covers, markup as text, and the last disc of a long album', async () => {
+  await ann.tap('#tab-library');
+  await ann.says('#total', `${collection.albums.length + 1} albums`);
+  await ann.waitFor(
+    'the covers of the first four albums',
+    (covered) => {
+      const cards = [...document.querySelectorAll('.card')].slice(0, 4);
+      const isRight = (card) =>
+        card.querySelector('img')?.naturalWidth > 0 === covered.some((title) => card.textContent.includes(title));
+      return cards.filter(isRight).length === 4;
+    },
+    collection.albums.filter(({ cover }) => cover).map(({ title }) => title),
+  );
+  await ann.audit('albums');
+  await ann.scrollTo('.card', HOSTILE);
+  const { title, titles } = collection.albums.find(({ discs }) => discs === 3);
+  await ann.scrollTo('.card', title);
+  await ann.tap('.card a', title);
+  await ann.says('.hero', `${titles.length} songs`);
+  await ann.scrollTo('#view li', titles.at(-1));
+  await ann.says('#view li', '3.12');
+});
+
 step('an album plays, and navigation keeps the page and its player', async () => {
   await ann.run(() => Object.assign(window, { isSameDocument: true }) && null);
   await ann.tap('#tab-library');
-  await ann.says('.card', HOSTILE);
-  await ann.waitFor(
-    'four covers',
-    () => [...document.querySelectorAll('.card img')].filter((it) => it.naturalWidth > 0).length === 4,
-  );
-  await ann.audit('albums');
   await ann.tap('.card a', 'Amber Harbour');
   await ann.tap('#play-all');
   await ann.says('#title', 'Velvet Gardens');

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { writeCollection, writeSong } from './collection.js';
+import { copyCollection, writeSong } from './collection.js';
 import { alone, ann, party, sam, server, start, stop, visited } from './pair.js';
 import { HOSTILE, LINES, writeLyrics } from './words.js';
 
@@ -20,9 +20,9 @@ const showsLine = (tab, text) =>
   );
 
 before(async () => {
-  writeCollection(server.music, 12, 3, { covers: 1 });
-  writeLyrics(`${server.music}/0/1.lrc`, [...LINES, HOSTILE]);
-  writeFileSync(`${server.music}/0/2.lrc`, [...LINES, ...LINES, ...LINES].join('\n'));
+  const [timed, untimed] = copyCollection(server.dir).songs;
+  writeLyrics(`${server.music}/${timed.path}.lrc`, [...LINES, HOSTILE]);
+  writeFileSync(`${server.music}/${untimed.path}.lrc`, [...LINES, ...LINES, ...LINES].join('\n'));
   writeSong(`${server.music}/rude/1.wav`, { title: 'Rude Words', artist: 'Sailors', explicit: true });
   await start();
 });
@@ -107,7 +107,7 @@ test('similar songs lead to a radio, and likes to a mix', async () => {
   await ann.says('#view h2', 'Similar artists');
   await ann.choose('More about Paper Rivers', 'Like');
   await ann.choose('More about Paper Rivers', 'More like this');
-  // The only other album of the same genre.
+  // The only other artist of the same genre.
   await ann.says('#similar li', 'Fern Arcade');
   await ann.audit('similar');
   await ann.tap('#start-radio');

@@ -2,17 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { statSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
-import { writeCollection } from './collection.js';
+import { copyCollection } from './collection.js';
 import { Server, until } from './server.js';
 import { Tab } from './tab.js';
 
 const server = new Server();
-let browser, tab;
+let browser, tab, firstBytes;
 
 before(async () => {
-  writeCollection(server.music, 2, 3, { secs: 60 });
+  firstBytes = statSync(`${server.music}/${copyCollection(server.dir).songs[0].path}`).size;
   const tone = ['-v', 'error', '-f', 'lavfi', '-i', 'sine=d=20', '-c:a', 'alac'];
   execFileSync('ffmpeg', [...tone, `${server.music}/Lossless.m4a`]);
   await server.start(process.env.BASE_PATH);
@@ -34,7 +35,7 @@ function unreliableNetwork() {
       throw new TypeError('lost');
     }
     if (!url.includes('/web/sound/') || window.transfers.push(answer.status) > 1) return answer;
-    return new Response((await answer.blob()).slice(0, 10_000), answer);
+    return new Response((await answer.blob()).slice(0, 5_000), answer);
   };
 }
 
@@ -49,7 +50,7 @@ const hears = (secs) =>
   tab.waitFor(`second ${secs}`, (secs) => document.getElementById('download-audio').currentTime > secs, secs);
 
 test('a download resumes, and stops at the size limit until that is raised', async () => {
-  await tab.run(() => localStorage.setItem('jam.download-limit', 2e6));
+  await tab.run((bytes) => localStorage.setItem('jam.download-limit', bytes), firstBytes + 1_000);
   await tab.tap('#tab-library');
   await tab.tap('.card a', 'Amber Harbour');
   await download('0');

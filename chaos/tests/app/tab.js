@@ -55,6 +55,19 @@ export class Tab {
     return this.waitFor(`${selector} to say "${text}"`, has, selector, text);
   }
 
+  /** Pages through the view, since a long list has elements only for the rows in sight. */
+  scrollTo(selector, text) {
+    const has = (selector, text) => {
+      if ([...document.querySelectorAll(selector)].some((it) => it.innerText.includes(text))) return true;
+      const view = document.getElementById('view');
+      const before = view.scrollTop;
+      view.scrollTop += view.clientHeight / 2;
+      if (view.scrollTop === before) view.scrollTop = 0;
+      return new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(false))));
+    };
+    return this.waitFor(`${selector} "${text}" to scroll into view`, has, selector, text);
+  }
+
   lacks(selector) {
     return this.waitFor(`${selector} to go`, (selector) => !document.querySelector(selector), selector);
   }
