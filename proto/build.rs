@@ -8,6 +8,7 @@ const JSON_FILES: &[&str] = &[
     "library.proto",
     "lyrics.proto",
     "offline.proto",
+    "order.proto",
     "playlists.proto",
     "plays.proto",
     "podcasts.proto",

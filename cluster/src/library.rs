@@ -4,6 +4,8 @@ pub(crate) mod budget;
 pub(crate) mod catalog;
 pub(crate) mod changes;
 pub(crate) mod details;
+pub(crate) mod members;
+pub(crate) mod order;
 pub(crate) mod playlists;
 pub(crate) mod queueing;
 pub(crate) mod radio;

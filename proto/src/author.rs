@@ -18,6 +18,9 @@ pub const RADIO: &str = "radio";
 /// The name under which autoplay adds songs.
 pub const AUTOPLAY: &str = "autoplay";
 
+/// People get random ids, so none has this one.
+const UPKEEP_ID: PersonId = PersonId(*b"jam-queue-upkeep");
+
 /// A reference to a person, which reads as the person's name. A clone shares the name.
 ///
 /// Whoever has logged in has an id, and the name is the one that [`People`](crate::people::People) has for it. An unverified person
@@ -34,6 +37,16 @@ impl Author {
     pub fn new(id: Option<PersonId>, name: &str) -> Self {
         let prefix = id.map_or(0, |id| (u128::from_be_bytes(id.0) >> 64) as u64);
         Self { prefix, person: Arc::new((id, name.into())) }
+    }
+
+    /// The author of the events that only keep a queue in step with its [order](crate::order).
+    pub(crate) fn upkeep() -> Self {
+        Self::new(Some(UPKEEP_ID), "the queue")
+    }
+
+    /// Whether its events only keep a queue in step with its order. They are no news to people.
+    pub fn is_upkeep(&self) -> bool {
+        self.id() == Some(UPKEEP_ID)
     }
 
     /// From the two fields that a message has for it.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::author::Author;
 use crate::ids::{EntryId, Revision, RoomCode, TrackId};
+use crate::level::FeatureLevel;
 use crate::loudness::Gain;
 use crate::rules::{MemberChange, Setting};
 use crate::time::{Flicks, SharedTime};
@@ -247,4 +248,21 @@ pub enum EventKind {
     },
     /// The room ended, and falls silent. By the cluster: it expired. No event follows.
     Closed,
+    /// The room's [order](crate::order) changed, and its queue did not.
+    OrderChanged,
+    /// Somebody took back their vote to skip.
+    VoteWithdrawn {
+        /// The current entry.
+        entry: EntryId,
+    },
+}
+
+impl EventKind {
+    /// The feature level that a watcher has to state to be sent this. Watchers state none below [`FeatureLevel::LISTS`].
+    pub fn watcher_level(&self) -> FeatureLevel {
+        match self {
+            Self::OrderChanged | Self::VoteWithdrawn { .. } => FeatureLevel::LISTS,
+            _ => FeatureLevel::FIRST,
+        }
+    }
 }

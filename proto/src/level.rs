@@ -52,8 +52,10 @@ impl FeatureLevel {
     pub const GUESTS: Self = Self(10);
     /// The library and the cursors of rooms; playlists, likes, plays and the devices that sound.
     pub const LIBRARY: Self = Self(11);
+    /// Rooms play requests and then a whole list; upvotes; a skip by vote needs two votes among several people.
+    pub const LISTS: Self = Self(12);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(11);
+    pub const CURRENT: Self = Self(12);
 }
 
 impl fmt::Display for FeatureLevel {
@@ -81,6 +83,11 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::AddNode(add) if add.is_edge => FeatureLevel::LIBRARY,
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::ChangeOrder(_))) =>
+        {
+            FeatureLevel::LISTS
+        }
         Op::Library(_) | Op::Playlists(_) | Op::Speakers(_) | Op::Plays(_) => FeatureLevel::LIBRARY,
         Op::SetSetting(_) => FeatureLevel::LIBRARY,
         Op::HoldLevel(_) => FeatureLevel::HOLD,

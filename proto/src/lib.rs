@@ -64,6 +64,7 @@
 //! - [`settings`]: the caps and other settings of a cluster.
 //! - [`people`]: accounts, guests, devices and invites, and who may do what.
 //! - [`library`]: the catalog of songs, and who sees which.
+//! - [`order`]: the requests and the list that a room plays.
 //! - [`playlists`]: playlists, likes and follows.
 //! - [`speakers`] and [`plays`]: which devices of an account sound, and what people have heard.
 //! - [`error_code`]: why something was not done, as nodes, clients and judges call it.
@@ -85,6 +86,7 @@ pub mod level;
 pub mod library;
 pub mod limits;
 pub mod loudness;
+pub mod order;
 pub mod people;
 pub mod place;
 #[cfg(feature = "planted")]

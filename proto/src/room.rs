@@ -149,11 +149,8 @@ impl Room {
             self.resume(floor.clamp(self.last_effective, at), at, turnover);
         }
         self.play_on(at, turnover);
-        let action = self.change(event, at, turnover).map(|what| LastAction {
-            by: event.by.clone(),
-            what,
-            at,
-        });
+        let action = self.change(event, at, turnover).filter(|_| !event.by.is_upkeep());
+        let action = action.map(|what| LastAction { by: event.by.clone(), what, at });
         match action.as_ref().map(|action| action.what) {
             Some(Action::Played) => self.stopped = None,
             Some(Action::Paused | Action::PausedNobodyListening) => self.stopped = action.clone(),
@@ -201,7 +198,9 @@ impl Room {
     /// What an event changes at `at`, up to which the room has played on.
     fn change(&mut self, event: &Event, at: SharedTime, turnover: &mut Turnover) -> Option<Action> {
         match &event.kind {
-            EventKind::Created { .. } | EventKind::EpochBumped { .. } => None,
+            EventKind::Created { .. } | EventKind::EpochBumped { .. } | EventKind::OrderChanged => {
+                None
+            }
             EventKind::Renamed { name } => {
                 self.name.clone_from(name);
                 None
@@ -248,6 +247,7 @@ impl Room {
                 self.skip(*entry, at, turnover)
             }
             EventKind::Voted { .. }
+            | EventKind::VoteWithdrawn { .. }
             | EventKind::Noted { .. }
             | EventKind::Configured(_)
             | EventKind::MemberChanged { .. } => {

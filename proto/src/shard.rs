@@ -13,6 +13,7 @@ mod lifetimes;
 mod lost;
 mod nodes;
 mod opening;
+mod orders;
 mod people;
 mod playlists;
 mod plays;
@@ -189,7 +190,9 @@ impl Shard {
             Some(Op::TimeMark(log::TimeMark {})) => Ok(Applied::only(Outcome::Nothing)),
             None => Err(Malformed::Missing("the operation")),
         };
-        applied.unwrap_or_else(|_| Applied::only(Outcome::Nothing))
+        let mut applied = applied.unwrap_or_else(|_| Applied::only(Outcome::Nothing));
+        self.settle_orders(&mut applied, times);
+        applied
     }
 
     fn raise_level(&mut self, raise: &log::RaiseLevel, times: Times) -> Applied {
@@ -211,6 +214,7 @@ impl Shard {
 
     /// Gives a room its next event, and keeps true all that is counted of rooms.
     fn append(&mut self, code: &RoomCode, kind: EventKind, by: &Author, times: Times) -> Event {
+        self.follow_event(code, &kind, times);
         let room = Arc::make_mut(self.rooms.get_mut(code).expect("the caller has found the room"));
         let (before, mut turnover) = (weight::of(room), Turnover::default());
         let event = room.append(kind, by, times.stamp, times.effective_in(room), &mut turnover);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use jam_link::Options;
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::watch_message::Kind;
 use jam_proto::wire::v1::{ListRoomsRequest, WatchRequest};
@@ -88,7 +89,12 @@ async fn first_after(
     room: &str,
     after_revision: u64,
 ) -> anyhow::Result<Kind> {
-    let request = WatchRequest { cluster_id: Vec::new(), room: room.to_owned(), after_revision };
+    let request = WatchRequest {
+        cluster_id: Vec::new(),
+        room: room.to_owned(),
+        after_revision,
+        level: FeatureLevel::CURRENT.0,
+    };
     let mut stream = node.watch(request).await?.into_inner();
     loop {
         let message = stream.message().await?.context("the node ended the stream")?;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::watch_message::Kind;
@@ -96,7 +97,12 @@ impl Watcher {
     }
 
     async fn watch(&mut self, room: String, after_revision: u64) -> String {
-        let request = wire::WatchRequest { cluster_id: Vec::new(), room, after_revision };
+        let request = wire::WatchRequest {
+            cluster_id: Vec::new(),
+            room,
+            after_revision,
+            level: FeatureLevel::CURRENT.0,
+        };
         let mut rooms = RoomsClient::new(self.nodes.current());
         match timeout(FIRST_ANSWER_TIMEOUT, rooms.watch(request)).await {
             Ok(Ok(stream)) => self.follow(stream.into_inner()).await,

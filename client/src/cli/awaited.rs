@@ -45,6 +45,7 @@ impl Awaited {
             | EventKind::Skipped { .. }
             | EventKind::WentBack { .. }
             | EventKind::Voted { .. }
+            | EventKind::VoteWithdrawn { .. }
             | EventKind::Jumped { .. }
             | EventKind::EpochBumped { .. } => Self::Player,
             EventKind::Enqueued { .. }
@@ -52,6 +53,7 @@ impl Awaited {
             | EventKind::Moved { .. }
             | EventKind::Noted { .. }
             | EventKind::Cleared
+            | EventKind::OrderChanged
             | EventKind::Shuffled { .. } => Self::Queue,
             EventKind::Created { .. }
             | EventKind::Configured(_)

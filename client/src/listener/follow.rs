@@ -21,6 +21,7 @@ use jam_link::Backoff;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Event;
 use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::room::Room;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::watch_message::Kind;
@@ -124,6 +125,7 @@ impl Follower {
                 cluster_id: self.config.cluster.clone(),
                 room: self.config.code.as_str().to_owned(),
                 after_revision: if self.start_over { 0 } else { known },
+                level: FeatureLevel::CURRENT.0,
             },
         }
     }

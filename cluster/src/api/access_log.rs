@@ -29,6 +29,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.Lyrics",
     "jam.v1.Machines",
     "jam.v1.Offline",
+    "jam.v1.Order",
     "jam.v1.Playlists",
     "jam.v1.Plays",
     "jam.v1.Podcasts",

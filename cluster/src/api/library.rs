@@ -6,8 +6,11 @@ use std::sync::Arc;
 use jam_proto::command::Rejection;
 use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::library::{Cursor, GroupKind, ItemId, Selection, Viewer};
+use jam_proto::order::RowId;
 use jam_proto::people::Denial;
+use jam_proto::room::Room;
 use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1 as log;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::v1::library_server::Library;
@@ -27,6 +30,8 @@ use crate::songs::blobs::Blobs;
 
 /// Songs that one request removes. Their ids fit into one operation.
 const REMOVED_MAX: usize = 10_000;
+/// Each takes a look through all requests of the room.
+const ALBUMS_LISTED_MAX: usize = 100;
 
 pub(crate) struct LibraryService {
     pub queueing: Queueing,
@@ -131,11 +136,7 @@ impl LibraryService {
             let entries: Vec<_> = cursor.queued(room, now).map(|(entry, _)| entry.0).collect();
             (!cursor.has_ended || !entries.is_empty()).then(|| RoomCursor {
                 cursor: cursor.id.0,
-                id: match Selection::parse(&cursor.plan.selection) {
-                    // The id of a playlist is also its link.
-                    Some(Selection::Playlist(_)) => String::new(),
-                    _ => cursor.plan.selection.clone(),
-                },
+                id: rows::shown_id(&cursor.plan.selection),
                 title: cursor.plan.title.clone(),
                 shuffle: cursor.plan.seed != 0,
                 background: cursor.plan.background,
@@ -157,7 +158,13 @@ impl LibraryService {
             guests_search: library.guests_search,
             exclude_explicit: library.excludes_explicit,
             region: library.region.to_string(),
-            cursors: library.cursors.iter().filter_map(shown).chain(station).collect(),
+            cursors: library
+                .cursors
+                .iter()
+                .filter_map(shown)
+                .chain(cursors_of_order(state, room, now))
+                .chain(station)
+                .collect(),
         })
     }
 
@@ -182,6 +189,46 @@ impl LibraryService {
             .read(|state| Some(rows::song(state, state.library().item(item)?)))
             .ok_or(ApiError::Unknown)
     }
+}
+
+/// The room's list, and the albums among its requests that are not yet queued in full.
+fn cursors_of_order(state: &Shard, room: &Room, now: SharedTime) -> Vec<RoomCursor> {
+    let order = state.stored_order(room.code()).and_then(|_| state.order_at(room.code(), now));
+    let Some(order) = order else { return Vec::new() };
+    let queue = room.queue_at(now.max(room.last_effective()));
+    let entries_of = |is_own: &dyn Fn(RowId) -> bool| -> Vec<u64> {
+        queue
+            .iter()
+            .filter(|it| order.row_of(it.id).is_some_and(is_own))
+            .map(|it| it.id.0)
+            .collect()
+    };
+    let list = order.list().map(|list| RoomCursor {
+        cursor: list.id,
+        id: rows::shown_id(&list.plan.selection),
+        title: list.plan.title.clone(),
+        shuffle: list.seed != 0,
+        background: true,
+        by: list.by.to_string(),
+        entries: entries_of(&|row| row.key().is_some()),
+    });
+    let albums = order.groups.iter().take(ALBUMS_LISTED_MAX).filter_map(|group| {
+        let own = || order.current.iter().chain(&order.requests).filter(|it| it.group == group.id);
+        let (ids, by) = (BTreeSet::from_iter(own().map(|row| row.id)), &own().next()?.by);
+        let entries = entries_of(&|row| ids.contains(&row));
+        (entries.len() < ids.len()).then(|| RoomCursor {
+            cursor: group.id,
+            id: rows::shown_id(&group.selection),
+            title: group.title.clone(),
+            shuffle: group.shuffle,
+            background: false,
+            by: by.to_string(),
+            entries,
+        })
+    });
+    let mut cursors: Vec<_> = list.into_iter().chain(albums).collect();
+    cursors.sort_by_key(|cursor| cursor.cursor);
+    cursors
 }
 
 fn items_to_remove(state: &Shard, viewer: &Viewer, ids: &[String]) -> Result<Vec<u32>, ApiError> {

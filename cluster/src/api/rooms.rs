@@ -203,6 +203,7 @@ impl Rooms for RoomsService {
             subscription: self.subscribe(&room).await?,
             room,
             cursor: if ours { request.after_revision } else { 0 },
+            level: FeatureLevel(request.level),
             intake: self.intake.clone(),
         };
         let hello = WatchHello {
@@ -259,7 +260,24 @@ impl RoomsService {
         if let Some(began) = began {
             began.end(Trace::of_reply(&reply), Step::Submit { has_parent: is_traced });
         }
+        if reply.rejection.is_none()
+            && matches!(command.command, Command::Skip { .. } | Command::Back { .. })
+        {
+            self.wait_for_song(&command.room, reply.revision, timeout / 2).await;
+        }
         Ok(reply)
+    }
+
+    /// The song that a command has chosen may have to be copied first. Its sender expects to see it playing.
+    async fn wait_for_song(&self, room: &RoomCode, revision: u64, patience: Duration) {
+        let (mut applied, deadline) = (self.hub.applied_changes(), Instant::now() + patience);
+        let is_switching = |shard: &Shard| {
+            let both = shard.stored_order(room).zip(shard.room(room));
+            both.is_some_and(|(order, room)| order.is_switching() || room.revision().0 < revision)
+        };
+        while self.group.read(is_switching) && timeout_at(deadline, applied.changed()).await.is_ok()
+        {
+        }
     }
 
     /// Whether a command is a ban that would end an invite which is still open.
@@ -309,7 +327,8 @@ impl RoomsService {
         let entries = |shard: &Shard| {
             let room =
                 shard.room(&command.room).filter(|room| walks || room.settings().counts_songs());
-            room.map_or(0, |room| room.entries())
+            let requests = shard.stored_order(&command.room).map_or(0, |it| it.requests.len());
+            room.map_or(0, |room| room.entries()).max(requests)
         };
         1 + self.group.read(entries) / ENTRIES_A_COMMAND
     }

@@ -11,6 +11,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{Stream, stream};
 use jam_proto::denial::Denial;
 use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::watch_message::Kind;
 use jam_proto::wire::v1::{Progress, WatchHello, WatchMessage};
 use tokio::sync::watch;
@@ -49,6 +50,8 @@ pub struct Watcher {
     pub subscription: Subscription,
     /// The revision that the watcher has; 0: nothing.
     pub cursor: u64,
+    /// It gets a snapshot instead of events above this level.
+    pub level: FeatureLevel,
     /// Whether clients are taken.
     pub intake: watch::Receiver<Intake>,
 }
@@ -125,13 +128,13 @@ impl Source {
                 ahead_since = None;
             }
             match next {
-                Next::Batch(batch) => {
+                Next::Batch(batch) if batch.level <= self.watcher.level => {
                     (self.watcher.cursor, self.is_closed) = (batch.last, batch.closes);
                     self.progress_at = Instant::now() + PROGRESS_EVERY;
                     self.watcher.subscription.deliver(&batch);
                     return Ok(Message::ready(batch.message.clone()));
                 }
-                Next::Missed => return Box::pin(self.snapshot()).await,
+                Next::Batch(_) | Next::Missed => return Box::pin(self.snapshot()).await,
                 Next::Ahead => {
                     let since = *ahead_since.get_or_insert_with(Instant::now);
                     let changed = changed(&mut self.watcher.subscription, &mut self.farewell);

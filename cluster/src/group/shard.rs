@@ -1,6 +1,7 @@
 //! One Raft group and its rooms, as the rest of a node sees it. Openraft's own types stay behind it.
 
 mod edge_lease;
+mod electorate;
 mod holders;
 mod inspect;
 mod propose;
@@ -65,6 +66,10 @@ pub trait Stamper: Send + Sync {
     /// How many of `people` do not listen to `room`.
     fn absent(&self, _room: &RoomCode, _people: &[Author]) -> usize {
         0
+    }
+    /// Whether a guest is connected to a node, or was within this time.
+    fn was_connected(&self, _guest: PersonId, _within: Duration) -> bool {
+        false
     }
     /// Whether a guest is known to be connected to no node, and so may be evicted.
     fn is_idle(&self, _guest: PersonId) -> bool {

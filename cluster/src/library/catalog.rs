@@ -22,6 +22,7 @@ use tonic::{Request, Response, Status};
 
 pub(crate) use self::groups::{changes_lists, group_row, is_listed};
 use self::lists::{ListKey, Lists};
+pub(crate) use self::lists::{expect_sortable, sorted_songs};
 use self::search::Searcher;
 use super::changes::{Changes, browsing_viewer};
 use super::rows;
@@ -168,7 +169,7 @@ fn expect_few_words(words: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
-fn page(offset: u32, limit: u32) -> Range<usize> {
+pub(super) fn page(offset: u32, limit: u32) -> Range<usize> {
     let limit = if limit == 0 { ROWS_DEFAULT } else { ROWS_MAX.min(limit as usize) };
     offset as usize..limit.saturating_add(offset as usize)
 }

@@ -99,6 +99,7 @@ impl PlaylistService {
             count,
             first_entry,
             revision: answer.revision,
+            left_out: 0,
         }))
     }
 }
@@ -109,16 +110,22 @@ impl wire::playlists_server::Playlists for PlaylistService {
         &self,
         request: Request<wire::CreatePlaylistRequest>,
     ) -> Reply<wire::PlaylistEdit> {
+        let room = Some(request.get_ref()).filter(|it| !it.evening).map(|it| it.room.clone());
         let (answer, reader) = self
             .commit(Requester::of(request.extensions()), Box::new(request.into_inner()))
             .await?;
         let list = reader.state.playlist_for(&reader.user, PlaylistId(answer.value)).ok();
         let count = list.map_or(0, |list| list.entries.len() as u32);
         let playlist = list.map(|list| reader.describe(list));
+        let now = self.changes.clock.now();
+        let in_room = move || room.map_or(0, |room| room_songs::count(&reader, &room, now) as u32);
+        // It was created, so no error may say that it was not.
+        let in_room = self.changes.compute(in_room).await.map_err(|_| ApiError::Unknown)?;
         Ok(Response::new(wire::PlaylistEdit {
             playlist,
             count,
             first_entry: count.min(1),
+            left_out: in_room.saturating_sub(count),
             revision: answer.revision,
         }))
     }

@@ -1,18 +1,24 @@
 //! Queues a song, or the first of many. The song is on a majority of the nodes before its entry is proposed.
 
+mod several;
+
 use std::sync::Arc;
 
 use jam_proto::command::Rejection;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::{EntryId, RoomCode};
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{GroupKind, Item, ItemId, ItemState, Selection, Viewer, in_play_order};
+use jam_proto::order::RowId;
 use jam_proto::playlists::{LIKES, User};
 use jam_proto::shard::{Answer, Shard};
+use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{Caller, CursorPlan, QueueItem};
 use jam_proto::wire::v1::{QueueReply, QueueRequest};
 
 use super::changes::{Changes, operation, viewer};
+use super::members::Members;
 use super::rows;
 use super::sources::Sources;
 use crate::error::api_error::ApiError;
@@ -26,16 +32,20 @@ const ATTEMPTS_MAX: usize = 8;
 pub(crate) struct Queueing {
     pub changes: Changes,
     pub sources: Arc<Sources>,
+    pub members: Arc<Members>,
 }
 
 /// How a selection can begin.
+#[derive(Default)]
 struct Start {
-    /// The first that works is taken.
-    attempts: Vec<QueueItem>,
+    /// Each with the song that it needs copied. The first that works is taken.
+    attempts: Vec<(ItemId, Kind)>,
     /// For a shuffle whose source does not answer.
-    copied: Option<QueueItem>,
-    following: u32,
-    unavailable: u32,
+    copied: Option<(ItemId, Kind)>,
+    /// It replaces the room's list or radio.
+    is_list: bool,
+    /// What is known of the answer beforehand.
+    reply: QueueReply,
 }
 
 impl Queueing {
@@ -56,33 +66,40 @@ impl Queueing {
             request.id =
                 likes.ok_or_else(|| Rejection::item_unknown(&"liked songs"))?.id.to_string();
         }
-        let planner = viewer.clone();
-        let start = self.changes.compute(move || Start::of(&state, &planner, &request)).await?;
-        let (following, unavailable) =
-            start.as_ref().map_or((0, 0), |it| (it.following, it.unavailable));
+        let (planner, members, now) =
+            (viewer.clone(), self.members.clone(), self.changes.clock.now());
+        let room = code.clone();
+        let plan = move || {
+            let mut start = Start::of(&state, &members, &planner, &request)?;
+            if start.is_list && earlier.is_none() {
+                start.reply.replaced = playing_from(&state, &room, now).unwrap_or_default();
+            }
+            Ok::<_, ApiError>(start)
+        };
+        let start = self.changes.compute(plan).await?;
+        let mut reply = start.as_ref().map(|start| start.reply.clone()).unwrap_or_default();
         let (answer, item) = match earlier {
             Some(answer) => (answer, None),
             None => self.begin(&caller, start?).await.map(|(answer, item)| (answer, Some(item)))?,
         };
-        let reply = self
-            .changes
-            .group
-            .read(|state| describe(state, &viewer, &code, EntryId(answer.value), item));
+        let (state, entry) = (self.changes.group.read(Shard::clone), EntryId(answer.value));
+        describe_rows(&state, &code, entry, &mut reply);
+        let QueueReply { song, frames, sample_rate, .. } =
+            describe(&state, &viewer, &code, entry, item).unwrap_or_default();
         Ok(QueueReply {
-            entry: answer.value,
+            entry: entry.0,
             revision: answer.revision,
-            following,
-            unavailable,
-            ..reply.unwrap_or_default()
+            song,
+            frames,
+            sample_rate,
+            ..reply
         })
     }
 
     async fn begin(&self, caller: &Caller, start: Start) -> Result<(Answer, ItemId), ApiError> {
-        let op =
-            |queue: &QueueItem| operation(Some(caller.clone()), Kind::QueueItem(queue.clone()));
+        let op = |queue: &Kind| operation(Some(caller.clone()), queue.clone());
         let mut failure = None;
-        for queue in &start.attempts {
-            let item = ItemId(queue.item);
+        for &(item, ref queue) in &start.attempts {
             // The trial comes first, so that somebody who may not add songs causes no copy.
             let tried = self.changes.try_out(self.changes.group.read(Shard::clone), op(queue));
             let copied = match tried {
@@ -100,7 +117,7 @@ impl Queueing {
             }
         }
         match (start.copied, failure) {
-            (Some(queue), _) => Ok((self.changes.commit(op(&queue)).await?, ItemId(queue.item))),
+            (Some((item, queue)), _) => Ok((self.changes.commit(op(&queue)).await?, item)),
             // Whatever became of the copy, nothing was queued.
             (None, None | Some(ApiError::Unknown)) => Err(ApiError::Unavailable(
                 "the song is still being copied to the nodes; try again".to_owned(),
@@ -123,7 +140,12 @@ pub(super) fn is_temporary(error: &ApiError) -> bool {
 }
 
 impl Start {
-    fn of(state: &Shard, viewer: &Viewer, request: &QueueRequest) -> Result<Self, ApiError> {
+    fn of(
+        state: &Shard,
+        members: &Members,
+        viewer: &Viewer,
+        request: &QueueRequest,
+    ) -> Result<Self, ApiError> {
         let (next, now) = match request.when.as_str() {
             "" | "end" => (false, false),
             "next" => (true, false),
@@ -131,8 +153,14 @@ impl Start {
             _ => return Err(ApiError::Invalid("`when` must be end, next or now".to_owned())),
         };
         let queue = QueueItem { room: request.room.clone(), next, now, ..QueueItem::default() };
-        let one =
-            |queue| Self { attempts: vec![queue], copied: None, following: 0, unavailable: 0 };
+        let one = |queue| Self { attempts: vec![attempt(queue)], ..Self::default() };
+        let (needed, in_force) = (FeatureLevel::LISTS, state.level());
+        let several = || several::start(state, members, viewer, request, &queue);
+        if !request.ids.is_empty() {
+            let too_low =
+                ApiError::LevelNeeded { command: "a list of chosen songs", needed, in_force };
+            return if in_force < needed { Err(too_low) } else { several() };
+        }
         match parse_id(&request.id)? {
             Selection::Track(track) => Ok(one(QueueItem { track: track.to_wire(), ..queue })),
             Selection::Song(id) => {
@@ -140,10 +168,12 @@ impl Start {
                 expect_playable(state, item)?;
                 Ok(one(QueueItem { item: item.id.0, ..queue }))
             }
+            _ if in_force >= needed => several(),
             selection => Self::of_many(state, viewer, request, selection, &queue),
         }
     }
 
+    /// With a cursor, at feature level 11.
     fn of_many(
         state: &Shard,
         viewer: &Viewer,
@@ -152,21 +182,12 @@ impl Start {
         queue: &QueueItem,
     ) -> Result<Self, ApiError> {
         let members = state.members_to_play(viewer, selection, request.shuffle);
-        let nothing = || {
-            state
-                .restriction_in(viewer, selection)
-                .unwrap_or_else(|| Rejection::item_unknown(&format_args!("songs in `{selection}`")))
-        };
+        let nothing = || no_songs(state, viewer, Some(selection));
         let wanted = ItemId::parse(&request.first).and_then(|id| state.library().item(id));
         let first =
             members.iter().find(|member| wanted.is_some_and(|item| item.id == member.item.id));
         if first.is_none() && !request.first.is_empty() {
-            if let Some(reason) =
-                wanted.and_then(|it| state.restriction_in(viewer, Selection::Song(it.id)))
-            {
-                return Err(reason.into());
-            }
-            return Err(Rejection::item_unknown(&format_args!("such song in `{selection}`")).into());
+            return Err(not_in(state, viewer, wanted.map(|it| it.id), Some(selection)).into());
         }
         let plan = CursorPlan {
             selection: selection.to_string(),
@@ -180,12 +201,14 @@ impl Start {
             members.iter().filter(move |it| wanted(state.state_of(it.item)))
         };
         let queues = |wanted| {
-            with_state(wanted).map(|it| QueueItem {
-                item: it.item.id.0,
-                member: it.key,
-                plan: Some(plan.clone()),
-                ..queue.clone()
-            })
+            with_state(wanted)
+                .map(|it| QueueItem {
+                    item: it.item.id.0,
+                    member: it.key,
+                    plan: Some(plan.clone()),
+                    ..queue.clone()
+                })
+                .map(attempt)
         };
         let attempts: Vec<_> = queues(ItemState::is_playable).take(ATTEMPTS_MAX).collect();
         if attempts.is_empty() {
@@ -194,9 +217,57 @@ impl Start {
         Ok(Self {
             attempts,
             copied: queues(|state| state == ItemState::Copied).next().filter(|_| request.shuffle),
-            following: members.len() as u32 - 1,
-            unavailable: with_state(|state| !state.is_playable()).count() as u32,
+            is_list: plan.background,
+            reply: QueueReply {
+                following: members.len() as u32 - 1,
+                unavailable: with_state(|state| !state.is_playable()).count() as u32,
+                title: plan.title.clone(),
+                ..QueueReply::default()
+            },
         })
+    }
+}
+
+fn attempt(queue: QueueItem) -> (ItemId, Kind) {
+    (ItemId(queue.item), Kind::QueueItem(queue))
+}
+
+/// `selection` is `None` for songs that the request names.
+fn no_songs(state: &Shard, viewer: &Viewer, selection: Option<Selection>) -> Rejection {
+    let Some(selection) = selection else { return Rejection::item_unknown(&"such songs") };
+    let reason = state.restriction_in(viewer, selection);
+    reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("songs in `{selection}`")))
+}
+
+/// Why a selection can't begin with this song.
+fn not_in(
+    state: &Shard,
+    viewer: &Viewer,
+    song: Option<ItemId>,
+    selection: Option<Selection>,
+) -> Rejection {
+    let within = selection.map(|it| format!(" in `{it}`")).unwrap_or_default();
+    let reason = song.and_then(|id| state.restriction_in(viewer, Selection::Song(id)));
+    reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("such song{within}")))
+}
+
+/// The title of a room's list or radio.
+pub(super) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<String> {
+    match state.library().radio().room(room).and_then(|radio| radio.station.as_ref()) {
+        Some(station) => Some(format!("{} radio", station.title)),
+        None => Some(state.order_at(room, now)?.list()?.plan.title.clone()),
+    }
+}
+
+/// Adds the row of a new entry, and how many of the songs requested with it were accepted.
+fn describe_rows(state: &Shard, room: &RoomCode, entry: EntryId, reply: &mut QueueReply) {
+    let order = state.stored_order(room);
+    let id = order.and_then(|order| order.row_of(entry)).unwrap_or(RowId::Request(entry.0));
+    reply.row = id.to_string();
+    let rows = || order.into_iter().flat_map(|order| order.current.iter().chain(&order.requests));
+    if let Some(first) = rows().find(|row| row.id == id && row.group != 0) {
+        let accepted = rows().filter(|row| row.group == first.group).count() as u32 - 1;
+        (reply.following, reply.left_out) = (accepted, reply.following.saturating_sub(accepted));
     }
 }
 
@@ -206,7 +277,7 @@ pub(crate) fn parse_id(id: &str) -> Result<Selection, Rejection> {
 }
 
 /// A retry shuffles the same way, and so finds the copy that the first attempt began.
-fn seed(request: &str) -> u64 {
+pub(super) fn seed(request: &str) -> u64 {
     let mut seed = [0; 8];
     blake3::Hasher::new().update(request.as_bytes()).finalize_xof().fill(&mut seed);
     u64::from_le_bytes(seed).max(1)
@@ -239,7 +310,7 @@ pub(super) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member
         .map_or(details.artist, |credit| credit.name)
 }
 
-fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejection> {
+pub(super) fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejection> {
     let why = match state.state_of(item) {
         ItemState::Copied | ItemState::Indexed => return Ok(()),
         ItemState::Offline => {

@@ -1,10 +1,11 @@
-//! The leader keeps half an hour of each cursor copied and queued.
+//! The leader keeps half an hour of each cursor copied and queued, while the cluster is at feature level 11.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Cursor, ItemId, ItemState, Member, Selection, in_play_order};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::Refill;
@@ -50,6 +51,9 @@ impl Job for RefillCursors {
 
     async fn run(&mut self, leader: &Leader) {
         let (state, now) = (leader.group.read(Shard::clone), leader.clock.now());
+        if state.level() >= FeatureLevel::LISTS {
+            return;
+        }
         for (code, cursor) in state.library().cursors() {
             if state.room(code).is_some_and(|room| cursor.needs_refill(room, now)) {
                 self.running.entry((code.clone(), cursor.id)).or_insert_with(|| {
@@ -60,12 +64,6 @@ impl Job for RefillCursors {
             }
         }
     }
-}
-
-/// Whether a cursor of a room still has a song that it can queue.
-pub(super) fn has_songs_left(state: &Shard, room: &RoomCode) -> bool {
-    let mut cursors = state.library().room(room).into_iter().flat_map(|it| &it.cursors);
-    cursors.any(|it| !it.has_ended && Picks::of(state, room, it).next.iter().any(|next| !next.ends))
 }
 
 /// One round for one cursor.
@@ -122,7 +120,7 @@ impl Filling {
 
     async fn take(&self, refill: Refill) -> Result<(), ApiError> {
         let Some((state, cursor)) = self.due() else { return Ok(()) };
-        let Queueing { changes, sources } = &self.queueing;
+        let Queueing { changes, sources, .. } = &self.queueing;
         let mut refill = Refill {
             room: self.room.to_string(),
             cursor: self.cursor.0,

@@ -86,6 +86,14 @@ pub(crate) fn playlist(state: &Shard, viewer: &Viewer, list: &Playlist) -> Row {
     }
 }
 
+/// The id of what a room plays, for everybody in it. That of a playlist is also its link, so it is left out.
+pub(crate) fn shown_id(selection: &str) -> String {
+    match Selection::parse(selection) {
+        Some(Selection::Playlist(_)) => String::new(),
+        _ => selection.to_owned(),
+    }
+}
+
 /// Links to artists or genres.
 pub(crate) fn links(kind: GroupKind, credits: Vec<Credit>) -> Vec<Link> {
     let link = |Credit { key, name, .. }| Link { id: Group { kind, key }.to_string(), name };

@@ -8,6 +8,7 @@ use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::catalog_server::{Catalog, CatalogServer};
 use jam_proto::wire::v1::data_export_server::{DataExport, DataExportServer};
 use jam_proto::wire::v1::library_server::{Library, LibraryServer};
+use jam_proto::wire::v1::order_server::{Order, OrderServer};
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
@@ -21,6 +22,8 @@ use crate::api::sources::SourcesService;
 use crate::library::budget::KeepBudget;
 use crate::library::catalog::CatalogService;
 use crate::library::changes::Changes;
+use crate::library::order::OrderService;
+use crate::library::order::fill::FillOrders;
 use crate::library::queueing::Queueing;
 use crate::library::radio::Recommender;
 use crate::library::refill::RefillCursors;
@@ -56,6 +59,15 @@ impl LibraryRoutes {
         self.grpc.add_service(
             DataExportServer::from_arc(export).max_decoding_message_size(REQUEST_BYTES_MAX),
         );
+    }
+
+    fn add_order(&mut self, order: Arc<OrderService>) {
+        let json = JsonRoutes::new("Order", &order)
+            .with("Show", |s, r| s.show(r))
+            .with("Edit", |s, r| s.edit(r));
+        self.http.push(json.router);
+        self.grpc
+            .add_service(OrderServer::from_arc(order).max_decoding_message_size(REQUEST_BYTES_MAX));
     }
 
     fn add_catalog(&mut self, changes: &Changes, tasks: &mut JoinSet<()>) -> Arc<CatalogService> {
@@ -96,12 +108,13 @@ impl Parts {
         routes.http.extend(json);
         let (app_passwords, relay) =
             self.open_apps(&changes, &sources, (&mut routes.grpc, &mut routes.http), tasks);
-        let queueing = Queueing { changes, sources };
+        let queueing = Queueing { changes, sources, members: Arc::default() };
         let recommender = Recommender::new(queueing.clone());
         self.open_radio(joined, &queueing.changes, &recommender, &mut routes, tasks);
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));
+        tasks.spawn(self.leader(joined.group).repeat(FillOrders::new(queueing.clone())));
         tasks.spawn(self.leader(joined.group).repeat(KeepBudget::new(queueing.clone())));
-        let Queueing { changes, sources } = queueing.clone();
+        let Queueing { changes, sources, .. } = queueing.clone();
         routes.add_export(Arc::new(ExportService {
             changes: changes.clone(),
             accounts: AccountsService {
@@ -124,6 +137,7 @@ impl Parts {
             relay,
             rooms,
         }));
+        routes.add_order(Arc::new(OrderService(queueing.clone())));
         routes.add_library(Arc::new(LibraryService { queueing, blobs: joined.blobs.clone() }));
         Ok(routes)
     }

@@ -17,6 +17,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::{Revision, RoomCode};
+use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1;
@@ -46,6 +47,8 @@ pub struct Batch {
     pub stamp: SharedTime,
     /// Whether the room ends with it.
     pub closes: bool,
+    /// What a watcher has to know to fold it.
+    pub(crate) level: FeatureLevel,
     /// When this node applied it.
     applied: Instant,
     traced: Option<lag::Traced>,
@@ -225,6 +228,7 @@ impl Inner {
             self.feeds.get_mut(room).into_iter().for_each(|feed| feed.start_over(last));
             return;
         }
+        let level = events.iter().map(|event| event.kind.watcher_level()).max().unwrap_or_default();
         let events = v1::Events { events: events.iter().map(Event::to_wire).collect(), index };
         let message = framed(&v1::WatchMessage { kind: Some(Kind::Events(events)) });
         let batch = Arc::new(Batch {
@@ -232,6 +236,7 @@ impl Inner {
             last,
             stamp,
             closes,
+            level,
             applied: Instant::now(),
             traced,
             message,

@@ -14,6 +14,7 @@ use jam_proto::wire::peer::v1::RoomListeners;
 use serde::Serialize;
 
 use super::messages::Person;
+use crate::library::rows::shown_id;
 use crate::songs::blobs::Blobs;
 use crate::songs::packs::renditions;
 
@@ -35,11 +36,37 @@ pub struct RoomView {
     entries: Vec<EntryView>,
     entries_total: usize,
     votes: Votes,
+    list: Option<ListView>,
     repeat: &'static str,
     settings: BTreeMap<&'static str, String>,
     members: Vec<Member>,
     last_action: Option<ActionView>,
     stopped: Option<ActionView>,
+}
+
+/// What the room plays from. `Order.Show` has its songs.
+#[derive(Serialize)]
+struct ListView {
+    id: String,
+    title: String,
+    shuffle: bool,
+    /// Those of `entries` that are from the list.
+    entries: Vec<u64>,
+}
+
+impl ListView {
+    fn of(shard: &Shard, room: &Room, at: SharedTime, entries: &[Entry]) -> Option<Self> {
+        let order =
+            shard.stored_order(room.code()).and_then(|_| shard.order_at(room.code(), at))?;
+        let own =
+            entries.iter().filter(|it| order.row_of(it.id).is_some_and(|row| row.key().is_some()));
+        order.list().map(|list| Self {
+            id: shown_id(&list.plan.selection),
+            title: list.plan.title.clone(),
+            shuffle: list.seed != 0,
+            entries: own.map(|entry| entry.id.0).collect(),
+        })
+    }
 }
 
 #[derive(Serialize)]
@@ -166,6 +193,7 @@ impl RoomView {
                 by: votes.voters.iter().take(LISTED_MAX).map(Person::from).collect(),
                 needed: votes.needed,
             },
+            list: ListView::of(shard, room, at, &entries),
             repeat: match room.repeat() {
                 Repeat::Off => "off",
                 Repeat::All => "all",

@@ -2,6 +2,7 @@
 
 use jam_proto::command::{Command, Rejection};
 use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::watch_message::Kind;
 use jam_proto::wire::v1::{
@@ -42,8 +43,12 @@ pub async fn watch(
     room: &RoomCode,
     after_revision: u64,
 ) -> Streaming<WatchMessage> {
-    let request =
-        || WatchRequest { cluster_id: Vec::new(), room: room.as_str().to_owned(), after_revision };
+    let request = || WatchRequest {
+        cluster_id: Vec::new(),
+        room: room.as_str().to_owned(),
+        after_revision,
+        level: FeatureLevel::CURRENT.0,
+    };
     wait("a watch", async || cluster.rooms(node).watch(request()).await.ok()).await.into_inner()
 }
 

@@ -167,6 +167,8 @@ impl EventKind {
                 Self::MemberChanged { person, change }
             }
             Kind::Closed(wire::RoomClosed {}) => Self::Closed,
+            Kind::OrderChanged(wire::OrderChanged {}) => Self::OrderChanged,
+            Kind::VoteWithdrawn(vote) => Self::VoteWithdrawn { entry: named(vote.entry)? },
         })
     }
 
@@ -217,6 +219,10 @@ impl EventKind {
                 Kind::MemberChanged(change.to_wire(person))
             }
             Self::Closed => Kind::Closed(wire::RoomClosed {}),
+            Self::OrderChanged => Kind::OrderChanged(wire::OrderChanged {}),
+            Self::VoteWithdrawn { entry } => {
+                Kind::VoteWithdrawn(wire::VoteWithdrawn { entry: entry.0 })
+            }
         }
     }
 }

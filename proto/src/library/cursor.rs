@@ -1,4 +1,4 @@
-//! How a room plays more songs than it has queued: an album, an artist, a playlist or the whole library.
+//! How a room plays more songs than it has queued at feature level 11. From level 12 on, cursors become an [order](crate::order).
 //!
 //! A cursor remembers which members it has taken, not a position. So songs may be added, reordered or offline for a while, and each is
 //! still queued once.
@@ -61,9 +61,9 @@ impl Cursor {
     /// A cursor ends after so many songs, a month of music.
     pub(crate) const TAKEN_MAX: usize = 10_000;
     /// The music that is kept in the queue, so that it does not depend on a source or a leader.
-    const READY: Flicks = Flicks::from_secs(30 * 60);
+    pub(crate) const READY: Flicks = Flicks::from_secs(30 * 60);
     /// Bounds the work for very short songs.
-    const READY_ENTRIES_MAX: usize = 100;
+    pub(crate) const READY_ENTRIES_MAX: usize = 100;
 
     /// How many members it has taken. A refill names this number.
     pub fn taken(&self) -> u32 {
@@ -97,12 +97,14 @@ pub fn in_play_order<'a>(plan: &CursorPlan, mut members: Vec<Member<'a>>) -> Vec
         let first = members.iter().position(|member| member.key == plan.first);
         return members.split_off(first.unwrap_or(0));
     }
-    members.sort_by_cached_key(|member| (member.key != plan.first, mix(plan.seed, member.key)));
+    members.sort_by_cached_key(|member| {
+        (member.key != plan.first, shuffle_rank(plan.seed, member.key))
+    });
     members
 }
 
 /// SplitMix64 (Steele, Lea and Flood, 2014) at a position of its sequence. A member's rank does not depend on the others.
-fn mix(seed: u64, key: u64) -> u64 {
+pub(crate) fn shuffle_rank(seed: u64, key: u64) -> u64 {
     let state = seed.wrapping_add(key.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     let state = (state ^ (state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let state = (state ^ (state >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

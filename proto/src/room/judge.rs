@@ -66,7 +66,7 @@ impl Room {
             }
             Command::Repeat { repeat } => view.judge_repeat(repeat),
             Command::Vote { entry, present } => {
-                view.expect_named(entry).map(|_| self.judge_vote(entry, by, present))
+                view.expect_named(entry).map(|_| self.judge_vote(level, entry, by, present))
             }
             Command::Note { entry, ref text } => {
                 view.expect_queued(entry)?;

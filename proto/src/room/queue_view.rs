@@ -30,6 +30,16 @@ impl Room {
         };
         QueueView { room: self, following, ended, current }
     }
+
+    /// How many songs end by themselves between the last event and `time`.
+    pub(crate) fn ended_by(&self, time: SharedTime) -> usize {
+        self.view(time).ended
+    }
+
+    /// The id of an entry that is added at `time`.
+    pub(crate) fn next_entry_at(&self, time: SharedTime) -> EntryId {
+        self.view(time).next_entry()
+    }
 }
 
 impl QueueView<'_> {

@@ -30,7 +30,7 @@ pub fn may(
         Command::Remove { entry } | Command::Skip { entry } | Command::Note { entry, .. }
             if is_own(entry) =>
         {
-            Role::Guest
+            Role::FOR_OWN_SONGS
         }
         // To remove the current song is to skip it.
         Command::Remove { entry } if room.view(at).current_id() == Some(entry) => {
@@ -61,12 +61,32 @@ pub fn may(
     if role < needed {
         return Err(Denial::NeedsRole(needed));
     }
-    if let (Command::Enqueue { .. }, Role::Guest, Some(limit)) = (command, role, settings.waiting)
-        && room.view(at).waiting_of(person) >= usize::from(limit)
-    {
-        return Err(Denial::TooManyWaiting(limit));
+    if let Command::Enqueue { .. } = command {
+        settings.may_add(role, || room.view(at).waiting_of(person))?;
     }
     Ok(())
+}
+
+impl Role {
+    /// The least that removes, skips and annotates its own songs.
+    pub(crate) const FOR_OWN_SONGS: Self = Self::Guest;
+}
+
+impl Settings {
+    /// How many more songs a person may add while so many of theirs are `waiting`; never 0.
+    pub(crate) fn may_add(
+        &self,
+        role: Role,
+        waiting: impl FnOnce() -> usize,
+    ) -> Result<usize, Denial> {
+        let Some(limit) = self.waiting.filter(|_| role == Role::Guest) else {
+            return Ok(usize::MAX);
+        };
+        match usize::from(limit).saturating_sub(waiting()) {
+            0 => Err(Denial::TooManyWaiting(limit)),
+            left => Ok(left),
+        }
+    }
 }
 
 /// A DJ kicks those below, and everybody may leave.

@@ -53,6 +53,7 @@ impl Room {
     pub(super) fn change_rules(&mut self, event: &Event) {
         match event.kind {
             EventKind::Voted { entry, needed, .. } => self.add_vote(entry, &event.by, needed),
+            EventKind::VoteWithdrawn { entry } => self.withdraw_vote(entry, &event.by),
             EventKind::Noted { entry, ref text } => self.set_note(entry, text),
             EventKind::Configured(setting) => self.rules.settings = self.settings().with(setting),
             EventKind::MemberChanged { ref person, change } => {

@@ -53,6 +53,15 @@ impl Room {
         chosen.map(|(entry, turn)| (entry.id, turn)).collect()
     }
 
+    pub(crate) fn is_pinned(&self, entry: EntryId) -> bool {
+        self.rules.pinned.contains(&entry)
+    }
+
+    /// Who has a song in the lap that runs at `time`, the current one included.
+    pub(crate) fn had_turn_at(&self, time: SharedTime) -> OrdSet<Author> {
+        if self.is_fair() { self.played_on(time).had_turn_after_current() } else { OrdSet::new() }
+    }
+
     /// A room that repeats keeps its order.
     fn is_fair(&self) -> bool {
         self.settings().is_on(Switch::FairTurns) && self.repeat == Repeat::Off

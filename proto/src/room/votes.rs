@@ -6,6 +6,7 @@ use super::Room;
 use crate::author::Author;
 use crate::event::EventKind;
 use crate::ids::EntryId;
+use crate::level::FeatureLevel;
 use crate::rules::votes_needed;
 
 /// The votes against one entry.
@@ -26,6 +27,7 @@ impl Room {
     /// A second vote of one person adds nothing, but it may be enough by now.
     pub(super) fn judge_vote(
         &self,
+        level: FeatureLevel,
         entry: EntryId,
         by: &Author,
         present: u32,
@@ -36,9 +38,16 @@ impl Room {
         let needed = match present {
             // A new leader knows nobody yet. That must not let one vote skip the song of a full room.
             0 => before.needed.max(votes + 1).min(votes_needed(u32::MAX)),
+            2 if level >= FeatureLevel::LISTS => 2,
             _ => votes_needed(present),
         };
         (is_new || votes >= needed).then_some(EventKind::Voted { entry, votes, needed })
+    }
+
+    pub(super) fn withdraw_vote(&mut self, entry: EntryId, by: &Author) {
+        if self.current_id() == Some(entry) {
+            self.rules.votes.voters.remove(by);
+        }
     }
 
     pub(super) fn add_vote(&mut self, entry: EntryId, by: &Author, needed: u32) {

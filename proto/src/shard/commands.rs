@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::orders::Act;
 use super::sessions::Admission;
 use super::{Applied, Outcome, Shard, Times, weight};
 use crate::author::Author;
@@ -53,7 +54,13 @@ impl Shard {
                     info.is_some_and(|info| info.is_audible) || self.room(code).is_none();
                 let times = if has_lead { times } else { times.without_lead() };
                 let edited = self.edit(code, command, &user, times);
-                self.reply(code, edited, times)
+                let (mut reply, events) = self.reply(code, edited, times);
+                // An order may queue other songs along the way.
+                if self.stored_order(code).is_some() && !events.is_empty() {
+                    let is_enqueue = matches!(command, Command::Enqueue { .. });
+                    reply.entry = self.newest_entry(code).filter(|_| is_enqueue);
+                }
+                (reply, events)
             }
         };
         let mut applied = Applied::only(Outcome::Command(reply.clone()));
@@ -148,16 +155,26 @@ impl Shard {
             _ => None,
         };
         let command = self.with_name(code, command)?;
-        let mut judged = match &*command {
+        let judged = match &*command {
             Command::Member { person, change } => {
-                room.judge_member(person, *change, self.settings.cap(Cap::Members))?
+                Ok(room.judge_member(person, *change, self.settings.cap(Cap::Members))?)
             }
-            command => room.judge(self.level, command, user, song, times.effective_in(room))?,
+            command => room.judge(self.level, command, user, song, times.effective_in(room)),
         };
+        let act = Act { code, by: user, times };
+        if self.stored_order(code).is_some()
+            && let Some(events) = self.command_order(&command, &judged, act)?
+        {
+            return Ok(events);
+        }
+        let (room, mut judged) = (&self.rooms[code], judged?);
         if let Some(EventKind::Enqueued { before: before @ None, .. }) = &mut judged {
             *before = self.first_background_entry(room, times.effective_in(room));
         }
         if *command == Command::Clear {
+            if self.has_lists() && judged.is_some() {
+                self.remember_cleared(act);
+            }
             self.edit_room_library(code, |room| room.cursors.clear());
         }
         let Some(kind) = judged else { return Ok(Vec::new()) };

@@ -11,6 +11,7 @@ mod queueing;
 mod sources;
 mod uploads;
 
+pub(super) use self::queueing::with_tags_of;
 use super::answers::{Answer, key_of};
 use super::{Applied, Outcome, Shard, Times};
 use crate::author::Author;
@@ -59,6 +60,7 @@ impl Shard {
                 Kind::ResumeEntry(resume) => shard.resume_entry(resume, times, applied),
                 Kind::QueueItem(queue) => shard.queue_item(queue, sender, times, applied),
                 Kind::Refill(refill) => shard.refill(refill, times, applied),
+                Kind::ChangeOrder(change) => shard.change_order(change, sender, times, applied),
                 Kind::ChangeRoom(change) => {
                     shard.change_room_and_radio(change, sender, times, applied)
                 }
@@ -86,6 +88,8 @@ impl Shard {
     /// A person has another name, or is forgotten. What they shared stays in the library, without their name.
     pub(super) fn rename_in_library(&mut self, was: &Author, now: &Author) {
         self.library.radio.rename(was, now);
+        self.library.orders.rename(was, now);
+        self.library.cleared.rename(was, now);
         let own = self.library.cursors().filter(|(_, cursor)| cursor.by == *was);
         for code in own.map(|(code, _)| code.clone()).collect::<Vec<RoomCode>>() {
             self.edit_room_library(&code, |room| {

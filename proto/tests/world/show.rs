@@ -62,6 +62,8 @@ pub fn event(event: &Event) -> String {
         EventKind::MemberChanged { person, change } => {
             format!("changed {person}: {}", change.as_str())
         }
+        EventKind::OrderChanged => "changed the order".into(),
+        EventKind::VoteWithdrawn { entry } => format!("withdrew the vote against entry {entry}"),
         EventKind::Closed => "closed the room".into(),
         EventKind::EpochBumped { epoch, floor } => {
             format!("began epoch {epoch}: time stood still from {}", time(*floor))

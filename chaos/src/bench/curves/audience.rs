@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use jam_link::Bearer;
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::watch_message::Kind;
 use jam_proto::wire::v1::{WatchMessage, WatchRequest};
@@ -104,7 +105,12 @@ async fn watch(
     address: &str,
     room: &str,
 ) -> anyhow::Result<Streaming<WatchMessage>> {
-    let request = WatchRequest { cluster_id: Vec::new(), room: room.to_owned(), after_revision: 0 };
+    let request = WatchRequest {
+        cluster_id: Vec::new(),
+        room: room.to_owned(),
+        after_revision: 0,
+        level: FeatureLevel::CURRENT.0,
+    };
     let mut rooms = RoomsClient::with_interceptor(dial(world, address).await?, token.clone());
     let stream = rooms.watch(request).await?;
     Ok(stream.into_inner())

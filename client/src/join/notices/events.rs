@@ -42,6 +42,10 @@ pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
                 text::tally(*votes as usize, *needed)
             )
         }
+        EventKind::VoteWithdrawn { entry } => {
+            format!("{who} withdrew the vote to skip {}", song(entry))
+        }
+        EventKind::OrderChanged => "the order of the songs changed".to_owned(),
         EventKind::Noted { entry, text } => format!("{who} {}", text::noted(&song(entry), text)),
         EventKind::Configured(setting) => format!("{who} {}", text::configured(*setting)),
         EventKind::MemberChanged { person, change } => match (change, *person == event.by) {
@@ -81,6 +85,8 @@ pub(crate) fn event_json(event: &Event) -> Value {
         EventKind::Configured(_) => ("configured", None),
         EventKind::MemberChanged { .. } => ("member_changed", None),
         EventKind::Closed => ("closed", None),
+        EventKind::OrderChanged => ("order_changed", None),
+        EventKind::VoteWithdrawn { entry } => ("vote_withdrawn", Some(*entry)),
     };
     let mut value = json!({
         "event": what,

@@ -202,7 +202,7 @@ pub fn need(path: &str) -> Need {
             Need::Read
         }
         Some(("Lyrics", "Get") | ("Listeners", "Watch")) => Need::Read,
-        Some(("Podcasts", "List")) => Need::Read,
+        Some(("Podcasts", "List") | ("Order", "Show")) => Need::Read,
         Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
         Some(("Radio", "Similar")) => Need::Read,
         Some(("Cluster", "Inspect")) => Need::Monitor,

@@ -11,14 +11,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use jam_proto::ids::{EntryId, RoomCode, SessionId};
+use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::limits::OPERATION_BYTES_MAX;
+use jam_proto::order::Order;
 use jam_proto::people;
 use jam_proto::shard::Outcome;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::log::v1::{LogEntry, library_change};
+use jam_proto::wire::log::v1::{LogEntry, change_order, library_change};
 use jam_proto::wire::v1::command::Kind;
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver;
@@ -28,7 +29,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tracing::field::display;
 
-use super::{GroupStatus, ProposeError, Stamper, holders, not_leader};
+use super::{GroupStatus, ProposeError, Stamper, electorate, holders, not_leader};
 use crate::metrics::labels::About;
 use crate::raft::handle::PacedHandle;
 use crate::raft::link::MESSAGE_BYTES_MAX;
@@ -293,9 +294,11 @@ impl Proposer {
         if let Op::Command(command) = &mut op
             && let Some(Kind::Vote(vote)) = command.command.as_mut().and_then(|it| it.kind.as_mut())
         {
-            let people = room
-                .as_ref()
-                .and_then(|room| self.electorate(room, &command.session, EntryId(vote.entry)));
+            let (state, entry) =
+                (self.leading.handle.state.read().shard.clone(), EntryId(vote.entry));
+            let people = room.as_ref().and_then(|room| {
+                electorate::count(&state, &*self.stamper, room, &command.session, entry)
+            });
             // The voter is there, if nobody else is.
             vote.present = people.map_or(0, |people| people.max(1) as u32);
         }
@@ -317,19 +320,6 @@ impl Proposer {
         }
     }
 
-    /// How many people a vote is measured against: the listeners, and the voters who do not listen.
-    fn electorate(&self, room: &RoomCode, session: &[u8], entry: EntryId) -> Option<usize> {
-        let state = self.leading.handle.state.read().shard.clone();
-        let mut voters = state.room(room).map(|it| it.votes(entry).voters).unwrap_or_default();
-        // A session has only the id of somebody with a login, so that is what finds a repeated vote.
-        if let Some(new) = SessionId::from_wire(session).ok().and_then(|id| state.session_user(&id))
-            && (new.id().is_none() || voters.iter().all(|voter| voter.id() != new.id()))
-        {
-            voters.insert(new.clone());
-        }
-        Some(self.stamper.people(room)? + self.stamper.absent(room, &Vec::from_iter(voters)))
-    }
-
     /// Whether listeners can have fetched what `op` has them play. Where nothing else was left to play, a song that was just
     /// queued is still on its way to them.
     fn is_foreseen(&self, op: &Op, room: Option<&RoomCode>, now: SharedTime) -> bool {
@@ -337,7 +327,13 @@ impl Proposer {
             Op::Command(command) => command.command.as_ref().and_then(|it| it.kind.as_ref()),
             _ => None,
         };
+        let has_order = |is_so: fn(&Order) -> bool| {
+            let state = self.leading.handle.state.read();
+            room.and_then(|room| state.shard.stored_order(room)).is_some_and(is_so)
+        };
         let queued_at = match kind {
+            Some(Kind::Back(_)) => return !has_order(|order| !order.has_history()),
+            None if has_order(Order::is_switching) => return false,
             Some(Kind::Enqueue(_)) => now + FETCHED_WITHIN,
             Some(Kind::Play(_)) => now - FETCHED_WITHIN,
             // Only the next song and the one before are fetched ahead.
@@ -361,6 +357,10 @@ fn queued_item(op: &Op) -> Option<(&str, bool)> {
         library_change::Kind::QueueItem(queue) => Some((&queue.room, queue.now)),
         library_change::Kind::ResumeEntry(resume) => Some((&resume.room, true)),
         library_change::Kind::Refill(refill) => Some((&refill.room, false)),
+        library_change::Kind::ChangeOrder(order) => match order.kind.as_ref()? {
+            change_order::Kind::StartList(start) => Some((&order.room, start.now)),
+            kind => Some((&order.room, matches!(kind, change_order::Kind::Play(_)))),
+        },
         _ => None,
     }
 }

@@ -5,8 +5,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use jam_proto::library::{Group, GroupKind, Item, ItemId, Library, Scope, Selection, Viewer};
+use jam_proto::order::Slot;
 use jam_proto::shard::Shard;
-use jam_proto::wire::log::v1::ItemDetails;
+use jam_proto::wire::log::v1::{ItemDetails, ListPlan};
 use jam_proto::wire::v1::{ListRequest, Listing, Row};
 use jam_search::fold;
 
@@ -96,7 +97,32 @@ impl Lists {
     }
 }
 
+/// The songs of a room's list as they are listed in its `sort`; `None` if it has none.
+pub(crate) fn sorted_songs(state: &Shard, viewer: &Viewer, plan: &ListPlan) -> Option<Vec<Slot>> {
+    let key = ListKey::of_plan(plan)?.ok()?;
+    let ids = key.sort(state, viewer).into_iter().map(|id| ItemId(id as u32));
+    let music = ids.filter(|id| key.within.is_some() || !state.library().is_spoken(*id));
+    Some(music.map(|id| Slot::new(id.0, id)).collect())
+}
+
+pub(crate) fn expect_sortable(plan: &ListPlan) -> Result<(), ApiError> {
+    let message = "`order` takes name, added, year or random, for the library, an album, an artist or a genre";
+    ListKey::of_plan(plan).transpose().map(drop).map_err(|_| ApiError::Invalid(message.to_owned()))
+}
+
 impl ListKey {
+    fn of_plan(plan: &ListPlan) -> Option<Result<Self, ApiError>> {
+        let is_library = Selection::parse(&plan.selection) == Some(Selection::Library);
+        let request = ListRequest {
+            r#type: "song".to_owned(),
+            within: if is_library { String::new() } else { plan.selection.clone() },
+            order: plan.sort.clone(),
+            seed: plan.sort_seed,
+            ..ListRequest::default()
+        };
+        (!plan.sort.is_empty()).then(|| Self::parse(&request))
+    }
+
     pub fn parse(request: &ListRequest) -> Result<Self, ApiError> {
         let invalid = |message: &str| Err(ApiError::Invalid(message.to_owned()));
         let (kind, within) = (GroupKind::parse(&request.r#type), Group::parse(&request.within));

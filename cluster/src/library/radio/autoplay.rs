@@ -20,7 +20,6 @@ use super::reasons::Basis;
 use super::similar::seeds;
 use super::{Recommender, tastes};
 use crate::error::api_error::ApiError;
-use crate::library::refill::has_songs_left;
 use crate::time::leader_jobs::{Job, Leader, Needs};
 use crate::time::presence::Presence;
 
@@ -135,7 +134,7 @@ fn criteria(
 ) -> Option<Criteria> {
     let code = room.code();
     let (radio, viewer) = (state.library().radio().room(code)?, state.radio_viewer(code)?);
-    if radio.station.is_none() && has_songs_left(state, code) {
+    if radio.station.is_none() && state.has_unqueued_songs(code, now) {
         return None;
     }
     let seed = radio.station.as_ref().and_then(|station| Selection::parse(&station.seed));

@@ -23,7 +23,7 @@ use super::{Recommender, tastes};
 use crate::error::api_error::ApiError;
 use crate::library::catalog::group_row;
 use crate::library::changes::{browsing_viewer, viewer};
-use crate::library::queueing::{describe, parse_id, title};
+use crate::library::queueing::{describe, parse_id, playing_from, title};
 use crate::library::rows;
 use crate::people::Requester;
 
@@ -81,6 +81,8 @@ impl Recommender {
         let caller = changes.caller(who, &asked.user, &asked.request)?;
         let state = changes.current().await?;
         let viewer = viewer(&state, who, &asked.room)?;
+        let replaced = playing_from(&state, &code, changes.clock.now())
+            .filter(|_| state.answer_to(&caller).is_none());
         let (answer, item) = match state.answer_to(&caller) {
             Some(first) => (first, None),
             None => {
@@ -101,6 +103,7 @@ impl Recommender {
         Ok(QueueReply {
             entry: answer.value,
             revision: answer.revision,
+            replaced: replaced.unwrap_or_default(),
             ..reply.unwrap_or_default()
         })
     }

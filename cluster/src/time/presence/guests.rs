@@ -12,6 +12,8 @@ use super::heard::release;
 
 /// A guest counts as connected for this long after the last report, which covers a move to another node.
 const GRACE: Duration = Duration::from_secs(30);
+/// The longest time that [`Presence::was_connected`] can look back.
+const REMEMBERED: Duration = Duration::from_secs(3600);
 
 #[derive(Debug, Default)]
 pub(super) struct Guests {
@@ -34,7 +36,7 @@ impl Guests {
     }
 
     pub(super) fn sweep(&mut self, now: Instant) {
-        self.reported.retain(|_, at| now < *at + GRACE);
+        self.reported.retain(|_, at| now < *at + REMEMBERED);
     }
 }
 
@@ -66,11 +68,15 @@ impl Presence {
 
     /// Whether a guest is known to be connected to no node. A new leader knows that of nobody until the nodes have reported.
     pub(crate) fn is_idle(&self, guest: PersonId, now: Instant) -> bool {
-        let inner = self.lock();
-        inner.known_from.is_none_or(|known_from| known_from <= now)
-            && !inner.guests.local.contains_key(&guest)
-            && !inner.guests.at_edges.contains_key(&guest)
-            && !inner.guests.reported.contains_key(&guest)
+        let is_known = self.lock().known_from.is_none_or(|known_from| known_from <= now);
+        is_known && !self.was_connected(guest, GRACE, now)
+    }
+
+    pub(crate) fn was_connected(&self, guest: PersonId, within: Duration, now: Instant) -> bool {
+        let guests = &self.lock().guests;
+        guests.local.contains_key(&guest)
+            || guests.at_edges.contains_key(&guest)
+            || guests.reported.get(&guest).is_some_and(|at| now < *at + within)
     }
 }
 

@@ -63,7 +63,7 @@ impl Radio {
 }
 
 impl Station {
-    fn to_wire(&self) -> log::StoredStation {
+    pub(crate) fn to_wire(&self) -> log::StoredStation {
         log::StoredStation {
             id: self.id.0,
             seed: self.seed.clone(),
@@ -73,7 +73,7 @@ impl Station {
         }
     }
 
-    fn from_wire(wire: &log::StoredStation) -> Result<Self, Malformed> {
+    pub(crate) fn from_wire(wire: &log::StoredStation) -> Result<Self, Malformed> {
         Ok(Self {
             id: EntryId(wire.id),
             seed: wire.seed.clone(),

@@ -85,6 +85,8 @@ impl Counting {
             | EventKind::Renamed { .. }
             | EventKind::AuthorChanged { .. }
             | EventKind::Noted { .. }
+            | EventKind::OrderChanged
+            | EventKind::VoteWithdrawn { .. }
             | EventKind::MemberChanged { .. } => {}
             EventKind::Voted { .. } | EventKind::Configured(_) | EventKind::Closed => {
                 unreachable!("these rooms have no rules")

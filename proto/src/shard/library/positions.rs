@@ -103,7 +103,7 @@ impl Shard {
     }
 
     /// Makes a new entry start at the position of the person who added it: now if it is current, else when its turn comes.
-    pub(super) fn start_at_position(
+    pub(in crate::shard) fn start_at_position(
         &mut self,
         code: &RoomCode,
         entry: EntryId,

@@ -17,6 +17,7 @@ use crate::library::{Cursor, Item, ItemId, RoomLibrary, Viewer};
 use crate::room::Room;
 use crate::rules::{Role, Switch};
 use crate::shard::answers::{Answer, Sender};
+use crate::shard::orders::Act;
 use crate::shard::{Applied, Shard, Times};
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
@@ -54,6 +55,12 @@ impl Shard {
                 Denial::Full("albums and playlists waiting in a room", Cursor::COUNT_MAX).into()
             );
         }
+        let is_fair = self.has_lists() && room.settings().is_on(Switch::FairTurns);
+        let has_order = self.stored_order(code).is_some();
+        if has_order && queue.plan.is_some() {
+            let message = "the cluster's feature level has just risen; try again";
+            return Err(Rejection::other(ErrorCode::Unavailable, message));
+        }
         let position = match (queue.next || queue.now, is_background) {
             (true, _) => Position::Next,
             (false, true) => Position::Before(None),
@@ -72,8 +79,14 @@ impl Shard {
                 ItemId(queue.item),
             )?,
         };
-        let (entry, event) = self.enqueue(code, song, position, by, times)?;
-        let mut events = vec![event];
+        let item = (queue.item != 0).then_some(ItemId(queue.item));
+        let (mut events, entry) = if has_order || is_fair && item.is_some() && queue.plan.is_none()
+        {
+            self.request_song(&song, item, queue.next || queue.now, Act { code, by, times })?
+        } else {
+            self.enqueue(code, song, position, by, times)
+                .map(|(entry, event)| (vec![event], entry))?
+        };
         if is_background {
             events.extend(self.end_background(code, by, times));
             events.extend(self.end_station(code, times));
@@ -147,6 +160,10 @@ impl Shard {
             _ => Role::Listener,
         };
         self.expect_role(code, by, needed)?;
+        if change.stop_cursor != 0 && self.stored_order(code).is_some() {
+            let events = self.stop_adding(change.stop_cursor, Act { code, by, times })?;
+            applied.events.extend((!events.is_empty()).then(|| (code.clone(), events)));
+        }
         if let Some(is_on) = change.guests_search {
             self.edit_room_library(code, |room| room.guests_search = is_on);
         }
@@ -219,18 +236,23 @@ impl Shard {
         });
     }
 
-    fn cursors_of(&self, code: &RoomCode) -> &[Cursor] {
+    pub(in crate::shard) fn cursors_of(&self, code: &RoomCode) -> &[Cursor] {
         self.library.room(code).map_or(&[], |room| &room.cursors)
     }
 
-    fn expect_role(&self, code: &RoomCode, by: &Author, needed: Role) -> Result<(), Rejection> {
+    pub(in crate::shard) fn expect_role(
+        &self,
+        code: &RoomCode,
+        by: &Author,
+        needed: Role,
+    ) -> Result<(), Rejection> {
         self.may_enter(by.id(), code)?;
         let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
         if self.role(by, room)? < needed { Err(Denial::NeedsRole(needed).into()) } else { Ok(()) }
     }
 
     /// The room, if its rules let a person add a song.
-    fn expect_enqueue(
+    pub(in crate::shard) fn expect_enqueue(
         &self,
         code: &RoomCode,
         by: &Author,
@@ -249,7 +271,11 @@ impl Shard {
         song.ok_or(Rejection::TrackGone(track))
     }
 
-    fn item_song(&self, viewer: &Viewer, id: ItemId) -> Result<Arc<Song>, Rejection> {
+    pub(in crate::shard) fn item_song(
+        &self,
+        viewer: &Viewer,
+        id: ItemId,
+    ) -> Result<Arc<Song>, Rejection> {
         let item = self.item_for(viewer, id)?;
         let song = item.track.and_then(|track| self.song(&track, ""));
         let not_copied = || {
@@ -284,7 +310,7 @@ impl Shard {
 }
 
 /// The catalog's tags are newer than those in the copy, which survives a retag.
-fn with_tags_of(item: &Item, song: Arc<Song>) -> Arc<Song> {
+pub(in crate::shard) fn with_tags_of(item: &Item, song: Arc<Song>) -> Arc<Song> {
     let details = item.details();
     let [title, artist, album, album_artist] =
         [details.title, details.artist, details.album, details.album_artist].map(cut_tag);

@@ -13,6 +13,7 @@ use crate::limits::NOTE_CHARS_MAX;
 use crate::playlists::User;
 use crate::rules::Role;
 use crate::shard::answers::{Answer, Sender};
+use crate::shard::orders::Act;
 use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 
@@ -46,6 +47,7 @@ impl Shard {
         events.extend(self.edit(code, &note, &author, times).unwrap_or_default());
         if let Some(log::StartStation { seed, title, now }) = pick.start.clone() {
             events.extend(self.end_background(code, by, times));
+            events.extend(self.end_list(Act { code, by, times }));
             events.extend(self.withdraw_picks(code, times));
             let room = &self.rooms[code];
             let current = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
@@ -134,6 +136,10 @@ impl Shard {
         if !radio.is_active(room, at) {
             return self.withdraw_picks(code, times);
         }
+        // An order has its picks last.
+        if self.stored_order(code).is_some() {
+            return Vec::new();
+        }
         let (waiting, by) = (radio.waiting(room, at), self.picker(code));
         if waiting.first().is_none_or(|(first, _)| first + waiting.len() == room.queue_len_at(at)) {
             return Vec::new();
@@ -143,7 +149,7 @@ impl Shard {
     }
 
     /// Ends a room's radio, if it has one, and removes its waiting songs.
-    pub(super) fn end_station(&mut self, code: &RoomCode, times: Times) -> Vec<Event> {
+    pub(in crate::shard) fn end_station(&mut self, code: &RoomCode, times: Times) -> Vec<Event> {
         if self.station(code).is_none() {
             return Vec::new();
         }
@@ -205,7 +211,7 @@ impl Shard {
         self.library.radio.add_skip(code, is_recorded.then(|| User::of(by)), item);
     }
 
-    fn station(&self, code: &RoomCode) -> Option<&Station> {
+    pub(in crate::shard) fn station(&self, code: &RoomCode) -> Option<&Station> {
         self.library.radio.room(code)?.station.as_ref()
     }
 

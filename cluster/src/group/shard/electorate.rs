@@ -1,0 +1,42 @@
+//! How many people a vote to skip is measured against.
+
+use std::time::Duration;
+
+use jam_proto::author::{Author, User};
+use jam_proto::ids::{EntryId, RoomCode, SessionId};
+use jam_proto::people::Kind;
+use jam_proto::shard::Shard;
+use jam_proto::time::Flicks;
+
+use super::Stamper;
+
+/// A guest whose phone has been in a pocket for less than this is still at the party.
+const RECENT: Duration = Duration::from_secs(30 * 60);
+
+/// The listeners, the voters, and the guests who were recently there. `None`: a new leader does not know the listeners yet.
+pub(super) fn count(
+    state: &Shard,
+    stamper: &dyn Stamper,
+    code: &RoomCode,
+    session: &[u8],
+    entry: EntryId,
+) -> Option<usize> {
+    let room = state.room(code)?;
+    let since = state.aged(stamper.now()) - Flicks::from_secs(RECENT.as_secs() as i64);
+    let is_recent = |member: &&Author| {
+        let person = member.id().and_then(|id| state.people().get(id));
+        // The log knows when a device last got a token, so that much outlasts a change of leader.
+        person.filter(|person| person.kind == Kind::Guest).is_some_and(|guest| {
+            stamper.was_connected(guest.id, RECENT)
+                || guest.devices.values().any(|it| it.seen > since)
+        })
+    };
+    let guests = room.members().into_iter().map(|(member, _)| member).filter(is_recent);
+    let sender = SessionId::from_wire(session).ok().and_then(|id| state.session_user(&id));
+    let mut people: Vec<Author> =
+        guests.chain(sender).cloned().chain(room.votes(entry).voters).collect();
+    // A session has only the id of somebody with a login.
+    people.sort();
+    people.dedup_by_key(|person| User::of(person));
+    Some(stamper.people(code)? + stamper.absent(code, &people))
+}

@@ -1,0 +1,157 @@
+//! The order of requests: by round of turns, then by upvotes, then by arrival.
+//!
+//! A song that begins in its turn changes nobody else's position, so the queue stays right without a leader.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::{Order, Row, RowId};
+use crate::author::Author;
+use crate::command::Rejection;
+use crate::error_code::ErrorCode;
+use crate::library::shuffle_rank;
+use crate::limits::COUNTED_ENTRIES_MAX;
+use crate::wire::log::v1::Placement;
+
+impl Order {
+    /// The round of each request that takes a turn; 0 is the running one. A person's songs come in the order that they asked.
+    pub fn rounds(&self) -> BTreeMap<RowId, usize> {
+        let takes_turn = |row: &&Row| self.is_fair && row.placement == Placement::InTurn;
+        let mut rows: Vec<&Row> = self.requests.iter().filter(takes_turn).collect();
+        rows.sort_by_key(|row| row.rank);
+        let (mut next, mut rounds) = (BTreeMap::new(), BTreeMap::new());
+        for row in rows {
+            let round = next.entry(&row.by).or_insert(usize::from(self.had_turn.contains(&row.by)));
+            rounds.insert(row.id, *round);
+            *round += 1;
+        }
+        rounds
+    }
+
+    /// Adds requests, and returns the id of the first. With `next` they go ahead of all others.
+    pub(crate) fn request(&mut self, rows: Vec<Row>, next: bool) -> RowId {
+        let first = RowId::Request(self.next_row);
+        let (at, placement) =
+            if next { (0, Placement::Pinned) } else { (self.requests.len(), Placement::InTurn) };
+        let rows: Vec<Row> =
+            rows.into_iter().map(|row| self.numbered(Row { placement, ..row })).collect();
+        self.requests.splice(at..at, rows);
+        first
+    }
+
+    pub(crate) fn waiting_of(&self, person: &Author) -> usize {
+        let is_own = |row: &&Row| row.by == *person && row.placement != Placement::Repeated;
+        self.requests.iter().filter(is_own).count()
+    }
+
+    /// Moves a row ahead of another one, or to the end of its section. Whatever is moved among the requests becomes one.
+    pub(crate) fn move_row(
+        &mut self,
+        id: RowId,
+        before: Option<RowId>,
+        by: &Author,
+    ) -> Result<(), Rejection> {
+        let mut row = self.expect_row(id)?;
+        before.map(|before| self.expect_row(before)).transpose()?;
+        if before == Some(id) {
+            return Ok(());
+        }
+        let among = |requests: &[Row]| requests.iter().position(|row| Some(row.id) == before);
+        if let (RowId::List(key), Some(list)) = (id, &mut self.list) {
+            self.version += 1;
+            if among(&self.requests).is_none() {
+                return list.move_before(key, before.and_then(RowId::key).unwrap_or(0));
+            }
+            list.taken.insert(key);
+            // An entry can't change its author, so somebody else's move makes a new one.
+            row = self.numbered(Row { by: by.clone(), ..row });
+        }
+        self.take_request(id);
+        let at = among(&self.requests).unwrap_or(self.requests.len());
+        self.requests.insert(at, Row { placement: Placement::Pinned, ..row });
+        Ok(())
+    }
+
+    /// Returns how many upvotes the request has afterwards.
+    pub(crate) fn set_upvote(
+        &mut self,
+        id: RowId,
+        by: &Author,
+        is_on: bool,
+    ) -> Result<usize, Rejection> {
+        let refusal = match self.requests.iter_mut().find(|row| row.id == id) {
+            Some(row) if row.by == *by => "this is your own request; only others can upvote it",
+            Some(row) => {
+                row.upvotes.remove(by);
+                row.upvotes.extend(is_on.then(|| by.clone()));
+                return Ok(row.upvotes.len());
+            }
+            None => "only a waiting request can be upvoted; add the song to request it",
+        };
+        Err(Rejection::other(ErrorCode::Invalid, refusal))
+    }
+
+    /// Mixes the requests once, except those that `stays` selects. Turns and upvotes still come first.
+    pub(crate) fn shuffle_requests(&mut self, seed: u64, stays: impl Fn(&Row) -> bool) {
+        let mut mixed: Vec<Row> = self.requests.iter().filter(|row| !stays(row)).cloned().collect();
+        mixed.sort_by_cached_key(|row| shuffle_rank(seed, row.rank));
+        for (slot, row) in self.requests.iter_mut().filter(|row| !stays(row)).zip(mixed) {
+            *slot = row;
+        }
+        for at in 0..self.requests.len() {
+            self.requests[at].rank = self.number();
+        }
+    }
+
+    /// Pinned requests keep their positions, and the others fill the rest.
+    pub(crate) fn sort_requests(&mut self) {
+        let rounds = self.rounds();
+        let key = |row: &Row| {
+            let round = rounds.get(&row.id).copied().unwrap_or(usize::MAX);
+            (round, Reverse(row.upvotes.len()), row.rank)
+        };
+        let is_free = |row: &Row| row.placement != Placement::Pinned;
+        let free = || self.requests.iter().filter(|row| is_free(row));
+        if free().is_sorted_by_key(key) {
+            return;
+        }
+        let mut sorted: Vec<Row> = free().cloned().collect();
+        sorted.sort_by_cached_key(key);
+        for (slot, row) in self.requests.iter_mut().filter(|row| is_free(row)).zip(sorted) {
+            *slot = row;
+        }
+    }
+
+    /// A round ends when somebody has a second song in it, or when a song plays that nobody is waiting for.
+    pub(super) fn count_turn(&mut self, row: &Row) {
+        if row.placement == Placement::Pinned {
+            return;
+        }
+        let is_turn = self.is_fair && row.id.key().is_none() && row.placement == Placement::InTurn;
+        let is_over = self.had_turn.contains(&row.by) || self.had_turn.len() >= COUNTED_ENTRIES_MAX;
+        if is_turn && is_over || !is_turn && self.rounds().is_empty() {
+            self.had_turn.clear();
+        }
+        self.had_turn.extend(is_turn.then(|| row.by.clone()));
+    }
+
+    pub(crate) fn take_request(&mut self, id: RowId) -> Option<Row> {
+        let take = |rows: &mut Vec<Row>| Some(rows.remove(rows.iter().position(|it| it.id == id)?));
+        take(&mut self.requests).or_else(|| take(&mut self.picks))
+    }
+
+    /// A song that outlasts its list.
+    pub(super) fn detached(&mut self, row: Row) -> Row {
+        if row.id.key().is_some() { self.numbered(row) } else { row }
+    }
+
+    pub(crate) fn numbered(&mut self, row: Row) -> Row {
+        let rank = self.number();
+        Row { id: RowId::Request(rank), rank, ..row }
+    }
+
+    pub(super) fn number(&mut self) -> u64 {
+        self.next_row += 1;
+        self.next_row - 1
+    }
+}

@@ -1,0 +1,166 @@
+//! Keeps each room's [`Order`] and its queue in step.
+//!
+//! A room gets an order with its first list, album or upvote, or a song of the library under fair turns. A stored order is as of the
+//! room's last event. Songs end without an event, so whoever reads it first plays it on ([`Shard::order_at`]).
+
+mod adopt;
+mod changes;
+mod commands;
+mod entries;
+mod requests;
+mod songs;
+
+use std::collections::BTreeSet;
+
+use self::entries::Cause;
+use super::{Applied, Shard, Times};
+use crate::author::Author;
+use crate::command::Rejection;
+use crate::event::{Event, EventKind, Repeat};
+use crate::ids::RoomCode;
+use crate::level::FeatureLevel;
+use crate::order::{Order, Row, RowId};
+use crate::room::Room;
+use crate::rules::Switch;
+use crate::time::SharedTime;
+use crate::wire::log::v1::Placement;
+
+/// Who changes which room, and when.
+#[derive(Clone, Copy)]
+pub(super) struct Act<'a> {
+    pub code: &'a RoomCode,
+    pub by: &'a Author,
+    pub times: Times,
+}
+
+impl Shard {
+    /// What a room plays from `time` on, or from its last event if that is later. A room without an order has its queue as requests.
+    pub fn order_at(&self, code: &RoomCode, time: SharedTime) -> Option<Order> {
+        let room = self.room(code)?;
+        let time = time.max(room.last_effective());
+        let stored = self.stored_order(code);
+        let mut order = stored.cloned().unwrap_or_else(|| self.adopt(room, time));
+        order.is_fair = room.settings().is_on(Switch::FairTurns);
+        order.repeats = room.repeat() == Repeat::All;
+        if stored.is_some() {
+            self.play_on(&mut order, room, time);
+            order.settle();
+        }
+        Some(order)
+    }
+
+    /// A room's order as of its last event, if it has one.
+    pub fn stored_order(&self, code: &RoomCode) -> Option<&Order> {
+        self.library.orders.get(code)
+    }
+
+    /// The rooms that have an order, or cursors from which the next change makes one.
+    pub fn ordered_rooms(&self) -> BTreeSet<&RoomCode> {
+        let cursors = self.library.cursors().map(|(code, _)| code);
+        self.library.orders.iter().map(|(code, _)| code).chain(cursors).collect()
+    }
+
+    /// Whether a room's last clear can be undone.
+    pub fn can_undo_clear(&self, code: &RoomCode) -> bool {
+        self.library.cleared.get(code).is_some()
+    }
+
+    pub(super) fn has_lists(&self) -> bool {
+        self.level >= FeatureLevel::LISTS
+    }
+
+    fn order_for(&self, act: Act<'_>) -> Result<Order, Rejection> {
+        let order = self.order_at(act.code, act.times.audible);
+        order.ok_or_else(|| Rejection::RoomUnknown(act.code.clone()))
+    }
+
+    /// Follows the songs that have ended by themselves.
+    fn play_on(&self, order: &mut Order, room: &Room, time: SharedTime) {
+        let ended = room.ended_by(time);
+        if ended == 0 {
+            return;
+        }
+        let queue = room.queue_at(room.last_effective());
+        let rows: Vec<_> = queue.iter().map(|entry| order.row_of(entry.id)).collect();
+        let ended = if room.repeat() == Repeat::One { 0 } else { ended };
+        // After two rounds of a repeated queue, further ones change nothing that is heard.
+        let steps = ended.min(2 * rows.len() + ended % rows.len());
+        for step in 1..=if order.is_switching() { 0 } else { steps } {
+            order.leave();
+            // A queue that repeats goes round by itself, which may or may not be what the order has next.
+            let again = || self.next_row(order, room).filter(|_| order.repeats);
+            let next =
+                rows[step % rows.len()].filter(|id| step < rows.len() || again() == Some(*id));
+            if !next.is_some_and(|id| order.begin(id)) {
+                break;
+            }
+            order.switch = None;
+        }
+        let rows = rows.iter().cycle().skip(ended % rows.len());
+        let queue = room.queue_at(time).into_iter().zip(rows);
+        order.entries = queue.filter_map(|(entry, row)| Some((entry.id, (*row)?))).collect();
+    }
+
+    /// Follows an event that does not come from the order, just before it is appended.
+    pub(super) fn follow_event(&mut self, code: &RoomCode, kind: &EventKind, times: Times) {
+        let Some(room) = self.stored_order(code).and(self.room(code)) else { return };
+        let at = match *kind {
+            EventKind::EpochBumped { floor, .. } => floor.min(times.audible),
+            _ => times.audible,
+        };
+        let Some(mut order) = self.order_at(code, at) else { return };
+        match kind {
+            // People's songs are requests before they are entries, so this is a pick.
+            EventKind::Enqueued { entry, .. } => {
+                let row =
+                    order.numbered(Row { placement: Placement::Pick, ..Row::of_entry(entry) });
+                let (id, is_dry) = (row.id, room.queue_len_at(at) == 0);
+                order.entries.insert(entry.id, id);
+                order.picks.push(row);
+                if is_dry && order.current.is_none() && order.begin(id) {
+                    order.switch = None;
+                }
+            }
+            // A song of the list stays in it, and is copied again if it can be.
+            EventKind::Removed { entry } => {
+                if let Some(id @ RowId::Request(_)) = order.entries.remove(entry) {
+                    order.take_request(id);
+                }
+            }
+            EventKind::WentBack { entry } => {
+                let mut earlier = order.clone();
+                if earlier.back().is_ok() {
+                    order = earlier;
+                }
+                let track = room.entry(*entry).map(|entry| entry.track);
+                let is_heard = order.current.iter().all(|row| self.track_of(row) == track);
+                order.switch = (!is_heard).then(Default::default);
+            }
+            _ => {}
+        }
+        self.library.orders.insert(code, order);
+    }
+
+    /// Brings the queues of the rooms that an operation has changed in step with their orders.
+    pub(super) fn settle_orders(&mut self, applied: &mut Applied, times: Times) {
+        let (mut settled, by) = (BTreeSet::new(), Author::default());
+        for (code, events) in applied.events.iter_mut().rev() {
+            let act = Act { code, by: &by, times: times.without_lead() };
+            if self.stored_order(code).is_some()
+                && settled.insert(code.clone())
+                && let Ok(order) = self.order_for(act)
+            {
+                events.extend(self.store_order(order, Cause::Upkeep, act));
+            }
+        }
+    }
+
+    /// Ends a room's list, because a radio replaces it.
+    pub(super) fn end_list(&mut self, act: Act<'_>) -> Vec<Event> {
+        self.library.cleared.remove(act.code);
+        let order = self.stored_order(act.code).and_then(|_| self.order_for(act).ok());
+        let Some(mut order) = order else { return Vec::new() };
+        order.end_list();
+        self.store_order(order, Cause::Edit(None), act)
+    }
+}

@@ -1,0 +1,147 @@
+//! The first order of a room, from its queue and from the cursors of feature level 11.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::event::{Entry, Repeat};
+use crate::library::{Cursor, Selection, in_play_order};
+use crate::limits::QUEUE_ENTRIES_MAX;
+use crate::order::{List, Order, Row, RowId, Slot};
+use crate::room::Room;
+use crate::shard::Shard;
+use crate::time::SharedTime;
+use crate::wire::log::v1::{ListPlan, Placement, RequestGroup};
+
+impl Shard {
+    /// Each entry becomes a request with the entry's number.
+    pub(super) fn adopt(&self, room: &Room, time: SharedTime) -> Order {
+        let (queue, radio) = (room.queue_at(time), self.library.radio.room(room.code()));
+        let row = |(rank, entry): (u64, &Entry)| {
+            let placement = match radio.is_some_and(|radio| radio.entries.contains(&entry.id)) {
+                true => Placement::Pick,
+                false if room.is_pinned(entry.id) => Placement::Pinned,
+                false => Placement::InTurn,
+            };
+            Row { rank, placement, ..Row::of_entry(entry) }
+        };
+        let mut rows = (0..).zip(&queue).map(row);
+        let current = rows.next();
+        let (picks, requests) = rows.partition(|row| row.placement == Placement::Pick);
+        let mut order = Order {
+            current,
+            requests,
+            picks,
+            history: room.history_at(time).iter().map(Row::of_entry).collect(),
+            had_turn: room.had_turn_at(time).into_iter().collect(),
+            entries: queue.iter().map(|entry| (entry.id, RowId::Request(entry.id.0))).collect(),
+            next_row: room.next_entry_at(time).0,
+            ..Order::default()
+        };
+        for cursor in self.cursors_of(room.code()) {
+            match cursor.plan.background {
+                true => self.adopt_list(&mut order, cursor, room, &queue),
+                false => self.adopt_album(&mut order, cursor, room),
+            }
+        }
+        order
+    }
+
+    /// The rest of it follows its last entry.
+    fn adopt_album(&self, order: &mut Order, cursor: &Cursor, room: &Room) {
+        let (plan, group) = (&cursor.plan, cursor.id.0);
+        let is_own = |row: &Row| cursor.entries.iter().any(|it| RowId::Request(it.0) == row.id);
+        order.requests.iter_mut().filter(|row| is_own(row)).for_each(|row| row.group = group);
+        let at = match order.requests.iter().rposition(is_own) {
+            Some(last) => last + 1,
+            None if order.current.iter().any(is_own) => 0,
+            None => order.requests.len(),
+        };
+        let left = self.cursor_songs(cursor, room).into_iter().filter(|it| !has_taken(cursor, *it));
+        let rows = left.map(|slot| Row { group, ..Row::of_item(Some(slot.item), &cursor.by) });
+        let rows: Vec<Row> = rows.take(QUEUE_ENTRIES_MAX).map(|row| order.numbered(row)).collect();
+        order.requests.splice(at..at, rows);
+        (0..).zip(&mut order.requests).for_each(|(rank, row)| row.rank = rank);
+        let (selection, title) = (plan.selection.clone(), plan.title.clone());
+        order.groups.push(RequestGroup { id: group, selection, title, shuffle: plan.seed != 0 });
+    }
+
+    /// The list goes on with its waiting entries as they stand, and then with the songs that it had not taken.
+    fn adopt_list(&self, order: &mut Order, cursor: &Cursor, room: &Room, queue: &[Entry]) {
+        let (plan, songs) = (&cursor.plan, self.cursor_songs(cursor, room));
+        let (current, waiting) = self.adopt_entries(order, cursor, room, queue, &songs);
+        let (selection, title) = (plan.selection.clone(), plan.title.clone());
+        let list_plan = ListPlan { selection, title, ..ListPlan::default() };
+        let mut list = List::new(list_plan, cursor.by.clone(), plan.seed, plan.first as u32);
+        (list.id, list.songs) = (cursor.id.0, songs.clone());
+        let is_done = |slot: &Slot| has_taken(cursor, *slot) && !waiting.contains(&slot.key);
+        let passed =
+            if plan.seed == 0 { songs.iter().take_while(|it| is_done(it)).count() } else { 0 };
+        list.taken = songs[passed..].iter().filter(|it| is_done(it)).map(|it| it.key).collect();
+        list.position = songs[..passed].last().map_or(0, |slot| slot.key);
+        if let Some(slot) = current.filter(|slot| plan.seed != 0 || slot.key == list.position) {
+            list.position = slot.key;
+            order.current = Some(list.row(slot));
+            order.entries.insert(queue[0].id, RowId::List(slot.key));
+            // In order, the list itself has the earlier songs.
+            order.history.retain(|_| plan.seed != 0);
+        }
+        if !list.remaining().map(|slot| slot.key).take(waiting.len()).eq(waiting.iter().copied()) {
+            let next = list.remaining().map(|slot| slot.key).find(|key| !waiting.contains(key));
+            for key in &waiting {
+                // A cursor has far fewer entries than a list has moves.
+                list.move_before(*key, next.unwrap_or(0)).ok();
+            }
+        }
+        if cursor.has_ended && songs.iter().any(|slot| !has_taken(cursor, *slot)) {
+            list.stop(|slot| waiting.contains(&slot.key));
+        }
+        order.list = Some(list);
+        self.renew_excerpt(room.code(), order);
+    }
+
+    /// Takes a cursor's entries out of the requests. Returns its current song, and the keys of the waiting ones.
+    fn adopt_entries(
+        &self,
+        order: &mut Order,
+        cursor: &Cursor,
+        room: &Room,
+        queue: &[Entry],
+        songs: &[Slot],
+    ) -> (Option<Slot>, Vec<u32>) {
+        let mut taken = BTreeMap::<_, Vec<Slot>>::new();
+        for slot in songs.iter().filter(|slot| has_taken(cursor, **slot)) {
+            let track = self.library.item(slot.item).and_then(|item| item.track);
+            taken.entry(track).or_default().push(*slot);
+        }
+        let (mut current, mut waiting, mut adopted) = (None, Vec::new(), BTreeSet::new());
+        for (at, entry) in queue.iter().enumerate().rev() {
+            let is_own = cursor.entries.contains(&entry.id);
+            // Repeat has queued its played songs again, and the list's next pass has them.
+            let is_repeated = room.repeat() == Repeat::All && entry.added_by == cursor.by;
+            let slots = taken.get_mut(&Some(entry.track)).filter(|_| is_own || is_repeated);
+            let Some(slot) = slots.and_then(Vec::pop) else { continue };
+            if at == 0 {
+                current = Some(slot);
+                continue;
+            }
+            adopted.extend(order.entries.insert(entry.id, RowId::List(slot.key)));
+            if is_own || cursor.has_ended {
+                waiting.insert(0, slot.key);
+            }
+        }
+        order.requests.retain(|row| !adopted.contains(&row.id));
+        (current, waiting)
+    }
+
+    /// In the cursor's order, from its first song on.
+    fn cursor_songs(&self, cursor: &Cursor, room: &Room) -> Vec<Slot> {
+        let viewer = self.viewer(cursor.by.id(), false, Some(room.code()));
+        let members = Selection::parse(&cursor.plan.selection)
+            .map(|selection| self.members_to_play(&viewer, selection, cursor.plan.seed != 0));
+        let members = in_play_order(&cursor.plan, members.unwrap_or_default());
+        members.iter().map(|member| Slot::new(member.key as u32, member.item.id)).collect()
+    }
+}
+
+fn has_taken(cursor: &Cursor, slot: Slot) -> bool {
+    cursor.taken.contains(&u64::from(slot.key))
+}

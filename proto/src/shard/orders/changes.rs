@@ -1,0 +1,239 @@
+//! Applies `ChangeOrder`: the changes that name rows rather than queue entries. Each needs the right of the command that it resembles.
+
+use super::Act;
+use super::entries::Cause;
+use super::requests::Added;
+use crate::command::{Command, Rejection};
+use crate::convert::Malformed;
+use crate::error_code::ErrorCode;
+use crate::event::{Event, EventKind};
+use crate::ids::{EntryId, RoomCode, check_user_name};
+use crate::library::ItemId;
+use crate::order::{Order, Row, RowId};
+use crate::rules::Role;
+use crate::shard::answers::{Answer, Sender};
+use crate::shard::{Applied, Shard, Times};
+use crate::wire::log::v1 as log;
+use log::change_order::Kind;
+
+/// For a check of rights: an entry that is neither current nor the sender's.
+const ANY: EntryId = EntryId(0);
+
+/// The events, and the value of the answer.
+type Changed = Result<(Vec<Event>, usize), Rejection>;
+
+impl Shard {
+    /// Answers with the room's revision, and with the first new entry or a count.
+    pub(in crate::shard) fn change_order(
+        &mut self,
+        change: &log::ChangeOrder,
+        sender: &Sender,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<Answer, Rejection> {
+        let code = &RoomCode::parse(&change.room).map_err(Malformed::from)?;
+        let (act, excerpt) = (Act { code, by: &sender.author, times }, change.excerpt.as_ref());
+        let (events, value) = match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
+            Kind::Fill(fill) => (self.fill(ItemId(fill.unplayable), excerpt, act)?, 0),
+            kind => {
+                check_user_name(act.by).map_err(Malformed::from)?;
+                self.expect_role(code, act.by, Role::Listener)?;
+                self.edit_order(kind, excerpt, act).inspect(|_| self.mark_used(code, times))?
+            }
+        };
+        if !events.is_empty() {
+            applied.events.push((code.clone(), events));
+        }
+        Ok(Answer { revision: self.rooms[code].revision().0, value: value as u64 })
+    }
+
+    fn fill(
+        &mut self,
+        unplayable: ItemId,
+        excerpt: Option<&log::Excerpt>,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection> {
+        let mut order = self.order_for(act)?;
+        let total =
+            |order: &Order| order.requests.len() + order.list().map_or(0, |it| it.total as usize);
+        let before = total(&order);
+        // An outdated excerpt must not hold up the queue. The leader sends another.
+        take_excerpt(&mut order, excerpt).ok();
+        // The room does not wait for a song that the list has left out meanwhile.
+        let awaited = order.current.as_ref().filter(|_| order.is_switching());
+        if awaited.is_some_and(|row| row.id.key().is_some() && order.row(row.id).is_none()) {
+            order.defer_current();
+        }
+        let is_bad = |row: &Row| row.item == Some(unplayable);
+        let awaited = order.current.take_if(|row| order.switch.is_some() && is_bad(row));
+        for row in order.upcoming().filter(is_bad).chain(awaited).collect::<Vec<_>>() {
+            order.remove(row.id)?;
+        }
+        let cause = if total(&order) == before { Cause::Upkeep } else { Cause::Edit(None) };
+        Ok(self.store_order(order, cause, act))
+    }
+
+    fn edit_order(&mut self, kind: &Kind, excerpt: Option<&log::Excerpt>, act: Act<'_>) -> Changed {
+        let uncounted = |events| (events, 0);
+        match kind {
+            Kind::StartList(start) => {
+                let added = self.start_list(start, excerpt, act);
+                self.with_first_entry(added, act)
+            }
+            Kind::RequestSongs(asked) => {
+                let added = self.request_songs(asked, act);
+                self.with_first_entry(added, act)
+            }
+            Kind::Shuffle(seed) => self.set_shuffle(*seed, excerpt, act).map(uncounted),
+            Kind::UndoClear(_) => {
+                self.expect_right(&Command::Clear, act)?;
+                self.undo_clear(self.order_for(act)?, act)
+            }
+            Kind::WithdrawVote(_) => Ok(uncounted(self.withdraw_vote(act))),
+            Kind::Upvote(row) => self.upvote(parse(row)?, true, act),
+            Kind::WithdrawUpvote(row) => self.upvote(parse(row)?, false, act),
+            Kind::RemoveGroup(row) => self.remove_group(parse(row)?, act),
+            Kind::Play(row)
+            | Kind::Remove(row)
+            | Kind::Next(row)
+            | Kind::Move(log::MoveRow { row, .. }) => {
+                self.edit_row(kind, parse(row)?, excerpt, act).map(uncounted)
+            }
+            Kind::Fill(_) => Err(Malformed::Contradiction("a fill by a person").into()),
+        }
+    }
+
+    fn with_first_entry(&mut self, added: Added, act: Act<'_>) -> Changed {
+        let (mut events, entry) = added?;
+        events.extend(self.start_at_position(act.code, entry, act.by, act.times));
+        Ok((events, entry.0 as usize))
+    }
+
+    fn edit_row(
+        &mut self,
+        kind: &Kind,
+        id: RowId,
+        excerpt: Option<&log::Excerpt>,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection> {
+        let mut order = self.order_for(act)?;
+        take_excerpt(&mut order, excerpt)?;
+        let row = order.expect_row(id)?;
+        let before = match kind {
+            Kind::Move(moved) if !moved.before.is_empty() => {
+                Some(order.expect_row(parse(&moved.before)?)?)
+            }
+            Kind::Next(_) => order.upcoming().next(),
+            _ => None,
+        };
+        let (before, entry_of) =
+            (before.map(|row| row.id), |row| self.waiting_entry(&order, row, act));
+        let entry = entry_of(id).unwrap_or(ANY);
+        let command = match kind {
+            Kind::Play(_) => Command::Jump { entry },
+            Kind::Remove(_) => Command::Remove { entry },
+            _ => Command::Move { entry, before: before.and_then(entry_of) },
+        };
+        if let Command::Remove { .. } = command {
+            self.expect_remove(&row, act)?;
+        } else {
+            self.expect_right(&command, act)?;
+            // The list has what its author may play. Others can't choose from it what they may not see.
+            if let Some(item) = row.item.filter(|_| entry == ANY && id.key().is_some()) {
+                self.item_for(&self.viewer(act.by.id(), false, Some(act.code)), item)?;
+            }
+        }
+        match command {
+            _ if self.has_plain_queue(act) => self.edit(act.code, &command, act.by, act.times),
+            Command::Jump { .. } => self.play_row(id, order, act),
+            Command::Remove { .. } => self.remove_row(id, order, act),
+            _ => self.move_row(id, before, order, act),
+        }
+    }
+
+    fn set_shuffle(
+        &mut self,
+        seed: u64,
+        excerpt: Option<&log::Excerpt>,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection> {
+        self.expect_right(&Command::Shuffle { seed }, act)?;
+        let mut order = self.order_for(act)?;
+        match order.list() {
+            None if seed == 0 => Ok(Vec::new()),
+            None => self.edit(act.code, &Command::Shuffle { seed }, act.by, act.times),
+            Some(list) if (list.seed == 0) == (seed == 0) => Ok(Vec::new()),
+            Some(_) => {
+                order.set_shuffle(seed);
+                take_excerpt(&mut order, Some(excerpt.ok_or_else(outdated)?))?;
+                Ok(self.store_shuffled(seed, order, act))
+            }
+        }
+    }
+
+    fn upvote(&mut self, row: RowId, is_on: bool, act: Act<'_>) -> Changed {
+        self.expect_right(&Command::Vote { entry: ANY, present: 0 }, act)?;
+        let mut order = self.order_for(act)?;
+        let before = order.row(row).map(|row| row.upvotes.len());
+        let count = order.set_upvote(row, act.by, is_on)?;
+        self.library.orders.expect_space(act.code, &order)?;
+        let is_news = before != Some(count);
+        Ok((if is_news { self.store_edit(order, None, act) } else { Vec::new() }, count))
+    }
+
+    fn remove_group(&mut self, id: RowId, act: Act<'_>) -> Changed {
+        let mut order = self.order_for(act)?;
+        let row = order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id));
+        let Some(row) = row.filter(|row| row.group != 0) else {
+            return Ok((self.edit_row(&Kind::Remove(id.to_string()), id, None, act)?, 1));
+        };
+        self.expect_remove(&row, act)?;
+        let before = order.requests.len();
+        order.requests.retain(|other| other.group != row.group);
+        let count = before - order.requests.len();
+        Ok((self.store_edit(order, None, act), count))
+    }
+
+    fn withdraw_vote(&mut self, act: Act<'_>) -> Vec<Event> {
+        let (room, times) = (&self.rooms[act.code], act.times.without_lead());
+        let heard = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
+        let voted = heard.filter(|entry| room.votes(*entry).voters.contains(act.by));
+        let kind = voted.map(|entry| EventKind::VoteWithdrawn { entry });
+        Vec::from_iter(kind.map(|kind| self.append(act.code, kind, act.by, times)))
+    }
+
+    /// Whether each row is a queue entry and nothing more.
+    fn has_plain_queue(&self, act: Act<'_>) -> bool {
+        self.stored_order(act.code).is_none() && self.cursors_of(act.code).is_empty()
+    }
+
+    fn expect_remove(&self, row: &Row, act: Act<'_>) -> Result<(), Rejection> {
+        match row.by == *act.by {
+            true => self.expect_role(act.code, act.by, Role::FOR_OWN_SONGS),
+            false => self.expect_right(&Command::Remove { entry: ANY }, act),
+        }
+    }
+
+    fn expect_right(&self, command: &Command, act: Act<'_>) -> Result<(), Rejection> {
+        let person = act.by.id().and_then(|id| self.people.get(id));
+        Ok(self.may(person, act.by, act.code, command, act.times.audible)?)
+    }
+}
+
+fn take_excerpt(order: &mut Order, excerpt: Option<&log::Excerpt>) -> Result<(), Rejection> {
+    let (Some(excerpt), version) = (excerpt, order.version) else { return Ok(()) };
+    let list = order.list_mut().filter(|list| excerpt.version == version && list.fits(excerpt));
+    list.ok_or_else(outdated)?.set_excerpt(excerpt);
+    Ok(())
+}
+
+fn outdated() -> Rejection {
+    Rejection::other(
+        ErrorCode::Unavailable,
+        "somebody changed the list at the same time; try again",
+    )
+}
+
+fn parse(row: &str) -> Result<RowId, Rejection> {
+    RowId::parse(row).ok_or_else(|| Rejection::row_unknown(&"that row"))
+}

@@ -1,0 +1,214 @@
+//! What the controls of a room do to its order. The callers have checked the rights.
+
+use super::Act;
+use super::entries::Cause;
+use crate::author::Author;
+use crate::command::{Command, Rejection};
+use crate::error_code::ErrorCode;
+use crate::event::{Event, EventKind};
+use crate::ids::EntryId;
+use crate::order::{Order, RowId};
+use crate::rules::Role;
+use crate::shard::Shard;
+
+type Changed = Result<Vec<Event>, Rejection>;
+
+impl Shard {
+    /// Applies a command to a room that has an order. `judged` is what it would do to the queue alone.
+    ///
+    /// `None`: the command does not concern the order.
+    pub(in crate::shard) fn command_order(
+        &mut self,
+        command: &Command,
+        judged: &Result<Option<EventKind>, Rejection>,
+        act: Act<'_>,
+    ) -> Result<Option<Vec<Event>>, Rejection> {
+        let kind = match judged {
+            // The list may have an earlier song.
+            Err(Rejection::NoHistory) => None,
+            judged => judged.clone()?,
+        };
+        let mut order = self.order_for(act)?;
+        let row = |entry| {
+            let row = order.row_of(entry).filter(|row| order.row(*row).is_some());
+            row.ok_or(Rejection::EntryUnknown(entry))
+        };
+        let is_heard =
+            |entry| self.rooms[act.code].position_at(entry, act.times.audible) == Some(0);
+        let events = match (command, kind) {
+            (Command::Enqueue { next, .. }, Some(EventKind::Enqueued { entry, .. })) => {
+                self.request_song(&entry.song, None, *next, act)?.0
+            }
+            (_, Some(kind @ (EventKind::Skipped { entry } | EventKind::Removed { entry })))
+                if is_heard(entry) =>
+            {
+                self.end_current(order, entry, kind, act)?
+            }
+            (_, Some(kind @ EventKind::Voted { entry, votes, needed })) if votes >= needed => {
+                self.end_current(order, entry, kind, act)?
+            }
+            (&Command::Remove { entry }, _) => self.remove_row(row(entry)?, order, act)?,
+            (&Command::Move { entry, before }, _) => {
+                self.move_row(row(entry)?, before.map(row).transpose()?, order, act)?
+            }
+            (_, Some(EventKind::Jumped { entry })) => self.play_row(row(entry)?, order, act)?,
+            (Command::Back { .. }, _) => {
+                order.back()?;
+                self.store_order(order, Cause::Back, act)
+            }
+            (&Command::Shuffle { seed }, _) => self.shuffle(seed.max(1), order, act),
+            (Command::Clear, _) if order.list().is_some() || order.upcoming().next().is_some() => {
+                self.remember_cleared(act);
+                order.clear();
+                self.store_edit(order, Some(EventKind::Cleared), act)
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some(events))
+    }
+
+    fn end_current(
+        &mut self,
+        mut order: Order,
+        heard: EntryId,
+        kind: EventKind,
+        act: Act<'_>,
+    ) -> Changed {
+        // The song is over, and only plays until the next one is copied. The DJ who skipped it may go on to skip that one.
+        if let Some(switch) = &order.switch {
+            let is_own = switch.by == *act.by || switch.by == Author::default();
+            let is_dj = self.expect_role(act.code, act.by, Role::Dj).is_ok();
+            if !(is_own && is_dj && matches!(kind, EventKind::Skipped { .. })) {
+                return Err(Rejection::AlreadySkipped(heard));
+            }
+        }
+        if let EventKind::Removed { .. } = kind
+            && let Some(row) = order.current.take()
+        {
+            order.remove(row.id)?;
+        }
+        order.leave();
+        self.record_feedback(act.code, &kind, act.by, act.times);
+        Ok(self.store_order(order, Cause::Skip(kind), act))
+    }
+
+    pub(super) fn play_row(&mut self, row: RowId, mut order: Order, act: Act<'_>) -> Changed {
+        order.jump(row)?;
+        Ok(self.store_order(order, Cause::Jump, act))
+    }
+
+    pub(super) fn remove_row(&mut self, row: RowId, mut order: Order, act: Act<'_>) -> Changed {
+        let kind = self.waiting_entry(&order, row, act).map(|entry| EventKind::Removed { entry });
+        order.remove(row)?;
+        Ok(self.store_edit(order, kind, act))
+    }
+
+    pub(super) fn move_row(
+        &mut self,
+        row: RowId,
+        before: Option<RowId>,
+        mut order: Order,
+        act: Act<'_>,
+    ) -> Changed {
+        if row.key().is_some() && order.requests.iter().any(|it| Some(it.id) == before) {
+            // It becomes the sender's request.
+            let viewer = self.viewer(act.by.id(), false, Some(act.code));
+            order.expect_row(row)?.item.map(|item| self.item_for(&viewer, item)).transpose()?;
+            self.space_for_requests(&order, act)?;
+        }
+        let entry_of = |row| self.waiting_entry(&order, row, act);
+        let moved = entry_of(row).filter(|_| before != Some(row));
+        let kind = moved.map(|entry| EventKind::Moved { entry, before: before.and_then(entry_of) });
+        order.move_row(row, before, act.by)?;
+        Ok(self.store_edit(order, kind, act))
+    }
+
+    /// Shuffles the list, or else the requests.
+    pub(super) fn shuffle(&mut self, seed: u64, mut order: Order, act: Act<'_>) -> Vec<Event> {
+        if order.list().is_some() {
+            order.set_shuffle(seed);
+            self.renew_excerpt(act.code, &mut order);
+        } else if order.requests.len() > 1 {
+            order.shuffle_requests(seed, |row| self.is_spoken(row));
+        } else {
+            return Vec::new();
+        }
+        self.store_shuffled(seed, order, act)
+    }
+
+    /// A shuffle leaves out episodes and chapters, so a show or a book stays as it is.
+    pub(super) fn store_shuffled(&mut self, seed: u64, order: Order, act: Act<'_>) -> Vec<Event> {
+        if seed != 0 && order.list().is_some_and(|list| list.total + list.unavailable == 0) {
+            return Vec::new();
+        }
+        self.store_edit(order, (seed != 0).then_some(EventKind::Shuffled { seed }), act)
+    }
+
+    /// Keeps what a clear is about to remove. If too much is kept already, this clear can't be undone.
+    pub(in crate::shard) fn remember_cleared(&mut self, act: Act<'_>) {
+        let Ok(mut order) = self.order_for(act) else { return };
+        for (entry, id) in std::mem::take(&mut order.entries) {
+            if let Some(note) = self.rooms[act.code].note(entry)
+                && let Some(row) = order.requests.iter_mut().find(|row| row.id == id)
+            {
+                row.note = note.to_owned();
+            }
+        }
+        order.history.clear();
+        order.station = self.station(act.code).cloned();
+        // Autoplay refills a cleared queue. Clearing only its picks leaves the earlier clear to undo.
+        if order.requests.is_empty() && order.list().is_none() && order.station.is_none() {
+            return;
+        }
+        self.library.cleared.remove(act.code);
+        if self.library.cleared.expect_space(act.code, &order).is_ok() {
+            self.library.cleared.insert(act.code, order);
+        }
+    }
+
+    /// Also returns how many requests came back.
+    pub(super) fn undo_clear(
+        &mut self,
+        mut order: Order,
+        act: Act<'_>,
+    ) -> Result<(Vec<Event>, usize), Rejection> {
+        let Some(cleared) = self.library.cleared.get(act.code).cloned() else {
+            let message =
+                "there is no clear to undo; playing another list or a radio makes it final";
+            return Err(Rejection::other(ErrorCode::NoHistory, message));
+        };
+        order.restore(&cleared)?;
+        self.library.orders.expect_space(act.code, &order)?;
+        let is_plain = self.stored_order(act.code).is_none()
+            && order.list.is_none()
+            && order.groups.is_empty();
+        let events = self.store_edit(order, None, act);
+        // A plain queue stays one, unless a song has found no space in it.
+        let is_queued = |order: &Order| order.entries.len() > order.requests.len();
+        if is_plain && self.stored_order(act.code).is_some_and(is_queued) {
+            self.library.orders.remove(act.code);
+        }
+        if cleared.station.is_some() {
+            self.library.radio.room_mut(act.code).station = cleared.station;
+        }
+        self.library.cleared.remove(act.code);
+        Ok((events, cleared.requests.len()))
+    }
+
+    pub(super) fn store_edit(
+        &mut self,
+        order: Order,
+        kind: Option<EventKind>,
+        act: Act<'_>,
+    ) -> Vec<Event> {
+        kind.iter().for_each(|kind| self.record_feedback(act.code, kind, act.by, act.times));
+        self.store_order(order, Cause::Edit(kind), act)
+    }
+
+    /// The first entry of a row behind the current song.
+    pub(super) fn waiting_entry(&self, order: &Order, row: RowId, act: Act<'_>) -> Option<EntryId> {
+        let room = &self.rooms[act.code];
+        let waiting = room.queue_at(act.times.effective_in(room)).into_iter().skip(1);
+        waiting.map(|entry| entry.id).find(|entry| order.row_of(*entry) == Some(row))
+    }
+}

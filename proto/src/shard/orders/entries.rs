@@ -1,0 +1,234 @@
+//! Derives a room's queue from its order, with events that every released listener understands.
+
+mod plan;
+
+use std::sync::Arc;
+
+use self::plan::{Plan, Planned, moves};
+use super::Act;
+use super::songs::Readiness;
+use crate::author::Author;
+use crate::command::Command;
+use crate::event::{Entry, Event, EventKind, Song};
+use crate::ids::{EntryId, RoomCode};
+use crate::library::ItemId;
+use crate::order::{Order, Row, Switch};
+use crate::room::Room;
+use crate::shard::{Shard, Times};
+use crate::time::SharedTime;
+
+/// Why an order is stored. This decides how listeners are told.
+#[derive(PartialEq)]
+pub(super) enum Cause {
+    /// Nobody changed it.
+    Upkeep,
+    /// A person changed what waits. The event, if any, says how, and comes first.
+    Edit(Option<EventKind>),
+    /// A person ended the current song with this event.
+    Skip(EventKind),
+    Back,
+    Jump,
+}
+
+/// The order is out of the shard meanwhile, so that it does not follow its own events.
+struct Update<'a> {
+    shard: &'a mut Shard,
+    act: Act<'a>,
+    order: Order,
+    events: Vec<Event>,
+    uncopied: Option<ItemId>,
+}
+
+impl Shard {
+    /// What the leader has to do for a room: whether a fill would change its queue, and which song to copy next.
+    pub fn order_needs(&self, code: &RoomCode, now: SharedTime) -> (bool, Option<ItemId>) {
+        let times = Times { stamp: now, audible: now, aged: self.aged(now) };
+        let act = Act { code, by: &Author::default(), times };
+        let (Ok(order), mut trial) = (self.order_for(act), self.clone()) else {
+            return (false, None);
+        };
+        let update = Update::run(&mut trial, order, &Cause::Upkeep, act);
+        (!update.events.is_empty() || self.stored_order(code).is_none(), update.uncopied)
+    }
+
+    /// Stores a changed order, and makes the room's queue follow it.
+    pub(super) fn store_order(&mut self, order: Order, cause: Cause, act: Act<'_>) -> Vec<Event> {
+        let mut update = Update::run(self, order, &cause, act);
+        // Clients learn of a change by the revision, and a stored order has to be as of the last event.
+        if update.events.is_empty()
+            && (cause != Cause::Upkeep || update.room().ended_by(update.at()) > 0)
+        {
+            update.append(EventKind::OrderChanged, &Author::upkeep());
+        }
+        let Update { order, events, .. } = update;
+        self.library.orders.insert(act.code, order);
+        self.edit_room_library(act.code, |room| room.cursors.clear());
+        events
+    }
+}
+
+impl<'a> Update<'a> {
+    fn run(shard: &'a mut Shard, order: Order, cause: &Cause, act: Act<'a>) -> Self {
+        shard.library.orders.remove(act.code);
+        let mut update = Self { shard, act, order, events: Vec::new(), uncopied: None };
+        if let Cause::Edit(Some(kind)) = cause {
+            update.append_command(kind.clone(), act.by);
+        }
+        update.choose_current(cause);
+        update.switch_song(cause);
+        update.queue_rows();
+        update
+    }
+
+    fn choose_current(&mut self, cause: &Cause) {
+        let (order, room) = (&mut self.order, &self.shard.rooms[self.act.code]);
+        order.sort_requests();
+        let waited = order.current.as_ref().filter(|_| order.is_switching());
+        if waited.is_some_and(|row| !self.shard.is_playable(order, row, room)) {
+            order.defer_current();
+        }
+        let switch = match cause {
+            Cause::Upkeep | Cause::Edit(_) => order.switch.take(),
+            _ => Some(Switch { by: self.act.by.clone(), plays: *cause == Cause::Jump }),
+        };
+        if order.current.is_none()
+            && let Some(next) = self.shard.next_row(order, room)
+        {
+            order.begin(next);
+        }
+        order.switch = switch.or(order.switch.take()).filter(|_| order.current.is_some());
+        order.settle();
+    }
+
+    /// Has the room play the order's current song. Until that is copied, the room plays on.
+    fn switch_song(&mut self, cause: &Cause) {
+        let (Some(row), Some(Switch { by, plays })) =
+            (self.order.current.clone(), self.order.switch.clone())
+        else {
+            if let Cause::Skip(kind) = cause {
+                self.queue_rows();
+                self.append_command(kind.clone(), self.act.by);
+            }
+            return;
+        };
+        let by = if by == Author::default() { Author::upkeep() } else { by };
+        let is_it =
+            |it: &Entry| Some(it.track) == self.shard.track_of(&row) && it.added_by == row.by;
+        if *cause == Cause::Back
+            && let Some(last) = self.room().history_at(self.at()).pop().filter(is_it)
+        {
+            self.order.switch = None;
+            return self.append_command(EventKind::WentBack { entry: last.id }, &by);
+        }
+        let queue = self.queue();
+        let next = queue.get(1).map(|entry| entry.id);
+        let queued = queue.iter().skip(1).find(|it| self.order.row_of(it.id) == Some(row.id));
+        let entry = match (queued, self.shard.readiness(&row, self.room())) {
+            (Some(entry), _) => entry.id,
+            (None, Readiness::Ready(song)) => self.enqueue(&row, song, next),
+            (None, Readiness::Uncopied(item)) => return self.uncopied = Some(item),
+            // The next update passes over it.
+            (None, _) => return,
+        };
+        self.order.switch = None;
+        let is_playing = self.room().is_playing();
+        let kind = match (queue.first(), cause) {
+            (None, _) if plays && !is_playing => return self.append(EventKind::Played, &by),
+            (None, _) => return,
+            (_, Cause::Skip(kind)) => kind.clone(),
+            _ if plays || is_playing => {
+                return self.append_command(EventKind::Jumped { entry }, &by);
+            }
+            (Some(heard), _) => EventKind::Skipped { entry: heard.id },
+        };
+        let before = self.queue().get(1).map(|next| next.id);
+        if before != Some(entry) {
+            self.append(EventKind::Moved { entry, before }, &Author::upkeep());
+        }
+        self.append_command(kind, &by);
+    }
+
+    /// Gives the first rows entries, in their order, and removes all other entries.
+    fn queue_rows(&mut self) {
+        let queue = self.queue();
+        // An empty room would play its first entry at once, ahead of the song that it waits for.
+        let Some((heard, waiting)) = queue.split_first() else { return self.order.entries.clear() };
+        let plan = Plan::of(self.shard, &self.order, self.room(), waiting);
+        self.uncopied = self.uncopied.or(plan.uncopied);
+        self.order.requests.retain(|row| !plan.gone.contains(&row.id));
+        self.order.picks.retain(|row| !plan.gone.contains(&row.id));
+        for entry in plan.unused {
+            self.append(EventKind::Removed { entry }, &Author::upkeep());
+        }
+        let current = self.order.current.iter().filter(|_| !self.order.is_switching());
+        self.order.entries = current.map(|row| (heard.id, row.id)).collect();
+        let mut kept = plan.rows.iter().filter_map(|row| row.entry).peekable();
+        let mut wanted = Vec::new();
+        for Planned { row, song, entry } in &plan.rows {
+            let entry = match entry.and_then(|_| kept.next()) {
+                Some(entry) => entry,
+                None if self.fits(row, song) => {
+                    self.enqueue(row, song.clone(), kept.peek().copied())
+                }
+                None => continue,
+            };
+            self.order.entries.insert(entry, row.id);
+            wanted.push(entry);
+        }
+        self.order.requests.iter_mut().for_each(|row| row.note.clear());
+        self.sort_entries(&wanted);
+    }
+
+    /// A room with fair turns sorts the entries that were never moved. Each move leaves it one fewer, so this ends.
+    fn sort_entries(&mut self, wanted: &[EntryId]) {
+        for _ in 0..=wanted.len() {
+            let actual: Vec<EntryId> = self.queue().iter().skip(1).map(|entry| entry.id).collect();
+            if actual == wanted {
+                return;
+            }
+            for (entry, before) in moves(&actual, wanted) {
+                self.append(EventKind::Moved { entry, before }, &Author::upkeep());
+            }
+        }
+    }
+
+    fn fits(&self, row: &Row, song: &Arc<Song>) -> bool {
+        self.shard.expect_entry_fits(song, Act { by: &row.by, ..self.act }).is_ok()
+    }
+
+    fn enqueue(&mut self, row: &Row, song: Arc<Song>, before: Option<EntryId>) -> EntryId {
+        let (id, gain) = (self.room().next_entry_at(self.at()), song.own_gain.unwrap_or_default());
+        let entry = Entry { id, song, added_by: row.by.clone(), gain };
+        self.append(EventKind::Enqueued { entry, before }, &row.by);
+        if let Some(item) = row.item {
+            self.shard.edit_item(item, |item| item.used = self.act.times.aged);
+        }
+        if !row.note.is_empty() {
+            // A room at its limit of notes still gets the song.
+            let note = Command::Note { entry: id, text: row.note.clone() };
+            let noted = self.shard.edit(self.act.code, &note, &row.by, self.act.times);
+            self.events.extend(noted.unwrap_or_default());
+        }
+        id
+    }
+
+    fn append(&mut self, kind: EventKind, by: &Author) {
+        self.events.push(self.shard.append(self.act.code, kind, by, self.act.times));
+    }
+
+    fn append_command(&mut self, kind: EventKind, by: &Author) {
+        self.events.extend(self.shard.append_command(self.act.code, kind, by, self.act.times));
+    }
+
+    fn queue(&self) -> Vec<Entry> {
+        self.room().queue_at(self.at())
+    }
+
+    fn room(&self) -> &Room {
+        &self.shard.rooms[self.act.code]
+    }
+
+    fn at(&self) -> SharedTime {
+        self.act.times.effective_in(self.room())
+    }
+}

@@ -1,0 +1,132 @@
+//! What the library has for an order: the songs of a list, and whether a row can be played.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::event::{Repeat, Song};
+use crate::ids::{RoomCode, TrackId};
+use crate::library::{ItemId, ItemState, Selection, Viewer};
+use crate::limits::REPEATED_SECS_MIN;
+use crate::order::{List, Order, Row, RowId, Slot};
+use crate::room::Room;
+use crate::shard::Shard;
+use crate::shard::library::with_tags_of;
+use crate::time::{Flicks, SharedTime};
+
+/// Whether a row can get a queue entry.
+pub(super) enum Readiness {
+    Ready(Arc<Song>),
+    /// The rows behind it wait for its copy.
+    Uncopied(ItemId),
+    /// It is passed over until its source is back.
+    Offline,
+    /// It is deleted, or may not be played in this room.
+    Gone,
+}
+
+impl Shard {
+    /// What a list's songs are chosen from. That is nothing once its author may not enter the room.
+    pub fn list_viewer(&self, code: &RoomCode, list: &List) -> Viewer {
+        match self.may_enter(list.by.id(), code) {
+            Ok(()) => self.viewer(list.by.id(), false, Some(code)),
+            Err(_) => Viewer::default(),
+        }
+    }
+
+    /// All songs of a list. With `is_ordered` they are in the order of their selection, which takes longer. A plan's `sort` needs
+    /// Unicode tables, so it is left to the node.
+    pub fn list_members(&self, viewer: &Viewer, list: &List, is_ordered: bool) -> Vec<Slot> {
+        if list.is_stopped {
+            return list.playable().collect();
+        }
+        let Some(selection) = Selection::parse(&list.plan.selection) else {
+            let chosen = (1..).zip(&list.plan.items).filter_map(|(key, id)| {
+                let item = self.item_for(viewer, ItemId(*id)).ok()?;
+                (self.state_of(item) != ItemState::Missing).then(|| Slot::new(key, item.id))
+            });
+            return chosen.collect();
+        };
+        let members = self.members_to_play(viewer, selection, !is_ordered).into_iter();
+        members.map(|member| Slot::new(member.key as u32, member.item.id)).collect()
+    }
+
+    /// A list with all of its `members` that can be played now. `only_copied` is for a source that does not answer.
+    pub fn whole_list(&self, list: &List, members: &[Slot], only_copied: bool) -> List {
+        let mut members = members.to_vec();
+        if list.seed != 0 && self.library.spoken().next().is_some() {
+            members.retain(|slot| !self.library.is_spoken(slot.item));
+        }
+        let has_all = !only_copied && self.library.sources().all(|(_, source)| source.is_online);
+        let is_available =
+            |state| state == ItemState::Copied || !only_copied && state == ItemState::Indexed;
+        list.with_songs(members, |id| {
+            has_all || self.library.item(id).is_some_and(|item| is_available(self.state_of(item)))
+        })
+    }
+
+    /// Gives an order's list a new excerpt without a node's help. This looks at all songs of the list.
+    pub(super) fn renew_excerpt(&self, code: &RoomCode, order: &mut Order) {
+        let Some(list) = order.list() else { return };
+        let members = self.list_members(&self.list_viewer(code, list), list, list.seed == 0);
+        let excerpt = order.excerpt(&self.whole_list(list, &members, false), &[]);
+        order.list_mut().into_iter().for_each(|list| list.set_excerpt(&excerpt));
+    }
+
+    /// Whether a room's order has a song that can be played and has no queue entry yet. Autoplay waits for those.
+    pub fn has_unqueued_songs(&self, code: &RoomCode, time: SharedTime) -> bool {
+        let Some((order, room)) = self.order_at(code, time).zip(self.room(code)) else {
+            return false;
+        };
+        let queued: BTreeSet<&RowId> = order.entries.values().collect();
+        let mut unqueued = order.upcoming().filter(|row| !queued.contains(&row.id));
+        order.is_switching() || unqueued.any(|row| self.is_playable(&order, &row, room))
+    }
+
+    /// The first row that can be played, now or once it is copied.
+    pub(super) fn next_row(&self, order: &Order, room: &Room) -> Option<RowId> {
+        order.upcoming().find(|row| self.is_playable(order, row, room)).map(|row| row.id)
+    }
+
+    pub(super) fn is_playable(&self, order: &Order, row: &Row, room: &Room) -> bool {
+        matches!(self.readiness(row, room), Readiness::Ready(_) | Readiness::Uncopied(_))
+            || order.entries.values().any(|queued| *queued == row.id)
+    }
+
+    pub(super) fn readiness(&self, row: &Row, room: &Room) -> Readiness {
+        let (code, by) = (room.code(), &row.by);
+        let item = row.item.and_then(|id| self.library.item(id));
+        let song = match row.track.and_then(|track| self.song(&track, &row.title)) {
+            // Access to it was checked when it was requested.
+            Some(song) if self.expect_available(song.track, by, code).is_ok() => song,
+            _ => {
+                let viewer = self.viewer(by.id(), false, Some(code));
+                let usable = item.filter(|item| self.may_use(&viewer, item));
+                let Some(item) = usable.filter(|_| self.role(by, room).is_ok()) else {
+                    return Readiness::Gone;
+                };
+                match (item.track.and_then(|track| self.song(&track, "")), self.state_of(item)) {
+                    (Some(song), _) => song,
+                    (None, ItemState::Indexed) => return Readiness::Uncopied(item.id),
+                    (None, ItemState::Offline) => return Readiness::Offline,
+                    (None, _) => return Readiness::Gone,
+                }
+            }
+        };
+        if room.repeat() != Repeat::Off && song.length() < Flicks::from_secs(REPEATED_SECS_MIN) {
+            return Readiness::Gone;
+        }
+        Readiness::Ready(match item {
+            Some(item) => with_tags_of(item, song),
+            None => song,
+        })
+    }
+
+    pub(super) fn track_of(&self, row: &Row) -> Option<TrackId> {
+        row.track.or_else(|| self.library.item(row.item?)?.track)
+    }
+
+    pub(super) fn is_spoken(&self, row: &Row) -> bool {
+        let of_track = row.track.into_iter().flat_map(|track| self.library.items_of(track));
+        of_track.map(|item| item.id).chain(row.item).any(|id| self.library.is_spoken(id))
+    }
+}
