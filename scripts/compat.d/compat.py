@@ -9,7 +9,9 @@ from pathlib import Path
 
 import command_lines
 import json_fields
+import party_data
 import rust_paths
+import signatures
 import source_names
 import stored_data
 from cargo_build import Build
@@ -26,6 +28,8 @@ def record(build: Build, name: str) -> None:
     surface = rust_paths.record(build) | command_lines.record(build.programs)
     surface |= json_fields.record() | source_names.record()
     stored_data.record(build.programs, folder)
+    party_data.record(build.programs, folder)
+    signatures.record(build, folder / "signatures.txt")
     (folder / "surface.txt").write_text("\n".join(sorted(surface)) + "\n")
     print(f"recorded {len(surface)} entries and the stored data; commit {folder}")
 
@@ -41,7 +45,7 @@ def missing(build: Build, surface: list[str]) -> list[str]:
         *rust_paths.missing(build, take(*rust_paths.PROBES)),
         *command_lines.missing(build.programs, take("command", "flag", "flag-env")),
         *json_fields.missing(take("json")),
-        *sorted(rest - source_names.record()),
+        *source_names.missing(rest),
     ]
 
 
@@ -60,5 +64,7 @@ def check(build: Build) -> None:
 if __name__ == "__main__":
     if sys.argv[1] == "record":
         record(Build(sys.stdin), sys.argv[2])
+    elif sys.argv[1] == "signatures":
+        signatures.check(Build(sys.stdin), sorted(RELEASES.glob("*/signatures.txt")), sys.argv[2:])
     else:
         check(Build(sys.stdin))

@@ -1,14 +1,16 @@
 """Public Rust paths: listed by rustdoc at a release, and resolved by rustc afterwards.
 
-Only recording depends on rustdoc's unstable JSON format.
+`scripts/compat check` does not depend on rustdoc's unstable JSON format.
 """
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 
 from cargo_build import Build, Json
@@ -53,18 +55,36 @@ def unresolved(build: Build, entries: list[str]) -> list[str]:
 
 
 def record(build: Build) -> set[str]:
-    command = ["cargo", "metadata", "--locked", "--format-version=1"]
-    nodes = json.loads(subprocess.check_output(command))["resolve"]["nodes"]
-    dependencies = {node["id"]: node["deps"] for node in nodes}
-    crates = {
-        name: document(build, library, dependencies[library["package_id"]]) for name, library in build.own.items()
-    }
+    crates = {name: document(build, name) for name in build.own}
     return {entry for name, crate in crates.items() for entry in walk(crate, crate["index"][str(crate["root"])], name)}
 
 
-def document(build: Build, library: Json, dependencies: list[Json]) -> Json:
-    built = [it for it in dependencies if it["pkg"] in build.libraries]
-    command = ["rustdoc", library["target"]["src_path"], "-o-", "-Zunstable-options"]
+@cache
+def dependencies() -> dict[str, list[Json]]:
+    command = ["cargo", "metadata", "--locked", "--format-version=1"]
+    return {node["id"]: node["deps"] for node in json.loads(subprocess.check_output(command))["resolve"]["nodes"]}
+
+
+def hide_raft_handle(tree: Path) -> None:
+    """Rustdoc 1.95 panics when it derives this type's auto traits. It derives none for a hidden type."""
+    file = tree / "cluster/src/raft/handle.rs"
+    file.write_text(file.read_text().replace("\npub struct Handle<", "\n#[doc(hidden)] pub struct Handle<"))
+
+
+def document(build: Build, name: str) -> Json:
+    library = build.own[name]
+    if name != "jam_cluster":
+        return rustdoc(build, library, library["target"]["src_path"])
+    with tempfile.TemporaryDirectory() as copy:
+        for folder in ("cluster/src", "client/web"):
+            shutil.copytree(folder, Path(copy, folder))
+        hide_raft_handle(Path(copy))
+        return rustdoc(build, library, f"{copy}/cluster/src/lib.rs")
+
+
+def rustdoc(build: Build, library: Json, source: str) -> Json:
+    built = [it for it in dependencies()[library["package_id"]] if it["pkg"] in build.libraries]
+    command = ["rustdoc", source, "-o-", "-Zunstable-options"]
     command += ["--output-format=json", "--document-hidden-items"]
     command += ["--crate-name", library["target"]["name"]]
     command += [f'--cfg=feature="{feature}"' for feature in library["features"]]

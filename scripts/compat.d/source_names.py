@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
+import api_names
+
 PARTS = ("proto", "cluster", "client", "chaos")
 STRING = r'r#".*?"#|"(?:\\.|[^"\\])*"' + r"|'(?:\\.|[^'\\])'"
 VARIABLE = r'"((?:JAM|XDG|AWS|OTEL)_[A-Z_]+|HOME|USER|LOGNAME|NO_COLOR|(?:COLOR)?TERM)"'
@@ -23,6 +25,10 @@ def rust_source(part: str) -> str:
             text = re.sub(r"(?ms)^#\[cfg\(test\)\]\nmod \w+ \{.*?^\}", "", file.read_text())
             texts.append(re.sub(rf"(?s)({STRING})|//[^\n]*", r"\1", text))
     return "\n".join(texts)
+
+
+def missing(entries: set[str]) -> list[str]:
+    return sorted(entries - record())
 
 
 def record() -> set[str]:
@@ -43,7 +49,7 @@ def record() -> set[str]:
             usage = "".join(re.findall(r"\A(?:#.*\n)+", file.read_text()))
             words = re.findall(r"--[a-z][a-z-]*|JAM_[A-Z_]+", usage)
             entries |= {f"script {file.name}", *(f"script {file.name} {it}" for it in words)}
-    return entries
+    return entries | api_names.record(rust_source("proto"), node, rust_source("client"))
 
 
 def protobuf(text: str) -> Iterator[str]:

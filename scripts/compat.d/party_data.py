@@ -1,0 +1,192 @@
+"""Has a release host a party on two machines, and saves their home folders and a backup.
+
+cluster/tests/nodes/releases/party.rs opens them. The data contains paths and addresses, so both run in namespaces
+where those are fixed. All keys and passwords belong to this throwaway cluster.
+"""
+
+import json
+import os
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
+from http.server import HTTPServer, SimpleHTTPRequestHandler
+from pathlib import Path
+
+from cargo_build import Json
+from stored_data import wait_for
+
+ROOT = Path("/var/lib")
+ADDRESS = "192.0.2.1"
+FEED_PORT = 8000
+# A queue holds about 30 minutes, or six of these songs. The rest of a list is stored as a cursor.
+SONG_SECS = 300
+ALBUMS = [("Long Night", "The Owls", "Night", 20), ("First Light", "Lärche", "Dawn", 4)]
+SKIPS = 8
+QUERIES = {
+    "ann": [
+        *("whoami", "people", "songs", "albums", "artists", "playlist list", "playlist show Mixed"),
+        *("playlist show Everything", "likes", "likes --type=album", "likes --type=artist"),
+        *("podcast list", "podcast episodes", "podcast export", "app-password list"),
+    ],
+    "bob": ["whoami", "playlist list", "likes", "likes --type=person"],
+}
+
+
+def record(programs: Path, folder: Path) -> None:
+    with tempfile.TemporaryDirectory() as root:
+        setup = f"mount --bind {shlex.quote(root)} {ROOT}; hostname laptop"
+        setup += f'; ip link set lo up; ip address add {ADDRESS} dev lo; exec "$@"'
+        command = ["unshare", "--map-root-user", "--net", "--mount", "--uts", "sh", "-ec", setup, "-"]
+        path = {"PATH": f"{programs}:{os.environ['PATH']}:/usr/sbin"}
+        subprocess.run([*command, sys.executable, "-B", __file__, folder.resolve()], env=path, check=True)
+
+
+def start(user: str, words: str, stdout: int) -> subprocess.Popen[bytes]:
+    # Without a PATH, `jam host` finds no tool that would keep the machine awake.
+    environment = {"HOME": str(ROOT / user), "USER": user, "PATH": "/nonexistent", "JAM_RENDITIONS": "none"}
+    command = [str(shutil.which("jam")), "--json", "--deadline=60", *shlex.split(words)]
+    return subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=stdout)
+
+
+def jam(user: str, words: str) -> list[Json]:
+    process = start(user, words, subprocess.PIPE)
+    printed = process.communicate()[0].decode()
+    if process.returncode:
+        sys.exit(f"compat: jam {words}: {printed}")
+    return [json.loads(line) for line in printed.splitlines()]
+
+
+@contextmanager
+def host(user: str, words: str) -> Iterator[Json]:
+    """Yields the line with the link."""
+    with tempfile.NamedTemporaryFile() as out, start(user, f"host {words}", out.fileno()) as process:
+        try:
+            printed = Path(out.name).read_text
+            wait_for(f"{user}'s library", lambda: '"kind":"library"' in printed())
+            yield next(json.loads(line) for line in printed().splitlines() if '"link"' in line)
+        finally:
+            process.send_signal(signal.SIGTERM)
+
+
+def write_silence(path: Path, secs: int, **tags: object) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    command = ["ffmpeg", "-v", "error", "-f", "lavfi", "-i", "anullsrc=r=8000:cl=mono", "-t", str(secs)]
+    command += [word for name, value in tags.items() for word in ("-metadata", f"{name}={value}")]
+    subprocess.run([*command, "-frame_size", "16384", "-metadata_header_padding", "0", path], check=True)
+    # A scan waits for a file that has just changed, and tar keeps whole seconds.
+    os.utime(path, (1_700_000_000, 1_700_000_000))
+
+
+def write_music() -> None:
+    songs = [(album, artist, f"{word} {n:02}", n) for album, artist, word, size in ALBUMS for n in range(1, size + 1)]
+    for index, (album, artist, title, track) in enumerate(songs):
+        # Songs with the same audio would be one song.
+        path, secs = Path("ann/Music", album, f"{title}.flac"), SONG_SECS + index
+        write_silence(path, secs, title=title, artist=artist, album=album, track=track)
+
+
+def collect() -> None:
+    jam("ann", "playlist create Mixed Dawn 03")
+    jam("ann", "playlist add Mixed Night 07")
+    jam("ann", "playlist share Mixed public --editor=bob")
+    jam("ann", "playlist create Everything " + " ".join(it["id"] for it in jam("ann", "albums")))
+    for words in ("like Night 02", "like Dawn 01", "like --type=album First Light", "follow --type=artist Owls"):
+        jam("ann", words)
+    jam("bob", "follow --type=person ann")
+
+
+def hear_podcast() -> None:
+    server = f"127.0.0.1:{FEED_PORT}"
+    with tempfile.TemporaryDirectory() as site:
+        write_silence(Path(site, "comets.flac"), 600)
+        enclosure = f'<enclosure url="http://{server}/comets.flac" type="audio/flac"/>'
+        episode = f"<item><title>Comets</title><guid>1</guid><description>Ice</description>{enclosure}</item>"
+        Path(site, "feed.xml").write_text(f'<rss version="2.0"><channel><title>Sky</title>{episode}</channel></rss>')
+        publisher = HTTPServer(("127.0.0.1", FEED_PORT), partial(SimpleHTTPRequestHandler, directory=site))
+        threading.Thread(target=publisher.serve_forever, daemon=True).start()
+        jam("ann", f"podcast subscribe http://{server}/feed.xml --allow-host={server}")
+        publisher.shutdown()
+    jam("ann", "create Talk")
+    jam("ann", "podcast play Comets")
+    wait_for("the episode", lambda: bool(jam("ann", "status")[-1]["playing"]))
+    jam("ann", "pause")
+    jam("ann", "seek 200")
+
+
+def play_half(room: str, songs: list[Json], is_shuffled: bool) -> Json:
+    """Pauses in the middle of a list. The result names the current song and all that have yet to play."""
+
+    def queue() -> list[Json]:
+        return list(jam("ann", f"status {room}")[-1]["queue"])
+
+    def has_moved_on(entries: int) -> bool:
+        status = jam("ann", f"status {room}")[-1]
+        return status["title"] in left and len(status["queue"]) >= entries
+
+    left = [it["title"] for it in songs]
+    for _ in range(SKIPS):
+        wait_for("the next song", lambda: has_moved_on(2))
+        current = queue()[0]
+        left.remove(current["title"])
+        jam("ann", f"skip {room} --entry={current['entry']}")
+    wait_for("a full queue", lambda: has_moved_on(6))
+    jam("ann", f"pause {room}")
+    jam("ann", f"seek {room} 100")
+    if len(queue()) >= len(left):
+        sys.exit("compat: the whole list is queued, so no cursor is stored; make the albums longer")
+    return {"room": room, "is_shuffled": is_shuffled, "left": left}
+
+
+def populate(party: str) -> Json:
+    """Leaves a snapshot with log entries after it."""
+    collect()
+    password = jam("ann", "app-password create phone")[-1]["password"]
+    jam("ann", "download Mixed")
+    wait_for("a play", lambda: bool(jam("ann", "recent")))
+    lists = [play_half(party, jam("ann", "songs"), is_shuffled=True)]
+    hear_podcast()
+    album = jam("ann", "create Album")[-1]["room"]
+    jam("ann", f"add {album} --find 'Long Night'")
+    jam("ann", "cluster snapshot")
+    lists.append(play_half(album, jam("ann", "songs --album 'Long Night'"), is_shuffled=False))
+    playlist = jam("ann", "create Playlist")[-1]["room"]
+    jam("ann", f"playlist play Everything {playlist} --shuffle")
+    lists.append(play_half(playlist, jam("ann", "playlist show Everything"), is_shuffled=True))
+    jam("bob", "playlist add Mixed Night 11")
+    jam("bob", "like Dawn 04")
+    wait_for("the copies", lambda: (it := jam("ann", "library status")[-1])["copied"] >= it["items"])
+    asked = [(user, words) for user, queries in QUERIES.items() for words in queries]
+    answers = [{"user": user, "words": words.split(), "lines": jam(user, words)} for user, words in asked]
+    for it in lists:
+        status, rules = (jam("ann", f"{verb} {it['room']}")[-1] for verb in ("status", "room"))
+        it["status"] = {key: status[key] for key in ("entry", "frame", "playing")}
+        it["rules"] = {key: rules[key] for key in ("name", "settings", "members")}
+        it["queued"] = [entry["title"] for entry in status["queue"]]
+    jam("ann", "cluster backup backup.jam --songs")
+    return {"app_password": password, "plays": jam("ann", "recent"), "lists": lists, "answers": answers}
+
+
+def main(folder: Path) -> None:
+    os.chdir(ROOT)
+    write_music()
+    with host("ann", f"ann/Music --listen={ADDRESS}:7700 --output=virtual") as ann:
+        token = jam("ann", "cluster invite")[-1]["token"]
+        with host("bob", f"--join={token} --listen={ADDRESS}:7710 --output=none") as bob:
+            facts = populate(ann["room"])
+    # This play stays on the device, unreported.
+    jam("ann", "listen --offline 'Night 07' --output=virtual --for=40")
+    facts |= {"token": token, "links": {"ann": ann["link"], "bob": bob["link"]}, "recorded_unix": int(time.time())}
+    subprocess.run(["tar", "--sort=name", "--exclude=jamd.log", "-cJf", folder / "party.tar.xz", "."], check=True)
+    (folder / "party.json").write_text(json.dumps(facts, indent=1) + "\n")
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))

@@ -1,0 +1,37 @@
+"""Renames released names in a copy of the source, and expects the check to report exactly those."""
+
+import unittest
+from pathlib import Path
+from unittest.mock import patch
+
+import compat
+import source_names
+
+# The part, the text that defines a name, its replacement, and the entry. Other mentions of the name stay.
+RENAMES = [
+    ("cluster", '.route("/web/qr"', '.route("/web/code"', "route POST /web/qr"),
+    ("cluster", '.with("Liked"', '.with("Loved"', "route POST /web/api/Playlists/Liked"),
+    ("cluster", 'JsonRoutes::new("Lyrics"', 'JsonRoutes::new("Words"', "route POST /web/api/Lyrics/Get"),
+    ("cluster", '    "downloads",', '    "saved",', "page downloads"),
+    ("cluster", '"search3" =>', '"search4" =>', "subsonic search3"),
+    ("cluster", '"getAlbumList2" =>', '"getAlbums" =>', "subsonic getAlbumList2"),
+    ("cluster", '"star" |', '"like" |', "subsonic star"),
+    ("cluster", '== "getOpenSubsonicExtensions"', '== "extensions"', "subsonic getOpenSubsonicExtensions"),
+    ("proto", '= "too_fast"', '= "slow_down"', "error too_fast"),
+    ("proto", '=> "he_aac"', '=> "aac_plus"', "refusal he_aac"),
+    ("proto", '=> "guests-skip"', '=> "skipping"', "room-setting guests-skip"),
+    ("proto", '=> "visitors"', '=> "strangers"', "room-setting visitors"),
+    ("client", '= "autoplay"', '= "endless"', "room-setting autoplay"),
+    ("client", '= "region"', '= "country"', "room-setting region"),
+]
+
+
+class Renames(unittest.TestCase):
+    def test_each_rename_is_reported(self):
+        recorded = Path(compat.RELEASES, "2e14079f/surface.txt").read_text().splitlines()
+        source = {part: source_names.rust_source(part) for part in source_names.PARTS}
+        before = source_names.record().intersection(recorded)
+        for part, old, new, entry in RENAMES:
+            renamed = source | {part: source[part].replace(old, new)}
+            with self.subTest(entry), patch("source_names.rust_source", renamed.get):
+                self.assertEqual(source_names.missing(before), [entry])
