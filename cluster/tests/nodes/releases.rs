@@ -1,5 +1,7 @@
 //! The data folder, backup and client state of every release open whole. `scripts/compat record` adds a release.
 
+mod party;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{Read, Write};
@@ -62,7 +64,7 @@ async fn backups_restore_whole() {
 fn releases() -> BTreeSet<String> {
     let name = |path: PathBuf| path.file_name().expect("a name").display().to_string();
     let names: BTreeSet<_> = files(Path::new(RELEASES)).map(name).collect();
-    assert!(names.contains("d1efb77") && names.contains("3465e7e"), "{names:?}");
+    assert!(["d1efb77", "3465e7e", "2e14079f"].iter().all(|it| names.contains(*it)), "{names:?}");
     names
 }
 

@@ -1,0 +1,262 @@
+//! A release's `jam host` party, as `scripts/compat.d/party_data.py` left it: Ann hosts, and Bob's machine has joined.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::time::UNIX_EPOCH;
+
+use jam_proto::level::FeatureLevel;
+use rustix::process::{Pid, Signal, kill_process};
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{Answer, RELEASES, includes, releases};
+use crate::cluster::wait;
+use crate::hosting::host::{last_line, text};
+use crate::jam::Running;
+use crate::manual::lan::Lan;
+
+/// This machine of the LAN has the recorded address, and a `/var/lib` of its own for the recorded paths.
+const MACHINE: usize = 1;
+const ANN: &str = "192.0.2.1:7700";
+const BOB: &str = "192.0.2.1:7710";
+
+#[tokio::test]
+async fn a_hosted_party_resumes_whole() {
+    for party in parties() {
+        // Before any contact with a node, which could repair the downloads.
+        party.assert_download_plays().await;
+        let hosts = party.resume().await;
+        party.assert_state();
+        hosts.into_iter().rev().for_each(stop);
+
+        // The log now has entries of both releases.
+        let _hosts = party.resume().await;
+        party.assert_state();
+        party.assert_app_password();
+        // It verifies the two songs, and fetches only the one that Bob added later.
+        let mut fetched = party.jam("ann", "download");
+        assert_eq!(fetched.pop().expect("the list")["downloaded"], 3);
+        fetched.retain(|song| song["bytes_fetched"] != 0);
+        assert!(matches!(&fetched[..], [song] if song["title"] == "Night 11"), "{fetched:?}");
+        let plays = party.jam("ann", "recent");
+        assert_eq!(plays.len(), party.facts.plays.len() + 1, "one play was unreported: {plays:?}");
+        assert_eq!(plays[0]["title"], "Night 07");
+        for list in &party.facts.lists {
+            party.assert_plays_to_the_end(list).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_backup_of_a_party_restores_whole() {
+    for party in parties() {
+        party.jam("ann", "cluster restore backup.jam --data=restored");
+        // This node has no music folder, so the songs can only come from the backup.
+        let jamd = "jamd --id=1 --data=restored --listen=127.0.0.1:7701 --peers=1=127.0.0.1:7701";
+        let _node = party.spawn("ann", jamd);
+        let ready = "curl -f http://127.0.0.1:7701/readyz";
+        wait("a ready node", async || (party.lan.run(MACHINE, ready).code == 0).then_some(()))
+            .await;
+        for (user, folder) in [("ann", "host"), ("bob", "joined")] {
+            let password = format!("--password-file={user}/.local/share/jam/{folder}/password");
+            party.jam(user, &format!("login {user} {password} --servers=127.0.0.1:7701"));
+        }
+        party.wait_for_level().await;
+        // A restore revokes app passwords.
+        party.assert_state_except(&["app-password list"]);
+        for list in &party.facts.lists {
+            party.assert_plays_to_the_end(list).await;
+        }
+    }
+}
+
+fn parties() -> impl Iterator<Item = Party> {
+    let names = if jam_testkit::has_user_namespaces() { releases() } else { [].into() };
+    let has_host = |name: &String| !["d1efb77", "3465e7e"].contains(&name.as_str());
+    names.into_iter().filter(has_host).map(|name| Party::unpack(&name))
+}
+
+fn stop(mut host: Running) {
+    kill_process(Pid::from_child(&host.0), Signal::TERM).expect("it runs");
+    assert!(host.0.wait().expect("it ends").success());
+}
+
+/// The contents of `party.json`.
+#[derive(Deserialize)]
+struct Facts {
+    recorded_unix: i64,
+    token: String,
+    links: BTreeMap<String, String>,
+    app_password: String,
+    plays: Vec<Value>,
+    lists: Vec<List>,
+    answers: Vec<Answer>,
+}
+
+/// A room that is paused in the middle of an album or a shuffle.
+#[derive(Deserialize)]
+struct List {
+    room: String,
+    /// The fields of `jam status` and `jam room` that no upgrade may change.
+    status: Value,
+    rules: Value,
+    is_shuffled: bool,
+    /// The titles from the current song on: those with a queue entry, and all of them in the list's own order.
+    queued: Vec<String>,
+    left: Vec<String>,
+}
+
+struct Party {
+    lan: Lan,
+    facts: Facts,
+    /// Sets the date to an hour after the recording, so that no link, lease or certificate has expired.
+    clock_offset_secs: i64,
+}
+
+impl Party {
+    fn unpack(name: &str) -> Self {
+        let lan = Lan::new();
+        let facts = fs::read(format!("{RELEASES}/{name}/party.json")).expect("a file");
+        let facts: Facts = serde_json::from_slice(&facts).expect("facts");
+        let archive = format!("{RELEASES}/{name}/party.tar.xz");
+        fs::copy(archive, lan.folder.path().join("party.tar.xz")).expect("a copy");
+        // libfaketime leaves files in /dev/shm when a process is killed.
+        lan.done(MACHINE, "tar -xof party.tar.xz -C /var/lib; mount -t tmpfs shm /dev/shm");
+        let now = UNIX_EPOCH.elapsed().expect("a date").as_secs() as i64;
+        let party = Self { lan, clock_offset_secs: facts.recorded_unix + 3600 - now, facts };
+        let loaded = party.lan.run(MACHINE, &party.script("ann", "jam --version"));
+        assert_eq!(loaded.stderr, "", "this test needs libfaketime");
+        party
+    }
+
+    /// Its `PATH` has no tool that would keep the real machine awake.
+    fn script(&self, user: &str, command: &str) -> String {
+        format!(
+            "env -C /var/lib HOME=/var/lib/{user} USER={user} PATH=\"$PWD/bin\" NO_FAKE_STAT=1 \
+             LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1' FAKETIME_DONT_FAKE_MONOTONIC=1 \
+             FAKETIME={:+} {command}",
+            self.clock_offset_secs
+        )
+    }
+
+    fn spawn(&self, user: &str, command: &str) -> Running {
+        self.lan.spawn(MACHINE, &self.script(user, command))
+    }
+
+    fn jam(&self, user: &str, words: &str) -> Vec<Value> {
+        let printed = self.lan.done(MACHINE, &self.script(user, &format!("jam --json {words}")));
+        printed.lines().map(|line| line.parse().expect("JSON")).collect()
+    }
+
+    fn last(&self, user: &str, words: &str) -> Value {
+        self.jam(user, words).pop().expect("a line")
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.lan.folder.path().join(name)
+    }
+
+    async fn resume(&self) -> [Running; 2] {
+        let ann = self.host("ann", &format!("--listen={ANN}")).await;
+        let bob = self.host("bob", &format!("--listen={BOB} --join={}", self.facts.token)).await;
+        self.wait_for_level().await;
+        [ann, bob]
+    }
+
+    async fn host(&self, user: &str, flags: &str) -> Running {
+        fs::write(self.path(user), "").expect("a file");
+        let host = self.spawn(user, &format!("jam host {flags} --output=none --json >{user}"));
+        let line = wait("the link and the library", async || {
+            let printed = fs::read_to_string(self.path(user)).ok()?;
+            assert_eq!(last_line(&printed, |line| line["error"].is_object()), None);
+            last_line(&printed, |line| line["kind"] == "library")?;
+            last_line(&printed, |line| line["link"].is_string())
+        });
+        assert_eq!(line.await["link"], self.facts.links[user]);
+        host
+    }
+
+    async fn wait_for_level(&self) {
+        let level = || self.last("ann", "cluster feature-level")["level"].take();
+        wait("the level", async || (level() == FeatureLevel::CURRENT.0).then_some(())).await;
+    }
+
+    fn assert_state(&self) {
+        self.assert_state_except(&[]);
+    }
+
+    fn assert_state_except(&self, skipped: &[&str]) {
+        for Answer { user, words, lines } in &self.facts.answers {
+            let words = words.join(" ");
+            if !skipped.contains(&words.as_str()) {
+                let now = self.jam(user, &words).into();
+                assert!(includes(&now, lines), "{user}: jam {words}\nwas {lines}\nis  {now}");
+            }
+        }
+        for List { room, status, rules, .. } in &self.facts.lists {
+            for (verb, then) in [("status", status), ("room", rules)] {
+                let now = self.last("ann", &format!("{verb} {room}"));
+                assert!(includes(&now, then), "jam {verb} {room}\nwas {then}\nis  {now}");
+            }
+        }
+        let plays = self.jam("ann", "recent");
+        for then in &self.facts.plays {
+            assert!(plays.iter().any(|now| includes(now, then)), "{then} is not in {plays:?}");
+        }
+    }
+
+    async fn assert_download_plays(&self) {
+        let list = self.last("ann", "downloads");
+        assert_eq!((&list["downloaded"], &list["locked"]), (&2.into(), &false.into()), "{list}");
+        let listen = "jam listen --offline Mixed --output=virtual --json >offline";
+        let _player = self.spawn("ann", listen);
+        wait("the downloaded song", async || {
+            let printed = fs::read_to_string(self.path("offline")).ok()?;
+            last_line(&printed, |line| line["title"] == "Dawn 03")
+        })
+        .await;
+    }
+
+    fn assert_app_password(&self) {
+        for node in [ANN, BOB] {
+            let url = format!("http://{node}/rest/getStarred2?v=1.16.1&c=test&u=ann");
+            let curl = format!("curl -fsS '{url}&p={}'", self.facts.app_password);
+            let starred = self.lan.done(MACHINE, &curl);
+            assert!(starred.contains("Night 02"), "{starred}");
+        }
+    }
+
+    async fn assert_plays_to_the_end(&self, list: &List) {
+        let List { room, queued, left, .. } = list;
+        assert!(queued.len() < left.len(), "some songs are only in the stored cursor");
+        self.jam("ann", &format!("room {room} autoplay off"));
+        self.jam("ann", &format!("play {room}"));
+        let status = || self.last("ann", &format!("status {room}"));
+        let (mut played, mut skipped) = (Vec::new(), Value::Null);
+        while played.len() < left.len() {
+            let is_last = played.len() + 1 == left.len();
+            let current = wait(&format!("more songs after {played:?}"), async || {
+                let status = status();
+                let has_next = is_last || status["queue"][1].is_object();
+                (has_next && status["playing"] == true && status["entry"] != skipped)
+                    .then_some(status)
+            })
+            .await;
+            played.push(text(&current["title"]).to_owned());
+            skipped = current["entry"].clone();
+            self.jam("ann", &format!("skip {room} --entry={skipped}"));
+        }
+        let end =
+            wait("the last skip", async || Some(status()).filter(|it| it["entry"] != skipped));
+        assert_eq!(end.await["queue"], Value::Array(Vec::new()), "after {played:?}");
+
+        assert_eq!(played[..queued.len()], queued[..]);
+        let mut expected = left.clone();
+        if list.is_shuffled {
+            played.sort();
+            expected.sort();
+        }
+        assert_eq!(played, expected);
+    }
+}
