@@ -1,5 +1,7 @@
 //! Playlists, likes and follows, through `jam` and the API.
 
+mod data_export;
+mod folder_cases;
 mod import;
 pub mod stage;
 

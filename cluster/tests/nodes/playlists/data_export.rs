@@ -1,0 +1,127 @@
+//! The data export, at sizes that take many parts.
+
+use std::time::UNIX_EPOCH;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::data_export_client::DataExportClient;
+use jam_proto::wire::v1::offline_client::OfflineClient;
+use jam_proto::wire::v1::playlists_client::PlaylistsClient;
+use jam_proto::wire::v1::{self as wire, DataExportPart};
+use serde_json::Value;
+use tonic::Status;
+
+use super::stage::Stage;
+
+async fn read(stage: &Stage, cursor: &str) -> Result<DataExportPart, Status> {
+    let asked = wire::DataExportRequest { cursor: cursor.into(), user: "ann".into() };
+    Ok(DataExportClient::new(stage.cluster.channel(1)).read(asked).await?.into_inner())
+}
+
+/// Gives Ann the playlist `Long`, and returns the id of its song.
+async fn long_playlist(stage: &Stage, entries: usize) -> String {
+    let ann = stage.person("ann");
+    let song = ann.each("id", "search zebra --type song").remove(0);
+    let add = wire::AddToPlaylistRequest {
+        playlist: ann.each("id", "playlist create Long").remove(0),
+        ids: vec![song.clone(); entries],
+        user: "ann".into(),
+        ..Default::default()
+    };
+    PlaylistsClient::new(stage.cluster.channel(1)).add(add).await.expect("they are added");
+    song
+}
+
+fn numbers(list: &Value, field: &str) -> Vec<i64> {
+    list.as_array().expect("a list").iter().map(|it| it[field].as_i64().expect(field)).collect()
+}
+
+#[tokio::test]
+async fn an_account_has_every_field_in_the_shape_of_its_listing() {
+    let stage = Stage::start(&["--open-registration"]).await;
+    let ann = stage.account("ann");
+    for command in [
+        "create Den",
+        "invite",
+        "app-password create car",
+        "like zebra",
+        "playlist create Mine zebra",
+    ] {
+        ann.all(command);
+    }
+    let all = ann.last("me export");
+    let mut fields: Vec<_> = all.as_object().expect("an object").keys().cloned().collect();
+    fields.sort();
+    assert_eq!(
+        fields.join(" "),
+        "app_passwords complete devices episodes follows guest_of invites kind likes mixes name \
+         person play_queue playlists plays positions privacy region rooms skips speakers uploads"
+    );
+    for (list, command) in [
+        (&all["devices"], "devices"),
+        (&all["invites"], "invites"),
+        (&all["app_passwords"], "app-password list"),
+        (&all["playlists"][0]["entries"], "playlist show mine"),
+    ] {
+        assert_eq!(list[0], ann.last(command), "{command}");
+    }
+    assert_eq!(serde_json::from_str::<Value>(&ann.text("me export")).expect("JSON"), all);
+}
+
+#[tokio::test]
+async fn long_lists_are_whole_and_only_the_callers_own() {
+    let stage = Stage::start(&[]).await;
+    let [ann, bob] = ["ann", "bob"].map(|name| stage.person(name));
+    let song = long_playlist(&stage, 3_000).await;
+    ann.all("playlist create \"Empty\"]}");
+    bob.all("playlist create His zebra");
+    ann.all(&format!("playlist follow {}", bob.text("playlist share his link").trim()));
+    let now = UNIX_EPOCH.elapsed().expect("a clock").as_secs() as i64;
+    let times: Vec<_> = (1..=10_100).rev().map(|back| now - back * 100).collect();
+    let mut offline = OfflineClient::new(stage.cluster.channel(1));
+    for (number, times) in (1..).zip(times.chunks(100)) {
+        let play =
+            |at: &i64| wire::ReportedPlay { id: song.clone(), at_unix: *at, heard_ms: 60_000 };
+        let plays = times.iter().map(play).collect();
+        let batch = wire::PlayBatch { sender: "phone".into(), number, plays, user: "ann".into() };
+        offline.record(batch).await.expect("they are recorded");
+    }
+
+    let all = ann.last("me export");
+    assert_eq!(numbers(&all["plays"], "played_unix"), times);
+    assert_eq!(numbers(&all["playlists"], "songs"), [0, 3_000]);
+    assert_eq!(numbers(&all["playlists"][1]["entries"], "entry"), Vec::from_iter(1..=3_000));
+    assert_eq!(all["follows"][0]["title"], "His");
+    let his = bob.last("me export");
+    assert_eq!(numbers(&his["playlists"], "songs"), [1]);
+    assert!(numbers(&his["plays"], "played_unix").is_empty());
+}
+
+#[tokio::test]
+async fn an_edit_between_two_parts_loses_no_entry() {
+    let stage = Stage::start(&[]).await;
+    long_playlist(&stage, 600).await;
+    let account = read(&stage, "").await.expect("the account");
+    let begun = read(&stage, &account.next).await.expect("the first entries");
+    stage.person("ann").all("playlist remove Long 1");
+    let (mut parts, mut cursor) = (vec![account.text, begun.text], begun.next);
+    while !cursor.is_empty() {
+        let part = read(&stage, &cursor).await.expect("a part");
+        parts.truncate(part.index as usize);
+        parts.push(part.text);
+        cursor = part.next;
+    }
+    let all: Value = serde_json::from_str(&parts.concat()).expect("JSON");
+    assert_eq!(numbers(&all["playlists"][0]["entries"], "entry"), Vec::from_iter(2..=600));
+}
+
+#[tokio::test]
+async fn endless_edits_and_a_wrong_cursor_are_refused() {
+    let stage = Stage::start(&[]).await;
+    let mut part = read(&stage, "").await;
+    for number in 0..=10 {
+        stage.person("ann").all(&format!("playlist create List{number}"));
+        part = read(&stage, &part.expect("it starts again").next).await;
+    }
+    let codes = [part, read(&stage, "7").await].map(|it| ErrorCode::of(&it.expect_err("refused")));
+    assert_eq!(codes, [Some(ErrorCode::Changed), Some(ErrorCode::Invalid)]);
+}
