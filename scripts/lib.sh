@@ -59,7 +59,7 @@ download_packages() (
 # unpack_server PROGRAM [PACKAGE...]: puts a server on the PATH, from these Debian packages or the one of its name. Installing
 # them would enable a service, so they are unpacked below target/tools, and only missing shared libraries are installed.
 unpack_server() {
-    local program=$1 root archive libraries
+    local program=$1 root archive depends
     [ $# -eq 1 ] || shift
     root=$(realpath -m "${CARGO_TARGET_DIR:-target}/tools/$program")
     PATH=$PATH:/usr/sbin:$root/usr/bin:$root/usr/sbin
@@ -70,8 +70,8 @@ unpack_server() {
     mkdir -p "$root/download"
     download_packages "$root/download" "$@" >&2 || die "could not download $*; put $program on the PATH"
     for archive in "$root"/download/*.deb; do
-        mapfile -t libraries < <(dpkg-deb --field "$archive" Depends | tr , '\n' | awk '$1 ~ /^lib/ && $1 !~ /^libjs-|-tools$/ { print $1 }')
-        install "${libraries[@]}"
+        mapfile -t depends < <(dpkg-deb --field "$archive" Depends | tr , '\n' | awk '$1 ~ /^lib/ && $1 !~ /^libjs-|-tools$/ { print $1 }')
+        install "${depends[@]}"
     done
     for archive in "$root"/download/*.deb; do dpkg-deb --extract "$archive" "$root"; done
     rm -r "$root/download"
