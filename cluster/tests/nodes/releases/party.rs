@@ -31,7 +31,7 @@ async fn a_hosted_party_resumes_whole() {
         hosts.into_iter().rev().for_each(stop);
 
         // The log now has entries of both releases.
-        let _hosts = party.resume().await;
+        let hosts = party.resume().await;
         party.assert_state();
         party.assert_app_password();
         // It verifies the two songs, and fetches only the one that Bob added later.
@@ -45,6 +45,7 @@ async fn a_hosted_party_resumes_whole() {
         for list in &party.facts.lists {
             party.assert_plays_to_the_end(list).await;
         }
+        hosts.into_iter().rev().for_each(stop);
     }
 }
 
@@ -239,8 +240,10 @@ impl Party {
             let current = wait(&format!("more songs after {played:?}"), async || {
                 let status = status();
                 let has_next = is_last || status["queue"][1].is_object();
-                (has_next && status["playing"] == true && status["entry"] != skipped)
-                    .then_some(status)
+                // A skipped song leaves the queue at once, but plays until the skip takes effect.
+                let is_playing =
+                    status["playing"] == true && status["entry"] == status["queue"][0]["entry"];
+                (has_next && is_playing && status["entry"] != skipped).then_some(status)
             })
             .await;
             played.push(text(&current["title"]).to_owned());
