@@ -3,7 +3,7 @@
 //! | fault | how | needs |
 //! | --- | --- | --- |
 //! | power cut, disk error, full disk | [`volume`]: ext4 on a loop device | root |
-//! | slow disk | [`volume`]: a limit of writes a second; or [`tracer`] | root and cgroup v1; or strace |
+//! | slow disk | [`volume`]: a limit of writes a second; or [`tracer`] | root and a cgroup I/O controller; or strace |
 //! | failed or slow system calls | [`tracer`]: strace, attached and detached at run time | strace |
 //! | a process that stands still | [`freeze`]: SIGSTOP | |
 //! | a wall clock that jumps | [`wall_clock`]: libfaketime | libfaketime |
@@ -21,6 +21,7 @@ pub mod freeze;
 pub mod journal;
 pub mod process;
 pub mod rot;
+mod throttle;
 pub mod tidy;
 pub mod tool;
 pub mod tracer;

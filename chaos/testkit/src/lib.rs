@@ -6,6 +6,7 @@ pub mod collection;
 mod nodes;
 
 use std::ffi::OsStr;
+use std::fs::File;
 use std::io::{self, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::Command;
@@ -38,14 +39,31 @@ pub fn program(path: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// Reports that this machine cannot run a test.
+/// Reports that this machine cannot run a test. `scripts/test` collects these reports in the file that `NOT_RUN_LOG` names.
 ///
 /// # Panics
 ///
 /// If `CI` is set, where no test may pass by being skipped.
 pub fn not_run(test: &str, needs: &str) {
+    if let Some(path) = std::env::var_os("NOT_RUN_LOG") {
+        // The harness names each thread after its test.
+        let line = format!("{}: needs {needs}\n", std::thread::current().name().unwrap_or(test));
+        let log = File::options().create(true).append(true).open(path);
+        log.and_then(|mut log| log.write_all(line.as_bytes())).expect("NOT_RUN_LOG is writable");
+    }
     let is_ci = std::env::var_os("CI").is_some_and(|value| !value.is_empty());
     assert!(!is_ci, "CI must run every test, but \"{test}\" needs {needs}");
     // The test harness would capture `eprintln!`.
     writeln!(io::stderr(), "not run here: \"{test}\" needs {needs}").expect("stderr is open");
+}
+
+/// Whether this user may mount in a user namespace, which some distributions forbid. If not, it calls [`not_run`].
+pub fn has_user_namespaces() -> bool {
+    let tried =
+        Command::new("unshare").args(["--map-root-user", "--net", "--mount", "true"]).output();
+    let works = tried.is_ok_and(|output| output.status.success());
+    if !works {
+        not_run("private mounts and networks", "user namespaces");
+    }
+    works
 }

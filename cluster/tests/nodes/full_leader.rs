@@ -23,6 +23,9 @@ async fn with_full_leader(size: usize) -> Cluster {
 
 #[tokio::test]
 async fn a_song_is_added_and_played_although_the_leader_has_no_space() {
+    if !jam_testkit::has_user_namespaces() {
+        return;
+    }
     let cluster = with_full_leader(3).await;
     let jam = Jam::at(&cluster, &[1]);
     jam.done(&["create", "Friday"]).await;
@@ -38,6 +41,9 @@ async fn a_song_is_added_and_played_although_the_leader_has_no_space() {
 
 #[tokio::test]
 async fn without_space_on_a_majority_the_error_names_a_full_node() {
+    if !jam_testkit::has_user_namespaces() {
+        return;
+    }
     for size in [1, 2] {
         let cluster = with_full_leader(size).await;
         let jam = Jam::at(&cluster, &[1]);

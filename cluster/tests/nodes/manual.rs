@@ -98,6 +98,9 @@ async fn backup_restore_recovery_and_password_reset_work_as_printed() {
     let [exports, file, daily, restore, recover, swap, reset, passwd] =
         blocks("backup.md", "# Backup").try_into().expect("this test runs every block");
     let admin = |script: &str| format!("{exports}{script}");
+    if !jam_testkit::has_user_namespaces() {
+        return;
+    }
     let mut site = Site::install().await;
 
     let in_help = site.examples("people reset").pop().expect("an example");

@@ -51,7 +51,7 @@ impl Nginx {
             .into_iter()
             .find(|program| Process::new(program).arg("-v").stderr(Stdio::null()).status().is_ok());
         let Some(program) = program else {
-            jam_testkit::not_run("a node behind a proxy", "nginx (apt-get install nginx-light)");
+            jam_testkit::not_run("a node behind a proxy", "nginx, which scripts/test unpacks");
             return None;
         };
         files.issue(1, DAY);

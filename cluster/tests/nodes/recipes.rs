@@ -48,7 +48,10 @@ fn nginx(machine: &Machine, port: u16, base: &str) -> Running {
         "daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {temporary} {server} }}"
     );
     fs::write(machine.path("nginx.conf"), config).expect("a file");
-    let mut nginx = machine.program("/usr/sbin/nginx");
+    // A user's PATH lacks the folder of an installed nginx.
+    let installed = "/usr/sbin/nginx";
+    let mut nginx =
+        machine.program(if fs::metadata(installed).is_ok() { installed } else { "nginx" });
     machine.background(nginx.args(["-c", "nginx.conf", "-e", "stderr", "-p"]).arg(machine.path("")))
 }
 

@@ -230,7 +230,7 @@ fn slow_disk(mut volume: Volume) -> anyhow::Result<String> {
     volume.slow(1000)?;
     write_and_sync(&volume.path().join("file"))?;
     volume.full_speed()?;
-    Ok("fewer writes a second (cgroup v1)".to_owned())
+    Ok("fewer writes a second (cgroup)".to_owned())
 }
 
 fn write_and_sync(path: &Path) -> anyhow::Result<()> {

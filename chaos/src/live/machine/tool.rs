@@ -25,7 +25,7 @@ pub enum Needs {
     )]
     Ptrace,
     /// A limit on what is written to a device.
-    #[error("this kernel has no blkio controller of cgroup v1 mounted; delay system calls instead")]
+    #[error("no cgroup I/O controller is enabled for this process; delay system calls instead")]
     Blkio,
 }
 

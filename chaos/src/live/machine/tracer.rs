@@ -208,11 +208,17 @@ mod tests {
     }
 
     fn has_strace() -> bool {
-        let missing = STRACE.run(STRACE.command().arg("-V")).err();
-        if let Some(error) = &missing {
-            jam_testkit::not_run("faults in system calls", &format!("strace: {error}"));
-        }
-        missing.is_none()
+        // Yama lets users attach only to their descendants, and strace is a sibling.
+        let scope = fs::read_to_string("/proc/sys/kernel/yama/ptrace_scope");
+        let needs = if STRACE.run(STRACE.command().arg("-V")).is_err() {
+            "strace"
+        } else if !geteuid().is_root() && scope.is_ok_and(|scope| scope.trim() != "0") {
+            "root, or kernel.yama.ptrace_scope=0"
+        } else {
+            return true;
+        };
+        jam_testkit::not_run("faults in system calls", needs);
+        false
     }
 
     /// Waits until a sync that began after now ended in such a way.

@@ -11,6 +11,7 @@ use rustix::process::{Signal, geteuid};
 
 use super::journal::{Leftover, MARK};
 use super::process::{Process, all};
+use super::throttle;
 use super::tool::{LOSETUP, UMOUNT};
 use crate::harness::cluster::wait_until;
 
@@ -90,11 +91,10 @@ fn detach(image: &Path) -> anyhow::Result<Option<String>> {
 }
 
 fn lift(file: &Path, device: &str, limit: u64) -> anyhow::Result<Option<String>> {
-    let limits = fs::read_to_string(file).unwrap_or_default();
-    if !limits.lines().any(|line| line == format!("{device} {limit}")) {
+    if throttle::limit(file, device) != Some(limit) {
         return Ok(None);
     }
-    fs::write(file, format!("{device} 0"))
+    throttle::set(file, device, None)
         .with_context(|| format!("can't lift the limit of device {device}"))?;
     Ok(Some(format!("lifted the limit of device {device}")))
 }

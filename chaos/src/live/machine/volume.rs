@@ -16,6 +16,7 @@ use rustix::process::geteuid;
 
 use super::journal::{Journal, Leftover, Note};
 use super::process::all;
+use super::throttle;
 use super::tool::{LOSETUP, MKFS, MOUNT, Needs, UMOUNT};
 use super::undo::is_mounted;
 use shutdown::{How, shut_down};
@@ -113,17 +114,15 @@ impl Volume {
     /// about two. As slow as a busy network disk: 20.
     pub fn slow(&mut self, writes_per_s: u64) -> anyhow::Result<()> {
         self.full_speed()?;
-        let file = throttle().ok_or(Needs::Blkio)?;
-        let number = fs::metadata(&self.device)?.rdev();
-        let device = format!("{}:{}", rustix::fs::major(number), rustix::fs::minor(number));
-        let told = format!("{device} {writes_per_s}");
-        let left = Leftover::Throttle { file: file.clone(), device, limit: writes_per_s };
+        let (file, device) = (throttle::find().ok_or(Needs::Blkio)?, self.device_number()?);
+        let left =
+            Leftover::Throttle { file: file.clone(), device: device.clone(), limit: writes_per_s };
         self.throttle = Some(self.journal.note(left)?);
-        fs::write(&file, &told).with_context(|| format!("can't slow {}", self.device.display()))?;
-        let limits = fs::read_to_string(&file)?;
+        throttle::set(&file, &device, Some(writes_per_s))
+            .with_context(|| format!("can't slow {}", self.device.display()))?;
         ensure!(
-            limits.lines().any(|limit| limit == told),
-            "the kernel did not take the limit {told}"
+            throttle::limit(&file, &device) == Some(writes_per_s),
+            "the kernel did not take the limit {device} {writes_per_s}"
         );
         Ok(())
     }
@@ -140,6 +139,11 @@ impl Volume {
     /// Unmounts it, if need be while processes still have files open there, and removes all of it.
     pub fn remove(mut self) -> anyhow::Result<()> {
         self.clean_up()
+    }
+
+    fn device_number(&self) -> anyhow::Result<String> {
+        let number = fs::metadata(&self.device)?.rdev();
+        Ok(format!("{}:{}", rustix::fs::major(number), rustix::fs::minor(number)))
     }
 
     fn clean_up(&mut self) -> anyhow::Result<()> {
@@ -180,17 +184,6 @@ impl Drop for Volume {
             tracing::warn!("{name} was not cleaned up; its journal still has it: {error:#}");
         }
     }
-}
-
-/// Where cgroup v1 is told how many writes a second each device lets through for the group of this process.
-fn throttle() -> Option<PathBuf> {
-    let groups = fs::read_to_string("/proc/self/cgroup").ok()?;
-    let group = groups.lines().find_map(|line| {
-        let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
-        controllers.split(',').any(|name| name == "blkio").then_some(group)
-    })?;
-    let folder = Path::new("/sys/fs/cgroup/blkio").join(group.trim_start_matches('/'));
-    Some(folder.join("blkio.throttle.write_iops_device")).filter(|file| file.exists())
 }
 
 /// The processes that have something open below a folder, as far as that can be seen.

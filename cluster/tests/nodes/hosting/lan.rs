@@ -48,6 +48,9 @@ async fn resolves(lan: &Lan, name: &str, address: &str) {
 
 #[tokio::test]
 async fn the_link_and_the_name_follow_a_new_address() {
+    if !jam_testkit::has_user_namespaces() {
+        return;
+    }
     let lan = Lan::new();
     let running = host(&lan, 1, &format!("'{TUNES}' --hint-after=0.1"));
     let first = line(&lan, 1, "http://192.0.2.1:7700/j/").await;
@@ -77,6 +80,9 @@ async fn the_link_and_the_name_follow_a_new_address() {
 
 #[tokio::test]
 async fn a_joined_machine_has_its_own_link_to_the_same_room() {
+    if !jam_testkit::has_user_namespaces() {
+        return;
+    }
     let lan = Lan::new();
     let _founder = host(&lan, 1, &format!("'{TUNES}'"));
     let first = line(&lan, 1, "/j/").await;
@@ -92,6 +98,9 @@ async fn a_joined_machine_has_its_own_link_to_the_same_room() {
 
 #[tokio::test]
 async fn an_invite_warns_of_an_address_that_the_machine_no_longer_has() {
+    if !jam_testkit::has_user_namespaces() {
+        return;
+    }
     let lan = Lan::new();
     lan.done(1, "echo a-token-that-only-nodes-know >token");
     let flags =

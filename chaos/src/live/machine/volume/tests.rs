@@ -95,16 +95,19 @@ fn a_process_in_the_way_of_a_remount_is_named() -> anyhow::Result<()> {
 #[test]
 fn a_slow_disk_is_slow_until_it_is_not() -> anyhow::Result<()> {
     let Some((mut volume, _dir)) = volume()? else { return Ok(()) };
-    let Some(throttle) = throttle() else {
-        jam_testkit::not_run("a slow disk", "the blkio controller of cgroup v1");
+    let Some(file) = throttle::find() else {
+        jam_testkit::not_run(
+            "a slow disk",
+            "a cgroup I/O controller (on v2: echo +io >/sys/fs/cgroup/cgroup.subtree_control)",
+        );
         return Ok(());
     };
     volume.slow(50)?;
     volume.slow(20)?;
-    let limits = || fs::read_to_string(&throttle);
-    assert!(limits()?.lines().any(|limit| limit.ends_with(" 20")), "{}", limits()?);
+    let device = volume.device_number()?;
+    assert_eq!(throttle::limit(&file, &device), Some(20));
     volume.full_speed()?;
-    assert!(!limits()?.lines().any(|limit| limit.ends_with(" 20")), "{}", limits()?);
+    assert_eq!(throttle::limit(&file, &device), None);
     volume.remove()
 }
 
@@ -113,7 +116,7 @@ fn nothing_stays_of_a_volume_whose_run_ended_early() -> anyhow::Result<()> {
     let Some((mut volume, dir)) = volume()? else { return Ok(()) };
     let (journal, mount) = (volume.journal.path().to_owned(), volume.mount.clone());
     let image = mount.with_extension("img");
-    if throttle().is_some() {
+    if throttle::find().is_some() {
         volume.slow(1000)?;
     }
     // As if the runner had been killed.
