@@ -9,13 +9,14 @@
 //! | who breaks it | [`director`], by [`proxy_mesh`], [`links`] and [`machine`] |
 //! | who leads | [`status_poller`] |
 //! | one history of it all | [`gather`] |
-//! | how it stands | [`verdict`], [`figures`], [`under_attack`], and [`crate::promises`] |
+//! | how it stands | [`verdict`], [`figures`], [`under_attack`], `between_stalls`, and [`crate::promises`] |
 //! | the command line | [`command`], [`batch`] and its [`totals`], [`selftest`] |
 
 mod announced;
 pub mod attackers;
 mod backups;
 pub mod batch;
+mod between_stalls;
 pub mod command;
 pub mod director;
 pub mod fault;

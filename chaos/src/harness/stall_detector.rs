@@ -20,46 +20,78 @@ const STALL_NS: i64 = 80_000_000;
 /// What a stall upsets may be heard this much later, when the sound that was ready has run out, or until it has been
 /// caught up with.
 const AFTERMATH_NS: i64 = 500_000_000;
+/// Stalls may excuse half of a run, or this much of a short one.
+const EXCUSED_FLOOR_NS: i64 = 3_000_000_000;
 
 /// A running detector.
 pub struct StallDetector {
+    begun_ns: i64,
     over: Arc<AtomicBool>,
     thread: JoinHandle<Vec<(i64, i64)>>,
 }
 
 /// When the machine stalled: CLOCK_MONOTONIC nanoseconds, from and to.
 #[derive(Debug, Default)]
-pub struct Stalls(Vec<(i64, i64)>);
+pub struct Stalls {
+    spans: Vec<(i64, i64)>,
+    watched_ns: i64,
+}
 
 impl StallDetector {
     /// Starts to look.
     pub fn start() -> Self {
         let over = Arc::new(AtomicBool::new(false));
         let seen = over.clone();
-        Self { over, thread: std::thread::spawn(move || look(&seen)) }
+        Self { begun_ns: monotonic_ns(), over, thread: std::thread::spawn(move || look(&seen)) }
     }
 
     /// Ends it.
     pub fn stop(self) -> Stalls {
         self.over.store(true, Ordering::Relaxed);
-        Stalls(self.thread.join().unwrap_or_default())
+        let spans = self.thread.join().unwrap_or_default();
+        let stalls = Stalls::new(spans, monotonic_ns() - self.begun_ns);
+        if stalls.are_too_many() {
+            eprintln!("stalls of the machine cover over half of the run; repeat it on an idle one");
+        }
+        stalls
     }
 }
 
 impl Stalls {
-    /// Whether what happened at this instant may be the machine's doing.
+    /// `spans` are in order, and were seen in a run of `watched_ns`.
+    pub(crate) fn new(spans: Vec<(i64, i64)>, watched_ns: i64) -> Self {
+        Self { spans, watched_ns }
+    }
+
+    /// Whether what happened at this instant may be the machine's doing. Stalls that cover most of a run excuse nothing,
+    /// because any player would pass.
     pub fn explain(&self, at_ns: i64) -> bool {
-        self.0.iter().any(|(from, to)| *from <= at_ns && at_ns <= to + AFTERMATH_NS)
+        self.overlap(at_ns, at_ns) && !self.are_too_many()
+    }
+
+    /// Whether a stall or its aftermath overlaps this span.
+    pub(crate) fn overlap(&self, from_ns: i64, until_ns: i64) -> bool {
+        self.spans().any(|(from, to)| from <= until_ns && from_ns <= to + AFTERMATH_NS)
+    }
+
+    /// Whether too little of the run is left to check.
+    pub(crate) fn are_too_many(&self) -> bool {
+        let (mut excused_ns, mut counted_until) = (0, i64::MIN);
+        for (from, to) in self.spans() {
+            excused_ns += to + AFTERMATH_NS - from.max(counted_until);
+            counted_until = to + AFTERMATH_NS;
+        }
+        excused_ns > EXCUSED_FLOOR_NS.max(self.watched_ns / 2)
     }
 
     /// All of them: CLOCK_MONOTONIC nanoseconds, from and to.
     pub fn spans(&self) -> impl Iterator<Item = (i64, i64)> {
-        self.0.iter().copied()
+        self.spans.iter().copied()
     }
 
     /// How many there were.
     pub fn count(&self) -> usize {
-        self.0.len()
+        self.spans.len()
     }
 }
 
@@ -83,4 +115,30 @@ fn look(over: &AtomicBool) -> Vec<(i64, i64)> {
 fn thread_cpu_ns() -> i64 {
     let used = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     used.tv_sec * 1_000_000_000 + used.tv_nsec
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MS: i64 = 1_000_000;
+
+    /// Stalls of 100 ms in a run of 20 s.
+    fn stalls(count: i64, every_ms: i64) -> Stalls {
+        let spans = (0..count).map(|n| (n * every_ms * MS, (n * every_ms + 100) * MS));
+        Stalls::new(spans.collect(), 20_000 * MS)
+    }
+
+    #[test]
+    fn a_stall_excuses_only_itself_and_its_aftermath() {
+        let excused = [-1, 0, 600, 601].map(|ms| stalls(1, 0).explain(ms * MS));
+        assert_eq!(excused, [false, true, true, false]);
+    }
+
+    #[test]
+    fn stalls_that_cover_most_of_a_run_excuse_nothing() {
+        assert!(stalls(16, 1000).explain(0));
+        assert!(!stalls(17, 1000).explain(0));
+        assert!(stalls(90, 100).explain(0), "overlapping aftermaths count once");
+    }
 }

@@ -7,13 +7,16 @@ use jam_proto::wire::log::v1::LogBatch;
 use jam_proto::wire::log::v1::log_entry::Op;
 use prost::Message;
 
+use super::between_stalls::stalls_of;
 use crate::history::{Entry, History, What};
 
 /// Of the commands for a room that were applied in a stretch of true time, the one that was announced furthest ahead, ms.
-/// `None`: there were none.
+/// `None`: there were none outside stalls of the machine.
 pub fn furthest_ms(history: &History, room: &str, within: &Range<i64>) -> Option<f64> {
+    let stalls = stalls_of(history);
+    let counts = |at_ns| within.contains(&at_ns) && !stalls.overlap(at_ns, at_ns);
     let batches = history.records.iter().filter_map(|record| match &record.what {
-        What::Applied { entry: Entry::Batch(bytes), .. } if within.contains(&record.at_ns) => {
+        What::Applied { entry: Entry::Batch(bytes), .. } if counts(record.at_ns) => {
             LogBatch::decode(bytes.0.as_slice()).ok()
         }
         _ => None,

@@ -9,7 +9,7 @@ use crate::report::Figure;
 /// The name of the first figure.
 pub(super) const ACKNOWLEDGED: &str = "requests acknowledged";
 
-/// All that there is to tell.
+/// All that there is to tell. The budgets hold however many `stalls` there were: a run leaves their instants out of `heard`.
 pub fn figures(
     history: &History,
     heard: Option<&Report>,
@@ -41,7 +41,7 @@ pub fn figures(
     tell("longest time without an acknowledgement", longest as f64 / 1e6, "ms");
     tell("times that the machine stalled", stalls as f64, "");
     for (name, trace) in traces(heard) {
-        let held = (stalls == 0).then_some(trace.max_ns <= OFF_MAX_NS && trace.other_song <= 1);
+        let held = Some(trace.max_ns <= OFF_MAX_NS && trace.other_song <= 1);
         figures.push(Figure {
             name: format!("trace of {name} against its sound, furthest"),
             value: trace.max_ns as f64 / 1e3,
@@ -53,8 +53,7 @@ pub fn figures(
     for pair in heard.map(|report| report.skews.as_slice()).unwrap_or_default() {
         if let Some(skew) = &pair.all {
             let name = format!("skew of {} and {} at p99", pair.names.0, pair.names.1);
-            // Nobody could have done better on a machine that stood still.
-            let held = (stalls == 0).then_some(skew.p99_ns <= budget.skew_p99_us * 1000);
+            let held = Some(skew.p99_ns <= budget.skew_p99_us * 1000);
             figures.push(Figure {
                 name,
                 value: skew.p99_ns as f64 / 1e3,

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{Context, bail};
 use chrono::{DateTime, SecondsFormat, Utc};
 
+use super::between_stalls::stalls_of;
 use super::fault::FaultKind;
 use super::figures::figures;
 use super::machine::doctor;
@@ -68,9 +69,13 @@ pub(super) fn perform(
         figures: figures(&history, heard.as_ref(), stalls, &scenario.budget),
     };
     let budget = &scenario.budget;
-    let told = under_attack::measure(&history, &attacked, budget, stalls == 0);
+    let is_calm = !stalls_of(&history).are_too_many();
+    let told = under_attack::measure(&history, &attacked, budget, is_calm);
     facts.figures.extend(told.figures.into_iter().chain(of_guests));
     facts.untold = told.untold;
+    if !is_calm {
+        facts.untold.push("stalls of the machine cover over half of the run".to_owned());
+    }
     facts.figures.retain(|figure| figure.value.is_finite());
     fs::write(dir.join("facts.json"), serde_json::to_vec_pretty(&facts)?)?;
     let judgement = judge(schedule, facts, &history);

@@ -12,12 +12,12 @@ use super::attackers::Attacked;
 use super::machine::journal::{Journal, folder};
 use super::schedule::{Due, Schedule};
 use super::stage::{Since, Stage, populate};
-use super::{gather, guests};
+use super::{between_stalls, gather, guests};
 use crate::harness::cluster::monotonic_ns;
 use crate::harness::stall_detector::StallDetector;
 use crate::history::recorder::{HistoryRecorder, TrueTime};
 use crate::history::{Answer, History, Phase, What};
-use crate::promises::report::{self, Report, report};
+use crate::promises::report::{self, Report};
 use crate::report::Figure;
 use crate::workload::fetch::{fetch_all, kept};
 
@@ -213,7 +213,9 @@ async fn finish(
                     .with_context(|| {
                         format!("what {} left can't be read", listener_process.name)
                     })?;
-                if let Some((history, listener)) = left {
+                if let Some((history, mut listener)) = left {
+                    let trace = std::fs::read_to_string(&take.trace)?;
+                    between_stalls::compare_trace(&mut listener, &trace, &stalls)?;
                     parts.push(history);
                     listeners.push(listener);
                 }
@@ -233,7 +235,8 @@ async fn finish(
     history.records.retain(|record| record.at_ns <= end_ns);
     gather::write(&history, &dir.join("history.jsonl"))?;
     schedule.write(&dir.join("schedule.json"))?;
-    let heard = (!listeners.is_empty()).then(|| report(&listeners, None));
+    let heard =
+        (!listeners.is_empty()).then(|| between_stalls::compare_listeners(&listeners, &stalls));
     let attacked = director.attackers.over().to_vec();
     Ok(Ran { history, heard, attacked, stalls: stalls.count() })
 }

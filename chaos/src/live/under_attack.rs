@@ -2,13 +2,16 @@
 //! processor time.
 //!
 //! Every request counts, whatever came of it: one that was given up after its time limit hurts its client most.
+//! Only those that overlap a stall of the machine are left out of the times.
 
 use std::collections::BTreeMap;
 
 use super::announced::furthest_ms;
 use super::attackers::Attacked;
+use super::between_stalls::stalls_of;
 use super::scenario::Budget;
 use crate::harness::attack::Attack;
+use crate::harness::stall_detector::Stalls;
 use crate::history::{Answer, History, What};
 use crate::report::Figure;
 
@@ -36,9 +39,11 @@ struct Asked {
     until_ns: i64,
     /// It was done, or read.
     served: bool,
+    /// It overlaps a stall of the machine.
+    stalled: bool,
 }
 
-/// Measures all attacks of a run. `is_calm`: the machine had time for everybody, or no time is judged.
+/// Measures all attacks of a run. `is_calm`: stalls left enough of the run, or no time is judged.
 pub fn measure(
     history: &History,
     attacked: &[Attacked],
@@ -49,7 +54,7 @@ pub fn measure(
     if attacked.is_empty() {
         return told;
     }
-    let requests = requests(history);
+    let (requests, stalls) = (requests(history), stalls_of(history));
     if !is_calm {
         told.untold.push("the machine stalled, so no times are checked".to_owned());
     }
@@ -64,7 +69,7 @@ pub fn measure(
             told.untold.push(format!("there is no control to compare {name} with"));
         }
         let most = control.filter(|_| one.attack != Attack::Burn).map(|most| most * SLOWER_MAX);
-        told.served(&name, &requests, one, most, is_calm);
+        told.served(&name, &requests, one, most, &stalls, is_calm);
         told.announced(&name, history, one, budget, is_calm);
     }
     told
@@ -95,6 +100,7 @@ impl UnderAttack {
         requests: &[Asked],
         one: &Attacked,
         most: Option<f64>,
+        stalls: &Stalls,
         is_calm: bool,
     ) {
         match p99_ms(requests, one) {
@@ -105,6 +111,12 @@ impl UnderAttack {
             None => self.untold.push(format!("fewer than {REQUESTS_MIN} requests during {name}")),
         }
         match first_after(requests, one.until_ns) {
+            Some(after_ns)
+                if after_ns > AFTER_MAX_NS
+                    && stalls.overlap(one.until_ns, one.until_ns + AFTER_MAX_NS) =>
+            {
+                self.untold.push(format!("the machine stalled right after {name}"));
+            }
             Some(after_ns) => {
                 let (after, most) = (after_ns as f64 / 1e6, AFTER_MAX_NS as f64 / 1e6);
                 let judged = Some((most, is_calm.then_some(after <= most)));
@@ -152,6 +164,7 @@ impl UnderAttack {
 }
 
 fn requests(history: &History) -> Vec<Asked> {
+    let stalls = stalls_of(history);
     let mut open = BTreeMap::new();
     let mut found = Vec::new();
     for record in &history.records {
@@ -162,7 +175,8 @@ fn requests(history: &History) -> Vec<Asked> {
             What::Answered { op, answer } => {
                 let served = !matches!(answer, Answer::Refused { .. } | Answer::Unknown);
                 if let Some(asked_ns) = open.remove(op) {
-                    found.push(Asked { asked_ns, until_ns: record.at_ns, served });
+                    let stalled = stalls.overlap(asked_ns, record.at_ns);
+                    found.push(Asked { asked_ns, until_ns: record.at_ns, served, stalled });
                 }
             }
             _ => {}
@@ -174,7 +188,7 @@ fn requests(history: &History) -> Vec<Asked> {
 /// Of the requests that were asked while it lasted; none: there were too few to say anything.
 fn p99_ms(requests: &[Asked], attacked: &Attacked) -> Option<f64> {
     let within = attacked.from_ns..attacked.until_ns;
-    let during = requests.iter().filter(|one| within.contains(&one.asked_ns));
+    let during = requests.iter().filter(|one| !one.stalled && within.contains(&one.asked_ns));
     let mut took: Vec<i64> = during.map(|one| one.until_ns - one.asked_ns).collect();
     took.sort_unstable();
     let enough = took.len() >= REQUESTS_MIN;
@@ -254,6 +268,19 @@ mod tests {
         // On a machine that stalled nobody could have done better.
         let told = measure(&history, &all, &Budget::default(), false);
         assert_eq!((missed(&told).len(), told.untold.len()), (0, 1));
+    }
+
+    #[test]
+    fn a_stall_excuses_only_the_requests_that_it_overlaps() {
+        for (stall_ms, p99) in [(1000, 10.0), (5000, 300.0)] {
+            let mut history = History::default();
+            reads(&mut history, 0, 10, &Answer::NoRoom);
+            reads(&mut history, 1000, 300, &Answer::NoRoom);
+            let (from_ns, until_ns) = (stall_ms * MS, (stall_ms + 80) * MS);
+            history.push(9000 * MS, What::Stalled { from_ns, until_ns });
+            let both = Attacked { until_ns: 2000 * MS, ..attacked(Attack::Lists, 0) };
+            assert_eq!(p99_ms(&requests(&history), &both), Some(p99));
+        }
     }
 
     #[test]

@@ -1,0 +1,107 @@
+//! Measurements of a run without the instants at which the machine stalled.
+
+use jam_ear::report::{Listener, Report, report};
+use jam_ear::skew::{common_span, skew_where};
+use jam_ear::trace::{Agreement, TraceError, agreement};
+use serde::Deserialize;
+
+use crate::harness::stall_detector::Stalls;
+use crate::history::{History, What};
+
+/// The stalls of a history, on its own clock.
+pub(super) fn stalls_of(history: &History) -> Stalls {
+    let spans = history.records.iter().filter_map(|record| match record.what {
+        What::Stalled { from_ns, until_ns } => Some((from_ns, until_ns)),
+        _ => None,
+    });
+    Stalls::new(spans.collect(), history.end_ns())
+}
+
+/// Compares a listener's trace with its sound again, leaving out the lines in stalls.
+pub(super) fn compare_trace(
+    listener: &mut Listener,
+    trace: &str,
+    stalls: &Stalls,
+) -> Result<(), TraceError> {
+    #[derive(Deserialize)]
+    struct Line {
+        mono_ns: i64,
+    }
+    let is_stalled = |line: &str| {
+        serde_json::from_str(line).is_ok_and(|Line { mono_ns }| stalls.overlap(mono_ns, mono_ns))
+    };
+    let lines: String = trace.split_inclusive('\n').filter(|line| !is_stalled(line)).collect();
+    let between = agreement(&listener.heard, &lines)?;
+    listener.trace = listener.trace.map(|Agreement { untold_ns, underruns, .. }| Agreement {
+        untold_ns,
+        underruns,
+        ..between
+    });
+    Ok(())
+}
+
+/// The report on these listeners, with the skew of each pair measured between stalls.
+pub(super) fn compare_listeners(listeners: &[Listener], stalls: &Stalls) -> Report {
+    let mut report = report(listeners, None);
+    let named = |name: &str| listeners.iter().find(|listener| listener.name == name);
+    for pair in &mut report.skews {
+        pair.all = named(&pair.names.0).zip(named(&pair.names.1)).and_then(|(a, b)| {
+            let (from_ns, to_ns) = common_span(&[&a.heard, &b.heard])?;
+            let counts = |at_ns| a.knows.same(&b.knows, at_ns) && !stalls.overlap(at_ns, at_ns);
+            skew_where(&a.heard, &b.heard, from_ns, to_ns, counts)
+        });
+    }
+    report
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_ear::{Recording, Reference, Song, listen};
+    use serde_json::json;
+
+    use super::*;
+    use crate::history::seed::Stream;
+    use crate::live::figures::figures;
+    use crate::live::scenario::Budget;
+
+    const RATE: usize = 48_000;
+    const TENTH_NS: i64 = 100_000_000;
+
+    /// Hears eight seconds, the fifth of them early by some frames. The trace does not admit that.
+    fn listener(name: &str, early_frames: usize, stalls: &Stalls) -> Listener {
+        let mut draws = Stream::new(1, "noise");
+        let noise: Vec<_> = (0..9 * RATE).map(|_| draws.within(-2000..=2000) as f32).collect();
+        let samples: Vec<f32> = noise.windows(8).map(|window| window.iter().sum()).collect();
+        let played =
+            (0..8 * RATE).map(|at| samples[at + if at / RATE == 4 { early_frames } else { 0 }]);
+        let index = vec![(0, 0), (8 * RATE as u64, 80 * TENTH_NS as u64)];
+        let sample_rate = RATE as u32;
+        let recording = Recording::from_parts(sample_rate, played.collect(), index);
+        let song = Song { name: "noise".into(), track: "ab".into(), sample_rate, samples };
+        let heard = listen(&Reference::new(vec![song], sample_rate), recording);
+        let line = |tenth: i64| {
+            let line = json!({
+                "mono_ns": tenth * TENTH_NS, "frame": tenth * RATE as i64 / 10,
+                "track": "ab", "sample_rate": RATE, "state": "playing",
+            });
+            line.to_string() + "\n"
+        };
+        let trace: String = (1..80).map(line).collect();
+        let mut listener = Listener::new(name.into(), heard, Some(&trace)).expect("a trace");
+        compare_trace(&mut listener, &trace, stalls).expect("a trace");
+        listener
+    }
+
+    #[test]
+    fn a_stall_excuses_skew_and_traces_only_at_its_own_instant() {
+        for (tenth, held) in [(39, true), (60, false)] {
+            let stalls =
+                Stalls::new(vec![(tenth * TENTH_NS, (tenth + 8) * TENTH_NS)], 80 * TENTH_NS);
+            let listeners = [listener("ann", 0, &stalls), listener("bob", 480, &stalls)];
+            let report = compare_listeners(&listeners, &stalls);
+            let figures = figures(&History::default(), Some(&report), 1, &Budget::default());
+            let verdicts: Vec<_> = figures.iter().filter_map(|figure| figure.held).collect();
+            assert_eq!(verdicts, [true, held, held], "{figures:#?}");
+        }
+    }
+}
