@@ -15,10 +15,10 @@ def record(proto: str, node: str, client: str) -> set[str]:
     kinds = {
         "route POST": json_routes(node),
         "page": within(node, r"const APP_SECTIONS:[^=]*=[^;]*", r'"([\w-]+)"'),
-        "subsonic": subsonic_methods(node),
-        "error": within(proto, r"\nerror_codes! \{" + BODY, r'= "(\w+)",'),
+        "route /rest": subsonic_methods(node),
+        "protobuf jam.v1.Rejection.code": within(proto, r"\nerror_codes! \{" + BODY, r'= "(\w+)",'),
         "refusal": within(proto, method("Refusal", "code"), ARM_VALUE),
-        "room-setting": room_settings(proto, client),
+        "protobuf jam.v1.Setting.name": room_settings(proto, client),
     }
     return {f"{kind} {name}" for kind, names in kinds.items() for name in names}
 
