@@ -65,6 +65,7 @@ impl Nginx {
                 "listen 443 ssl http2",
                 format!("listen 127.0.0.1:{plain}; listen 127.0.0.1:{port} ssl http2"),
             ),
+            ("/var/log/nginx/jam.log", files.path("access.log").display().to_string()),
             ("/etc/nginx/jam.pem", files.path("1.cert").display().to_string()),
             ("/etc/nginx/jam-key.pem", files.path("1.key").display().to_string()),
             ("127.0.0.1:7701", node.to_owned()),
