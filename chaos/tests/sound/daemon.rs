@@ -1,11 +1,12 @@
 //! A private PipeWire or PulseAudio with one null sink. It has no access to sound cards or to the desktop's bus.
 
+use std::env;
 use std::fs::{self, File};
 use std::os::unix::net::UnixStream;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use jam_chaos::harness::cluster::{monotonic_ns, program, wait_until};
 use jam_chaos::sound::alignment::Recording;
 
@@ -40,17 +41,11 @@ impl Daemon {
         let mut daemon = Self { kind, dir, processes: Vec::new(), sink_module: String::new() };
         match kind {
             Kind::PipeWire => {
-                daemon.run("pipewire", &[], "pipewire-0")?;
-                let policy = fs::read_to_string("/usr/share/wireplumber/policy.conf")?;
-                let file = daemon.dir.join("policy.conf");
-                fs::write(&file, policy.replace("\nwireplumber.components = [", COMPONENTS))?;
-                daemon.run("wireplumber", &["-c", &file.to_string_lossy()], "pipewire-0")?;
-                daemon.run("pipewire-pulse", &[], "pulse/native")?;
+                daemon.run(&mut pipewire("pipewire")?, "pipewire-0")?;
+                daemon.run(&mut wireplumber(&daemon.dir)?, "pipewire-0")?;
+                daemon.run(&mut pipewire("pipewire-pulse")?, "pulse/native")?;
             }
-            Kind::PulseAudio => {
-                let flags = ["-n", "--exit-idle-time=-1", "--load=module-native-protocol-unix"];
-                daemon.run("pulseaudio", &flags, "pulse/native")?;
-            }
+            Kind::PulseAudio => daemon.run(&mut pulseaudio()?, "pulse/native")?,
         }
         daemon.add_sink()?;
         Ok(daemon)
@@ -127,9 +122,9 @@ impl Daemon {
     }
 
     /// Starts a program, and waits until `socket` accepts connections.
-    fn run(&mut self, name: &str, args: &[&str], socket: &str) -> Result<()> {
-        self.processes.push(Process::start(self.connect(program(name).args(args)))?);
-        wait_until(name, || Ok(UnixStream::connect(self.dir.join(socket)).ok())).map(drop)
+    fn run(&mut self, server: &mut Command, socket: &str) -> Result<()> {
+        self.processes.push(Process::start(self.connect(server))?);
+        wait_until(socket, || Ok(UnixStream::connect(self.dir.join(socket)).ok())).map(drop)
     }
 
     fn pactl(&self, args: &[&str]) -> Result<String> {
@@ -137,4 +132,42 @@ impl Daemon {
         ensure!(output.status.success(), "pactl {args:?}: {output:?}");
         Ok(String::from_utf8(output.stdout)?.trim().to_owned())
     }
+}
+
+/// The `usr` folder of a program on the PATH. scripts/test unpacks servers, which must then be told where their files are.
+fn prefix(name: &str) -> Result<PathBuf> {
+    let path = env::var_os("PATH").unwrap_or_default();
+    let bin = env::split_paths(&path).find(|bin| bin.join(name).exists());
+    let bin = bin.with_context(|| format!("{name} is missing; scripts/test unpacks it"))?;
+    Ok(bin.join("..").canonicalize()?)
+}
+
+fn pipewire(name: &str) -> Result<Command> {
+    let mut server = program(name);
+    server.env("PIPEWIRE_CONFIG_DIR", prefix(name)?.join("share/pipewire"));
+    Ok(server)
+}
+
+fn wireplumber(dir: &Path) -> Result<Command> {
+    let (data, file) = (prefix("wireplumber")?.join("share/wireplumber"), dir.join("policy.conf"));
+    let policy = fs::read_to_string(data.join("policy.conf"))?;
+    fs::write(&file, policy.replace("\nwireplumber.components = [", COMPONENTS))?;
+    let mut server = program("wireplumber");
+    server.arg("-c").arg(file);
+    server.env("WIREPLUMBER_CONFIG_DIR", &data).env("WIREPLUMBER_DATA_DIR", &data);
+    Ok(server)
+}
+
+fn pulseaudio() -> Result<Command> {
+    let (mut server, prefix) = (program("pulseaudio"), prefix("pulseaudio")?);
+    server.args(["-n", "--exit-idle-time=-1", "--load=module-native-protocol-unix"]);
+    if prefix != Path::new("/usr") {
+        // Debian has lib/ARCHITECTURE/pulseaudio and lib/pulse-VERSION/modules.
+        let folders = fs::read_dir(prefix.join("lib"))?.flatten().flat_map(|entry| {
+            ["pulseaudio", "pulseaudio/modules", "modules"].map(|name| entry.path().join(name))
+        });
+        let path = env::join_paths(folders.filter(|folder| folder.exists()))?;
+        server.env("LD_LIBRARY_PATH", &path).arg("--dl-search-path").arg(path);
+    }
+    Ok(server)
 }
