@@ -61,6 +61,7 @@ fn a_song_that_starts_late() {
 
 #[test]
 fn damaged_songs_have_the_same_silence() {
+    let mut refused = Vec::new();
     let songs = Songs::new();
     songs.original_of("original.wav", 44_100, 540_017);
     for (to, options) in KINDS {
@@ -69,11 +70,12 @@ fn damaged_songs_have_the_same_silence() {
         let middle = bytes.len() / 2;
         bytes[middle..middle + 3000].fill(0x55);
         let path = songs.put(to, &bytes);
-        // What ingest refuses is not cut.
-        if songs.inspect(to).is_ok() {
-            is_the_song(&path, bound(to));
+        match songs.inspect(to) {
+            Ok(_) => drop(is_the_song(&path, bound(to))),
+            Err(refusal) => refused.push((*to, refusal)),
         }
     }
+    assert!(refused.is_empty(), "{refused:?}");
 }
 
 /// Two seconds of a FLAC's packets are gone.
