@@ -106,7 +106,6 @@ async fn a_crowd_at_an_edge_is_counted_and_pushed_as_one_page() {
 }
 
 #[tokio::test]
-#[ignore = "waits for an election and for an edge to expire"]
 async fn summaries_reach_a_new_leader_and_expire_with_their_edge() {
     let mut cluster = Cluster::start(3, &["--pause-idle-ms=6000"]).await;
     let mut session = Session::open(&cluster, 1, 1).await;

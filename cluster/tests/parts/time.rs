@@ -6,7 +6,7 @@
 //! maps. Raft is played by its outcomes only. There are no threads, no sleeping and no tasks, but what decides is what nodes and
 //! clients run: a node's `NodeClock`, and `jam_proto::sync::clock_follower` for both.
 //!
-//! A seed that fails is run again alone by `JAM_TIME_SEED=<seed> cargo test -p jam-cluster --test parts time:: -- --ignored`.
+//! A seed that fails is run again alone by `JAM_TIME_SEED=<seed> cargo nextest run --workspace --test parts time::`.
 
 mod draws;
 mod exchange;
@@ -83,34 +83,18 @@ fn covers(figures: &Figures) {
 }
 
 #[test]
-#[ignore = "700 seeds take over a minute"]
 fn one_room() {
     judge(Network::Near);
 }
 
 #[test]
-#[ignore = "700 seeds take over a minute"]
 fn one_country() {
     judge(Network::Far);
 }
 
 #[test]
-#[ignore = "700 seeds take over a minute"]
 fn where_queues_are_long() {
     judge(Network::Wild);
-}
-
-#[test]
-fn the_first_seeds_of_each_network_have_no_fault() {
-    for network in [Network::Near, Network::Far, Network::Wild] {
-        for seed in 1..=50 {
-            let (figures, faults) = run(seed, network);
-            assert!(
-                figures.stamps > 0 && faults.is_empty(),
-                "{network:?}, seed {seed}: {faults:#?}"
-            );
-        }
-    }
 }
 
 #[test]

@@ -129,7 +129,6 @@ fn a_song_plays_without_a_node_and_is_reported_once() -> Result<()> {
 }
 
 #[test]
-#[ignore = "a play counts after 30 s"]
 fn an_offline_play_counts_once() -> Result<()> {
     assert_eq!(play_without_node(40.0)?["listeners"], 1);
     Ok(())

@@ -201,7 +201,6 @@ fn the_screen_opens_mixes_and_similar_songs_and_starts_a_radio() -> Result<()> {
 }
 
 #[test]
-#[ignore = "a play counts after 30 s"]
 fn plays_change_no_stored_mix_and_stay_out_of_the_weekly_one() -> Result<()> {
     let (site, room) = start(1, LONG_SECS)?;
     let (before, song) = (site.jam("ann", "mix")?, site.text("ann", "mix weekly", "id")?);
@@ -221,7 +220,6 @@ fn plays_change_no_stored_mix_and_stay_out_of_the_weekly_one() -> Result<()> {
 }
 
 #[test]
-#[ignore = "waits for the background analysis"]
 fn songs_without_tags_become_similar_by_their_sound() -> Result<()> {
     let (site, _) = start(1, 2)?;
     let songs = [("Low", 100), ("High", 4), ("Deep", 96), ("Shrill", 5)];

@@ -45,7 +45,6 @@ fn two_people_edit_a_playlist_and_see_each_other() -> Result<()> {
 }
 
 #[test]
-#[ignore = "a play counts after 30 s"]
 fn a_play_shows_in_the_recent_ones_and_in_the_statistics() -> Result<()> {
     let party = Party::start(1)?;
     party.add(&["One"])?;

@@ -113,7 +113,6 @@ async fn the_jukebox_drives_the_current_room_under_its_rules() {
 }
 
 #[tokio::test]
-#[ignore = "starts three nodes"]
 async fn the_same_rewrite_at_every_node_queues_its_songs_once() {
     let home = Home::start(3).await;
     let olga = home.olga().await;

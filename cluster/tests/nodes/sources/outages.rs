@@ -53,7 +53,6 @@ async fn a_hung_folder_holds_up_neither_the_start_nor_another_source() {
 }
 
 #[tokio::test]
-#[ignore = "waits half a minute until a subfolder counts as hung"]
 async fn a_scan_passes_a_hung_subfolder() {
     let music = two_songs(1);
     let node = Node::start(&[&music.flag()]).await;

@@ -188,7 +188,6 @@ async fn an_edge_fetches_a_song_once_on_demand_and_its_copy_counts_for_nothing()
 }
 
 #[tokio::test]
-#[ignore = "waits for transcoding, evictions and a restore"]
 async fn a_backup_has_evicted_songs_and_renditions_and_restores_without_the_store() {
     let store = Store::folder();
     let (mut cluster, jam) = store.cluster(1, &["--renditions=96"]).await;
