@@ -8,9 +8,7 @@ use jam_chaos::sound::alignment::listen;
 use jam_chaos::sound::card::Card;
 use rustix::process::Signal;
 
-use super::{
-    Chromium, Party, SETTLING_NS, build_card, is_excused, wait_for_modules, without_bends,
-};
+use super::{Chromium, Party, SETTLING_NS, build_card, excuses, wait_for_modules, without_bends};
 
 #[test]
 #[ignore = "waits for a page to return to its edge: scripts/test --web"]
@@ -52,15 +50,14 @@ fn a_slow_stopped_or_dead_edge_causes_no_gap() -> Result<()> {
     page.wait_for_text("step", "Paused")?;
 
     let ((recording, underruns), stalls) = (page.close()?, stalls.stop());
+    let is_excused = excuses(&underruns, &stalls)?;
     let heard = without_bends(listen(&party.reference()?, recording));
     ensure!(
         heard.span_ns().is_some_and(|(_, end_ns)| end_ns > until_ns - SETTLING_NS),
         "it fell silent"
     );
     let mut faults = broken(&heard, from_ns);
-    faults.retain(|it| {
-        (from_ns..until_ns).contains(&it.at_ns) && !is_excused(it.at_ns, &underruns, &stalls)
-    });
+    faults.retain(|it| (from_ns..until_ns).contains(&it.at_ns) && !is_excused(it.at_ns));
     ensure!(faults.is_empty(), "{faults:#?}");
     Ok(())
 }

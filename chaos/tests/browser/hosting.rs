@@ -16,7 +16,7 @@ use jam_chaos::sound::card::Card;
 use serde_json::Value;
 
 use super::chromium::{Chromium, Group};
-use super::{SETTLING_NS, build_card, is_excused, without_bends};
+use super::{SETTLING_NS, build_card, excuses, without_bends};
 
 /// Set for the run of a test inside its namespace.
 const INSIDE: &str = "HOSTING_TEST_INSIDE";
@@ -66,12 +66,13 @@ fn a_guest_hears_no_gap_when_the_first_of_three_laptops_dies() -> Result<()> {
     let ended_ns = monotonic_ns() - 1_000_000_000;
 
     let ((recording, underruns), stalls) = (phone.close()?, stalls.stop());
+    let is_excused = excuses(&underruns, &stalls)?;
     let songs = songs.iter().map(|path| read_song(path)).collect::<Result<_, _>>()?;
     let heard = without_bends(listen(&Reference::new(songs, RATE), recording));
     let mut faults = broken(&heard, began_ns);
     faults.retain(|fault| (began_ns..ended_ns).contains(&fault.at_ns));
     println!("{} faults before excuses, {} underruns of the card", faults.len(), underruns.len());
-    faults.retain(|fault| !is_excused(fault.at_ns, &underruns, &stalls));
+    faults.retain(|fault| !is_excused(fault.at_ns));
     ensure!(faults.is_empty(), "since {began_ns}: {faults:#?}");
     let last = (0..20).find_map(|tenths| heard.position_at(ended_ns - tenths * 100_000_000));
     ensure!(last.is_some_and(|(song, _)| song as u64 == SONGS), "it ended at {last:?}");

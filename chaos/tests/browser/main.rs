@@ -29,6 +29,9 @@ const SKEW_P50_MAX_NS: i64 = 1_000_000;
 const SAME_BREAK_NS: i64 = 500_000_000;
 /// From before a card runs dry until the page is in step again.
 const AROUND_UNDERRUN_NS: i64 = 700_000_000;
+/// Underruns that no stall explains: twice what a page has on two overloaded cores, where Chromium suffers shorter pauses than
+/// the detector sees.
+const UNDERRUNS_MAX: usize = 8;
 /// While it finds the time, a page may step.
 const SETTLING_NS: i64 = 3_000_000_000;
 /// Two of the ear's stretches, and less than one of the page's buffers.
@@ -121,9 +124,10 @@ fn a_song_plays_to_its_end_without_any_node() -> Result<()> {
     page.wait_for_text("title", "Nothing is playing")?;
 
     let ((recording, underruns), stalls) = (page.close()?, stalls.stop());
+    let is_excused = excuses(&underruns, &stalls)?;
     let heard = without_bends(listen(&party.reference()?, recording));
     let mut faults = broken(&heard, lost_ns);
-    faults.retain(|fault| fault.at_ns > lost_ns && !is_excused(fault.at_ns, &underruns, &stalls));
+    faults.retain(|fault| fault.at_ns > lost_ns && !is_excused(fault.at_ns));
     ensure!(faults.is_empty(), "{faults:#?}");
     let (_, until_ns) = heard.span_ns().context("it played nothing")?;
     let last = (1..20).find_map(|tenths| heard.position_at(until_ns - tenths * 100_000_000));
@@ -139,9 +143,16 @@ fn without_bends(mut heard: Heard) -> Heard {
     heard
 }
 
-/// Whether the machine stood still then, or a card had run dry.
-fn is_excused(at_ns: i64, underruns: &[i64], stalls: &Stalls) -> bool {
-    stalls.explain(at_ns) || underruns.iter().any(|dry| (dry - at_ns).abs() < AROUND_UNDERRUN_NS)
+/// Whether the machine stood still at an instant, or a card had run dry. Fails if the page has too many underruns, with which it
+/// would excuse itself.
+fn excuses(underruns: &[i64], stalls: &Stalls) -> Result<impl Fn(i64) -> bool> {
+    let unexplained = underruns.iter().filter(|at_ns| !stalls.explain(**at_ns)).count();
+    println!("{} underruns, {unexplained} outside {} stalls", underruns.len(), stalls.count());
+    ensure!(unexplained <= UNDERRUNS_MAX, "the page ran dry too often: {underruns:?}");
+    Ok(move |at_ns: i64| {
+        stalls.explain(at_ns)
+            || underruns.iter().any(|dry| (dry - at_ns).abs() < AROUND_UNDERRUN_NS)
+    })
 }
 
 /// Kills one node after the other, and brings each back.
@@ -197,7 +208,7 @@ fn judge(
     stalls: &Stalls,
     until_ns: i64,
 ) -> Result<()> {
-    let is_excused = |at_ns| is_excused(at_ns, underruns, stalls);
+    let is_excused = excuses(underruns, stalls)?;
     let (from_ns, _) = common_span(&[page, ann]).context("they never played together")?;
     let mut songs: Vec<usize> = page.sequence().iter().map(|place| place.song).collect();
     songs.dedup();
@@ -205,7 +216,7 @@ fn judge(
 
     let skew = skew_where(page, ann, from_ns, until_ns, |at_ns| !is_excused(at_ns))
         .context("nothing to compare: the machine stalled or the cards ran dry the whole time")?;
-    println!("{skew:?}, {} underruns, {} stalls", underruns.len(), stalls.count());
+    println!("{skew:?}");
     ensure!(skew.p50_ns < SKEW_P50_MAX_NS, "{skew:?}");
     let commands = broken(ann, 0);
     let mut faults = broken(page, from_ns);
