@@ -167,6 +167,7 @@ fn summary(store: &Store, list: &List) -> (Value, String) {
     files.dedup();
     let bytes: u64 = files.iter().map(|file| store.size(file)).sum();
     let kind = list.id.split_once('-').map_or("playlist", |(kind, _)| kind);
+    let kind = if kind == "track" { "song" } else { kind };
     let object = json!({
         "type": kind, "id": list.id, "title": list.title, "kbps": list.kbps, "songs": songs, "downloaded": here, "bytes": bytes,
     });

@@ -107,7 +107,11 @@ impl Fetch<'_> {
         from: u64,
         etag: &str,
     ) -> Result<Response<Body>, Failure> {
-        let mut request = Request::get(format!("/web/sound/{}?kbps={}", self.song.id, self.kbps));
+        let mut request = Request::get(match self.song.id.strip_prefix("track-") {
+            // An upload that is not in the library is served only as it is.
+            Some(hash) => format!("{}{hash}", crate::songs::playlist::AUDIO),
+            None => format!("/web/sound/{}?kbps={}", self.song.id, self.kbps),
+        });
         if from > 0 {
             request = request.header("range", format!("bytes={from}-")).header("if-range", etag);
         }

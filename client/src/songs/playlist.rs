@@ -1,6 +1,5 @@
 //! Playlists on this machine (M3U, PLS and XSPF), and the M3U export of a queue.
 
-use std::fmt::Write;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -16,7 +15,7 @@ use crate::error::Failure;
 use crate::print::text;
 
 /// Where nodes serve a song's original over plain HTTP.
-const AUDIO: &str = "/audio/";
+pub(crate) const AUDIO: &str = "/audio/";
 
 /// A song of a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,13 +115,17 @@ pub fn address_of(entry: &Entry, node: &Address) -> String {
 pub fn write(entries: &[Entry], node: &Address) -> String {
     let mut list = "#EXTM3U".to_owned();
     for entry in entries {
-        let secs = (entry.length().as_secs_f64()).round();
-        let (title, artist) = (text::clean(&entry.title), text::clean(&entry.artist));
-        let name = if artist.is_empty() { title } else { format!("{artist} - {title}") };
-        // Into a string it can't fail.
-        let _ = write!(list, "\n#EXTINF:{secs},{name}\n{}", address_of(entry, node));
+        let (secs, url) = (entry.length().as_secs_f64(), address_of(entry, node));
+        list += &format!("\n{}", record(&entry.title, &entry.artist, secs, &url));
     }
     list
+}
+
+/// The two lines of one song.
+pub(crate) fn record(title: &str, artist: &str, secs: f64, url: &str) -> String {
+    let (title, artist) = (text::clean(title), text::clean(artist));
+    let name = if artist.is_empty() { title } else { format!("{artist} - {title}") };
+    format!("#EXTINF:{},{name}\n{url}", secs.round())
 }
 
 #[cfg(test)]

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
-use jam_proto::ids::check_text;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{TrackId, check_text};
 use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection, Viewer};
 use jam_proto::people::Denial;
 use jam_proto::playlists::{LIKES, Playlist, User};
@@ -41,8 +42,11 @@ impl Offline for OfflineService {
         let state = self.changes.current().await?;
         expect_member(&who)?;
         let (user, viewer) = (User::of(&author(&who, &asked.user)?), viewer(&state, &who, "")?);
-        let page = self.changes.compute(move || page(&state, &viewer, &user, &asked)).await??;
-        Ok(Response::new(page))
+        let page = move || match Selection::parse(&asked.id) {
+            Some(Selection::Track(id)) => Ok(track_page(&state, &viewer, &who, id, asked.offset)?),
+            _ => page(&state, &viewer, &user, &asked),
+        };
+        Ok(Response::new(self.changes.compute(page).await??))
     }
 
     async fn record(&self, request: Request<wire::PlayBatch>) -> Reply<wire::PlayBatchReply> {
@@ -122,6 +126,29 @@ fn page(
     Ok(wire::DownloadPage { title, songs: songs.collect(), total: items.len() as u32, revision })
 }
 
+/// A song by the hash of its file, as a search names an upload that is not in the library.
+fn track_page(
+    state: &Shard,
+    viewer: &Viewer,
+    who: &Requester,
+    id: TrackId,
+    offset: u32,
+) -> Result<wire::DownloadPage, Rejection> {
+    let items = || state.library().items_of(id);
+    // Hearing a restricted song of the library in a room gives no right to download it.
+    let is_upload = items().all(|item| item.is_hidden && item.source.is_none());
+    let upload = state.track(&id).filter(|_| is_upload && who.may_hear(id));
+    let (song, version) = match (items().find(|item| state.may_use(viewer, item)), upload) {
+        (Some(item), _) => (rows::song(state, item), version(item)),
+        (None, Some(track)) => (rows::track(id, track), id.to_string()),
+        (None, None) => return Err(Rejection::item_unknown(&"such song")),
+    };
+    let (title, revision) = (song.title.clone(), song.id.clone());
+    let songs =
+        Vec::from_iter((offset == 0).then_some(wire::DownloadSong { song: Some(song), version }));
+    Ok(wire::DownloadPage { title, songs, total: 1, revision })
+}
+
 fn contents<'a>(
     state: &'a Shard,
     viewer: &Viewer,
@@ -148,6 +175,12 @@ fn contents<'a>(
             })?;
             Ok((title_of(state.library().resolve(group), first.details()), items))
         }
+        Some(Selection::Mix(_)) => Err(Rejection::other(
+            ErrorCode::ItemUnknown,
+            format!(
+                "a mix expires; copy it with `jam playlist create NAME {id}`, and download that"
+            ),
+        )),
         _ => Err(Rejection::item_unknown(&id)),
     }
 }

@@ -94,7 +94,11 @@ async fn resolve(catalog: &mut Catalog, words: &[String]) -> Result<Vec<String>,
     let exact = catalog.search(&words, "", 0, CANDIDATES).await?.rows.into_iter().find(is_exact);
     match exact {
         Some(row) => Ok(vec![row.id]),
-        None => Ok(vec![catalog.best_match(&words, "").await?.id]),
+        None => match catalog.best_match(&words, "").await?.id {
+            // An episode or a liked upload also has a song's id.
+            id if id.starts_with("track-") => Ok(vec![catalog.resolve(&id, "").await?.id]),
+            id => Ok(vec![id]),
+        },
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jam_proto::command::Rejection;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::library::{Group, GroupKind, Item, ItemId, Selection, Viewer};
 use jam_proto::shard::Shard;
 use jam_recommend::{Model, Taste};
@@ -48,7 +49,13 @@ pub(super) fn seeds(
         _ => state.members(viewer, seed, false).into_iter().map(|member| member.item).collect(),
     };
     if items.is_empty() {
-        let unknown = || Rejection::item_unknown(&format_args!("songs in `{seed}`"));
+        let unknown = || match seed {
+            Selection::Track(_) => Rejection::other(
+                ErrorCode::ItemUnknown,
+                "only songs of the library have recommendations; `jam library share` puts your upload there",
+            ),
+            _ => Rejection::item_unknown(&format_args!("songs in `{seed}`")),
+        };
         return Err(state.restriction_in(viewer, seed).unwrap_or_else(unknown).into());
     }
     items.retain(|item| !state.library().is_spoken(item.id));
