@@ -65,6 +65,22 @@ async fn one_command_starts_a_party_that_comes_back_after_a_kill() {
 }
 
 #[tokio::test]
+async fn only_a_new_party_gets_turns_and_a_limit() {
+    let ann = Home::new("ann");
+    let settings =
+        || ["fair-turns", "waiting"].map(|it| ann.jam(&["room"])["settings"][it].clone());
+    let (mut host, _) = ann.start(&mut ann.host(&["--output=none"])).await;
+    assert_eq!(settings(), ["on", "10"]);
+    ann.jam(&["room", "fair-turns", "off"]);
+    ann.jam(&["room", "waiting", "3"]);
+    host.end(Signal::TERM);
+    let _host = ann.start(&mut ann.host(&["--output=none"])).await;
+    assert_eq!(settings(), ["off", "3"]);
+    ann.jam(&["create", "Attic"]);
+    assert_eq!(settings()[0], "off");
+}
+
+#[tokio::test]
 async fn the_login_link_works_once_and_is_in_no_log() {
     let ann = Home::new("ann");
     let (_host, line) = ann.start(&mut ann.host(&["--output=none"])).await;

@@ -9,7 +9,7 @@ use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::InviteSecret;
-use jam_proto::rules::Role;
+use jam_proto::rules::{Role, Setting, Switch};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use tokio::time::{Instant, sleep};
@@ -29,6 +29,9 @@ use crate::print::output::Output;
 const LINK_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// The most that an invite allows.
 const LINK_USES: u32 = 1000;
+/// In a new room, no guest can take over the evening.
+const SETTINGS: [Setting; 2] =
+    [Setting::Switch(Switch::FairTurns, true), Setting::Waiting(Some(10))];
 const READY_POLL: Duration = Duration::from_millis(25);
 const SLOW_POLL: Duration = Duration::from_millis(500);
 /// How long a node gets to advertise a new address.
@@ -157,6 +160,10 @@ impl<'a> Party<'a> {
                 node.service(LibraryClient::new).change_room(request.clone()).await
             });
             asked.await?;
+            let mut editor = Editor::of(&self.user, self.target().await?, Output::silent());
+            for setting in SETTINGS {
+                editor.send(setting.name(), &Command::Configure(setting)).await?;
+            }
             self.folder.update(|state| state.is_room_ready = true)?;
         }
         // This makes it the default room of other commands.
