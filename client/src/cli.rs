@@ -16,12 +16,13 @@ pub(crate) mod target;
 mod tls;
 mod verbs;
 
+use std::io::{IsTerminal, stdout};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 pub use awaited::Awaited;
-use clap::error::{ContextKind, ContextValue};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser};
 pub use complete::complete_entries_by;
@@ -47,11 +48,12 @@ pub use verbs::people::{
     DeviceArgs, DevicesVerb, InviteArgs, InvitesVerb, MeVerb, PeopleVerb, PersonVerb, RegisterArgs,
 };
 pub(crate) use verbs::playlists::{
-    CollectionVerb, FollowArgs, ImportArgs, LikeArgs, Page, PlayListArgs, PlaylistVerb, ShareArgs,
-    Which,
+    CollectionVerb, FollowArgs, ImportArgs, LIKED_TYPES, LikeArgs, Page, PlayListArgs,
+    PlaylistVerb, ShareArgs, Which,
 };
 pub(crate) use verbs::podcasts::{PlayEpisodeArgs, PodcastArgs, PodcastVerb};
 pub(crate) use verbs::radio::{MixArgs, RadioArgs, RadioVerb, SimilarArgs};
+pub(crate) use verbs::rows::{MoveRow, OrderVerb, row};
 pub use verbs::{
     AddArgs, BackupArgs, BackupPlace, BackupVerb, CalibrateArgs, CertsArgs, ClusterVerb,
     HistoryArgs, JoinArgs, LevelVerb, LookArgs, MoveArgs, QueueArgs, RoomArg, RoomsArgs, RuleVerb,
@@ -74,7 +76,7 @@ use crate::print::output::Output;
     max_term_width = 100,
     propagate_version = true,
     mut_args = help::with_heading,
-    after_help = "Examples:\n  jam host ~/Music\n\n  export JAM_SERVERS=127.0.0.1:7701,127.0.0.1:7702,127.0.0.1:7703\n  jam create \"Friday night\"\n  jam add song.flac album/\n  jam play\n  jam join\n\njam is the client. To run a server, see `jamd --help`.\nWithout a room, a command applies to the room that was used last; `jam use` shows it.\nEvery flag has an environment variable, such as JAM_USER for --user. Set your own defaults in\n~/.config/jam/config.toml, as in: servers = \"127.0.0.1:7701\"\n\nExit codes:\n  0  done\n  1  refused or failed; the command will never be applied\n  2  wrong usage\n  3  the outcome is unknown; run the same command again, and it is applied at most once\n     (if jam says that the session was closed, look at `jam queue` first)\n  4  done, but the result could not be written to standard output"
+    after_help = "Examples:\n  jam host ~/Music\n\n  export JAM_SERVERS=127.0.0.1:7701,127.0.0.1:7702,127.0.0.1:7703\n  jam create \"Friday night\"\n  jam add song.flac album/\n  jam play\n  jam join\n\njam is the client. To run a server, see `jamd --help`.\nWithout a room, a command applies to the room that was used last, or else to the one that you are\nhearing; `jam use` shows it.\nEvery flag has an environment variable, such as JAM_USER for --user. Set your own defaults in\n~/.config/jam/config.toml, as in: servers = \"127.0.0.1:7701\"\n\nExit codes:\n  0  done\n  1  refused or failed; the command will never be applied\n  2  wrong usage\n  3  the outcome is unknown; run the same command again, and it is applied at most once\n     (if jam says that the session was closed, look at `jam queue` first)\n  4  done, but the result could not be written to standard output"
 )]
 pub struct Cli {
     /// What every command takes.
@@ -172,8 +174,6 @@ const SYNONYMS: jam_cli::Synonyms = &[
     ("loop", &["repeat"]),
     ("new", &["create"]),
     ("now", &["status"]),
-    ("playlists", &["playlist"]),
-    ("podcasts", &["podcast"]),
     ("random", &["shuffle"]),
     ("resume", &["play"]),
     ("share", &["invite"]),
@@ -211,7 +211,9 @@ pub(crate) fn read<V>(
     verb: fn(&ArgMatches) -> Result<V, clap::Error>,
 ) -> Result<(Options, V), Unread> {
     let command = config_file::apply(command).map_err(Unread::Wrong)?;
-    let mut command = help::with_groups(program.prepare(command));
+    let is_full = std::env::args_os().any(|word| word == "--help" || word == "help");
+    let with_help = if is_full { help::with_groups } else { help::with_overview };
+    let mut command = with_help(program.prepare(command));
     let read = command.try_get_matches_from_mut(with_plain_offsets(std::env::args_os())).and_then(
         |matches| {
             let is_room_typed =
@@ -221,7 +223,12 @@ pub(crate) fn read<V>(
                 .map_err(|error| error.format(&mut command))
         },
     );
-    read.map_err(|error| {
+    read.map_err(|mut error| {
+        // To clap, a variable such as JAM_SERVERS is an argument, so `jam` alone would get no help.
+        if std::env::args_os().len() == 1 && error.kind() == ErrorKind::MissingSubcommand {
+            let bare = help::with_overview(Command::new("jam")).arg_required_else_help(true);
+            error = bare.try_get_matches_from(["jam"]).err().unwrap_or(error);
+        }
         let is_help = jam_cli::is_help(&error) && !is_json_asked_for();
         match is_help || !error.use_stderr() {
             true => Unread::Help(error),
@@ -307,6 +314,11 @@ impl Options {
             return Err(Failure::Usage(format!("the token file {} is empty", path.display())));
         }
         Ok(Some(text))
+    }
+
+    /// Only a person at a terminal sees what a guess has found.
+    pub(crate) fn may_guess(&self) -> bool {
+        !self.json && stdout().is_terminal()
     }
 
     /// Where results go.

@@ -16,6 +16,7 @@ mod library;
 mod listening;
 mod look;
 mod once;
+mod order;
 mod people;
 mod play;
 mod playlists;
@@ -46,7 +47,8 @@ use tokio::time::timeout;
 use crate::cli::target::Target;
 use crate::cli::{AnyVerb, Options, Verb};
 use crate::error::{Failure, malformed};
-use crate::join::Commands;
+use crate::join::{Commands, Identity, join_as};
+use crate::listener::speaker::Start;
 use crate::print::output::Output;
 use crate::print::text;
 use edit::Editor;
@@ -57,6 +59,11 @@ fn for_join() -> Commands {
         submit: key::submit,
         run: |options, verb| run_any(options, verb, options.output()).boxed_local(),
     }
+}
+
+/// A speaker is named after its login, unless `jam host` plays under that name already.
+fn speaker_name(options: &Options, command: &str) -> Option<String> {
+    options.has_host_login().then(|| command.to_owned())
 }
 
 /// Runs this process's command. Meanwhile it renews the lease of the downloads.
@@ -86,7 +93,8 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::Machines(verb) => cluster::run_machines(&typed.logged_in(), verb, output).await,
         AnyVerb::Offline(verb) => downloads::run(&typed.logged_in(), verb).boxed_local().await,
         AnyVerb::Core(verb) => run(typed, verb, output).await,
-        AnyVerb::AddItems(args) => library::room::add(&typed.logged_in(), &args, output).await,
+        AnyVerb::AddItems(args) => add::add(&typed.logged_in(), args, output).boxed_local().await,
+        AnyVerb::Order(verb) => order::run(&typed.logged_in(), verb, output).boxed_local().await,
         AnyVerb::Podcast(args) => podcasts::run(&typed.logged_in(), args).boxed_local().await,
         AnyVerb::Collection(verb) => {
             Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
@@ -108,9 +116,12 @@ pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), 
         Verb::Rule(verb) => rules::run(options, verb, output).await,
         Verb::Create { name } => rooms::create(options, &name, output).await,
         Verb::Rooms(args) => rooms::list(options, &args, output).await,
-        Verb::Add(args) => add::add(options, &args, output).await,
+        Verb::Add(args) => add::add(options, args.into(), output).boxed_local().await,
         Verb::Remove { words } => remove::remove(options, &words, output).await,
-        Verb::Join(args) => crate::join::join(options, args, for_join(), output).await,
+        Verb::Join(args) => {
+            let identity = Identity::new(speaker_name(options, "jam join"), Start::Sounding);
+            join_as(options, None, &args, identity, for_join(), output).await
+        }
         Verb::Outputs { host } => crate::join::outputs(options, host.as_deref(), output),
         Verb::Calibrate(args) => crate::commands::calibrate::run(options, args, output).await,
         Verb::Cluster(verb) => cluster::run(options, verb, output).await,
@@ -124,7 +135,7 @@ pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), 
         Verb::Rename { room, name } => {
             Editor::open(options, room.word(), output).await?.rename(name).await
         }
-        Verb::Play(args) => play::play(options, &args.words, output).await,
+        Verb::Play(args) => play::play(options, &args.words, output).boxed_local().await,
         Verb::Pause(room) => Editor::open(options, room.word(), output).await?.pause().await,
         Verb::Toggle(room) => Editor::open(options, room.word(), output).await?.toggle().await,
         Verb::Seek { room, position } => {

@@ -3,9 +3,11 @@
 mod availability;
 mod collection;
 mod files;
+mod guessing;
 mod journey;
 mod lyrics;
 mod offline;
+mod order_commands;
 mod radio;
 
 use std::fs;
@@ -93,9 +95,12 @@ fn songs_and_albums_are_queued_by_id_or_words() -> Result<()> {
     site.jam("host", &format!("add --next --item {secret} --item 风"))?;
     assert_eq!(site.titles("host", "queue")?, ["Harbour Lights", "Secret", "随风", "Anchor"]);
     assert_eq!(site.refusal("host", "add --find nothing like it")?, "item_unknown");
-    for line in
-        ["add a.mp3 --now", "add --all --item a", "add --all --now --next", "library budget 50"]
-    {
+    for line in [
+        "add a.mp3 --now --next",
+        "add --all --item a",
+        "add --all --now --next",
+        "library budget 50",
+    ] {
         assert_eq!(site.refusal("host", line)?, "usage", "{line}");
     }
     site.jam("host", "library budget 1.5GB")?;

@@ -1,12 +1,44 @@
-//! The layout of `jam --help`. clap has headings for flags but not for commands, so the command list is part of a template.
+//! The layout of `jam -h` and `jam --help`. clap has headings for flags but not for commands, so the command list is part of a template.
 
 use clap::{Arg, Command};
 
 const GLOBAL_OPTIONS: &str = "Global options";
 
+/// What `jam` and `jam -h` show. With the prompt, it fits a terminal of 80 by 24.
+const OVERVIEW: &[(&str, &[(&str, &str)])] = &[
+    (
+        "Host and play",
+        &[
+            ("host ~/Music", "Play a music folder, and show a QR code for guests"),
+            ("play [WORDS]", "Resume, or play a song, album, artist or playlist"),
+            ("add WORDS|FILE", "Request a song"),
+            ("pause|skip|back", "Control the music for everybody in the room"),
+            ("shuffle [--off]", "Shuffle the list that is playing"),
+            ("status|queue", "Show what is playing, and what comes next"),
+        ],
+    ),
+    (
+        "Listen",
+        &[
+            ("join [LINK]", "Listen to a room on this device"),
+            ("listen", "Listen to your personal room"),
+            ("invite", "Create a link for guests"),
+        ],
+    ),
+    (
+        "Find music",
+        &[
+            ("search WORDS", "Search the library"),
+            ("radio [WORDS]", "Play similar songs"),
+            ("playlist", "List your playlists"),
+        ],
+    ),
+];
+
 /// The commands by task, in the order that the help lists them.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Room commands", &["host", "create", "rooms", "use", "status", "room", "rename", "close"]),
+    ("Playback commands", &["play", "pause", "toggle", "seek", "skip", "vote", "back", "repeat"]),
     (
         "Listening commands",
         &["join", "listen", "here", "speakers", "volume", "outputs", "calibrate"],
@@ -15,13 +47,15 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("History commands", &["recent", "stats", "friends", "privacy", "report"]),
     (
         "Queue commands",
-        &["add", "queue", "remove", "move", "shuffle", "clear", "note", "history", "export"],
+        &[
+            "add", "queue", "remove", "move", "upvote", "shuffle", "clear", "note", "history",
+            "export",
+        ],
     ),
     ("Library commands", &["search", "songs", "albums", "artists", "genres", "lyrics", "library"]),
     ("Playlist commands", &["playlist", "like", "unlike", "likes", "follow", "unfollow"]),
     ("Recommendation commands", &["similar", "radio", "mix"]),
     ("Podcast commands", &["podcast"]),
-    ("Playback commands", &["play", "pause", "toggle", "seek", "skip", "vote", "back", "repeat"]),
     ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),
     (
         "Account commands",
@@ -34,6 +68,21 @@ const GROUPS: &[(&str, &[&str])] = &[
 /// Moves a global flag to its own section, which follows each command's own flags.
 pub(super) fn with_heading(arg: Arg) -> Arg {
     if arg.is_global_set() { arg.help_heading(GLOBAL_OPTIONS) } else { arg }
+}
+
+/// Makes the top-level help show only the most common commands.
+pub(super) fn with_overview(jam: Command) -> Command {
+    let (header, literal) = (*jam.get_styles().get_header(), *jam.get_styles().get_literal());
+    let mut text = format!("{header}Usage:{header:#} jam [OPTIONS] <COMMAND>\n");
+    for (heading, commands) in OVERVIEW {
+        text += &format!("\n{header}{heading}:{header:#}\n");
+        for (line, about) in *commands {
+            text += &format!("  {literal}jam {line:16}{literal:#}  {about}\n");
+        }
+    }
+    jam.help_template(
+        text + "\n`jam --help` lists all commands and options. `jam COMMAND --help` explains one.",
+    )
 }
 
 /// Makes the top-level help list the commands by task.

@@ -85,6 +85,11 @@ impl KnownRooms {
         RoomCode::parse(word).is_ok() || self.called(word).next().is_some()
     }
 
+    /// Whether a word is the beginning of a room's name or code.
+    pub(super) fn is_prefix(&self, word: &str) -> bool {
+        self.rooms.iter().any(|known| known.begins_with(word))
+    }
+
     /// The room that a word means: a code, a name or, if `may_guess`, the beginning of either.
     ///
     /// # Errors

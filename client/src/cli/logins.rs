@@ -61,6 +61,12 @@ impl Options {
         options
     }
 
+    /// Whether the login is that of a running `jam host`.
+    pub(crate) fn has_host_login(&self) -> bool {
+        let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
+        self.login.as_ref().is_some_and(|login| hosts.iter().any(|path| path == login.path()))
+    }
+
     /// The folder of this user's logins.
     pub fn logins_dir(&self) -> Result<PathBuf, Failure> {
         Ok(self.state_dir()?.join("logins"))

@@ -1,8 +1,8 @@
 //! Which room a command is about.
 
-use std::io::{IsTerminal, stdout};
-
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
+use jam_proto::wire::v1 as wire;
 
 use crate::cli::known_rooms::KnownRooms;
 use crate::cli::{Options, own_rooms};
@@ -17,7 +17,7 @@ pub struct Target {
 }
 
 impl Target {
-    /// Connects, and finds the room that `word` names; without a word the one of `--room`, or the last one used.
+    /// Connects, and finds the room that `word` names; without a word, the default one.
     pub async fn find(options: &Options, word: Option<&str>) -> Result<Self, Failure> {
         if word.is_some() && options.is_room_typed {
             return Err(Failure::Usage("the room is named twice; leave out one".to_owned()));
@@ -26,11 +26,28 @@ impl Target {
         if let Some(word) = word.or(options.default_room.as_deref()) {
             own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
         }
-        let room = match word {
-            Some(word) => named(options, known.as_ref(), word)?,
-            None => default(options, known.as_ref())?,
-        };
+        let Some(word) = word else { return Self::by_default(options, cluster, known).await };
+        let room = named(options, known.as_ref(), word)?;
         Ok(Self { cluster, room, known })
+    }
+
+    /// The same for a word that may mean something else. `None`: it names no room, or `--room` does.
+    pub async fn find_if_room(
+        options: &Options,
+        word: &str,
+        may_be_prefix: bool,
+    ) -> Result<Option<Self>, Failure> {
+        if options.is_room_typed {
+            return Ok(None);
+        }
+        let (mut cluster, mut known) = connect(options).await?;
+        own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
+        let is_prefix = may_be_prefix && known.as_ref().is_some_and(|known| known.is_prefix(word));
+        if !is_prefix && !is_room(&mut cluster, known.as_ref(), word).await {
+            return Ok(None);
+        }
+        let room = named(options, known.as_ref(), word)?;
+        Ok(Some(Self { cluster, room, known }))
     }
 
     /// The same for what can't be undone: the beginning of a name is not enough.
@@ -43,6 +60,35 @@ impl Target {
             )));
         }
         Ok(found)
+    }
+
+    /// The default room, for starting music. An account that has none plays in its personal room.
+    pub async fn find_to_play(options: &Options) -> Result<Self, Failure> {
+        match Self::find(options, None).await {
+            Err(none @ Failure::Usage(_))
+                if options.login.is_some() && options.default_room.is_none() =>
+            {
+                let target =
+                    Self::personal(options, options.find().await?).await.map_err(|_| none)?;
+                options.output().remark("this is your personal room, which `jam listen` plays");
+                Ok(target)
+            }
+            found => found,
+        }
+    }
+
+    /// The account's personal room, which becomes the default.
+    pub async fn personal(
+        options: &Options,
+        mut cluster: ClusterConnection,
+    ) -> Result<Self, Failure> {
+        let asked = wire::PersonalRoomRequest {};
+        let own = cluster
+            .ask("your personal room", async |node, _| node.speakers().personal_room(asked).await)
+            .await?;
+        let mut target = Self::new(options, cluster, RoomCode::parse(&own.room)?);
+        target.used(Some(&own.name));
+        Ok(target)
     }
 
     /// A room that is known already.
@@ -65,13 +111,9 @@ impl Target {
         for word in name.into_iter().chain(options.default_room.as_deref()) {
             own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
         }
-        let is_room = |word: &str| match &known {
-            Some(known) => known.is_room(word),
-            None => RoomCode::parse(word).is_ok(),
-        };
-        let Some(word) = word.filter(|word| is_room(word)) else {
-            let room = default(options, known.as_ref())?;
-            return Ok((Self { cluster, room, known }, words));
+        let word = match word {
+            Some(word) if is_room(&mut cluster, known.as_ref(), word).await => word,
+            _ => return Ok((Self::by_default(options, cluster, known).await?, words)),
         };
         if words.first().is_some_and(&is_other) && RoomCode::parse(word).is_err() {
             return Err(Failure::Usage(format!(
@@ -80,6 +122,27 @@ impl Target {
         }
         let room = named(options, known.as_ref(), word)?;
         Ok((Self { cluster, room, known }, &words[1..]))
+    }
+
+    /// The room of `--room`, or else the last one used, or else the one that the account is hearing.
+    async fn by_default(
+        options: &Options,
+        mut cluster: ClusterConnection,
+        known: Option<KnownRooms>,
+    ) -> Result<Self, Failure> {
+        let room = match &options.default_room {
+            Some(word) => Some(named(options, known.as_ref(), word)?),
+            None => known.as_ref().and_then(KnownRooms::last),
+        };
+        if let Some(room) = room {
+            return Ok(Self { cluster, room, known });
+        }
+        let room = heard(options, &mut cluster).await.ok_or_else(|| {
+            let first = if options.login.is_some() { "`jam listen` opens your personal room" } else { "`jam create NAME` makes one" };
+            Failure::Usage(format!("say which room: ROOM, --room or JAM_ROOM; `jam use ROOM` sets one for all later commands, and {first}"))
+        })?;
+        // It is not remembered, so this device follows the account to its next room.
+        Ok(Self { cluster, room, known: None })
     }
 
     /// Writes down that the room was used, and its name if that is known.
@@ -108,19 +171,32 @@ fn known(options: &Options, cluster: &ClusterConnection) -> Option<KnownRooms> {
     options.state_dir().ok().map(|folder| KnownRooms::load(&folder, &id))
 }
 
-/// Only a person at a terminal sees which room a guess has found.
 fn named(options: &Options, known: Option<&KnownRooms>, word: &str) -> Result<RoomCode, Failure> {
     match known {
-        Some(known) => known.find(word, !options.json && stdout().is_terminal()),
+        Some(known) => known.find(word, options.may_guess()),
         None => Ok(RoomCode::parse(word)?),
     }
 }
 
-fn default(options: &Options, known: Option<&KnownRooms>) -> Result<RoomCode, Failure> {
-    match &options.default_room {
-        Some(word) => named(options, known, word),
-        None => known.and_then(KnownRooms::last).ok_or_else(|| {
-            Failure::Usage("say which room: ROOM, --room or JAM_ROOM; `jam use ROOM` sets one for all later commands".into())
-        }),
+/// Whether a word is a code or a whole name. A title of twelve letters can have the form of a code, so the cluster is asked.
+async fn is_room(cluster: &mut ClusterConnection, known: Option<&KnownRooms>, word: &str) -> bool {
+    let Ok(code) = RoomCode::parse(word) else { return known.is_some_and(|it| it.is_room(word)) };
+    if word.contains(|c: char| c == '-' || c.is_ascii_digit()) {
+        return true;
     }
+    let status = cluster.ask("the room's status", async |node, _| {
+        node.rooms().status(wire::StatusRequest { room: code.to_string() }).await
+    });
+    !status
+        .await
+        .is_err_and(|it| matches!(it.code(), ErrorCode::RoomUnknown | ErrorCode::NotMember))
+}
+
+/// The room in which a speaker of the account is active.
+async fn heard(options: &Options, cluster: &mut ClusterConnection) -> Option<RoomCode> {
+    options.login.as_ref()?;
+    let speakers = cluster.ask("your speakers", async |node, _| {
+        node.speakers().list(wire::ListSpeakersRequest {}).await
+    });
+    RoomCode::parse(&speakers.await.ok()?.room).ok()
 }

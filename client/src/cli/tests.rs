@@ -70,3 +70,20 @@ fn servers_are_lists() {
     assert_eq!(read(&[","]).expect("valid, but none"), 0);
     assert!(read(&["nonsense"]).is_err());
 }
+
+#[test]
+fn list_and_remove_mean_what_the_other_words_do() {
+    let read = |line: &str| {
+        let matches = command().try_get_matches_from(format!("jam {line}").split(' '));
+        format!("{:?}", matches.and_then(|it| AnyVerb::read(&it)).expect(line))
+    };
+    for name in ["app-password revoke", "devices forget", "invites withdraw", "people forget"] {
+        let (parent, _) = name.split_once(' ').expect("two words");
+        assert_eq!(read(&format!("{parent} remove x")), read(&format!("{name} x")));
+    }
+    for name in ["devices", "downloads", "invites", "people", "playlist", "playlists", "speakers"] {
+        assert_eq!(read(&format!("{name} list")), read(name));
+    }
+    assert_eq!(read("cluster list"), read("cluster members"));
+    assert_eq!(read("podcasts"), read("podcast"));
+}

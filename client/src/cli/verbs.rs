@@ -1,6 +1,7 @@
 //! The commands and their own arguments.
 
 pub(super) mod add_items;
+mod aliases;
 pub(super) mod any;
 pub(super) mod app_passwords;
 mod backup;
@@ -17,6 +18,7 @@ pub(super) mod people;
 pub(super) mod playlists;
 pub(super) mod podcasts;
 pub(super) mod radio;
+pub(super) mod rows;
 mod rules;
 
 use std::path::PathBuf;
@@ -74,10 +76,10 @@ pub enum Verb {
         after_help = "Examples:\n  jam add song.flac\n  jam add ABCD-EFGH-JKMN --next song.mp3 album/\n  jam add party.m3u8 --dry-run"
     )]
     Add(AddArgs),
-    /// Start the music
+    /// Start the music, or play a song, an album, an artist or a playlist now
     #[command(
-        override_usage = "jam play [OPTIONS] [ROOM] [ENTRY]",
-        after_help = "Examples:\n  jam play\n  jam play 17       play this song now; the others stay in the queue\n  jam play ABCD-EFGH-JKMN 17"
+        override_usage = "jam play [OPTIONS] [ROOM] [ENTRY|ID|FILE|WORDS]...",
+        after_help = "Examples:\n  jam play\n  jam play 17       play this song of the queue now\n  jam play ABCD-EFGH-JKMN 17\n  jam play blue hour\n  jam play song-12\n\nWords search the library only at a terminal. In a script, use `jam add --find WORDS --now`."
     )]
     Play(PlayArgs),
     /// Pause the music
@@ -118,17 +120,17 @@ pub enum Verb {
     /// List the queue, the current song first
     #[command(
         visible_alias = "ls",
-        after_help = "Examples:\n  jam queue\n  jam queue --stale\n  jam queue --format '{entry} {artist}: {title}'"
+        after_help = "Examples:\n  jam queue\n  jam queue --all\n  jam queue --stale\n  jam queue --format '{entry} {artist}: {title}'"
     )]
     Queue(QueueArgs),
     /// Remove songs from the queue
     #[command(
         visible_alias = "rm",
         override_usage = "jam remove [OPTIONS] [ROOM] <ENTRY>...",
-        after_help = "Examples:\n  jam remove 17\n  jam remove ABCD-EFGH-JKMN 3 5-8"
+        after_help = "Examples:\n  jam remove 17\n  jam remove ABCD-EFGH-JKMN 3 5-8 l45\n  jam remove --group 17"
     )]
     Remove {
-        /// Entry numbers from `jam queue`: 3, or 5-8 for a range. A room may come before them
+        /// Entry numbers (3), ranges of them (5-8), or row ids from `jam queue --all`. A room may come before them
         #[arg(required = true, value_name = "ENTRY", add = complete::entries())]
         words: Vec<String>,
     },
@@ -139,11 +141,11 @@ pub enum Verb {
         after_help = "Examples:\n  jam move 17 --before 12\n  jam move 17 --after 12\n  jam move ABCD-EFGH-JKMN 17 --to-end"
     )]
     Move(MoveArgs),
-    /// Remove all songs but the current one from the queue
-    #[command(after_help = "Example:\n  jam clear")]
+    /// Remove the requests, the list and the radio; the current song plays on
+    #[command(after_help = "Examples:\n  jam clear\n  jam clear --undo")]
     Clear(RoomArg),
-    /// Shuffle the songs that come after the current one
-    #[command(after_help = "Example:\n  jam shuffle")]
+    /// Shuffle the whole list that is playing, or else the requests
+    #[command(after_help = "Examples:\n  jam shuffle\n  jam shuffle --off")]
     Shuffle(RoomArg),
     /// Repeat all songs, the current song, or nothing
     #[command(
@@ -156,7 +158,7 @@ pub enum Verb {
         after_help = "Examples:\n  jam history --limit 10\n  jam history --format '{artist}: {title}'"
     )]
     History(HistoryArgs),
-    /// Print the queue as an M3U8 playlist for `jam add` and for other players
+    /// Print all that will play as an M3U8 playlist for `jam add` and for other players
     #[command(after_help = "Example:\n  jam export > party.m3u8")]
     Export(RoomArg),
     /// Wait until something happens in the room, and print it
@@ -279,7 +281,7 @@ pub struct RoomsArgs {
 /// `jam add`
 #[derive(Args, Debug, Clone)]
 pub struct AddArgs {
-    /// Audio files, folders or M3U playlists. A room may come before them
+    /// Audio files, folders, M3U playlists, ids of the library or, at a terminal, words to search for. A room may come before them
     #[arg(required = true, value_name = "FILE", value_hint = clap::ValueHint::AnyPath)]
     pub words: Vec<PathBuf>,
     /// Add them right after the current song, not at the end

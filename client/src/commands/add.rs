@@ -1,21 +1,32 @@
 //! `jam add`: songs to the cluster, and into a room's queue.
 
-use std::path::Path;
+mod words;
 
+use std::io;
+use std::path::{Path, PathBuf};
+
+use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::ids::TrackId;
+use jam_proto::ids::{EntryId, TrackId};
+use jam_proto::library::ItemId;
 use jam_proto::limits::QUEUE_ENTRIES_MAX;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::command::Kind;
+use rand::seq::SliceRandom;
 use serde_json::json;
 
+pub(super) use self::words::{Meaning, search_advice};
 use super::View;
 use super::dry_run;
 use super::edit::claim;
+use super::export::item_at;
 use super::file_failures::{ends_all, tell_failed, tell_skipped};
+use super::library::room;
+use super::once::RequestId;
+use super::order::show::tell_wait;
 use super::progress::{Progress, SongBar};
 use crate::cli::target::Target;
-use crate::cli::{AddArgs, Options};
+use crate::cli::{AddItems, Options};
 use crate::error::Failure;
 use crate::net::session::Session;
 use crate::print::output::Output;
@@ -38,11 +49,58 @@ struct Ready<'a> {
     listed: Option<&'a str>,
 }
 
-pub(super) async fn add(options: &Options, args: &AddArgs, output: Output) -> Result<(), Failure> {
-    let (mut target, files) = Target::find_in(options, &args.words, |word| word.exists()).await?;
-    if files.is_empty() {
-        return Err(Failure::Usage("say which files or folders to add".into()));
+/// A song of the plan that can be queued now.
+enum Song<'a> {
+    Uploaded(Box<Ready<'a>>),
+    /// An exported list names a song of the library.
+    Item(ItemId),
+}
+
+pub(super) async fn add(
+    options: &Options,
+    mut args: AddItems,
+    output: Output,
+) -> Result<(), Failure> {
+    let words = std::mem::take(&mut args.words);
+    if words.is_empty() {
+        let target = Target::find(options, args.room.as_deref()).await?;
+        return room::add(options, target, &args, output).await;
     }
+    let (target, words) = Target::find_in(options, &words, |word| word.exists()).await?;
+    if words.is_empty() {
+        return Err(Failure::Usage("say which files, folders or songs to add".into()));
+    }
+    add_to(options, target, words, args, output).await
+}
+
+/// Adds what `words` stand for, with the flags of `args`.
+pub(super) async fn add_to(
+    options: &Options,
+    target: Target,
+    words: &[PathBuf],
+    mut args: AddItems,
+    output: Output,
+) -> Result<(), Failure> {
+    match Meaning::of(words) {
+        Meaning::Files => return add_files(options, target, words, &args, output).await,
+        Meaning::Ids => args.flags.item = words::texts(words),
+        Meaning::Search if options.may_guess() => args.flags.find = words::texts(words),
+        Meaning::Search => {
+            let why = format!("there is no such file; {}", search_advice(words, args.flags.now));
+            let what = format!("can't read {}", text::path(&words[0]));
+            return Err(Failure::local(what, io::Error::new(io::ErrorKind::NotFound, why)));
+        }
+    }
+    room::add(options, target, &args, output).await
+}
+
+async fn add_files(
+    options: &Options,
+    mut target: Target,
+    files: &[PathBuf],
+    args: &AddItems,
+    output: Output,
+) -> Result<(), Failure> {
     let plan = Plan::of(files)?;
     tell_skipped(options, &plan, output);
     if plan.files.len() > QUEUE_ENTRIES_MAX {
@@ -59,7 +117,10 @@ pub(super) async fn add(options: &Options, args: &AddArgs, output: Output) -> Re
     if args.dry_run {
         return dry_run::show(options, &mut target, &plan, output).await;
     }
-    let session = claim(options, &target, &format!("add next={} {files:?}", args.next))?;
+    let verb = if args.flags.now { "play" } else { "add" };
+    let intent = format!("{verb} next={} {files:?}", args.next);
+    let session = claim(options, &target, &intent)?;
+    let request = RequestId::open(options, &target.cluster, &(&target.room, &intent))?;
     let progress = Progress::new(&plan, !output.is_json());
     let adding = Adding {
         options,
@@ -70,33 +131,41 @@ pub(super) async fn add(options: &Options, args: &AddArgs, output: Output) -> Re
         progress,
         preparer: Preparer::default(),
         failed: Vec::new(),
+        request: request.text.clone(),
+        has_items: false,
     };
-    adding.run(&plan).await
+    request.close(adding.run(&plan).await)
 }
 
 struct Adding<'a> {
     options: &'a Options,
-    args: &'a AddArgs,
+    args: &'a AddItems,
     output: Output,
     target: Target,
     session: Session,
     progress: Progress,
     preparer: Preparer,
     failed: Vec<Failure>,
+    /// For songs of the library, which the session does not record.
+    request: String,
+    has_items: bool,
 }
 
 impl Adding<'_> {
     async fn run(mut self, plan: &Plan) -> Result<(), Failure> {
         let total = plan.files.len();
-        if let Err(failure) = self.add_all(plan).await {
+        let first = self.add_all(plan).await.inspect_err(|failure| {
             // What is left was not refused, it was not asked for: the command line stays unfinished, so that running it
             // again adds the rest and nothing twice.
-            if matches!(failure, Failure::Refused { .. }) && total > 1 {
+            if matches!(failure, Failure::Refused { .. }) && total > 1 && !self.has_items {
                 self.output.remark("run the same command again to add the rest; what is queued already is not queued twice");
             }
-            return Err(failure);
-        }
+        })?;
         self.session.finish()?;
+        drop(self.progress);
+        if let Some(entry) = first.filter(|_| !self.args.flags.now) {
+            tell_wait(self.options, &mut self.target, entry, self.output).await;
+        }
         match self.failed.pop() {
             None => Ok(()),
             Some(only) if total == 1 => Err(only),
@@ -104,20 +173,46 @@ impl Adding<'_> {
         }
     }
 
-    async fn add_all(&mut self, plan: &Plan) -> Result<(), Failure> {
-        let mut ready = Vec::new();
-        let total = plan.files.len();
-        for (place, path) in plan.files.iter().enumerate() {
-            match self.bring(plan, place).await {
+    /// Returns the new entry that waits ahead of the others.
+    async fn add_all(&mut self, plan: &Plan) -> Result<Option<u64>, Failure> {
+        let (mut ready, mut first) = (Vec::new(), None);
+        let mut places: Vec<usize> = (0..plan.files.len()).collect();
+        if self.args.flags.shuffle {
+            places.shuffle(&mut rand::rng());
+        }
+        for place in places {
+            let song = match item_at(&plan.files[place], &self.target) {
+                Some(item) => Ok(Song::Item(item)),
+                None => self.bring(plan, place).await.map(|song| Song::Uploaded(Box::new(song))),
+            };
+            match song {
+                Ok(song) if self.args.flags.now && first.is_none() => {
+                    first = self.queue_or_note(plan, place, song).await?;
+                    if let Some(entry) = first {
+                        self.jump(EntryId(entry)).await?;
+                    }
+                }
                 // Each goes right behind the current song, so the last one goes first; the uploads come before, lest
                 // a song ends in between.
-                Ok(song) if self.args.next => ready.push(song),
-                Ok(song) => self.queue_or_note(song, total).await?,
-                Err(failure) => self.note(path, failure, total)?,
+                Ok(song) if self.goes_next() => ready.push((place, song)),
+                Ok(song) => first = first.or(self.queue_or_note(plan, place, song).await?),
+                Err(failure) => self.note(&plan.files[place], failure, plan.files.len())?,
             }
         }
-        for song in ready.into_iter().rev() {
-            self.queue_or_note(song, total).await?;
+        for (place, song) in ready.into_iter().rev() {
+            first = self.queue_or_note(plan, place, song).await?.or(first);
+        }
+        Ok(first)
+    }
+
+    fn goes_next(&self) -> bool {
+        self.args.next || self.args.flags.now
+    }
+
+    async fn jump(&mut self, entry: EntryId) -> Result<(), Failure> {
+        let (cluster, room) = (&mut self.target.cluster, &self.target.room);
+        if self.session.resume(cluster, "play").await?.is_none() {
+            self.session.submit(cluster, "play", room, Command::Jump { entry }.to_wire()).await?;
         }
         Ok(())
     }
@@ -157,20 +252,41 @@ impl Adding<'_> {
         Ok((song, uploaded))
     }
 
-    async fn queue_or_note(&mut self, song: Ready<'_>, total: usize) -> Result<(), Failure> {
-        let path = song.path;
-        match self.queue(song).await {
-            Ok(()) => Ok(()),
-            Err(failure) => self.note(path, failure, total),
+    async fn queue_or_note(
+        &mut self,
+        plan: &Plan,
+        place: usize,
+        song: Song<'_>,
+    ) -> Result<Option<u64>, Failure> {
+        let queued = match song {
+            Song::Uploaded(song) => self.queue(*song).await,
+            Song::Item(item) => self.queue_item(place, item).await,
+        };
+        match queued {
+            Ok(entry) => Ok(Some(entry)),
+            Err(failure) => self.note(&plan.files[place], failure, plan.files.len()).map(|()| None),
         }
     }
 
-    async fn queue(&mut self, mut song: Ready<'_>) -> Result<(), Failure> {
+    async fn queue_item(&mut self, place: usize, item: ItemId) -> Result<u64, Failure> {
+        self.has_items = true;
+        let asked = wire::QueueRequest {
+            id: item.to_string(),
+            when: if self.goes_next() { "next" } else { "end" }.to_owned(),
+            request: format!("{}-{place}", self.request),
+            ..Default::default()
+        };
+        let reply = room::queue(self.options, &mut self.target, asked).await?;
+        self.progress.around(|| room::show_queued(&reply, self.output));
+        Ok(reply.entry)
+    }
+
+    async fn queue(&mut self, mut song: Ready<'_>) -> Result<u64, Failure> {
         let step = format!("{} {}", song.place, song.id);
         let track = TrackId::from_wire(&song.uploaded.track.id)?;
         let title = other_title(&song);
         let enqueue =
-            wire::Enqueue { track: track.to_wire(), next: self.args.next, title: title.clone() };
+            wire::Enqueue { track: track.to_wire(), next: self.goes_next(), title: title.clone() };
         let command = wire::Command { kind: Some(Kind::Enqueue(enqueue)) };
         self.target.cluster.extend(self.options.deadline);
         let mut queued = match self.session.resume(&mut self.target.cluster, &step).await? {
@@ -198,7 +314,7 @@ impl Adding<'_> {
             song.uploaded.track.title = title;
         }
         self.show(track, &song.uploaded, queued.reply.entry, queued.earlier);
-        Ok(())
+        Ok(queued.reply.entry)
     }
 
     fn show(&self, id: TrackId, uploaded: &Uploaded, entry: u64, earlier: bool) {

@@ -16,7 +16,7 @@ use crate::print::{rows, text};
 /// The most that a node returns at once.
 pub(super) const PAGE_ROWS: u32 = 500;
 /// The tags of each row may have 16 KiB.
-const PAGE_BYTES_MAX: usize = 32 << 20;
+pub(super) const PAGE_BYTES_MAX: usize = 32 << 20;
 /// An error names so many candidates.
 const NAMED_MAX: usize = 5;
 

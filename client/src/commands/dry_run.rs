@@ -3,6 +3,8 @@
 use jam_proto::wire::v1 as wire;
 use serde_json::json;
 
+use super::catalog::Catalog;
+use super::export::item_at;
 use super::file_failures::tell_failed;
 use crate::cli::Options;
 use crate::cli::target::Target;
@@ -85,6 +87,11 @@ async fn look(
     place: usize,
 ) -> Result<Song, Failure> {
     let path = &plan.files[place];
+    if let Some(id) = item_at(path, target) {
+        let wire::Row { title, artist, album, .. } =
+            Catalog::of(options, target)?.resolve(&id.to_string(), "").await?;
+        return Ok(Song { title, artist, album, bytes: 0, missing: 0 });
+    }
     if let Some(id) = playlist::track_at(path) {
         target.cluster.extend(options.deadline);
         let track =

@@ -9,9 +9,11 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::ids::{EntryId, Revision, RoomCode, check_room_name};
 use jam_proto::time::SharedTime;
+use jam_proto::wire::v1::OrderPage;
 use serde_json::{Value, json};
 
 use super::View;
+use super::order::{read, show};
 use crate::cli::target::Target;
 use crate::cli::{MoveArgs, Options, SeekTo};
 use crate::error::Failure;
@@ -83,7 +85,11 @@ impl<'a> Editor<'a> {
 
     /// `jam play`
     pub(super) async fn play(&mut self) -> Result<(), Failure> {
-        self.edit("play", "playing", play).await
+        let (settled, done) = self.settle("play", "playing", play).await?;
+        let awaited =
+            self.awaited().await.map(|song| format!("playing {song} as soon as it is copied"));
+        self.show(&settled, awaited.unwrap_or(done));
+        Ok(())
     }
 
     /// `jam pause`
@@ -100,7 +106,7 @@ impl<'a> Editor<'a> {
     /// `jam seek`
     pub(super) async fn seek(&mut self, to: SeekTo) -> Result<(), Failure> {
         let seek = |view: &View| {
-            let entry = view.heard().ok_or_else(|| nothing_current("seek in"))?;
+            let entry = view.heard().ok_or_else(|| nothing_current(view, "seek in"))?;
             // Two steps forward in quick succession are two, though the first one is not heard yet.
             let settled = view.room.at(view.settled());
             let is_same = settled.entry.as_ref().is_some_and(|settled| settled.id == entry.id);
@@ -119,17 +125,22 @@ impl<'a> Editor<'a> {
     pub(super) async fn skip(&mut self, entry: Option<EntryId>) -> Result<(), Failure> {
         let intent = entry.map_or_else(|| "skip".to_owned(), |entry| format!("skip {entry}"));
         let user = self.options.user()?;
+        let awaited = self.awaited().await;
         let skip = |view: &View| {
             let shown = meant_by_skip(&view.room, &user, view.now()).or_else(|| view.shown());
             let id = match entry {
                 Some(id) => id,
-                None => shown.as_ref().ok_or_else(|| nothing_current("skip"))?.id,
+                None if shown.is_none() && awaited.is_some() => {
+                    let message = "the next song is still being copied; try again, or choose one from `jam queue --all`";
+                    return Err(Failure::refused(ErrorCode::NotCurrent, message));
+                }
+                None => shown.as_ref().ok_or_else(|| nothing_current(view, "skip"))?.id,
             };
             let song = song_of(id, shown.or_else(|| view.room.entry(id)));
             let late = format!("{song} is already skipped; nothing else was skipped");
             Ok(Edit {
                 command: Command::Skip { entry: id },
-                done: format!("skipped {song}"),
+                done: format!("skipped {}", awaited.as_ref().unwrap_or(&song)),
                 refused: Some((ErrorCode::AlreadySkipped, late)),
             })
         };
@@ -145,6 +156,10 @@ impl<'a> Editor<'a> {
         let (settled, mut done) = self.settle("back", "went back", back).await?;
         // Songs that ended by themselves since the last edit are in no history yet, so only the room knows which one it is.
         if !settled.earlier
+            && let Some(song) = self.awaited().await
+        {
+            done = format!("back to {song}, as soon as it is copied");
+        } else if !settled.earlier
             && let Ok(view) = View::of(&mut self.target).await
             && let Some(entry) = view.room.at(view.settled()).entry
         {
@@ -178,17 +193,22 @@ impl<'a> Editor<'a> {
 
     /// `jam clear`
     pub(super) async fn clear(&mut self) -> Result<(), Failure> {
+        let order = self.order().await;
         let clear = |view: &View| {
             let current = view.room.at(view.settled()).entry.map(|entry| entry.id);
             let queue = view.room.queue_at(view.settled());
             let count = queue.iter().filter(|entry| Some(entry.id) != current).count();
-            let done = match count {
+            let done = match order.as_ref().map_or(count, read::total) {
                 0 => "no songs are waiting in the queue".to_owned(),
                 count => format!("removed {} from the queue", text::count(count, "song")),
             };
             Edit::new(Command::Clear, done)
         };
-        self.edit("clear", "cleared the queue", clear).await
+        self.edit("clear", "cleared the queue", clear).await?;
+        if self.order().await.is_some_and(|order| order.can_undo_clear) {
+            self.output.remark("`jam clear --undo` restores the queue");
+        }
+        Ok(())
     }
 
     /// `jam rename`
@@ -260,6 +280,16 @@ impl<'a> Editor<'a> {
         finish(session, edited)
     }
 
+    /// The queue may be only the beginning of what the room will play.
+    async fn order(&mut self) -> Option<OrderPage> {
+        read::for_message(self.options, &mut self.target, self.output).await
+    }
+
+    /// The song that becomes current once it is copied.
+    async fn awaited(&mut self) -> Option<String> {
+        show::awaited(&self.order().await?)
+    }
+
     fn show(&self, settled: &Settled, done: String) {
         self.output.show(|| edit_json(&self.target.room, settled), || done);
     }
@@ -296,7 +326,7 @@ fn pause(view: &View) -> Result<Edit, Failure> {
     let heard = view.heard();
     let done = match &heard {
         Some(entry) => format!("paused {}", text::entry_song(entry)),
-        None => "paused; nothing is queued".to_owned(),
+        None => format!("paused; nothing is queued in '{}'", text::clean(view.room.name())),
     };
     Edit::new(Command::Pause { entry: heard.map(|entry| entry.id) }, done)
 }
@@ -328,9 +358,12 @@ pub(super) fn song_of(id: EntryId, entry: Option<Entry>) -> String {
     }
 }
 
-fn nothing_current(what: &str) -> Failure {
+fn nothing_current(view: &View, what: &str) -> Failure {
+    let room = text::clean(view.room.name());
     Failure::refused(
         ErrorCode::NotCurrent,
-        format!("there is nothing to {what}: the queue is empty; add a song first"),
+        format!(
+            "there is nothing to {what}: the queue is empty in '{room}'; add a song, or choose another room with `jam use ROOM`"
+        ),
     )
 }

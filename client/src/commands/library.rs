@@ -28,6 +28,7 @@ pub(super) async fn run(
         CatalogVerb::Region(args) => Box::pin(regions::run(options, args, output)).await,
         CatalogVerb::Library(verb) => match verb {
             LibraryVerb::Status => status::status(options, output).await,
+            LibraryVerb::List(args) => browse::list(options, "song", args, output).await,
             LibraryVerb::Scan { source, wait } => status::scan(options, source, wait, output).await,
             LibraryVerb::Add { paths } => keep::add(options, &paths, output).await,
             LibraryVerb::Share { ids } => keep::share(options, &ids, output).await,

@@ -4,7 +4,7 @@ mod history;
 mod report;
 mod speakers;
 
-use crate::cli::{ListeningVerb, Options, ReportVerb, SpeakersVerb};
+use crate::cli::{ListeningVerb, Options, ReportVerb, RoomArg, SpeakersVerb};
 use crate::error::Failure;
 use crate::join::Commands;
 pub(super) use history::export;
@@ -15,11 +15,14 @@ pub(super) async fn run(
     commands: Commands,
 ) -> Result<(), Failure> {
     match verb {
-        ListeningVerb::Listen { player, offline: true, .. } => {
-            Box::pin(super::downloads::listen(options, &player.join)).await
-        }
-        ListeningVerb::Listen { player, silent, .. } => {
-            speakers::listen(options, player, silent, commands).await
+        ListeningVerb::Listen { mut player, silent, offline, shuffle, words } => {
+            if let Some(first) = player.join.room.word().filter(|_| !words.is_empty()) {
+                player.join.room = RoomArg::named(format!("{first} {}", words.join(" ")));
+            }
+            match offline {
+                true => Box::pin(super::downloads::listen(options, &player.join, shuffle)).await,
+                false => speakers::listen(options, player, silent, commands).await,
+            }
         }
         ListeningVerb::Here(args) => speakers::here(options, args, commands).await,
         ListeningVerb::Speakers { verb: None } => speakers::show(options).await,

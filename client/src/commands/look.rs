@@ -6,19 +6,14 @@ use jam_proto::error_code::ErrorCode;
 use serde_json::{Value, json};
 
 use super::View;
+use crate::cli::LookArgs;
 use crate::cli::target::Target;
-use crate::cli::{LookArgs, Options};
 use crate::error::Failure;
 use crate::print::output::Output;
 use crate::print::text;
 
 impl View {
     /// The room that somebody asks about.
-    pub(super) async fn asked_for(options: &Options, args: &LookArgs) -> Result<Self, Failure> {
-        Self::asked_at(&mut Target::find(options, args.room.word()).await?, args).await
-    }
-
-    /// The same, once the room is found.
     pub(super) async fn asked_at(target: &mut Target, args: &LookArgs) -> Result<Self, Failure> {
         let looked = Self::read(target, args.stale).await;
         looked.map_err(|failure| match (args.stale, failure.code()) {

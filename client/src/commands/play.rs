@@ -1,10 +1,15 @@
-//! `jam play`: the room, or one song of its queue now.
+//! `jam play`: the room, one of its songs, files, or something of the library.
+
+use std::path::PathBuf;
 
 use jam_proto::ids::EntryId;
+use jam_proto::order::RowId;
 
+use super::add::{self, Meaning};
 use super::edit::Editor;
+use super::order::OrderEditor;
 use crate::cli::target::Target;
-use crate::cli::{Entries, Options};
+use crate::cli::{AddItems, Entries, Options};
 use crate::error::Failure;
 use crate::print::output::Output;
 
@@ -13,25 +18,56 @@ pub(super) async fn play(
     words: &[String],
     output: Output,
 ) -> Result<(), Failure> {
-    match words {
-        [] => Editor::open(options, None, output).await?.play().await,
-        [word] if entry(word).is_ok() => {
-            // A room may be called so as well.
-            let (target, _) = Target::find_in(options, words, |word| entry(word).is_ok()).await?;
-            Editor::of(options, target, output).jump(entry(word)?).await
+    let (named, rest) = split_room(options, words).await?;
+    let has_room = named.is_some();
+    let target = async || match named {
+        Some(target) => Ok(target),
+        None => Target::find_to_play(options).await,
+    };
+    match (rest, rest.first().and_then(|word| entry(word))) {
+        ([], _) => Editor::of(options, target().await?, output).play().await,
+        ([_], Some(entry)) => Editor::of(options, target().await?, output).jump(entry).await,
+        ([row], _) if RowId::parse(row).is_some() => {
+            OrderEditor { options, target: target().await?, output }.play(row).await
         }
-        [room] => Editor::open(options, Some(room), output).await?.play().await,
-        [room, word, ..] => {
-            let entry = entry(word)?;
-            Editor::open(options, Some(room), output).await?.jump(entry).await
+        _ => {
+            let words: Vec<PathBuf> = rest.iter().map(PathBuf::from).collect();
+            if Meaning::of(&words) == Meaning::Search && !options.may_guess() {
+                let (typed, advice) = (rest.join(" "), add::search_advice(&words, true));
+                let room = if has_room { "" } else { "room of yours, " };
+                let typed = typed.escape_debug();
+                return Err(Failure::Usage(format!(
+                    "'{typed}' is not a {room}file, entry number or id; {advice}"
+                )));
+            }
+            let mut args = AddItems::default();
+            args.flags.now = true;
+            Box::pin(add::add_to(options, target().await?, &words, args, output)).await
         }
     }
 }
 
-fn entry(word: &str) -> Result<EntryId, Failure> {
-    let only = Entries::parse(word).ok().and_then(Entries::only);
-    only.ok_or_else(|| {
-        let word = word.escape_debug();
-        Failure::Usage(format!("'{word}' must be an entry number from `jam queue`, such as 3"))
-    })
+/// The room that the first word names, if any, and the other words.
+async fn split_room<'a>(
+    options: &Options,
+    words: &'a [String],
+) -> Result<(Option<Target>, &'a [String]), Failure> {
+    let is_row = |word: &str| RowId::parse(word).is_some();
+    let may_be_prefix = match words {
+        [] => return Ok((None, words)),
+        [word] if entry(word).is_some() => {
+            // A room may be called so as well.
+            return Ok((Some(Target::find_in(options, words, |_| true).await?.0), words));
+        }
+        [word] => !is_row(word),
+        [_, word] => entry(word).is_some() || is_row(word),
+        _ => false,
+    };
+    let target = Target::find_if_room(options, &words[0], may_be_prefix).await?;
+    let rest = &words[usize::from(target.is_some())..];
+    Ok((target, rest))
+}
+
+fn entry(word: &str) -> Option<EntryId> {
+    Entries::parse(word).ok().and_then(Entries::only)
 }

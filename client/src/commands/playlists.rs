@@ -7,12 +7,11 @@ mod names;
 mod service;
 mod show;
 
-use jam_proto::wire::v1::{ChangePlaylistRequest, CreatePlaylistRequest};
+use jam_proto::wire::v1::ChangePlaylistRequest;
 
 use self::service::Service;
 pub(super) use self::show::add_to_export;
 use super::once::RequestId;
-use crate::cli::target::Target;
 use crate::cli::{CollectionVerb, Options, PlaylistVerb};
 use crate::error::Failure;
 use crate::print::output::Output;
@@ -29,7 +28,10 @@ pub(super) async fn run(
         CollectionVerb::Playlist(verb) => Box::pin(playlist(&mut service, verb)).await,
         CollectionVerb::Like(args) => service.like(&args, false).await,
         CollectionVerb::Unlike(args) => service.like(&args, true).await,
-        CollectionVerb::Likes { kind, page } => service.print_likes(&[&kind], page).await,
+        CollectionVerb::Likes { kind, page } => match kind {
+            None if !output.is_json() => service.print_all_likes(page).await,
+            kind => service.print_likes(&[kind.as_deref().unwrap_or("song")], page).await,
+        },
         CollectionVerb::Follow(args) => service.follow(&args, false).await,
         CollectionVerb::Unfollow(args) => service.follow(&args, true).await,
     })
@@ -37,33 +39,22 @@ pub(super) async fn run(
 
 async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), Failure> {
     match verb {
-        PlaylistVerb::Create { name, ids } => {
-            let ids = service.ids(&ids).await?;
-            service
-                .create_and_print(CreatePlaylistRequest { name, ids, ..Default::default() })
-                .await
-        }
+        PlaylistVerb::Create { name, ids } => service.create_and_print(name, &ids).await,
         PlaylistVerb::Save { name, room, evening } => {
-            let room = Target::find(service.options, room.word()).await?.room.to_string();
-            service
-                .create_and_print(CreatePlaylistRequest {
-                    name,
-                    room,
-                    evening,
-                    ..Default::default()
-                })
-                .await
+            service.save(name, room.word(), evening).await
         }
         PlaylistVerb::List { public, of, page } => service.print_playlists(public, of, page).await,
         PlaylistVerb::Show { which, page, watch } => {
-            service.print_entries(&which, page, watch).await
+            service.print_entries(&which.into(), page, watch).await
         }
         PlaylistVerb::Add { which, ids, before } => {
             service.add_and_print(&which, &ids, before.unwrap_or(0)).await
         }
         PlaylistVerb::Remove { which, entries } => service.remove(&which, &entries).await,
-        PlaylistVerb::Move { which, entries, before, to_end } => {
-            service.reorder(&which, &entries, before.filter(|_| !to_end)).await
+        PlaylistVerb::Move { which, entries, before, after, to_end } => {
+            service
+                .reorder(&which, &entries, before.filter(|_| !to_end), after.filter(|_| !to_end))
+                .await
         }
         PlaylistVerb::Rename { which, name } => {
             service
@@ -79,13 +70,13 @@ async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
                 .await
         }
         PlaylistVerb::Share(args) => service.share(args).await,
-        PlaylistVerb::Follow(which) => service.follow_playlist(&which, false).await,
-        PlaylistVerb::Unfollow(which) => service.follow_playlist(&which, true).await,
+        PlaylistVerb::Follow(which) => service.follow_playlist(&which.into(), false).await,
+        PlaylistVerb::Unfollow(which) => service.follow_playlist(&which.into(), true).await,
         PlaylistVerb::Play(args) => service.play(&args).await,
         PlaylistVerb::Import(args) => service.import(&args).await,
         PlaylistVerb::Export { which, prefix } => {
-            service.export(&which, &prefix.unwrap_or_default()).await
+            service.export(&which.into(), &prefix.unwrap_or_default()).await
         }
-        PlaylistVerb::Delete(which) => service.delete(&which).await,
+        PlaylistVerb::Delete(which) => service.delete(&which.into()).await,
     }
 }

@@ -1,11 +1,14 @@
 //! What a room is going to play, and what it has played.
 
 use jam_proto::event::Entry;
+use jam_proto::wire::v1::OrderPage;
 use serde_json::Value;
 
 use super::View;
 use super::library::room;
 use super::look::{tell_age, with_age};
+use super::order::read;
+use super::order::show::{self, Shown};
 use super::remarks::Remarks;
 use crate::cli::target::Target;
 use crate::cli::{HistoryArgs, LookArgs, Options, QueueArgs};
@@ -16,6 +19,8 @@ use crate::print::output::Output;
 use crate::print::template::Template;
 use crate::print::text;
 
+const EMPTY: &str = "the queue is empty; `jam add` puts songs into it";
+
 /// `jam queue`
 pub(super) async fn queue(
     options: &Options,
@@ -23,16 +28,43 @@ pub(super) async fn queue(
     output: Output,
 ) -> Result<(), Failure> {
     let mut listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
-    let view = &listing.view;
-    let entries = view.room.queue_at(view.settled());
-    let sounding = view.room.at(view.settled());
-    let current = sounding.entry.map(|entry| entry.id);
-    let remarks = Remarks::of(view);
-    let table = || text::queue(&entries, current, sounding.playing, |entry| remarks.text(entry));
-    listing.show(&entries, "the queue is empty; `jam add` puts songs into it", table);
-    if !output.is_json() && args.format.is_none() {
+    if args.format.is_none() {
+        listing.order = read::queued(options, &mut listing.target, &listing.view).await;
+    }
+    listing.show_queue();
+    if !output.is_json() && args.format.is_none() && (listing.order.is_none() || options.verbose) {
         let cursors = room::read(&mut listing.target).await.unwrap_or_default().cursors;
         cursors.iter().for_each(|cursor| output.line(room::cursor_text(cursor)));
+    }
+    Ok(())
+}
+
+/// `jam queue --all`
+pub(super) async fn all(
+    options: &Options,
+    args: &QueueArgs,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
+    let Some(order) = read::until(options, &mut listing.target, |_| false).await? else {
+        listing.show_queue();
+        room::warn_of_unqueued(&mut listing.target, output).await;
+        return Ok(());
+    };
+    let (shown, rows) =
+        (Shown::new(&listing.view, &order), order.current.iter().chain(&order.rows));
+    if let Some(format) = &args.format {
+        rows.for_each(|row| output.line(format.fill(|field| show::field(row, field))));
+    } else if output.is_json() {
+        for (at, row) in rows.enumerate() {
+            let object = shown.json(row, at == 0 && order.current.is_some());
+            output.show(
+                || with_age(object, args.look.stale, listing.view.reply.stale_ms),
+                String::new,
+            );
+        }
+    } else {
+        listing.show_table(&shown.all(), EMPTY);
     }
     Ok(())
 }
@@ -56,6 +88,7 @@ pub(super) async fn history(
 struct Listing<'a> {
     target: Target,
     view: View,
+    order: Option<OrderPage>,
     is_stale: bool,
     format: Option<&'a Template<EntryField>>,
     output: Output,
@@ -71,7 +104,20 @@ impl<'a> Listing<'a> {
         let mut target = Target::find(options, look.room.word()).await?;
         let view = View::asked_at(&mut target, look).await?;
         tell_age(output, look.stale, view.reply.stale_ms);
-        Ok(Self { target, view, is_stale: look.stale, format, output })
+        Ok(Self { target, view, order: None, is_stale: look.stale, format, output })
+    }
+
+    fn show_queue(&self) {
+        let (view, order) = (&self.view, self.order.as_ref());
+        let entries = view.room.queue_at(view.settled());
+        self.show(&entries, EMPTY, || match Shown::with_sections(view, order) {
+            Some(shown) => shown.entries(&entries),
+            None => {
+                let (sounding, remarks) = (view.room.at(view.settled()), Remarks::of(view, order));
+                let current = sounding.entry.map(|entry| entry.id);
+                text::queue(&entries, current, sounding.playing, |entry| remarks.text(entry))
+            }
+        });
     }
 
     /// Each entry by itself for programs and by a format, else all in a table, or a remark that there is none.
@@ -80,14 +126,20 @@ impl<'a> Listing<'a> {
         if let Some(format) = self.format {
             entries.iter().for_each(|entry| output.line(format.fill(|field| field.of(entry))));
         } else if output.is_json() {
-            let remarks = Remarks::of(&self.view);
+            let remarks = Remarks::of(&self.view, self.order.as_ref());
             for entry in entries {
                 output.show(|| with_age(remarks.json(entry), self.is_stale, stale_ms), String::new);
             }
-        } else if entries.is_empty() {
-            output.remark(none);
         } else {
-            output.show(|| Value::Null, || colour::lines(&table(), false));
+            self.show_table(&table(), none);
+        }
+    }
+
+    fn show_table(&self, table: &str, none: &str) {
+        if table.is_empty() {
+            self.output.remark(none);
+        } else {
+            self.output.show(|| Value::Null, || colour::lines(table, false));
         }
     }
 }

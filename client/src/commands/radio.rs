@@ -47,10 +47,18 @@ pub(super) async fn add_to_export(options: &Options, all: &mut Value) -> Result<
 /// The id that words stand for. It says what a search has found.
 async fn seed(catalog: &mut Catalog, words: &[String], output: Output) -> Result<String, Failure> {
     let typed = words.join(" ");
-    if words.is_empty() || typed == LIKES || is_id(&typed) {
+    let is_upload = |id: &str| id.starts_with("track-");
+    if words.is_empty() || typed == LIKES || is_id(&typed) && !is_upload(&typed) {
         return Ok(typed);
     }
-    let row = catalog.best_match(&typed, "").await?;
+    let mut row = catalog.resolve(&typed, "").await?;
+    if is_upload(&row.id) {
+        row = catalog.resolve(&row.id, "").await?;
+    }
+    // Recommendations know only the library, which may have the artist of an upload.
+    if is_upload(&row.id) && !row.artist.is_empty() {
+        row = catalog.resolve_exactly(&row.artist, "artist").await.unwrap_or(row);
+    }
     output.remark(&format!("like the {} {}", text::clean(&row.r#type), rows::name(&row)));
     Ok(row.id)
 }
@@ -87,7 +95,17 @@ async fn similar(options: &Options, args: &SimilarArgs, output: Output) -> Resul
 }
 
 async fn radio(options: &Options, args: &RadioArgs, output: Output) -> Result<(), Failure> {
-    let (mut target, words) = Target::find_in(options, &args.words, |word| is_id(word)).await?;
+    let named = match args.words.first().filter(|word| !is_id(word)) {
+        Some(word) => Target::find_if_room(options, word, false).await?,
+        None => None,
+    };
+    let (mut target, words) = match named {
+        Some(target) => (target, &args.words[1..]),
+        None => (Target::find_to_play(options).await?, &args.words[..]),
+    };
+    if matches!(words, [word] if word == "stop" || word == "off") {
+        return room::stop_radio(options, &mut target, output).await;
+    }
     let asked = StartRadioRequest {
         room: target.room.to_string(),
         id: seed(&mut Catalog::of(options, &target)?, words, output).await?,
@@ -100,13 +118,13 @@ async fn radio(options: &Options, args: &RadioArgs, output: Output) -> Result<()
             let asked = StartRadioRequest { request, ..asked.clone() };
             node.service(RadioClient::new).start(asked).await
         });
-    room::show_queued(starting.await?, output);
+    room::show_queued(&starting.await?, output);
     target.used(None);
     Ok(())
 }
 
 async fn mix(options: &Options, args: &MixArgs, output: Output) -> Result<(), Failure> {
-    let kind = args.kind.as_deref().unwrap_or_default();
+    let kind = args.kind.as_deref().filter(|kind| *kind != "list").unwrap_or_default();
     let mut found = mixes(options, kind, false).await?.mixes;
     let none = match kind {
         "new" => {
@@ -128,7 +146,7 @@ async fn mix(options: &Options, args: &MixArgs, output: Output) -> Result<(), Fa
         let mut items = AddItems::default();
         items.flags.item.push(first.id.clone());
         items.flags.now = true;
-        return room::add(options, &items, output).await;
+        return room::add(options, Target::find_to_play(options).await?, &items, output).await;
     }
     if found.is_empty() {
         output.remark(none);

@@ -1,54 +1,134 @@
-//! What a room says about an entry besides its song: its note, the votes against it, and why it stands where it does.
+//! What a room says about an entry or a row besides its song: its note, its votes, and why it stands where it does.
 
 use std::collections::BTreeMap;
 
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
 use jam_proto::room::{Room, Turn};
+use jam_proto::wire::v1::{OrderPage, OrderRow, PlayingList};
 use serde_json::{Value, json};
 
 use super::{View, entry_json};
 use crate::print::text;
 
-/// About all entries of one queue.
+const LIST_COLUMNS_MAX: usize = 24;
+
+/// About all songs of one room.
 pub(super) struct Remarks<'a> {
     room: &'a Room,
-    turns: BTreeMap<EntryId, Turn>,
+    list: Option<&'a PlayingList>,
+    rows: BTreeMap<EntryId, &'a OrderRow>,
+    row_turns: BTreeMap<&'a str, Turn>,
+    /// Only without an order: the queue alone would give turns to the songs of a list.
+    entry_turns: BTreeMap<EntryId, Turn>,
 }
 
 impl<'a> Remarks<'a> {
-    pub fn of(view: &'a View) -> Self {
-        Self { room: &view.room, turns: view.room.turns_at(view.settled()) }
+    pub fn of(view: &'a View, order: Option<&'a OrderPage>) -> Self {
+        let rows = order.into_iter().flat_map(|order| order.current.iter().chain(&order.rows));
+        let queued_turns = view.room.turns_at(view.settled());
+        Self {
+            room: &view.room,
+            list: order.and_then(|order| order.list.as_ref()),
+            rows: rows.filter(|row| row.entry != 0).map(|row| (EntryId(row.entry), row)).collect(),
+            row_turns: order.map(|it| turns(it, !queued_turns.is_empty())).unwrap_or_default(),
+            entry_turns: if order.is_some() { BTreeMap::new() } else { queued_turns },
+        }
+    }
+
+    pub fn row(&self, entry: EntryId) -> Option<&'a OrderRow> {
+        self.rows.get(&entry).copied()
+    }
+
+    /// The list that a song is from, or who added it.
+    pub fn origin(&self, row: Option<&OrderRow>, by: &str) -> String {
+        match self.list.filter(|_| row.is_some_and(|row| row.section == "list")) {
+            Some(list) => {
+                format!("from {}", text::fit(&text::clean(&list.title), LIST_COLUMNS_MAX))
+            }
+            None => format!("added by {}", text::clean(by)),
+        }
     }
 
     /// Empty if there is nothing to say.
     pub fn text(&self, entry: EntryId) -> String {
+        self.describe(entry, self.row(entry))
+    }
+
+    pub fn row_text(&self, row: &OrderRow) -> String {
+        self.describe(EntryId(row.entry), Some(row))
+    }
+
+    /// The entry, with a field for each remark that it has.
+    pub fn json(&self, entry: &Entry) -> Value {
+        let mut value = entry_json(entry);
+        self.add(&mut value, entry.id, self.row(entry.id));
+        if let Some(note) = self.room.note(entry.id).filter(|_| entry.added_by.is_automatic()) {
+            value["reason"] = json!(note);
+        }
+        value
+    }
+
+    /// Adds the same fields for a row.
+    pub fn add_row(&self, value: &mut Value, row: &OrderRow) {
+        self.add(value, EntryId(row.entry), Some(row));
+    }
+
+    fn describe(&self, entry: EntryId, row: Option<&OrderRow>) -> String {
         let votes = self.room.votes(entry);
         let tally = || format!("{} to skip", text::tally(votes.voters.len(), votes.needed));
         let remarks = [
-            self.turns.get(&entry).copied().map(text::turn),
+            row.filter(|it| it.upvotes > 0).map(|it| text::count(it.upvotes as usize, "upvote")),
+            self.turn(entry, row).map(text::turn),
             (!votes.voters.is_empty()).then(tally),
             self.room.note(entry).map(|note| format!("“{}”", text::clean(note))),
         ];
         remarks.into_iter().flatten().collect::<Vec<_>>().join("  ")
     }
 
-    /// The entry, with a field for each remark that it has.
-    pub fn json(&self, entry: &Entry) -> Value {
-        let (mut value, votes) = (entry_json(entry), self.room.votes(entry.id));
-        if let Some(note) = self.room.note(entry.id) {
+    fn add(&self, value: &mut Value, entry: EntryId, row: Option<&OrderRow>) {
+        if let Some(note) = self.room.note(entry) {
             value["note"] = json!(note);
-            if entry.added_by.is_automatic() {
-                value["reason"] = json!(note);
-            }
         }
-        if let Some(turn) = self.turns.get(&entry.id) {
-            value["turn"] = json!({"lap": turn.lap().map(|lap| lap + 1), "why": text::turn(*turn)});
+        if let Some(turn) = self.turn(entry, row) {
+            value["turn"] = json!({"lap": turn.lap().map(|lap| lap + 1), "why": text::turn(turn)});
         }
+        let votes = self.room.votes(entry);
         if !votes.voters.is_empty() {
             let voters: Vec<&str> = votes.voters.iter().map(|voter| voter.name()).collect();
             value["votes"] = json!({"by": voters, "needed": votes.needed});
         }
-        value
+        let Some(row) = row else { return };
+        value["row"] = json!(row.row);
+        value["section"] = json!(row.section);
+        value["upvotes"] = row.upvotes.into();
+        value["upvoted"] = row.upvoted.into();
+        if row.group != 0 {
+            value["group"] = json!({"id": row.group, "title": row.group_title});
+        }
     }
+
+    fn turn(&self, entry: EntryId, row: Option<&OrderRow>) -> Option<Turn> {
+        match row {
+            Some(row) => self.row_turns.get(row.row.as_str()).copied(),
+            None => self.entry_turns.get(&entry).copied(),
+        }
+    }
+}
+
+/// Explains the round of each request. `is_fair`: people take turns, even if no request has a round.
+fn turns(order: &OrderPage, is_fair: bool) -> BTreeMap<&str, Turn> {
+    let is_fair = is_fair || order.rows.iter().any(|row| row.round.is_some());
+    let (mut turns, mut waiting) = (BTreeMap::new(), BTreeMap::<&str, usize>::new());
+    for row in order.rows.iter().filter(|row| is_fair && row.section == "request") {
+        let turn = row.round.map_or(Turn::Pinned, |round| {
+            let (round, own) = (round as usize, waiting.entry(&row.by).or_default());
+            // Two guests may have one name, so the round decides.
+            let behind_own = (*own).clamp(round.saturating_sub(1), round);
+            *own += 1;
+            Turn::InLap { had_turn: behind_own < round, behind_own }
+        });
+        turns.insert(row.row.as_str(), turn);
+    }
+    turns
 }

@@ -1,11 +1,13 @@
-//! `jam remove`: songs out of a queue, by their numbers.
+//! `jam remove`: songs out of a queue, by their numbers or row ids.
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
+use jam_proto::order::RowId;
 
 use super::View;
 use super::edit::{claim, edit_json, finish, song_of};
+use super::order::OrderEditor;
 use crate::cli::target::Target;
 use crate::cli::{Entries, Options};
 use crate::error::Failure;
@@ -22,10 +24,18 @@ pub(super) async fn remove(
     if words.is_empty() {
         return Err(Failure::Usage("give the entry numbers from `jam queue`".into()));
     }
-    let named = words.iter().map(|word| Entries::parse(word)).collect::<Result<Vec<_>, _>>();
+    let (rows, entries): (Vec<_>, Vec<_>) =
+        words.iter().cloned().partition(|word| RowId::parse(word).is_some());
+    let named = entries.iter().map(|word| Entries::parse(word)).collect::<Result<Vec<_>, _>>();
     let named = named.map_err(Failure::Usage)?;
     let mut session = claim(options, &target, &format!("remove {}", words.join(" ")))?;
-    let removed = each(&mut session, &mut target, &named, output).await;
+    let mut removed = Ok(());
+    if !named.is_empty() {
+        removed = each(&mut session, &mut target, &named, output).await;
+    }
+    if removed.is_ok() && !rows.is_empty() {
+        removed = OrderEditor { options, target, output }.remove("remove", &rows).await;
+    }
     finish(session, removed)
 }
 

@@ -11,6 +11,8 @@ use jam_proto::wire::v1 as wire;
 use serde_json::{Value, json};
 
 use super::look::{SHOW_STALE, tell_age, unanswered, with_age};
+use super::order::read;
+use super::order::show::Shown;
 use super::remarks::Remarks;
 use super::{View, edit};
 use crate::cli::target::Target;
@@ -79,9 +81,13 @@ pub(super) async fn list(
     tell_age(output, args.stale, stale_ms);
     let all = rooms.len();
     if let Some(word) = args.word.as_ref().map(|word| word.to_lowercase()) {
-        rooms.retain(|room| {
+        let matches = |room: &wire::RoomSummary| {
             room.name.to_lowercase().contains(&word) || room.code.to_lowercase().starts_with(&word)
-        });
+        };
+        // A person who types `jam rooms list` means all, unless a room has that word.
+        if word != "list" || output.is_json() || rooms.iter().any(matches) {
+            rooms.retain(matches);
+        }
     }
     // Where people are comes first, then where music plays, then where some waits.
     rooms.sort_by_key(|room| Reverse((room.listeners, room.playing, room.entries)));
@@ -151,15 +157,19 @@ pub(super) async fn status(
     args: &StatusArgs,
     output: Output,
 ) -> Result<(), Failure> {
-    let (view, is_stale) = (View::asked_for(options, &args.look).await?, args.look.stale);
+    let mut target = Target::find(options, args.look.room.word()).await?;
+    let (view, is_stale) = (View::asked_at(&mut target, &args.look).await?, args.look.stale);
     let stale_ms = view.reply.stale_ms;
     tell_age(output, is_stale, stale_ms);
     match &args.format {
         Some(format) => output.line(format.fill(|field| status_field(&view, field))),
-        None => output.show(
-            || with_age(status_json(&view), is_stale, stale_ms),
-            || colour::lines(&status_text(&view), true),
-        ),
+        None => {
+            let order = read::queued(options, &mut target, &view).await;
+            output.show(
+                || with_age(status_json(&view, order.as_ref()), is_stale, stale_ms),
+                || colour::lines(&status_text(&view, order.as_ref()), true),
+            );
+        }
     }
     Ok(())
 }
@@ -181,10 +191,10 @@ fn status_field(view: &View, field: StatusField) -> String {
     }
 }
 
-fn status_json(view: &View) -> Value {
+fn status_json(view: &View, order: Option<&wire::OrderPage>) -> Value {
     let sounding = view.sounding();
     let entry = sounding.entry.as_ref();
-    let remarks = Remarks::of(view);
+    let remarks = Remarks::of(view, order);
     let queue: Vec<Value> =
         view.room.queue_at(view.settled()).iter().map(|entry| remarks.json(entry)).collect();
     let listeners: Vec<Value> = view.reply.listeners.iter().map(listener_json).collect();
@@ -213,6 +223,13 @@ fn status_json(view: &View) -> Value {
     if view.reply.unlisted > 0 {
         status["unlisted"] = view.reply.unlisted.into();
     }
+    if let Some(order) = order {
+        let list = |it: &wire::PlayingList| json!({"id": it.id, "title": it.title, "by": it.by, "shuffle": it.shuffle, "unavailable": it.unavailable});
+        status["list"] = json!(order.list.as_ref().map(list));
+        status["radio"] = json!((!order.radio.is_empty()).then_some(&order.radio));
+        status["upcoming"] =
+            json!({"request": order.requests, "list": order.from_list, "pick": order.picks});
+    }
     status
 }
 
@@ -240,19 +257,19 @@ fn why_silent(view: &View) -> Option<String> {
     text::silence(sounding.playing, sounding.entry.is_some(), view.room.stopped())
 }
 
-fn status_text(view: &View) -> String {
+fn status_text(view: &View, order: Option<&wire::OrderPage>) -> String {
     let sounding = view.sounding();
     let mut out = format!("{}  {}\n", text::clean(view.room.name()), view.room.code());
-    let remarks = Remarks::of(view);
+    let remarks = Remarks::of(view, order);
     out += &text::expiry_line(view.reply.expires_in_secs);
     match (&sounding.entry, why_silent(view)) {
         (Some(entry), why) => {
             let mark = if sounding.playing { "▶" } else { "⏸" };
             let (at, length) = (text::clock(sounding.position), text::clock(entry.length()));
             out += &format!(
-                "{mark} {}  {at} / {length}  added by {}\n",
+                "{mark} {}  {at} / {length}  {}\n",
                 text::entry_song(entry),
-                text::clean(&entry.added_by)
+                remarks.origin(remarks.row(entry.id), &entry.added_by)
             );
             let remark = remarks.text(entry.id);
             if !remark.is_empty() {
@@ -270,7 +287,9 @@ fn status_text(view: &View) -> String {
     let queue = view.room.queue_at(view.settled());
     let current = sounding.entry.as_ref().map(|entry| entry.id);
     let upcoming: Vec<_> = queue.into_iter().filter(|entry| Some(entry.id) != current).collect();
-    if upcoming.is_empty() {
+    if let Some(shown) = Shown::with_sections(view, order) {
+        out += &format!("\n{}\n", shown.entries(&upcoming));
+    } else if upcoming.is_empty() {
         let is_repeated = sounding.entry.is_some() && view.room.repeat() != Repeat::Off;
         let next = if is_repeated { "Then it begins again." } else { "Nothing comes after it." };
         out += &format!("\n{next}\n");

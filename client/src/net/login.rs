@@ -40,6 +40,11 @@ pub struct Login {
 }
 
 impl Login {
+    /// The file that holds it.
+    pub(crate) fn path(&self) -> &std::path::Path {
+        &self.path
+    }
+
     /// The login that the file at `path` holds.
     pub fn new(world: &World, path: PathBuf, saved: Saved) -> Arc<Self> {
         let saved = ArcSwap::from_pointee(saved);

@@ -44,6 +44,11 @@ impl Output {
         self.json
     }
 
+    /// Whether a person reads the results.
+    pub(crate) fn is_text(self) -> bool {
+        !self.json && !self.silent
+    }
+
     /// One result: the object for programs, the text for people.
     pub fn show(self, object: impl FnOnce() -> Value, text: impl FnOnce() -> String) {
         if self.silent {
@@ -80,6 +85,11 @@ impl Output {
             Some(capture) => capture.print(text),
             None => remark_to(&mut io::stderr().lock(), text),
         }
+    }
+
+    /// Says that a result is incomplete, also with `--json` and `--quiet`.
+    pub(crate) fn warn(self, text: &str) {
+        Self { json: false, quiet: self.silent, ..self }.remark(text);
     }
 
     /// How it ended badly.

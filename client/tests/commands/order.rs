@@ -145,3 +145,72 @@ async fn results_are_printed_as_they_are_wanted() {
     assert_eq!(wrong.code(), 2);
     assert!(wrong.message().contains("there is no field 'titel'"), "{}", wrong.message());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_without_orders_lists_its_queue_and_names_the_upgrade() {
+    let (_node, user, _) = playing(3).await;
+    assert_eq!(user.text(&["queue", "--all"]).await, user.text(&["queue"]).await);
+    assert_eq!(user.text(&["shuffle", "on"]).await, "shuffled 2 songs");
+    for line in [
+        "upvote 2",
+        "vote --undo",
+        "clear --undo",
+        "remove --group 2",
+        "shuffle off",
+        "play l4",
+        "remove r2",
+        "move 2 --after l4",
+    ] {
+        let ran = user.jam(&line.split(' ').collect::<Vec<_>>()).await;
+        assert_eq!((ran.code(), &*ran.error()), (1, "level_needed"), "{line}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_name_of_a_room_wins_over_other_meanings() {
+    let (_node, user, friday) = playing(1).await;
+    for line in [["shuffle", "off"], ["play", "l4"], ["play", "song-3"]] {
+        let room = user.jam(&["create", line[1]]).await.json()["room"].clone();
+        user.jam(&["use", &friday]).await;
+        assert_eq!(user.jam(&line).await.json()["room"], room);
+    }
+    assert!(user.jam(&["skip"]).await.message().contains("empty in 'song-3'"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_script_is_told_the_flag_that_searches() {
+    let (_node, user, _) = playing(1).await;
+    // The second title has the form of a room's code.
+    for title in ["slow tide", "sweet breezes"] {
+        for (verb, code, now) in [("play", 2, " --now"), ("add", 1, "")] {
+            let ran = user.jam(&[verb, title]).await;
+            assert_eq!(ran.code(), code);
+            assert!(
+                ran.message().contains(&format!("--find '{title}'{now}`")),
+                "{}",
+                ran.message()
+            );
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn files_play_at_once_or_in_random_order() {
+    let (node, user, room) = playing(2).await;
+    let names: Vec<String> = ('a'..='p').map(|name| format!("{name}.mp3")).collect();
+    let files =
+        Vec::from_iter(names.iter().map(|it| user.file(it, format!("song {it}").as_bytes())));
+    let files: Vec<&str> = files.iter().map(String::as_str).collect();
+    user.text(&[&["add", "--now"], &files[..3]].concat()).await;
+    assert_eq!(node.titles(&room), ["a.mp3", "b.mp3", "c.mp3", "2.mp3"]);
+
+    let empty = user.room().await;
+    user.text(&["play", files[0], files[1]]).await;
+    assert_eq!(user.jam(&["status"]).await.json()["playing"], true);
+    assert_eq!(node.titles(&empty), names[..2]);
+    user.text(&[&["add", "--shuffle"], &files[2..]].concat()).await;
+    let mut titles = node.titles(&empty);
+    assert_ne!(titles, names);
+    titles.sort();
+    assert_eq!(titles, names);
+}

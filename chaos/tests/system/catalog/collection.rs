@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use jam_chaos::harness::cluster::{LocalCluster, wait_until};
+use jam_chaos::harness::cluster::{LocalCluster, at_terminal, wait_until};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -67,6 +67,19 @@ impl Collection {
         let (code, lines) = self.run(user, line)?;
         ensure!(code == Some(0), "{user}: {line}: {lines:?}");
         Ok(lines)
+    }
+
+    /// All that a person at a terminal is shown, also of a command that fails.
+    pub fn typed(&self, user: &str, line: &str) -> Result<String> {
+        let mut terminal = at_terminal(self.cluster.command(user).args(line.split_whitespace()));
+        let output = terminal.env("NO_COLOR", "1").current_dir(self.dir.path()).output()?;
+        Ok(String::from_utf8(output.stdout)?.replace('\r', ""))
+    }
+
+    pub fn expect_shown(&self, user: &str, line: &str, wanted: &str) -> Result<()> {
+        let shown = self.typed(user, line)?;
+        ensure!(shown.contains(wanted), "{user}: {line}: no {wanted:?} in\n{shown}");
+        Ok(())
     }
 
     pub fn titles(&self, user: &str, line: &str) -> Result<Vec<String>> {

@@ -1,17 +1,20 @@
-//! The form of `jam add` that queues from the library.
+//! `jam add` with all of its flags.
+
+use std::path::PathBuf;
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 
 use super::AddArgs;
 
-const USAGE: &str = "jam add [OPTIONS] [ROOM] <FILE>...\n       jam add [OPTIONS] [ROOM] <--find <WORDS>|--item <ID>|--all>";
-const EXAMPLES: &str =
-    "  jam add --find \"blue monday\"\n  jam add --item song-17 --next\n  jam add --all --shuffle";
+const USAGE: &str = "jam add [OPTIONS] [ROOM] <FILE|ID|WORDS>...\n       jam add [OPTIONS] [ROOM] <--find <WORDS>|--item <ID>|--all>";
+const EXAMPLES: &str = "  jam add blue monday\n  jam add --find \"blue monday\"\n  jam add --item song-17 --next\n  jam add --all --shuffle";
 
 #[derive(Debug, Default)]
 pub(crate) struct AddItems {
     pub room: Option<String>,
+    /// Without `--find`, `--item` and `--all`: files, ids or words, perhaps after a room.
+    pub words: Vec<PathBuf>,
     pub next: bool,
     pub dry_run: bool,
     pub flags: ItemFlags,
@@ -28,12 +31,18 @@ pub(crate) struct ItemFlags {
     /// Play the whole library; songs that people add go ahead of it
     #[arg(long)]
     pub all: bool,
-    /// Play what is added from the library at once
+    /// Play what is added at once
     #[arg(long)]
     pub now: bool,
-    /// Play what is added from the library in random order
+    /// Play what is added in random order
     #[arg(long)]
     pub shuffle: bool,
+}
+
+impl From<AddArgs> for AddItems {
+    fn from(AddArgs { words, next, dry_run }: AddArgs) -> Self {
+        Self { words, next, dry_run, ..Self::default() }
+    }
 }
 
 impl AddItems {
@@ -59,13 +68,13 @@ impl AddItems {
         let flags = ItemFlags::from_arg_matches(add)?;
         let given = [!flags.find.is_empty(), !flags.item.is_empty(), flags.all];
         let problem = match given.into_iter().filter(|is_given| *is_given).count() {
-            0 if !words.is_empty() => "--now and --shuffle need --find, --item or --all",
+            _ if next && flags.now => "give either --next or --now",
+            0 if !words.is_empty() => return Ok(Self { room: None, words, next, dry_run, flags }),
             0 | 2.. => "give either files, --find, --item or --all",
             _ if words.len() > 1 => "add files and songs of the library with separate commands",
-            _ if next && flags.now => "give either --next or --now",
             _ => {
                 let room = words.first().map(|word| word.to_string_lossy().into_owned());
-                return Ok(Self { room, next, dry_run, flags });
+                return Ok(Self { room, words: Vec::new(), next, dry_run, flags });
             }
         };
         Err(clap::Error::raw(ErrorKind::ValueValidation, problem))

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use clap::{ArgMatches, Command, FromArgMatches, Subcommand};
 
-use super::Verb;
 use super::add_items::AddItems;
 use super::app_passwords::AppPasswordVerb;
 use super::downloads::OfflineVerb;
@@ -14,6 +13,8 @@ use super::listening::ListeningVerb;
 use super::playlists::CollectionVerb;
 use super::podcasts::PodcastArgs;
 use super::radio::RadioVerb;
+use super::rows::OrderVerb;
+use super::{Verb, aliases};
 
 #[derive(Subcommand, Debug)]
 #[allow(clippy::large_enum_variant, reason = "a process has one")]
@@ -36,6 +37,8 @@ pub(crate) enum AnyVerb {
     #[command(skip)]
     AddItems(AddItems),
     #[command(flatten)]
+    Order(OrderVerb),
+    #[command(flatten)]
     Catalog(CatalogVerb),
     #[command(flatten)]
     Radio(RadioVerb),
@@ -45,6 +48,7 @@ pub(crate) enum AnyVerb {
     Collection(CollectionVerb),
     /// Subscribe to podcasts, add audiobooks, and play them from where you stopped
     #[command(
+        alias = "podcasts",
         after_help = "Examples:\n  jam podcast subscribe https://example.com/feed.xml\n  jam podcast add emma.m4b\n  jam podcast episodes\n  jam podcast play emma"
     )]
     Podcast(PodcastArgs),
@@ -91,12 +95,19 @@ impl AnyVerb {
         jam.mut_subcommands(|command| match command.get_name() {
             "add" => AddItems::extend(command),
             "cluster" => MachinesVerb::augment_subcommands(command),
-            _ => command,
+            _ => OrderVerb::extend(command),
         })
+        .mut_subcommands(aliases::extend)
     }
 
     /// Reads the matches of such a parser.
     pub fn read(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        if let Some((name, args)) = matches.subcommand()
+            && let Some(verb) =
+                OrderVerb::read(name, args)?.map(Self::Order).or(aliases::read(name, args))
+        {
+            return Ok(verb);
+        }
         match matches.subcommand() {
             Some(("add", add)) if AddItems::is_meant(add) => {
                 AddItems::read(add).map(Self::AddItems)
@@ -122,6 +133,7 @@ impl AnyVerb {
             Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),
             Self::AddItems(args) => !args.dry_run,
+            Self::Order(verb) => !matches!(verb, OrderVerb::ListAll(_)),
             Self::Podcast(args) => args.changes_something(),
             Self::Collection(verb) => verb.changes_something(),
             Self::Radio(verb) => verb.changes_something(),

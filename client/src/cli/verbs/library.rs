@@ -99,6 +99,9 @@ pub(crate) enum LibraryVerb {
     /// Show how many songs are indexed and copied, and which files were skipped
     #[command(after_help = "Example:\n  jam library status")]
     Status,
+    /// List the songs, as `jam songs` does
+    #[command(after_help = "Example:\n  jam library list --limit 20")]
+    List(ListArgs),
     /// Look for changes in the music folders now (operators)
     #[command(after_help = "Examples:\n  jam library scan --wait\n  jam library scan Music")]
     Scan {
@@ -150,7 +153,7 @@ pub(crate) enum LibraryVerb {
         after_help = "Examples:\n  jam library stop\n  jam library stop 12 --room \"Friday night\""
     )]
     Stop {
-        /// The number that `jam queue` shows [default: all]
+        /// The number that `jam queue --verbose` shows [default: all]
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         number: Option<u64>,
     },
@@ -180,7 +183,9 @@ pub(crate) struct SourceArgs {
 impl CatalogVerb {
     pub fn changes_something(&self) -> bool {
         match self {
-            Self::Library(LibraryVerb::Status | LibraryVerb::Budget { size: None }) => false,
+            Self::Library(
+                LibraryVerb::Status | LibraryVerb::List(_) | LibraryVerb::Budget { size: None },
+            ) => false,
             Self::Library(LibraryVerb::Source(args)) => args.changes_something(),
             Self::Library(_) => true,
             Self::Region(args) => args.kind.is_some(),

@@ -13,7 +13,7 @@ use super::JoinArgs;
 pub(crate) enum ListeningVerb {
     /// Listen to your personal room, or control the device that plays it
     #[command(
-        after_help = "Examples:\n  jam listen\n  jam listen --offline likes\n  jam listen --headless --silent --device kitchen     wait to be sent the sound\n\nIt goes on where you stopped. If another device of yours has the sound, this one is a remote control.\nThe key o chooses the speaker."
+        after_help = "Examples:\n  jam listen\n  jam listen --offline likes --shuffle\n  jam listen --headless --silent --device kitchen     wait to be sent the sound\n\nIt goes on where you stopped. If another device of yours has the sound, this one is a remote control.\nThe key o chooses the speaker."
     )]
     Listen {
         #[command(flatten)]
@@ -24,6 +24,12 @@ pub(crate) enum ListeningVerb {
         /// Play your downloads, with no node; ROOM then names a download, or words of songs
         #[arg(long, conflicts_with = "silent")]
         offline: bool,
+        /// Play the downloads in random order
+        #[arg(long, requires = "offline")]
+        shuffle: bool,
+        /// The further words of a name without quotes
+        #[arg(value_name = "WORD")]
+        words: Vec<String>,
     },
     /// Move your music to this device, or to another one
     #[command(

@@ -9,8 +9,8 @@ use crate::cli::complete;
 /// `jam play`
 #[derive(Args, Debug, Clone)]
 pub struct PlayArgs {
-    /// The entry to play now, by its number in `jam queue`. A room may come before it
-    #[arg(value_name = "ENTRY", num_args = 0..=2, add = complete::rooms_and_entries())]
+    /// An entry number or a row id from `jam queue --all`, ids of the library, files, or words. A room may come before it
+    #[arg(value_name = "ENTRY", num_args = 0.., add = complete::rooms_and_entries())]
     pub words: Vec<String>,
 }
 
@@ -20,7 +20,7 @@ pub struct MoveArgs {
     /// Which room
     #[command(flatten)]
     pub room: RoomArg,
-    /// The entry number from `jam queue`
+    /// An entry number, or a row id from `jam queue --all`
     #[arg(required = true, value_parser = clap::value_parser!(u64).range(1..), add = complete::entries())]
     pub entry: u64,
     /// Move it before this entry
@@ -29,7 +29,7 @@ pub struct MoveArgs {
     /// Move it after this entry
     #[arg(long, value_name = "ENTRY", value_parser = clap::value_parser!(u64).range(1..), conflicts_with = "before", add = complete::entries())]
     pub after: Option<u64>,
-    /// Move it to the end of the queue
+    /// Move it to the end of the requests, or of the list
     #[arg(long, conflicts_with_all = ["before", "after"], required_unless_present_any = ["before", "after"])]
     pub to_end: bool,
 }
@@ -50,7 +50,7 @@ pub struct RepeatArgs {
 pub enum Repeated {
     /// Nothing
     Off,
-    /// All songs: each is queued again after it plays
+    /// The whole list, or else the requests
     All,
     /// The current song, until somebody skips it
     One,

@@ -6,13 +6,14 @@ use clap::{Args, Subcommand, value_parser};
 
 use super::RoomArg;
 
-const TYPES: [&str; 5] = ["song", "album", "artist", "playlist", "person"];
+pub(crate) const LIKED_TYPES: [&str; 5] = ["song", "album", "artist", "playlist", "person"];
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum CollectionVerb {
-    /// Create, edit, share, import and play playlists
+    /// List, create, edit, share, import and play playlists
     #[command(
         subcommand,
+        alias = "playlists",
         after_help = "Examples:\n  jam playlist create \"Road trip\"\n  jam playlist add road blue monday\n  jam playlist play road --shuffle"
     )]
     Playlist(PlaylistVerb),
@@ -31,9 +32,9 @@ pub(crate) enum CollectionVerb {
         after_help = "Examples:\n  jam likes\n  jam likes --type artist\n  jam playlist play likes"
     )]
     Likes {
-        /// What to list
-        #[arg(long = "type", value_name = "TYPE", value_parser = TYPES, default_value = "song")]
-        kind: String,
+        /// What to list [default: all types, but only songs with --json]
+        #[arg(long = "type", value_name = "TYPE", value_parser = LIKED_TYPES)]
+        kind: Option<String>,
         #[command(flatten)]
         page: Page,
     },
@@ -76,7 +77,7 @@ pub(crate) enum PlaylistVerb {
     #[command(after_help = "Example:\n  jam playlist show road --limit 20")]
     Show {
         #[command(flatten)]
-        which: Which,
+        which: Words,
         #[command(flatten)]
         page: Page,
         /// Keep running, and print the playlist and its songs again after each change
@@ -104,8 +105,8 @@ pub(crate) enum PlaylistVerb {
     Remove {
         #[command(flatten)]
         which: Which,
-        /// An entry number from `jam playlist show`, or a song's id or whole title
-        #[arg(required = true, value_name = "ENTRY")]
+        /// An entry number from `jam playlist show`, a range such as 4-6, or a song's id or whole title
+        #[arg(value_name = "ENTRY")]
         entries: Vec<String>,
     },
     /// Reorder entries
@@ -115,14 +116,17 @@ pub(crate) enum PlaylistVerb {
     Move {
         #[command(flatten)]
         which: Which,
-        /// An entry number from `jam playlist show`, or a song's id or whole title
+        /// An entry number from `jam playlist show`, a range such as 4-6, or a song's id or whole title
         #[arg(required = true, value_name = "ENTRY")]
         entries: Vec<String>,
         /// Move them before this entry
         #[arg(long, value_name = "ENTRY")]
         before: Option<String>,
+        /// Move them after this entry
+        #[arg(long, value_name = "ENTRY", conflicts_with = "before")]
+        after: Option<String>,
         /// Move them to the end
-        #[arg(long, conflicts_with = "before", required_unless_present = "before")]
+        #[arg(long, conflicts_with_all = ["before", "after"], required_unless_present_any = ["before", "after"])]
         to_end: bool,
     },
     /// Give a playlist another name
@@ -148,10 +152,10 @@ pub(crate) enum PlaylistVerb {
     Share(ShareArgs),
     /// Follow somebody's playlist
     #[command(after_help = "Example:\n  jam playlist follow playlist-5c1f0e9a7b3d2c48")]
-    Follow(Which),
+    Follow(Words),
     /// Stop following a playlist
     #[command(after_help = "Example:\n  jam playlist unfollow road")]
-    Unfollow(Which),
+    Unfollow(Words),
     /// Play a playlist in a room
     #[command(
         after_help = "Examples:\n  jam playlist play road --shuffle\n  jam playlist play likes \"Friday night\" --queue"
@@ -179,7 +183,7 @@ pub(crate) enum PlaylistVerb {
     #[command(after_help = "Example:\n  jam playlist export road --prefix ~/Music > road.m3u8")]
     Export {
         #[command(flatten)]
-        which: Which,
+        which: Words,
         /// Where the other player finds the music folder [default: paths are relative to it]
         #[arg(long, value_name = "DIR")]
         prefix: Option<PathBuf>,
@@ -188,13 +192,27 @@ pub(crate) enum PlaylistVerb {
     #[command(
         after_help = "Example:\n  jam playlist delete \"Road trip\"\n\nGive its id or its whole name. jam does not ask for confirmation."
     )]
-    Delete(Which),
+    Delete(Words),
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct Which {
     /// The playlist: its id, its link, its name or a part of that, or `likes`
     pub playlist: String,
+}
+
+// A playlist as the last argument, where its name needs no quotes.
+#[derive(Args, Debug)]
+pub(crate) struct Words {
+    /// The playlist: its id, its link, its name or a part of that, or `likes`
+    #[arg(required = true)]
+    playlist: Vec<String>,
+}
+
+impl From<Words> for Which {
+    fn from(words: Words) -> Self {
+        Self { playlist: words.playlist.join(" ") }
+    }
 }
 
 #[derive(Args, Clone, Copy, Debug, Default)]
@@ -245,15 +263,16 @@ pub(crate) struct ShareArgs {
 pub(crate) struct PlayListArgs {
     #[command(flatten)]
     pub which: Which,
-    #[command(flatten)]
-    pub room: RoomArg,
+    /// Further words of the playlist's name; the last one may be a room [default: the room that was used last]
+    #[arg(value_name = "ROOM", allow_negative_numbers = true, add = crate::cli::complete::rooms())]
+    pub words: Vec<String>,
     /// In random order
     #[arg(long)]
     pub shuffle: bool,
     /// After the current song, instead of now
     #[arg(long)]
     pub next: bool,
-    /// After the queue, instead of now
+    /// As requests, instead of now
     #[arg(long, conflicts_with = "next")]
     pub queue: bool,
 }

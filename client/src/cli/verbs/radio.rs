@@ -11,7 +11,7 @@ pub(crate) enum RadioVerb {
     Similar(SimilarArgs),
     /// Play on from a song, artist, album or playlist
     #[command(
-        after_help = "Examples:\n  jam radio\n  jam radio new order --now\n  jam radio likes\n\nSongs that people add go first. `jam library stop` ends the radio."
+        after_help = "Examples:\n  jam radio\n  jam radio new order --now\n  jam radio likes\n  jam radio stop\n\nA radio replaces the list that is playing. Requests stay, and go first."
     )]
     Radio(RadioArgs),
     /// List or play your daily mixes, weekly mix and new arrivals
@@ -36,7 +36,7 @@ pub(crate) struct SimilarArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct RadioArgs {
-    /// An id, words to search for, or `likes`; a room may come first [default: the current song]
+    /// An id, words to search for, `likes`, or `stop`; a room may come first [default: the current song]
     #[arg(value_name = "ID")]
     pub words: Vec<String>,
     /// Interrupt the current song
@@ -46,8 +46,8 @@ pub(crate) struct RadioArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct MixArgs {
-    /// Which mixes [default: all]
-    #[arg(value_name = "KIND", value_parser = ["daily", "weekly", "new"])]
+    /// Which mixes [default: list, which shows all]
+    #[arg(value_name = "KIND", value_parser = ["daily", "weekly", "new", "list"])]
     pub kind: Option<String>,
     /// Which of the daily mixes
     #[arg(value_name = "NUMBER", value_parser = value_parser!(u32).range(1..))]

@@ -10,7 +10,7 @@ use crate::cli::complete;
 pub enum RuleVerb {
     /// Vote to skip the current song
     #[command(
-        after_help = "Example:\n  jam vote\n\nVotes needed: half of the people in a room of up to ten, 7 of 20, and 9 of 40."
+        after_help = "Examples:\n  jam vote\n  jam vote --undo\n\nVotes needed: 2 of 2, half of the people in a room of up to ten, 7 of 20, and 9 of 40."
     )]
     Vote {
         /// Which room

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Denial;
+use rand::seq::SliceRandom;
 use tokio::time::{sleep, timeout};
 
 use super::{day, no_downloads, try_contact};
@@ -21,18 +22,25 @@ const CONTACT_INTERVAL: Duration = Duration::from_secs(60);
 /// How long the end waits for a node to take the last plays.
 const LAST_CONTACT_TIMEOUT: Duration = Duration::from_millis(500);
 
-pub(in crate::commands) async fn listen(options: &Options, args: &JoinArgs) -> Result<(), Failure> {
+pub(in crate::commands) async fn listen(
+    options: &Options,
+    args: &JoinArgs,
+    shuffle: bool,
+) -> Result<(), Failure> {
     let store = options.downloads()?.ok_or_else(no_downloads)?;
     expect_lease(options, &store).await?;
     let lists = Lists::read(&store)?;
     let (downloaded, word) = (Downloaded::new(store, &lists), args.room.word());
     let chosen = choose(&lists, word).into_iter();
-    let queue: Vec<_> = chosen.filter_map(|song| downloaded.track(song)).collect();
+    let mut queue: Vec<_> = chosen.filter_map(|song| downloaded.track(song)).collect();
     if queue.is_empty() {
         let word = text::clean(word.ok_or_else(no_downloads)?);
         let why =
             format!("no downloaded song matches '{word}'; `jam downloads` lists what is here");
         return Err(Failure::refused(ErrorCode::ItemUnknown, why));
+    }
+    if shuffle {
+        queue.shuffle(&mut rand::rng());
     }
     tokio::select! {
         ended = crate::join::play_offline(options, args, downloaded, &queue) => ended?,

@@ -6,6 +6,7 @@ use jam_proto::ids::EntryId;
 
 use super::{Edit, Editor, song_of};
 use crate::commands::View;
+use crate::commands::library::room::warn_of_unqueued;
 use crate::error::Failure;
 use crate::print::text;
 
@@ -24,22 +25,36 @@ impl Editor<'_> {
         let shuffle = |view: &View| {
             let current = view.room.at(view.settled()).entry.map(|entry| entry.id);
             let queue = view.room.queue_at(view.settled());
-            let done = match queue.iter().filter(|entry| Some(entry.id) != current).count() {
-                0 | 1 => "there is nothing to shuffle: fewer than two songs are waiting".to_owned(),
-                count => format!("shuffled {}", text::count(count, "song")),
-            };
-            Edit::new(Command::Shuffle { seed: rand::random() }, done)
+            let waiting = queue.iter().filter(|entry| Some(entry.id) != current).count();
+            Edit::new(Command::Shuffle { seed: rand::random() }, shuffled(waiting))
         };
-        self.edit("shuffle", "shuffled the queue", shuffle).await
+        let (settled, mut done) = self.settle("shuffle", "shuffled the queue", shuffle).await?;
+        if let Some(order) = self.order().await.filter(|_| !settled.earlier) {
+            let songs = text::count(order.from_list as usize, "song");
+            done = match order.list.map(|list| (text::clean(&list.title), list.shuffle)) {
+                Some((title, true)) => format!("shuffle is on: {songs} to come from {title}"),
+                Some((title, false)) => {
+                    format!("{title} keeps its order: episodes and chapters are never shuffled")
+                }
+                None => shuffled(order.requests as usize),
+            };
+        }
+        self.show(&settled, done);
+        warn_of_unqueued(&mut self.target, self.output).await;
+        Ok(())
     }
 
     /// `jam repeat`
     pub(in crate::commands) async fn repeat(&mut self, repeat: Repeat) -> Result<(), Failure> {
+        let list = self.order().await.and_then(|order| order.list);
         let set = |view: &View| {
             let current = view.room.at(view.settled()).entry;
             let done = match (repeat, current) {
                 (Repeat::Off, _) => "nothing is repeated".to_owned(),
-                (Repeat::All, _) => "all songs are repeated".to_owned(),
+                (Repeat::All, _) => match &list {
+                    Some(list) => format!("all songs of {} are repeated", text::clean(&list.title)),
+                    None => "all songs are repeated".to_owned(),
+                },
                 (Repeat::One, Some(entry)) => {
                     format!("{} is repeated until somebody skips it", text::entry_song(&entry))
                 }
@@ -50,5 +65,12 @@ impl Editor<'_> {
             Edit::new(Command::Repeat { repeat }, done)
         };
         self.edit(&format!("repeat {repeat:?}"), "set the repeat mode", set).await
+    }
+}
+
+fn shuffled(count: usize) -> String {
+    match count {
+        0 | 1 => "there is nothing to shuffle: fewer than two songs are waiting".to_owned(),
+        count => format!("shuffled {}", text::count(count, "song")),
     }
 }

@@ -25,7 +25,7 @@ impl Editor<'_> {
         let vote = |view: &View| {
             let entry = entry
                 .or_else(|| Some(view.shown()?.id))
-                .ok_or_else(|| nothing_current("vote on"))?;
+                .ok_or_else(|| nothing_current(view, "vote on"))?;
             let song = song_of(entry, view.room.entry(entry));
             Edit::new(Command::Vote { entry, present: 0 }, format!("voted to skip {song}"))
         };

@@ -1,10 +1,12 @@
 //! What a room takes from the library: `jam add --item`, and its cursors.
 
 use jam_proto::error_code::ErrorCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
+use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::{
-    ChangeRoomRequest, QueueReply, QueueRequest, RoomCursor, RoomLibrary, ShowRoomRequest,
+    ChangeRoomRequest, QueueReply, QueueRequest, RoomCursor, RoomLibrary, Row, ShowRoomRequest,
 };
 use serde_json::json;
 
@@ -12,13 +14,18 @@ use crate::cli::target::Target;
 use crate::cli::{AddItems, Options};
 use crate::commands::catalog::Catalog;
 use crate::commands::once::{self, RequestId};
+use crate::commands::order;
 use crate::error::Failure;
 use crate::print::output::Output;
 use crate::print::{rows, text};
 
 /// `jam add --find`, `--item` and `--all`
-pub async fn add(options: &Options, args: &AddItems, output: Output) -> Result<(), Failure> {
-    let mut target = Target::find(options, args.room.as_deref()).await?;
+pub async fn add(
+    options: &Options,
+    mut target: Target,
+    args: &AddItems,
+    output: Output,
+) -> Result<(), Failure> {
     let mut ids = resolve(&mut Catalog::of(options, &target)?, args, output).await?;
     if args.dry_run {
         return Ok(());
@@ -30,6 +37,7 @@ pub async fn add(options: &Options, args: &AddItems, output: Output) -> Result<(
     // One id for the whole command: a second run repeats none of its parts.
     let request = RequestId::open(options, &target.cluster, &(&target.room, args))?;
     let adding = async {
+        let mut first = None;
         for (at, id) in ids.into_iter().enumerate() {
             let when = match (args.flags.now, args.next) {
                 (true, _) if at == 0 => "now",
@@ -37,25 +45,39 @@ pub async fn add(options: &Options, args: &AddItems, output: Output) -> Result<(
                 _ => "next",
             };
             let asked = QueueRequest {
-                room: target.room.to_string(),
                 id,
                 when: when.to_owned(),
                 shuffle: args.flags.shuffle,
                 request: format!("{}-{at}", request.text),
-                user: options.user()?,
                 ..Default::default()
             };
-            let reply =
-                once::send(options, &mut target.cluster, "adding from the library", async |node| {
-                    node.service(LibraryClient::new).queue(asked.clone()).await
-                });
-            show_queued(reply.await?, output);
-            target.used(None);
+            let reply = queue(options, &mut target, asked).await?;
+            show_queued(&reply, output);
+            first = first.filter(|_| !args.next).or(Some(reply.entry));
+        }
+        if let Some(entry) = first.filter(|_| !args.flags.now) {
+            order::show::tell_wait(options, &mut target, entry, output).await;
         }
         Ok(())
     };
     let outcome = adding.await;
     request.close(outcome)
+}
+
+/// Sends a request, for this room and user.
+pub async fn queue(
+    options: &Options,
+    target: &mut Target,
+    asked: QueueRequest,
+) -> Result<QueueReply, Failure> {
+    let asked = QueueRequest { room: target.room.to_string(), user: options.user()?, ..asked };
+    let sending =
+        once::send(options, &mut target.cluster, "adding from the library", async |node| {
+            node.service(LibraryClient::new).queue(asked.clone()).await
+        });
+    let reply = sending.await?;
+    target.used(None);
+    Ok(reply)
 }
 
 /// The ids to queue. A dry run prints what they stand for.
@@ -72,7 +94,11 @@ async fn resolve(
         ids.push(found[0].id.clone());
     }
     for text in &args.flags.item {
-        if !args.dry_run && Selection::parse(text).is_some() {
+        if text == LIKES {
+            ids.push(text.clone());
+            let [r#type, id, title] = ["playlist", LIKES, "Liked songs"].map(str::to_owned);
+            found.push(Row { r#type, id, title, ..Row::default() });
+        } else if !args.dry_run && Selection::parse(text).is_some() {
             ids.push(text.clone());
         } else {
             let row = catalog.resolve(text, "").await?;
@@ -86,10 +112,10 @@ async fn resolve(
     Ok(ids)
 }
 
-/// Prints the first entry of what was queued.
-pub fn show_queued(reply: QueueReply, output: Output) {
-    let QueueReply { entry, song, following, unavailable, frames, sample_rate, .. } = reply;
-    let song = song.unwrap_or_default();
+/// Prints the first entry of what was queued, what it replaced, and what was left out.
+pub fn show_queued(reply: &QueueReply, output: Output) {
+    let QueueReply { entry, following, unavailable, left_out, frames, sample_rate, .. } = *reply;
+    let song = reply.song.clone().unwrap_or_default();
     let mut object = rows::json(&song);
     let numbers = [
         ("entry", entry),
@@ -98,15 +124,25 @@ pub fn show_queued(reply: QueueReply, output: Output) {
         ("bytes_sent", 0),
         ("following", following.into()),
         ("unavailable", unavailable.into()),
+        ("left_out", left_out.into()),
     ];
     for (name, number) in numbers {
         object[name] = json!(number);
     }
-    let rest = match (following, unavailable) {
-        (0, _) => String::new(),
-        (_, 0) => format!("  ({following} more to follow)"),
-        _ => format!("  ({following} more to follow, {unavailable} of them offline)"),
-    };
+    for (name, text) in [("row", &reply.row), ("from", &reply.title), ("replaced", &reply.replaced)]
+    {
+        object[name] = json!((!text.is_empty()).then_some(text));
+    }
+    let from =
+        if reply.title.is_empty() { String::new() } else { format!(" from {}", reply.title) };
+    let notes = [
+        (following > 0).then(|| format!("{following} more to follow{from}")),
+        (following > 0 && unavailable > 0).then(|| format!("{unavailable} offline")),
+        (left_out > 0).then(|| format!("{left_out} left out by the room's limit on waiting songs")),
+        (!reply.replaced.is_empty()).then(|| format!("replaces {}", reply.replaced)),
+    ];
+    let notes = text::clean(&notes.into_iter().flatten().collect::<Vec<_>>().join("; "));
+    let rest = if notes.is_empty() { notes } else { format!("  ({notes})") };
     output.show(|| object, || format!("{entry:>4}  {}{rest}", rows::name(&song)));
 }
 
@@ -123,8 +159,9 @@ pub(super) async fn stop(
         _ if !cursors.is_empty() => {}
         None => output.remark("nothing is being added to this room"),
         Some(number) => {
-            let message =
-                format!("nothing with the number {number} is being added; see `jam queue`");
+            let message = format!(
+                "nothing with the number {number} is being added; see `jam queue --verbose`"
+            );
             return Err(Failure::refused(ErrorCode::ItemUnknown, message));
         }
     }
@@ -134,6 +171,44 @@ pub(super) async fn stop(
         output.show(|| json!(cursor), || format!("stopped adding {}", text::clean(&cursor.title)));
     }
     Ok(())
+}
+
+/// `jam radio stop`. It leaves a list and the requests alone.
+pub async fn stop_radio(
+    options: &Options,
+    target: &mut Target,
+    output: Output,
+) -> Result<(), Failure> {
+    let RoomLibrary { mut cursors, autoplay, .. } = read(target).await?;
+    // A radio is listed last. Only the order tells it from a playlist with such a title.
+    let may_run = order::read::head(options, target).await?.is_none_or(|it| !it.radio.is_empty());
+    let is_radio =
+        |it: &RoomCursor| it.background && it.id.is_empty() && it.title.ends_with(" radio");
+    match cursors.pop().filter(|cursor| may_run && is_radio(cursor)) {
+        Some(radio) => {
+            let request = ChangeRoomRequest { stop_cursor: radio.cursor, ..Default::default() };
+            change(options, target, request).await?;
+            output.show(|| json!(radio), || format!("stopped {}", text::clean(&radio.title)));
+        }
+        None => output.remark("no radio is playing in this room"),
+    }
+    if autoplay {
+        output.remark("autoplay still picks songs; `jam room autoplay off` ends that");
+    }
+    Ok(())
+}
+
+/// Below feature level 12, commands reach only the queued songs of a list.
+pub async fn warn_of_unqueued(target: &mut Target, output: Output) {
+    if target.cluster.status().level != FeatureLevel::LIBRARY.0 {
+        return;
+    }
+    for cursor in read(target).await.unwrap_or_default().cursors {
+        output.warn(&format!(
+            "this covers only the queued songs of {}; upgrade every node to cover a whole list",
+            text::clean(&cursor.title)
+        ));
+    }
 }
 
 /// Fails at a node of a release without a library.

@@ -67,11 +67,17 @@ pub(super) async fn stats(
         .ask("the statistics", async |node, _| node.plays().stats(asked.clone()).await)
         .await?;
     let count = |plays: u64| text::count(plays as usize, "play");
+    let period = match (from_unix, to_unix) {
+        (0, 0) => "All time".to_owned(),
+        (from, 0) => format!("Since {}", minute(from)),
+        (0, to) => format!("Until {}", minute(to)),
+        (from, to) => format!("From {} to {}", minute(from), minute(to)),
+    };
     if stats.plays == 0 {
-        output.remark(NO_PLAYS);
+        output.remark(&format!("{period}: {NO_PLAYS}"));
     } else if !output.is_json() {
         let time = humantime::format_duration(Duration::from_secs(stats.seconds));
-        output.line(format!("{}, {time}", count(stats.plays)));
+        output.line(format!("{period}: {}, {time}", count(stats.plays)));
     }
     for (heading, top) in
         [("songs", stats.songs), ("artists", stats.artists), ("genres", stats.genres)]

@@ -8,6 +8,7 @@ use tokio::time::timeout;
 
 use crate::cli::target::Target;
 use crate::cli::{HereArgs, Options, PlayerArgs, VolumeChange};
+use crate::commands::speaker_name;
 use crate::error::Failure;
 use crate::join::{Commands, Identity, join_as};
 use crate::listener::speaker::{Start, request_id};
@@ -20,7 +21,15 @@ pub(super) async fn listen(
     is_silent: bool,
     commands: Commands,
 ) -> Result<(), Failure> {
-    let target = target(options, connect(options).await?, &player, "").await?;
+    let cluster =
+        connect(options).await.map_err(|failure| match (&failure, options.downloads()) {
+            (Failure::Unreachable { .. } | Failure::Refused { .. }, Ok(Some(_))) => {
+                let message = format!("{failure}; `jam listen --offline` plays your downloads");
+                Failure::refused(failure.code(), message)
+            }
+            _ => failure,
+        })?;
+    let target = target(options, cluster, &player, "").await?;
     let start = if is_silent { Start::Silent } else { Start::IfAlone };
     play(options, target, player, start, commands).await
 }
@@ -133,7 +142,7 @@ async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
 /// The room that was named, or else `current` unless that is empty, or else the personal room.
 async fn target(
     options: &Options,
-    mut cluster: ClusterConnection,
+    cluster: ClusterConnection,
     player: &PlayerArgs,
     current: &str,
 ) -> Result<Target, Failure> {
@@ -144,13 +153,7 @@ async fn target(
     if !current.is_empty() {
         return Ok(Target::new(options, cluster, RoomCode::parse(current)?));
     }
-    let asked = wire::PersonalRoomRequest {};
-    let own = cluster
-        .ask("your personal room", async |node, _| node.speakers().personal_room(asked).await)
-        .await?;
-    let mut target = Target::new(options, cluster, RoomCode::parse(&own.room)?);
-    target.used(Some(&own.name));
-    Ok(target)
+    Target::personal(options, cluster).await
 }
 
 async fn play(
@@ -160,7 +163,8 @@ async fn play(
     start: Start,
     commands: Commands,
 ) -> Result<(), Failure> {
-    let identity = Identity::new(player.device, start);
+    let identity =
+        Identity::new(player.device.or_else(|| speaker_name(options, "jam listen")), start);
     join_as(options, Some(target), &player.join, identity, commands, options.output()).await
 }
 

@@ -1,25 +1,59 @@
 //! The commands that change or play a playlist.
 
 use jam_proto::error_code::ErrorCode;
-use jam_proto::wire::v1::library_client::LibraryClient;
+use jam_proto::playlists::BATCH_MAX;
 use jam_proto::wire::v1::{self as wire, ChangePlaylistRequest, Playlist, PlaylistEdit};
 
+use super::names::id_in;
 use super::service::{Service, row_of};
 use super::show::{playlist_json, summary};
 use crate::cli::target::Target;
-use crate::cli::{PlayListArgs, ShareArgs, Which};
-use crate::commands::library::room::show_queued;
-use crate::commands::once;
+use crate::cli::{Page, PlayListArgs, ShareArgs, Which};
+use crate::commands::library::room;
+use crate::commands::order::show::tell_wait;
 use crate::error::Failure;
 use crate::print::text;
 
 impl Service<'_> {
     pub(super) async fn create_and_print(
         &mut self,
-        asked: wire::CreatePlaylistRequest,
+        name: String,
+        words: &[String],
     ) -> Result<(), Failure> {
-        let list = self.create(asked).await?;
+        let is_bare = |word: &String| !word.contains(' ') && id_in(word).is_none();
+        if is_bare(&name) && !words.is_empty() && words.iter().all(is_bare) {
+            self.output.remark(&text::clean(&format!(
+                "the name is '{name}', and the rest is searched for; put a longer name in quotes: \"{name} {}\"",
+                words.join(" ")
+            )));
+        }
+        let ids = self.ids(words).await?;
+        let list =
+            self.create(wire::CreatePlaylistRequest { name, ids, ..Default::default() }).await?;
         self.output.show(|| playlist_json(&list), || summary(&list));
+        Ok(())
+    }
+
+    pub(super) async fn save(
+        &mut self,
+        name: String,
+        room: Option<&str>,
+        evening: bool,
+    ) -> Result<(), Failure> {
+        let mut target = Target::find(self.options, room).await?;
+        let room = target.room.to_string();
+        let asked = wire::CreatePlaylistRequest { name, room, evening, ..Default::default() };
+        let (list, left_out) = self.create_counted(asked).await?;
+        let mut object = playlist_json(&list);
+        object["left_out"] = left_out.into();
+        self.output.show(|| object, || summary(&list));
+        if left_out > 0 {
+            let songs = text::count(left_out as usize, "song");
+            self.output.warn(&format!("left out {songs}: a saved queue has up to {BATCH_MAX}, and only those that you may see"));
+        }
+        if !evening {
+            room::warn_of_unqueued(&mut target, self.output).await;
+        }
         Ok(())
     }
 
@@ -41,6 +75,11 @@ impl Service<'_> {
     }
 
     pub(super) async fn remove(&mut self, which: &Which, words: &[String]) -> Result<(), Failure> {
+        if words.is_empty() {
+            let usage =
+                "say which entries to remove; `jam playlist delete` removes a whole playlist";
+            return Err(Failure::Usage(usage.to_owned()));
+        }
         let list = self.find_exactly(which).await?;
         let (playlist, (request, user)) = (row_of(&list).id, self.sender());
         let entries = self.entry_numbers(&playlist, words).await?;
@@ -55,6 +94,7 @@ impl Service<'_> {
         which: &Which,
         words: &[String],
         before: Option<String>,
+        after: Option<String>,
     ) -> Result<(), Failure> {
         if before.as_deref() == Some("0") {
             return Err(Failure::Usage(
@@ -64,13 +104,33 @@ impl Service<'_> {
         }
         let list = self.find(which).await?;
         let (playlist, (request, user)) = (row_of(&list).id, self.sender());
-        let mut entries =
-            self.entry_numbers(&playlist, &[words, before.as_slice()].concat()).await?;
-        let before = before.and_then(|_| entries.pop()).unwrap_or(0);
+        let entries = self.entry_numbers(&playlist, words).await?;
+        let before = match after {
+            Some(after) => self.entry_after(&playlist, after, &entries).await?,
+            None => self.entry_numbers(&playlist, before.as_slice()).await?.first().copied(),
+        };
+        let before = before.unwrap_or(0);
         let asked = wire::MoveInPlaylistRequest { playlist, entries, before, request, user };
         let edit = self.send(async |mut node| node.r#move(asked.clone()).await).await?;
         self.print_edit(("moved", "in"), edit, list);
         Ok(())
+    }
+
+    /// The first entry behind the named one that is not being moved.
+    async fn entry_after(
+        &mut self,
+        playlist: &str,
+        word: String,
+        moved: &[u32],
+    ) -> Result<Option<u32>, Failure> {
+        let after = self.entry_numbers(playlist, &[word]).await?.pop().unwrap_or(0);
+        let (_, all) = self.entries(playlist, Page::default()).await?;
+        let mut rest = all.iter().map(|it| it.entry).skip_while(|entry| *entry != after);
+        rest.next().ok_or_else(|| {
+            let message = format!("the playlist has no entry {after}; see `jam playlist show`");
+            Failure::refused(ErrorCode::EntryUnknown, message)
+        })?;
+        Ok(rest.find(|entry| !moved.contains(entry)))
     }
 
     pub(super) async fn describe(
@@ -125,35 +185,40 @@ impl Service<'_> {
     }
 
     pub(super) async fn play(&mut self, args: &PlayListArgs) -> Result<(), Failure> {
-        let wire::Row { id, title, songs, .. } = row_of(&self.find(&args.which).await?);
+        let named = match args.words.last() {
+            Some(word) => Target::find_if_room(self.options, word, args.words.len() == 1).await?,
+            None => None,
+        };
+        let rest = &args.words[..args.words.len() - usize::from(named.is_some())];
+        let playlist = [std::slice::from_ref(&args.which.playlist), rest].concat().join(" ");
+        let wire::Row { id, title, songs, .. } = row_of(&self.find(&Which { playlist }).await?);
         if songs == 0 {
             let message = format!("'{}' has no songs yet; add some first", text::clean(&title));
             return Err(Failure::refused(ErrorCode::NoSongs, message));
         }
-        let mut target = Target::find(self.options, args.room.word()).await?;
+        let mut target = match named {
+            Some(target) => target,
+            None => Target::find_to_play(self.options).await?,
+        };
         self.depend_on(target.room.as_str());
         let when = match (args.next, args.queue) {
             (true, _) => "next",
             (_, true) => "end",
             _ => "now",
         };
-        let (room, when, (request, user)) =
-            (target.room.to_string(), when.to_owned(), self.sender());
+        let (shuffle, (request, _)) = (args.shuffle, self.sender());
         let asked = wire::QueueRequest {
-            room,
             id,
-            when,
-            shuffle: args.shuffle,
+            when: when.to_owned(),
+            shuffle,
             request,
-            user,
             ..Default::default()
         };
-        let queued =
-            once::send(self.options, &mut target.cluster, "playing the playlist", async |node| {
-                node.service(LibraryClient::new).queue(asked.clone()).await
-            });
-        show_queued(queued.await?, self.output);
-        target.used(None);
+        let reply = room::queue(self.options, &mut target, asked).await?;
+        room::show_queued(&reply, self.output);
+        if when != "now" {
+            tell_wait(self.options, &mut target, reply.entry, self.output).await;
+        }
         Ok(())
     }
 

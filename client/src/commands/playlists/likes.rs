@@ -6,10 +6,12 @@ use jam_proto::wire::v1::Row;
 
 use super::names::{id_in, is_named, only, phrases};
 use super::service::{Service, row_of};
-use crate::cli::{FollowArgs, LikeArgs, Page, Which};
+use crate::cli::{FollowArgs, LIKED_TYPES, LikeArgs, Page, Which};
 use crate::commands::catalog::is_id;
 use crate::error::Failure;
 use crate::print::rows;
+
+const NONE: &str = "none yet; `jam like` and `jam follow` add some";
 
 impl Service<'_> {
     pub(super) async fn like(&mut self, args: &LikeArgs, undo: bool) -> Result<(), Failure> {
@@ -75,11 +77,17 @@ impl Service<'_> {
     }
 
     pub(super) async fn print_likes(&mut self, kinds: &[&str], page: Page) -> Result<(), Failure> {
-        rows::show(
-            self.output,
-            &self.likes(kinds, page).await?,
-            "none yet; `jam like` and `jam follow` add some",
-        );
+        rows::show(self.output, &self.likes(kinds, page).await?, NONE);
+        Ok(())
+    }
+
+    /// Those of every type, newest first.
+    pub(super) async fn print_all_likes(&mut self, page: Page) -> Result<(), Failure> {
+        let end = page.limit.map(|limit| limit.saturating_add(page.offset));
+        let mut all = self.likes(&LIKED_TYPES, Page { limit: end, offset: 0 }).await?;
+        all.sort_by_key(|row| std::cmp::Reverse(row.added_unix));
+        all.truncate(end.map_or(usize::MAX, |end| end as usize));
+        rows::show(self.output, all.get(page.offset as usize..).unwrap_or_default(), NONE);
         Ok(())
     }
 

@@ -1,13 +1,14 @@
 //! What the words of a command stand for: playlists, songs and entries.
 
 use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::EntryId;
 use jam_proto::library::Selection;
 use jam_proto::playlists::{LIKES, User};
 use jam_proto::wire::v1::{Playlist, PlaylistEntry, Row};
 
 use super::service::{Service, row_of};
 use crate::cli::target::Target;
-use crate::cli::{Page, Which};
+use crate::cli::{Entries, Page, Which};
 use crate::commands::View;
 use crate::commands::catalog::is_id;
 use crate::error::Failure;
@@ -98,7 +99,7 @@ impl Service<'_> {
         self.catalog.resolve(&id, "song").await
     }
 
-    /// Entry numbers for numbers, ids and whole titles.
+    /// Entry numbers for numbers, ranges, ids and whole titles.
     pub(super) async fn entry_numbers(
         &mut self,
         playlist: &str,
@@ -108,18 +109,22 @@ impl Service<'_> {
             return Ok(numbers);
         }
         let (_, entries) = self.entries(playlist, Page::default()).await?;
-        let number = |word: &String| {
-            word.parse::<u32>().or_else(|_| {
-                let is_meant =
-                    |it: &&PlaylistEntry| it.song.as_ref().is_some_and(|song| is_named(song, word));
-                only(
-                    entries.iter().filter(is_meant).map(|it| it.entry).collect(),
-                    word,
-                    u32::to_string,
-                )
-            })
+        let select = |is_meant: &dyn Fn(&PlaylistEntry) -> bool| -> Vec<u32> {
+            entries.iter().filter(|it| is_meant(it)).map(|it| it.entry).collect()
         };
-        words.iter().map(number).collect()
+        let mut numbers = Vec::new();
+        for word in words {
+            let named = select(&|it| it.song.as_ref().is_some_and(|song| is_named(song, word)));
+            let range = Entries::parse(word).ok();
+            let within =
+                select(&|it| range.is_some_and(|range| range.contains(EntryId(it.entry.into()))));
+            match word.parse() {
+                Ok(number) => numbers.push(number),
+                Err(_) if named.is_empty() && !within.is_empty() => numbers.extend(within),
+                Err(_) => numbers.push(only(named, word, u32::to_string)?),
+            }
+        }
+        Ok(numbers)
     }
 }
 

@@ -69,19 +69,28 @@ impl<'a> Service<'a> {
 
     pub async fn create(
         &mut self,
-        mut asked: wire::CreatePlaylistRequest,
+        asked: wire::CreatePlaylistRequest,
     ) -> Result<Playlist, Failure> {
+        Ok(self.create_counted(asked).await?.0)
+    }
+
+    /// Also returns how many songs of a room were left out.
+    pub async fn create_counted(
+        &mut self,
+        mut asked: wire::CreatePlaylistRequest,
+    ) -> Result<(Playlist, u32), Failure> {
         (asked.request, asked.user) = self.sender();
         let rest = asked.ids.split_off(asked.ids.len().min(IDS_MAX));
-        let created = self.send(async |mut node| node.create(asked.clone()).await).await?.playlist;
+        let edit = self.send(async |mut node| node.create(asked.clone()).await).await?;
         let gone = || {
             Failure::refused(
                 ErrorCode::ItemUnknown,
                 "the playlist was created, and has been deleted since",
             )
         };
-        let created = created.ok_or_else(gone)?;
-        Ok(self.add(&row_of(&created).id, &rest, 0).await?.playlist.unwrap_or(created))
+        let created = edit.playlist.ok_or_else(gone)?;
+        let added = self.add(&row_of(&created).id, &rest, 0).await?;
+        Ok((added.playlist.unwrap_or(created), edit.left_out))
     }
 
     pub async fn add(

@@ -2,7 +2,6 @@
 
 use futures_util::FutureExt;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::ids::RoomCode;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::library_client::LibraryClient;
@@ -52,13 +51,16 @@ pub(super) async fn play(service: &mut Service<'_>, args: &PlayEpisodeArgs) -> R
                 .await
         },
     );
-    let (entry, mut object) = (queueing.await?.entry, listed.json());
+    let (wire::QueueReply { entry, replaced, .. }, mut object) = (queueing.await?, listed.json());
     target.used(None);
     object["entry"] = entry.into();
     object["room"] = asked.room.into();
     let mut line = format!("{done} {}", rows::name(&listed.row));
     if listed.episode.position_ms > 0 {
         line += &format!(" {}", progress(&listed.episode));
+    }
+    if !replaced.is_empty() {
+        line += &format!("  (replaces {})", text::clean(&replaced));
     }
     service.output.show(|| object, || line);
     Ok(())
@@ -68,20 +70,11 @@ pub(super) async fn play(service: &mut Service<'_>, args: &PlayEpisodeArgs) -> R
 async fn target(service: &mut Service<'_>, is_alone: bool) -> Result<Target, Failure> {
     let options = service.options;
     if !is_alone {
-        match Target::find(options, None).await {
-            Err(Failure::Usage(_)) if options.login.is_some() && options.default_room.is_none() => {
-            }
-            found => return found,
-        }
+        return Target::find_to_play(options).await;
     } else if options.is_room_typed {
         return Err(Failure::Usage("give --alone or --room, not both".to_owned()));
     }
-    let asking = service.cluster.ask("your personal room", async |node, _| {
-        node.speakers().personal_room(wire::PersonalRoomRequest {}).await
-    });
-    let own = asking.await?;
-    let mut target = Target::new(options, service.cluster.clone(), RoomCode::parse(&own.room)?);
-    target.used(Some(&own.name));
+    let target = Target::personal(options, service.cluster.clone()).await?;
     service.output.remark("this is your personal room, which `jam listen` plays");
     Ok(target)
 }

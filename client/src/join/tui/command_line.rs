@@ -77,7 +77,11 @@ fn is_for_screen(verb: &AnyVerb) -> bool {
     let AnyVerb::Core(verb) = verb else {
         return matches!(
             verb,
-            AnyVerb::Offline(_) | AnyVerb::AddItems(_) | AnyVerb::Radio(_) | AnyVerb::Catalog(_)
+            AnyVerb::Offline(_)
+                | AnyVerb::AddItems(_)
+                | AnyVerb::Order(_)
+                | AnyVerb::Radio(_)
+                | AnyVerb::Catalog(_)
         );
     };
     match verb {
