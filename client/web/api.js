@@ -47,6 +47,7 @@
  * @property {Entry[]} entries The current one first.
  * @property {number} entries_total
  * @property {{by: Person[], needed: number}} votes
+ * @property {{id: string, title: string, shuffle: boolean, entries: number[]} | null} [list] An older node sends none.
  * @property {string} repeat
  * @property {Record<string, string>} settings
  * @property {{person: Person, role: string}[]} members

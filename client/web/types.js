@@ -9,6 +9,17 @@
 /** @template Item @typedef {{rows: Item[], total: number}} Page */
 /** @template Item @typedef {(offset: number, limit: number) => Promise<Page<Item>>} Source */
 
+/** @typedef {{title: string, songs: Row[] | Source<Row>, index: number}} Among A song's position in a list that has no id. */
+
+/**
+ * @typedef {object} SongOptions
+ * @property {Row} [within] Playing the song goes on with this album, artist, playlist or library.
+ * @property {{order?: string, order_seed?: number, first_entry?: number, among?: Among}} [from] Its list's order, or its position there.
+ * @property {string} [number] Replaces the cover.
+ * @property {string} [detail]
+ * @property {import('./ui/overlays.js').MenuItem[]} [items] More items for its menu.
+ */
+
 /** @typedef {import('./wire.js').Playlist} Playlist */
 /** @typedef {import('./wire.js').PlaylistEntry} PlaylistEntry */
 /** @typedef {import('./wire.js').PlayedSong} Play */

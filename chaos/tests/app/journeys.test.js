@@ -143,7 +143,7 @@ step('a guest adds a misspelled song, is told when it plays, and is asked about 
   await sam.page.mouse.click(20, 100);
   await sam.lacks('dialog');
   await sam.tap('#tab-queue');
-  await sam.lists('#queue', ['Northern Signals', 'Paper Rivers', 'Electric Weather']);
+  await sam.lists('#queue', ['Electric Weather', 'Northern Signals', 'Paper Rivers']);
   await sam.audit('queue');
 });
 
@@ -153,7 +153,7 @@ step('everybody sees who skipped and who paused, and Back closes the full player
   await ann.page.keyboard.type(' ');
   await sam.says('#activity', 'Paused by Ann');
   await sam.tap('#expand');
-  await sam.says('#player.full', 'Northern Signals');
+  await sam.says('#player.full', 'Electric Weather');
   await sam.audit('player');
   await sam.run(() => history.back());
   await sam.says('#player.docked');
@@ -183,6 +183,10 @@ step('a room is closed, and a new one starts with its first song', async () => {
   await ann.tap('#submit');
   await ann.tap('#found .plus');
   await ann.says('#found li', 'Added · plays now');
+  await ann.tap('#tab-queue');
+  await ann.tap('.chips a', 'Settings');
+  await ann.says('#setting-fair-turns:checked');
+  assert.equal(await ann.run(() => document.getElementById('setting-waiting').value), '10');
   await ann.tap('#tab-home');
   await ann.says('#rooms', 'Live');
   await ann.audit('home');

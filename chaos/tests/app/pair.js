@@ -16,6 +16,8 @@ export async function start() {
   await ann.logIn(server.url, 'Ann');
 }
 
+export const newTab = (size) => Tab.open(browser, size);
+
 export const stop = () => Promise.all([browser?.close(), server.remove()]);
 
 export const visited = (tab, name) =>

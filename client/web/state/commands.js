@@ -53,8 +53,4 @@ export const seek = (ms) =>
     position_ms: Math.round(Math.max(0, Math.min((visit.current?.length_ms ?? 0) - 1, ms))),
   });
 
-export async function shuffle() {
-  if (await command({ kind: 'shuffle', seed: Math.floor(Math.random() * 2 ** 53) })) toast('Shuffled the queue');
-}
-
 export const cycleRepeat = () => command({ kind: 'repeat', repeat: NEXT_REPEAT[visit.state?.repeat ?? ''] ?? 'off' });

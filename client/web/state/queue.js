@@ -1,63 +1,78 @@
-// The whole queue, of which the socket carries only the head, and edits that can be undone.
+// Edits of the queue, with their feedback and undo. They reject with a failure.
 
 import { counted } from '../ui/format.js';
 import { confirm, toast } from '../ui/overlays.js';
-import { enqueue } from './adding.js';
 import { nodes } from './app.js';
-import { asRow, resolve } from './catalog.js';
-import { command } from './commands.js';
-import { isAutomatic } from './radio.js';
+import { resolve } from './catalog.js';
+import { command, connectedRoom } from './commands.js';
+import { editOrder, showOrder } from './order.js';
+import { enqueue, inThisRoom } from './queueing.js';
+import { songCount } from './sections.js';
 import { visit } from './visit.js';
 
-/** @import {Entry} from '../api.js' */
+/** @import {Waiting} from './order.js' */
 
-/** Undo queues each song again, one command at a time. */
-const UNDO_ENTRIES_MAX = 499;
+/** The library decides who sees the title of a song that is not queued yet. @param {Waiting} row */
+export const titleOf = ({ song }) => song.title || 'Hidden song';
 
-export const upcomingCount = () =>
-  Math.max(0, (visit.state?.entries_total ?? 0) - (visit.state?.entries.length ?? 0) + visit.entries.length - 1);
-
-/** The entries after the current one. @type {import('../types.js').Source<Entry>} */
-export async function upcoming(offset, limit) {
-  const [known, total] = [visit.entries.slice(1), upcomingCount()];
-  if (Math.min(total, offset + limit) <= known.length) return { rows: known.slice(offset, offset + limit), total };
-  const page = await nodes.post('/web/queue', { room: visit.code, offset: offset + 1 });
-  return { rows: page.entries.slice(0, limit), total: Math.max(0, page.total - 1) };
+/** Below feature level 12 a row's id is its entry number, and only commands work. @param {'play' | 'remove' | 'move'} action @param {string} row */
+function edit(action, row, before = '') {
+  const entry = Number(row);
+  if (!entry || Number.isNaN(Number(before))) return editOrder(action, row, before);
+  if (action === 'move') return connectedRoom().send({ kind: 'move', entry, before: Number(before) });
+  return connectedRoom().send({ kind: action === 'play' ? 'jump' : 'remove', entry });
 }
 
-/** Rows by which entries can be queued again. Null if one is somebody else's upload, which leaves with its entry. @param {Entry[]} entries */
-async function restorable(entries) {
-  const rows = await Promise.all(entries.map((entry) => resolve(asRow(entry))));
-  const isLost = (/** @type {Entry} */ entry, /** @type {number} */ at) =>
-    nodes.person && rows[at].id.startsWith('track-') && !visit.room?.isYou(entry.added_by);
-  return entries.some(isLost) ? null : rows;
+/** @param {Waiting} row */
+export async function play(row) {
+  const dismiss = row.entry ? null : toast(`Getting ${titleOf(row)} ready…`);
+  await edit('play', row.row).finally(dismiss);
 }
 
-/** @param {Entry} entry @param {number} before The entry that follows it, or 0. */
-export async function remove(entry, before) {
-  const [room, rows] = [visit.room, await restorable([entry])];
-  if (!(await command({ kind: 'remove', entry: entry.entry }))) return;
-  toast(
-    `Removed ${entry.title}`,
-    !!rows &&
-      (async () => {
-        if (room !== visit.room) return;
-        const again = await enqueue(rows[0]);
-        if (before && visit.may('move')) await command({ kind: 'move', entry: again.entry, before });
-      }),
-  );
+/** @param {Waiting} row @param {Waiting} [follower] The next row of its section. */
+export async function remove(row, follower) {
+  const song = await resolve(row.song);
+  // Somebody else's upload leaves with its entry.
+  const isLost = !song.id || (!!nodes.person && song.id.startsWith('track-') && !row.own);
+  await edit('remove', row.row);
+  const undo = async () => {
+    const { entry } = await enqueue(song);
+    if (follower && visit.may('move')) await edit('move', `${entry}`, follower.row);
+  };
+  toast(`Removed ${titleOf(row)}`, row.section === 'request' && !isLost && inThisRoom(undo));
 }
+
+/**
+ * @param {Waiting} row
+ * @param {Pick<Waiting, 'row' | 'at' | 'section'>} before With an empty `row`, the end of its section.
+ * @param {Waiting} [follower] The next row of its section.
+ */
+export async function move(row, before, follower) {
+  const to = before.at - Number(before.at > row.at);
+  if (to === row.at) return;
+  await edit('move', row.row, before.row);
+  const undo =
+    row.section !== 'pick' && before.section === row.section && inThisRoom(() => edit('move', row.row, follower?.row));
+  toast(`${titleOf(row)} is number ${(to + 1).toLocaleString('en')} now`, undo);
+}
+
+/** A mode of the list. Without a list, the requests are mixed once. */
+export async function shuffle() {
+  const list = visit.state?.list;
+  if (list) await editOrder(list.shuffle ? 'shuffle_off' : 'shuffle_on');
+  else if (await command({ kind: 'shuffle', seed: Math.floor(Math.random() * 2 ** 53) })) toast('Shuffled the queue');
+}
+
+export const withdrawVote = () => editOrder('withdraw_vote');
+
+export const undoClear = () => editOrder('undo_clear').then(() => toast('Restored the queue'));
 
 export async function clear() {
-  const [room, { rows: entries, total }] = [visit.room, await upcoming(0, UNDO_ENTRIES_MAX)];
-  const rows = total === entries.length && (await restorable(entries.filter((entry) => !isAutomatic(entry))));
-  if (!rows && !(await confirm(`Clear ${counted(total, 'song')}?`, 'This cannot be undone.', 'Clear'))) return;
-  if (!(await command({ kind: 'clear' }))) return;
-  toast(
-    `Cleared ${counted(total, 'song')}`,
-    !!rows &&
-      (async () => {
-        for (const row of rows) if (room === visit.room) await enqueue(row);
-      }),
-  );
+  const [room, order] = [connectedRoom(), await showOrder()];
+  const songs = counted(songCount(order), 'song');
+  if (!order.isWhole && !(await confirm(`Clear ${songs}?`, 'This cannot be undone.', 'Clear'))) return;
+  if (room !== visit.room || !(await command({ kind: 'clear' }))) return;
+  // Autoplay's picks alone are not kept.
+  const isKept = order.isWhole && !!(order.requests || order.list || order.radio);
+  toast(`Cleared ${songs}`, isKept && inThisRoom(undoClear));
 }

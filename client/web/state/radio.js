@@ -8,17 +8,15 @@ import { visit } from './visit.js';
 
 /** @import {RoomLibrary, Row} from '../types.js' */
 
-/** @param {import('../api.js').Entry} entry */
-export const isAutomatic = ({ added_by: by }) => by.id === null && ['radio', 'autoplay'].includes(by.name);
-
 /** Call it inside a tap. It interrupts neither a jam nor the song that it starts from. @param {Row} row */
 export async function startRadio({ id, title, track }) {
   sound.listenIfAlone();
   const { code } = await ensureRoom();
   const now = !visit.current || !(visit.isJam || visit.current.track === track);
-  await rpc('Radio/Start', { room: code, id, now });
+  const { replaced } = await rpc('Radio/Start', { room: code, id, now });
   events.dispatchEvent(new Event('room-library'));
-  toast(now ? `Playing radio from ${title}` : `Radio from ${title} follows the queued songs`);
+  const instead = replaced ? ` instead of ${replaced}` : '';
+  toast(now ? `Playing radio from ${title}${instead}` : `Radio from ${title} follows the requests${instead}`);
 }
 
 /** @param {import('../calls.js').Request<'Library/ChangeRoom'>} change */

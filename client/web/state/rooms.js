@@ -24,7 +24,13 @@ export const isOwnPersonal = (room) => room.personal && room.owner?.id === nodes
 export async function createRoom(name, session = randomHex(16)) {
   const { room } = await nodes.post('/web/create', { name, session, user: userName() });
   await visit.open(room);
+  await makeFair();
   await connectedRoom().send({ kind: 'play', entry: 0 });
+}
+
+export async function makeFair(room = connectedRoom()) {
+  await room.send({ kind: 'configure', setting: 'fair-turns', value: 'on' });
+  await room.send({ kind: 'configure', setting: 'waiting', value: '10' });
 }
 
 export async function ensureRoom() {

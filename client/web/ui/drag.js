@@ -14,15 +14,14 @@ const EDGE_PX = 56;
 const SLOP_PX = 10;
 
 /**
- * @template {{entry: number}} Item
+ * @template Item
  * @param {VirtualList<Item>} list
  * @param {{index: number, id: string, title: string}} row
- * @param {(before: number, to: number) => Promise<unknown>} move `before` is an entry, or 0 for the end.
+ * @param {(before: number) => Promise<unknown>} move `before` is an index, or the list's length for the end.
  */
 export function grip(list, { index, id, title }, move) {
   const within = (/** @type {number} */ to) => Math.max(0, Math.min(list.total - 1, to));
-  const moveTo = (/** @type {number} */ to) =>
-    attempt(async () => to !== index && move((await list.at(to > index ? to + 1 : to))?.entry ?? 0, to));
+  const moveTo = (/** @type {number} */ to) => attempt(async () => to !== index && move(to > index ? to + 1 : to));
   const element = iconButton('grip', `Move ${title}: drag, or press the up and down arrows`, null, {
     id,
     className: 'grip',

@@ -38,6 +38,7 @@ const PATHS = {
   stats: 'M5 20v-7M12 20V4M19 20V9',
   server: 'M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.1M8 16.5h.1',
   edit: 'M4 20l1-4L16 5l3 3L8 19z',
+  upvote: 'M8 11H4v9h13l3-10h-7q2-6-2-6l-3 7v9',
   down: 'M6 9l6 6 6-6',
   left: 'M15 6l-6 6 6 6',
   warning: 'M12 4l9 16H3zM12 10v4M12 17v.1',

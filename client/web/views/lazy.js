@@ -2,6 +2,7 @@
 
 export const lazy = {
   queue: () => import('./room/queue.js'),
+  edits: () => import('../state/queue.js'),
   people: () => import('./room/people.js'),
   menu: () => import('./library/menu.js'),
   item: () => import('./library/item.js'),

@@ -53,7 +53,11 @@ export const shuffleLibrary = () =>
 export async function browseView({ signal, id, query }) {
   const type = types().find((type) => `${type}s` === id) ?? 'album';
   const [order, within] = [query.get('order') ?? 'name', query.get('within') ?? ''];
-  const row = type === 'song' ? (/** @type {Row} */ song) => songRow(song) : card;
+  const options = {
+    within: { type: 'library', id: within || 'library', title: '' },
+    from: { order, order_seed: seed },
+  };
+  const row = type === 'song' ? (/** @type {Row} */ song) => songRow(song, options) : card;
   const list = await new VirtualList({
     signal,
     source: source(type, order, within),

@@ -95,18 +95,19 @@ async function albumShelf(title, within, except) {
 /** A banner with the ways to play its row. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions */
 export function hero(row, kind, details, actions) {
   const size = [!!row.songs && counted(row.songs, 'song'), !!row.length_ms && duration(row.length_ms)];
-  const [isEmpty, when] = [
-    row.type !== 'song' && !row.songs,
-    /** @type {'end' | 'now'} */ (visit.isJam ? 'end' : 'now'),
-  ];
+  const isList = row.type !== 'song';
+  const [isEmpty, plays] = [isList && !row.songs, !visit.isJam || (isList && visit.isDj)];
+  const when = plays ? 'now' : 'end';
   const play = !isEmpty &&
     mayAdd(when) && [
-      button(visit.isJam ? (row.type === 'song' ? 'Add' : 'Add all') : 'Play', () => add(row, { when }), {
+      button(plays ? 'Play' : isList ? 'Add all' : 'Add', () => add(row, { when }), {
         id: 'play-all',
         className: 'primary large',
-        glyph: visit.isJam ? 'add' : 'play',
+        glyph: plays ? 'play' : 'add',
       }),
-      row.type !== 'song' && iconButton('shuffle', 'Shuffle', () => add(row, { when, shuffle: true })),
+      isList &&
+        iconButton('shuffle', plays ? 'Shuffle' : 'Add in random order', () => add(row, { when, shuffle: true })),
+      plays && visit.isJam && iconButton('add', 'Add all', () => add(row), { id: 'add-all' }),
     ];
   return banner(row, kind, [...details, ...size], [...(play || []), !isEmpty && radioButton(row, true), ...actions]);
 }

@@ -124,9 +124,17 @@ export function newPlaylist(content) {
   const requests = new Map();
   ask('New playlist', 'Create', [field('Name', 'name', { maxLength: 100 })], async ({ name }) => {
     if (!requests.has(name)) requests.set(name, randomHex(16));
-    const { playlist } = await rpc('Playlists/Create', { name, request: requests.get(name), ...content });
+    const { playlist, left_out: leftOut } = await rpc('Playlists/Create', {
+      name,
+      request: requests.get(name),
+      ...content,
+    });
     events.dispatchEvent(new Event('playlists'));
     if (!playlist) toast(`${name} was created, and has been deleted since`);
+    else if (leftOut > 0)
+      toast(
+        `Saved to ${name}, without ${counted(leftOut, 'song')}. A playlist takes the first 10,000 that you have access to`,
+      );
     else if (content) toast(`Saved to ${name}`);
     else go(pathOf(playlist.row));
   });

@@ -86,13 +86,14 @@ function entryRow(list, { row: within, role, editors }, { entry, song, added_by:
   };
   const row = songRow(song, {
     within,
+    from: { first_entry: entry },
     detail: editors.length > 0 ? `added by ${addedBy}` : '',
     items: [mayEdit && ['close', 'Remove from this playlist', remove]],
   });
   if (mayEdit)
     row.append(
-      grip(list, { index, id: `reorder-${entry}`, title: song.title }, (before) =>
-        rpc('Playlists/Move', { playlist, entries: [entry], before }).then(refresh),
+      grip(list, { index, id: `reorder-${entry}`, title: song.title }, async (before) =>
+        rpc('Playlists/Move', { playlist, entries: [entry], before: (await list.at(before))?.entry }).then(refresh),
       ),
     );
   return row;

@@ -11,16 +11,8 @@ import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { likeButton } from './likes.js';
 
-/** @import {Row} from '../../types.js' */
+/** @import {Among, Row, SongOptions} from '../../types.js' */
 /** @import {MenuItem} from '../../ui/overlays.js' */
-
-/**
- * @typedef {object} SongOptions
- * @property {Row} [within] Playing the song goes on with this album, artist or playlist.
- * @property {string} [number] Replaces the cover.
- * @property {string} [detail]
- * @property {MenuItem[]} [items] More items for its menu.
- */
 
 /** @type {Record<string, string>} */
 const UNAVAILABLE = { offline: 'Its folder is offline', missing: 'Missing', restricted: 'You have no access' };
@@ -45,25 +37,29 @@ watch(undefined, () => {
 });
 
 /** A tap plays the song when listening alone, and queues it in a jam. @param {Row} song @param {SongOptions} options */
-export function songRow(song, { within, number, detail, items } = {}) {
+export function songRow(song, { within, from, number, detail, items } = {}) {
   const [problem, title] = [UNAVAILABLE[song.state ?? ''], song.title || 'Unavailable song'];
   const [answer, names] = [
     h('span', { className: 'answer', ariaLive: 'polite' }),
     lines(title, problem, song.explicit && 'Explicit', song.artist, detail),
   ];
   names.lastChild?.before(answer);
-  /** @param {Row} what @param {import('../../state/adding.js').Placement} placement */
+  const say = (/** @type {string} */ text) => {
+    if (text !== answer.textContent) fill(plus, icon(/^(Added|Upvoted)/.test(text) ? 'check' : 'add'));
+    write(answer, text);
+    return row.isConnected;
+  };
+  /** @type {typeof add} */
   const queue = async (what, placement) => {
     if (row.ariaBusy) return;
     row.ariaBusy = 'true';
-    await add(what, placement, (text) => {
-      write(answer, text);
-      fill(plus, icon(text.startsWith('Added') ? 'check' : 'add'));
-    });
+    await add(what, placement, say);
     row.ariaBusy = null;
   };
   const tap = () =>
-    visit.isJam || !mayAdd('now') ? queue(song, {}) : queue(within ?? song, { when: 'now', first: within && song.id });
+    visit.isJam || !mayAdd('now')
+      ? queue(song, {})
+      : queue(within ?? song, { when: 'now', first: within && song.id, ...from });
   const more = (/** @type {MouseEvent} */ event) => openMenu(event, song, { items });
   const plus = iconButton('add', `Add ${title} to the queue`, () => queue(song, {}), {
     className: 'plus',
@@ -95,10 +91,10 @@ export function songRow(song, { within, number, detail, items } = {}) {
   return row;
 }
 
-/** A row for any kind of item. @param {Row} row */
-export const itemRow = (row) =>
+/** A row for any kind of item. @param {Row} row @param {Among} [among] */
+export const itemRow = (row, among) =>
   row.type === 'song'
-    ? songRow(row)
+    ? songRow(row, { from: { among } })
     : h(
         'li',
         'row',

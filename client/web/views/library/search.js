@@ -129,7 +129,9 @@ async function results(words, type, signal) {
     seen = page.rows;
     return page;
   };
-  const list = type === 'room' ? null : await new VirtualList({ signal, source, row: itemRow }).start();
+  /** @param {Row} item @param {number} index */
+  const row = (item, index) => itemRow(item, { title: `Search: ${words}`, songs: source, index });
+  const list = type === 'room' ? null : await new VirtualList({ signal, source, row }).start();
   const rest =
     seen.length < FEW &&
     later(async () => {
@@ -152,7 +154,7 @@ async function roomSongs(words, except) {
     const page = await nodes.post('/web/search', { room: visit.code, words, offset });
     const isNew = (/** @type {Partial<Row>} */ song) =>
       !except.some((row) => row.track === song.track || (row.title === song.title && row.artist === song.artist));
-    list.append(...page.songs.filter(isNew).map(asRow).map(itemRow));
+    list.append(...page.songs.filter(isNew).map((song) => itemRow(asRow(song))));
     [offset, more.hidden] = [offset + page.songs.length, !page.more];
   };
   await load();
@@ -176,7 +178,15 @@ async function suggestions() {
     };
   }
   const parts = [
-    section('How about these?', null, h('ul', '', songs.map(itemRow))),
+    section(
+      'How about these?',
+      null,
+      h(
+        'ul',
+        '',
+        songs.map((song, index) => itemRow(song, { title: 'Suggestions', songs, index })),
+      ),
+    ),
     shelf('Recently added', albums, '/library/albums?order=added'),
     genres.length > 0 && section('Genres', null, genreTiles(genres)),
   ];

@@ -57,6 +57,9 @@ const songList = (songs, path) =>
     h(
       'ul',
       { id: 'similar' },
-      songs.map(({ song, reason }) => songRow(song, { detail: reason })),
+      songs.map(({ song, reason }, index) => {
+        const among = { title: 'Similar songs', songs: songs.map((it) => it.song), index };
+        return songRow(song, { from: { among }, detail: reason });
+      }),
     ),
   );

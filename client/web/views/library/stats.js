@@ -52,10 +52,14 @@ export async function historyView({ signal }) {
   /** @type {import('../../types.js').Source<Play>} */
   const source = (offset, limit) =>
     rpc('Plays/Recent', { offset, limit }).then(({ plays, total }) => ({ rows: plays, total }));
+  /** @type {import('../../types.js').Source<Play['song']>} */
+  const songs = (offset, limit) =>
+    source(offset, limit).then(({ rows, total }) => ({ rows: rows.map(({ song }) => song), total }));
   const list = await new VirtualList({
     signal,
     source,
-    row: (play) => songRow(play.song, { detail: dateTime(play.played_unix) }),
+    row: (play, index) =>
+      songRow(play.song, { from: { among: { title: 'History', songs, index } }, detail: dateTime(play.played_unix) }),
   }).start();
   return h('div', 'view', heading('History'), list.total > 0 ? list.element : noPlays());
 }
@@ -75,6 +79,7 @@ export async function statsView({ id }) {
   const groups = [...stats.artists, ...stats.genres];
   const { rows } = await catalog('Get', { ids: groups.map(({ row }) => row.id).filter(Boolean) });
   for (const top of groups) top.row = rows.find((row) => row.id === top.row.id) ?? top.row;
+  const songs = stats.songs.map(({ row }) => row);
   return h(
     'div',
     'view',
@@ -99,7 +104,9 @@ export async function statsView({ id }) {
       h(
         'ul',
         '',
-        stats.songs.map(({ row, plays }) => songRow(row, { detail: counted(plays, 'play') })),
+        stats.songs.map(({ row, plays }, index) =>
+          songRow(row, { from: { among: { title: 'Top songs', songs, index } }, detail: counted(plays, 'play') }),
+        ),
       ),
     ),
   );

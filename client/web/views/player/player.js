@@ -2,7 +2,7 @@
 
 import { changed, events, isGuest, watch } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
-import { control, cycleRepeat, shuffle, toggle } from '../../state/commands.js';
+import { control, cycleRepeat, toggle } from '../../state/commands.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
@@ -11,7 +11,7 @@ import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { likeButton } from '../library/likes.js';
 import { openMenu } from '../library/rows.js';
-import { activity } from '../room/status.js';
+import { activity, origin } from '../room/status.js';
 import { timeline } from './timeline.js';
 
 const slot = () => h('div', 'contents');
@@ -81,11 +81,7 @@ export function playerBar() {
     root.className = isExpanded() ? 'full' : 'docked';
     write(title, current?.title ?? 'Nothing is playing');
     write(artist, current ? current.artist : visit.may('add') ? 'Add a song to begin' : '');
-    const social =
-      current && visit.isJam
-        ? [`added by ${visit.nameOf(current.added_by)}`, current.note, activity()]
-        : [current?.note];
-    write(about, [current?.album, ...social].filter(Boolean).join(' · '));
+    write(about, [current?.album, origin(), current?.note, visit.isJam && activity()].filter(Boolean).join(' · '));
   });
   return live(
     undefined,
@@ -96,6 +92,8 @@ export function playerBar() {
 }
 
 function controls() {
+  const shuffle = () => attempt(async () => (await lazy.edits()).shuffle());
+  const withdraw = () => attempt(async () => (await lazy.edits()).withdrawVote());
   const maySkip = () => visit.may('skip', visit.current);
   const key = () => [
     visit.room?.you,
@@ -104,6 +102,7 @@ function controls() {
     maySkip(),
     visit.state?.votes,
     visit.state?.repeat,
+    visit.state?.list?.shuffle,
     visit.isJam,
   ];
   return live(
@@ -111,11 +110,16 @@ function controls() {
     key,
     () => {
       if (!visit.state) return null;
-      const [{ votes, repeat }, disabled] = [visit.state, !visit.current];
+      const [{ votes, repeat, list }, disabled] = [visit.state, !visit.current];
       const plays = visit.isPlaying && !disabled;
       const hasVoted = votes.by.some((person) => visit.room?.isYou(person));
       return [
-        visit.may('move') && iconButton('shuffle', 'Shuffle the queue', shuffle, { id: 'shuffle', disabled }),
+        visit.may('move') &&
+          iconButton('shuffle', 'Shuffle', shuffle, {
+            id: 'shuffle',
+            disabled,
+            ariaPressed: list && `${list.shuffle}`,
+          }),
         visit.may('back') && iconButton('back', 'Previous song', () => control('back'), { id: 'back' }),
         slots.rewind,
         visit.may('pause') &&
@@ -132,7 +136,7 @@ function controls() {
           visit.may('vote') &&
           button(
             votes.by.length > 0 ? `Skip · ${votes.by.length} of ${votes.needed}` : 'Vote to skip',
-            () => control('vote'),
+            hasVoted ? withdraw : () => control('vote'),
             { id: 'vote', ariaPressed: `${hasVoted}` },
           ),
         visit.isDj &&

@@ -21,7 +21,7 @@ const SHORTCUTS = {
   '←': ['Back 5 seconds', seekBy(-1)],
   '→': ['Forward 5 seconds', seekBy(1)],
   M: ['Mute', press('#mute')],
-  S: ['Shuffle the queue', press('#shuffle')],
+  S: ['Shuffle', press('#shuffle')],
   R: ['Repeat', press('#repeat')],
   L: ['Like the current song', press('#player .like')],
   Z: ['Undo', press('#undo')],

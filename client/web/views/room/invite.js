@@ -4,6 +4,7 @@ import { keep } from '../../kept.js';
 import { events, nodes, rpc, userName } from '../../state/app.js';
 import { connectedRoom } from '../../state/commands.js';
 import { publicLink, roomInvite, wallKey, wallLink, wallSecret } from '../../state/links.js';
+import { makeFair } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h, iconButton, lines } from '../../ui/dom.js';
 import { capital, counted, dateTime, ROLES } from '../../ui/format.js';
@@ -20,6 +21,7 @@ async function startJam() {
   const room = connectedRoom();
   await room.send({ kind: 'rename', name: `${userName()}’s jam` });
   await rpc('Library/ChangeRoom', { room: room.code, guests_search: true });
+  await makeFair(room);
   await room.send({ kind: 'configure', setting: 'personal', value: 'off' });
 }
 

@@ -1,25 +1,28 @@
 // The songs that wait, and those that were played.
 
-import { changes, isGuest, nodes, watch } from '../../state/app.js';
+import { changed, changes, isGuest, nodes, watch } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
-import { command, shuffle } from '../../state/commands.js';
-import { clear, remove, upcoming, upcomingCount } from '../../state/queue.js';
-import { changeRoom, isAutomatic, watchRoomLibrary } from '../../state/radio.js';
+import { showOrder, waitOf, watchOrder } from '../../state/order.js';
+import { clear, shuffle, undoClear } from '../../state/queue.js';
+import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
+import { HEADINGS_MAX, songCount, withHeadings } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
-import { button, fill, h, iconButton, lines, link, live, section } from '../../ui/dom.js';
-import { grip, swipe } from '../../ui/drag.js';
-import { counted, minutes } from '../../ui/format.js';
-import { ask, field, toggle } from '../../ui/forms.js';
+import { button, fill, h, iconButton, lines, link, live, section, write } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
+import { toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { VirtualList } from '../../ui/list.js';
-import { attempt, menu, toast } from '../../ui/overlays.js';
+import { attempt, menu } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
-import { openMenu, songRow } from '../library/rows.js';
-import { roomTabs } from './status.js';
+import { songRow } from '../library/rows.js';
+import { headingRow, waitingRow } from './queue-rows.js';
+import { origin, roomTabs } from './status.js';
 
-/** @import {Entry} from '../../api.js' */
+/** @import {Order, Waiting} from '../../state/order.js' */
+/** @import {Heading} from '../../state/sections.js' */
+/** @import {RoomLibrary} from '../../types.js' */
 
 /** @param {import('../../types.js').Context} context */
 export const queueView = async ({ signal }) =>
@@ -27,28 +30,25 @@ export const queueView = async ({ signal }) =>
 
 /** Also the content of the side panel. @param {AbortSignal} signal */
 export async function queue(signal) {
-  /** A row depends on the user's rights too. @type {import('../../types.js').Source<Entry>} */
-  const source = async (offset, limit) => {
-    const { rows, total } = await upcoming(offset, limit);
-    return { rows: rows.map((entry) => ({ ...entry, rights: [visit.room?.you?.may, visit.isJam] })), total };
-  };
-  /** @type {VirtualList<Entry>} */
-  const list = await new VirtualList({ signal, source, row: (entry, index) => entryRow(list, entry, index) }).start();
-  list.element.id = 'queue';
-  const isNew = changes();
-  watch(signal, () => isNew([visit.state?.revision, visit.current?.entry, visit.room?.you]) && list.refresh());
+  const { list, order } = await orderList(signal);
+  const upcomingCount = () => songCount(order());
   const head = live(
     signal,
     () => [upcomingCount(), visit.room?.you],
     () => [
       h('h2', '', 'Up next ', upcomingCount() > 0 && h('span', 'quiet small', upcomingCount().toLocaleString('en'))),
       visit.may('add') && Object.assign(link('/search', 'button', icon('add'), 'Add songs'), { id: 'open-add' }),
-      (visit.may('move') || !isGuest()) && iconButton('more', 'More about the queue', queueMenu, { id: 'queue-menu' }),
+      (visit.may('move') || !isGuest()) &&
+        iconButton('more', 'More about the queue', (event) => queueMenu(event, order(), library()), {
+          id: 'queue-menu',
+        }),
     ],
     h('div', 'heading'),
   );
   const library = watchRoomLibrary(signal, () => [
     visit.current?.entry,
+    order().radio,
+    order().list,
     visit.isDj ? upcomingCount() : upcomingCount() > 0,
   ]);
   const none = live(
@@ -65,15 +65,15 @@ export async function queue(signal) {
       ),
   );
   return [
-    live(signal, () => [visit.current, visit.isJam], nowPlaying),
+    live(signal, () => [visit.current, visit.isJam, origin()], nowPlaying),
     h(
       'section',
       '',
       head,
       live(
         signal,
-        () => [library(), visit.room?.you],
-        () => continuation(library()),
+        () => [library(), visit.room?.you, order().isWhole, order().radio],
+        () => continuation(library(), order()),
       ),
       list.element,
       none,
@@ -81,11 +81,46 @@ export async function queue(signal) {
   ];
 }
 
+/** The list, and the page of the order that it fetched last. @param {AbortSignal} signal */
+async function orderList(signal) {
+  /** @type {Order} */
+  let order;
+  // The list rebuilds a row only when its item differs.
+  const context = () => [
+    visit.room?.you?.may,
+    visit.isJam,
+    visit.state?.list?.shuffle,
+    visit.state?.settings['fair-turns'],
+  ];
+  /** @type {import('./queue-rows.js').List} */
+  const list = new VirtualList({
+    signal,
+    /** @type {import('../../types.js').Source<Heading | Waiting>} */
+    source: async (offset, limit) => {
+      order = await showOrder(Math.max(0, offset - HEADINGS_MAX), limit + HEADINGS_MAX);
+      changed();
+      const { rows, total } = withHeadings(order, offset, limit);
+      return { rows: rows.map((row) => ({ ...row, context: context() })), total };
+    },
+    row: (item, index) => ('row' in item ? waitingRow(list, item, index, order.isWhole) : headingRow(item)),
+  });
+  list.element.id = 'queue';
+  const isNew = changes();
+  watchOrder(signal, () => list.refresh());
+  watch(signal, () => {
+    if (isNew(context())) list.refresh();
+    for (const { element, item } of list.rows.values()) {
+      const wait = element.querySelector('.wait');
+      if (wait && item && 'row' in item) write(wait, waitOf(item));
+    }
+  });
+  return { list: await list.start(), order: () => order };
+}
+
 function nowPlaying() {
   const { current } = visit;
   if (!current) return null;
   const root = h('div', 'now-card');
-  const addedBy = visit.isJam && `added by ${visit.nameOf(current.added_by)}`;
   fill(
     root,
     cover(asRow(current), 'medium', root),
@@ -94,25 +129,30 @@ function nowPlaying() {
       'lines',
       h('span', 'eyebrow', 'Now playing'),
       lines(current.title, current.artist),
-      h('span', 'quiet small wraps', current.note || addedBy || current.album),
+      h('span', 'quiet small wraps', current.note || origin() || current.album),
     ),
   );
   return root;
 }
 
-/** @param {MouseEvent} event */
-function queueMenu(event) {
+/** @param {MouseEvent} event @param {Order} order @param {RoomLibrary | null} library */
+function queueMenu(event, { list, can_undo_clear: canUndo }, library) {
+  const cursor = list && library?.cursors.find(({ background }) => background);
   menu(event, 'Queue', [
-    visit.may('move') && ['shuffle', 'Shuffle', shuffle],
+    visit.may('move') && ['shuffle', list?.shuffle ? 'Turn shuffle off' : 'Shuffle', shuffle],
     !isGuest() && ['add', 'Save as a playlist', () => newPlaylist({ room: visit.code })],
+    visit.isDj && cursor && ['pause', 'End the list early', () => changeRoom({ stop_cursor: cursor.cursor })],
     visit.isDj && ['close', 'Clear', clear],
+    visit.isDj && canUndo && ['history', 'Undo the last clear', undoClear],
   ]);
 }
 
-/** What the room keeps taking songs from: albums, playlists, a radio and autoplay. @param {import('../../types.js').RoomLibrary | null} library */
-function continuation(library) {
+/** What the room takes songs from beyond the rows. @param {RoomLibrary | null} library @param {Order} order */
+function continuation(library, { isWhole, radio }) {
   if (!library) return null;
-  const cursors = library.cursors.map(({ cursor, title, shuffle }) =>
+  // A radio is the last cursor.
+  const unlisted = library.cursors.filter((cursor) => !isWhole || (radio && cursor === library.cursors.at(-1)));
+  const cursors = unlisted.map(({ cursor, title, shuffle }) =>
     h(
       'p',
       'setting quiet small',
@@ -128,58 +168,14 @@ function continuation(library) {
   return h('div', 'continuation quiet small', autoplay, cursors);
 }
 
-/** @param {VirtualList<Entry>} list @param {Entry} item @param {number} index */
-function entryRow(list, item, index) {
-  const [{ entry, title }, isOwn, mayRemove] = [item, visit.room?.isYou(item.added_by), visit.may('remove', item)];
-  const follower = async () => (await list.at(index + 1))?.entry ?? 0;
-  const drop = () => attempt(async () => remove(item, await follower()));
-  /** @param {number} before @param {number} to */
-  const move = async (before, to) => {
-    /** @type {import('../../wire.js').Command} */
-    const back = { kind: 'move', entry, before: await follower() };
-    if (await command({ kind: 'move', entry, before })) toast(`${title} is number ${to + 1} now`, () => command(back));
-  };
-  const note = () =>
-    ask(
-      'Note for everybody',
-      'Save',
-      [field(title, 'text', { value: item.note ?? '', maxLength: 140, required: false })],
-      ({ text }) => visit.room?.send({ kind: 'note', entry, text }),
-    );
-  const more = (/** @type {MouseEvent} */ event) =>
-    openMenu(event, asRow(item), {
-      queueing: [
-        visit.isDj && ['play', 'Play now', () => command({ kind: 'jump', entry })],
-        visit.may('move') && index > 0 && ['skip', 'Play next', () => move(visit.entries[1].entry, 0)],
-        isOwn && visit.isJam && ['edit', 'Write a note', note],
-        !isOwn &&
-          visit.isDj &&
-          !isAutomatic(item) &&
-          item.note && ['edit', 'Delete the note', () => command({ kind: 'note', entry, text: '' })],
-        mayRemove && ['close', 'Remove from the queue', drop],
-      ],
-    });
-  const who = (visit.isJam || isAutomatic(item)) && h('span', 'who', visit.nameOf(item.added_by));
-  const names = lines(title, who, item.artist);
-  if (item.note) names.append(h('small', { className: 'quiet', title: item.note }, h('bdi', '', item.note)));
-  const row = h(
-    'li',
-    { className: 'row', oncontextmenu: more },
-    h('div', 'main', cover(asRow(item)), names),
-    h('span', 'album quiet', item.album),
-    h('span', 'length quiet', minutes(item.length_ms)),
-    mayRemove && !visit.may('move') && iconButton('close', `Remove ${title}`, drop, { className: 'remove' }),
-    iconButton('more', `More about ${title}`, more, { id: `more-${entry}`, className: 'more' }),
-    visit.may('move') && grip(list, { index, id: `move-${entry}`, title }, move),
-  );
-  if (mayRemove) swipe(list, index, row, drop);
-  return row;
-}
-
 export async function playedView() {
   const { entries } = await nodes.post('/web/queue', { room: visit.code, history: true });
   const save = !isGuest() && button('Save as a playlist', () => newPlaylist({ room: visit.code, evening: true }));
-  const rows = entries.map((entry) => songRow(asRow(entry), { detail: `added by ${visit.nameOf(entry.added_by)}` }));
+  const songs = entries.map(asRow);
+  // An entry of the history does not say whether it was a request or came from that person's list.
+  const rows = entries.map(({ added_by: by }, index) =>
+    songRow(songs[index], { from: { among: { title: 'Played', songs, index } }, detail: `via ${visit.nameOf(by)}` }),
+  );
   return h(
     'div',
     'view',

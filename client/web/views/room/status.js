@@ -24,6 +24,13 @@ export function stepLabel(state, boundNs) {
   return boundNs > AUDIBLE_NS ? { state: 'out-of-step', text: sound.outOfStep(ms) } : { state, text: sound.inStep(ms) };
 }
 
+/** Where the current song comes from. */
+export function origin() {
+  const { current, state } = visit;
+  if (current && state?.list?.entries.includes(current.entry)) return `from ${state.list.title}`;
+  return current && visit.isJam ? `added by ${visit.nameOf(current.added_by)}` : '';
+}
+
 export function activity() {
   const { state } = visit;
   if (!state) return '';

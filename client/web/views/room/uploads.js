@@ -1,11 +1,12 @@
 // Uploads with their overall progress. They go on while the user navigates.
 
 import { upload } from '../../net/upload.js';
-import { enqueue, mayAdd } from '../../state/adding.js';
+import { mayAdd } from '../../state/adding.js';
 import { currentPath, reload } from '../../state/address.js';
 import { isAdmitted, nodes, rpc } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { AlbumOrder, findSongs } from '../../state/folders.js';
+import { enqueue } from '../../state/queueing.js';
 import { ensureRoom } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';

@@ -4,15 +4,19 @@ import { linkSecret, roomCode } from '../../state/address.js';
 import { changes, nodes, player } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { preview, publicLink, wallKey, wallSecret } from '../../state/links.js';
+import { showOrder, watchOrder } from '../../state/order.js';
+import { titleOf } from '../../state/queue.js';
+import { headings } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { avatar, button, fill, h, lines, live } from '../../ui/dom.js';
 import { qrCode } from '../../ui/share.js';
 import { wallLyrics } from '../player/lyrics.js';
 import { timeline } from '../player/timeline.js';
-import { activity, headcount } from './status.js';
+import { activity, headcount, origin } from './status.js';
 
 const CHECK_LINK_MS = 3_000;
+const NEXT_SONGS = 3;
 
 /** @param {import('../../types.js').Context} context */
 export async function wallView({ signal, id }) {
@@ -24,7 +28,6 @@ export async function wallView({ signal, id }) {
   const root = h('div', { id: 'wall', className: 'bare' });
   if (signal.aborted) return root;
   const row = () => (visit.current ? asRow(visit.current) : { type: 'song', id: '', title: '' });
-  const next = () => visit.entries.slice(1, 4);
   fill(
     root,
     topBar(signal),
@@ -40,31 +43,11 @@ export async function wallView({ signal, id }) {
       text(signal, activity, h('p', { className: 'news', role: 'status' })),
       text(signal, () => visit.current?.title ?? 'Nothing is playing', h('h2', { id: 'title', dir: 'auto' })),
       text(signal, () => visit.current?.artist, h('p', { className: 'by', dir: 'auto' })),
-      text(
-        signal,
-        () =>
-          visit.current && [`added by ${visit.current.added_by.name}`, visit.current.note].filter(Boolean).join(' · '),
-        h('p', 'quiet'),
-      ),
+      text(signal, () => visit.current && [origin(), visit.current.note].filter(Boolean).join(' · '), h('p', 'quiet')),
       wallLyrics(signal),
       timeline(signal),
     ),
-    live(
-      signal,
-      next,
-      () =>
-        next().length > 0 && [
-          h('h2', 'eyebrow', 'Up next'),
-          h(
-            'ul',
-            '',
-            next().map((entry) =>
-              h('li', '', cover(asRow(entry), 'medium'), lines(entry.title, entry.artist, entry.added_by.name)),
-            ),
-          ),
-        ],
-      h('div', 'next'),
-    ),
+    upNext(signal),
     guestLink(signal, secret),
     stayAwake(signal),
   );
@@ -73,6 +56,32 @@ export async function wallView({ signal, id }) {
 
 /** @param {AbortSignal} signal @param {() => string | undefined | null} read @param {HTMLElement} element */
 const text = (signal, read, element) => live(signal, read, read, element);
+
+/** @param {AbortSignal} signal */
+function upNext(signal) {
+  const [root, isNew] = [h('ul', 'next'), changes()];
+  let loads = 0;
+  const load = async () => {
+    const own = ++loads;
+    const order = await showOrder(0, NEXT_SONGS);
+    const titles = order.isWhole ? headings(order) : [{ title: 'Up next', at: 0 }];
+    if (own !== loads || !isNew([order.rows, titles])) return;
+    const items = order.rows.map((row) => {
+      const title = titles.find(({ at }) => at === row.at)?.title;
+      const names = lines(
+        titleOf(row),
+        row.upvotes > 0 && `▲ ${row.upvotes}`,
+        row.section !== 'list' && row.by,
+        row.song.artist,
+      );
+      return h('li', '', title && h('h2', 'eyebrow', title), cover(row.song, 'medium'), names);
+    });
+    fill(root, items);
+  };
+  watchOrder(signal, load);
+  load();
+  return root;
+}
 
 /** @param {AbortSignal} signal */
 function topBar(signal) {

@@ -1,0 +1,228 @@
+// Lists and requests: Ann listens alone, then starts a jam with two guests.
+
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { copyCollection } from './collection.js';
+import { ann, newTab, sam, server, start, stop, visited } from './pair.js';
+import { HOSTILE } from './words.js';
+
+let collection, blue, kim, broken;
+
+/** Each step builds on the previous one. */
+const step = (title, run) =>
+  test(title, async () => {
+    assert.ok(!broken, 'an earlier step failed');
+    broken = true;
+    await run();
+    broken = false;
+  });
+
+const find = async (words, type) => (await ann.rpc('Catalog/Search', { words, type })).rows[0];
+const open = async (tab, title, type) => {
+  await tab.go(`/${type}/${(await find(title, type)).id}`);
+  await tab.says('h1', title);
+};
+const order = async () => ann.rpc('Order/Show', { room: await visited(ann, 'code'), limit: 500 });
+const titles = (rows) => rows.map((row) => (row.song ?? row).title);
+const begins = (tab, wanted, selector = '#queue') =>
+  tab.waitFor(
+    `${selector} to begin with ${wanted}`,
+    (selector, wanted) => {
+      const shown = document.querySelectorAll(`${selector} :is(h2, h3, b)`);
+      return wanted.every((text, at) => shown[at].textContent === text);
+    },
+    selector,
+    wanted,
+  );
+
+before(async () => {
+  collection = copyCollection(server.dir);
+  blue = collection.albums.find(({ title }) => title === 'Blue Hour').titles;
+  await start();
+});
+after(stop);
+
+step('an album plays from the clicked song, goes back from there, and shuffles as a whole', async () => {
+  await open(ann, 'Blue Hour', 'album');
+  await ann.tap('#view .main', blue[4]);
+  await begins(ann, ['Next from Blue Hour', ...blue.slice(5)]);
+  await ann.says('.now-card', 'from Blue Hour');
+  await ann.tap('#back');
+  await ann.says('#title', blue[3]);
+  await ann.tap('#shuffle[aria-pressed=false]');
+  await ann.says('#queue .part', '13 songs · shuffled');
+  const shuffled = titles((await order()).rows);
+  assert.deepEqual([...shuffled, blue[3]].sort(), [...blue].sort());
+  await begins(ann, ['Next from Blue Hour', ...shuffled.slice(0, 10)]);
+  await ann.tap('#shuffle[aria-pressed=true]');
+  await ann.lists('#queue', blue.slice(4));
+});
+
+step('the library plays in its sort order, and its last rows can be removed, moved and played', async () => {
+  const total = collection.songs.length;
+  const byYear = async (offset) =>
+    titles((await ann.rpc('Catalog/List', { type: 'song', order: 'year', offset, limit: 5 })).rows);
+  const [first, last] = [await byYear(0), await byYear(total - 5)];
+  await ann.go('/library/songs?order=year');
+  await ann.says('#total');
+  await ann.tap('#view .main', first[1]);
+  await ann.says('#toast', 'Playing All songs instead of Blue Hour');
+  await begins(ann, ['Next from All songs', ...first.slice(2)]);
+  await ann.choose('More about the queue', 'Save as a playlist', '#panel');
+  await ann.fill('#name', `${HOSTILE}\n`);
+  await ann.says('#toast', 'Saved to');
+  assert.equal(
+    (await ann.rpc('Playlists/List')).playlists.find(({ row }) => row.title === HOSTILE).row.songs,
+    total - 1,
+  );
+
+  await ann.run(() => document.getElementById('panel').scrollTo(0, 1e6));
+  await ann.choose(`More about ${last[3]}`, 'Remove from the queue', '#queue');
+  await ann.says('#panel h2', `${total - 3}`);
+  await ann.choose(`More about ${last[0]}`, 'Play next', '#queue');
+  await ann.says('#toast', 'is number 1 now');
+  assert.equal(titles((await order()).rows)[0], last[0]);
+  await ann.waitFor(
+    'the row to leave',
+    (title) => !document.getElementById('queue').textContent.includes(title),
+    last[0],
+  );
+  await ann.page.mouse.click(...(await ann.point('#queue b', last[1])), { count: 2 });
+  await ann.says('#title', last[1]);
+  await ann.lists('#queue', [last[2], last[4]]);
+});
+
+step('other views play on in the order that they show', async () => {
+  const { artists, genres } = await find('Blue Hour', 'album');
+  const views = [
+    [`/artist/${artists[0].id}`, artists[0].name],
+    [`/genre/${genres[0].id}`, genres[0].name],
+    ['/library/songs?order=random', 'Library', 'All songs'],
+    [`/j/${await visited(ann, 'code')}/played`, 'Played'],
+  ];
+  for (const [path, heading, name = heading] of views) {
+    await ann.go(path);
+    await ann.says('h1', heading);
+    await ann.says('.song-row:nth-child(5)');
+    const shown = await ann.run(() => [...document.querySelectorAll('.song-row b')].map((it) => it.textContent));
+    await ann.tap('.song-row:nth-child(2) .main');
+    await begins(ann, [`Next from ${name}`, ...shown.slice(2, 5)]);
+  }
+});
+
+step('search results, likes and a playlist play as lists, and their names stay text', async () => {
+  const { rows } = await ann.rpc('Catalog/Search', { words: 'okonde', type: 'song' });
+  await ann.go('/search?q=okonde&type=song');
+  await ann.tap('#found .main', rows[2].title);
+  await begins(ann, ['Next from Search: okonde', ...titles(rows.slice(3, 8))]);
+
+  for (const { id } of rows.slice(10, 14)) await ann.rpc('Playlists/Like', { ids: [id] });
+  const liked = titles((await ann.rpc('Playlists/Show', { playlist: 'likes' })).entries);
+  await ann.tap('#tab-heart');
+  await ann.tap('#entries .main', liked[1]);
+  await ann.lists('#queue', liked.slice(2));
+
+  await ann.tap('nav a', HOSTILE);
+  await ann.says('h1', HOSTILE);
+  await ann.tap('#entries li:nth-child(3) .main');
+  await ann.says('#queue .part', `Next from ${HOSTILE}\n${collection.songs.length - 4} songs`);
+});
+
+step('in a new jam a guest’s “Add all” is capped, and taken back in one step', async () => {
+  await ann.tap('#open-invite', 'Start a jam');
+  const link = await ann.takeLink();
+  kim = await newTab('phone');
+  await sam.enter(link, 'Sam');
+  await kim.enter(link, 'Kim');
+  await open(sam, 'Mara Okonde', 'artist');
+  await sam.tap('#play-all', 'Add all');
+  await sam.says('#toast', '10 songs. 123 songs left out');
+  await sam.tap('#undo');
+  await sam.says('#toast', 'Removed 10 songs of Mara Okonde');
+  await open(sam, 'Blue Hour', 'album');
+  await sam.tap('#play-all', 'Add all');
+  await ann.says('#queue .part', '10 songs · people take turns');
+});
+
+step('a request takes its turn, asking again upvotes it, and the waiting time follows', async () => {
+  for (const tab of [kim, sam]) await open(tab, 'Amber Harbour', 'album');
+  await kim.tap('.plus', 'Paper Rivers');
+  await begins(ann, ['Requests', blue[0], 'Paper Rivers', blue[1]]);
+  await kim.waitFor(
+    'the model’s waiting time',
+    async (afterMs) => {
+      const { visit } = await import('/web/app/state/visit.js');
+      const minutes = Math.round((visit.current.length_ms - visit.positionMs + afterMs) / 60_000);
+      return document.querySelector('.answer:not(:empty)').textContent === `Added · plays in about ${minutes} min`;
+    },
+    (await order()).rows[1].after_ms,
+  );
+  await sam.tap('.plus', 'Paper Rivers');
+  await sam.says('.answer', 'Upvoted · plays next');
+  await kim.says('.answer', 'Added · plays next');
+  await sam.tap('#tab-queue');
+  await sam.tap('.upvote[aria-pressed=true]', '1 upvote');
+  await kim.says('.answer', 'Added · plays in about');
+  await ann.tap('.upvote[aria-pressed=false]', 'Paper Rivers');
+  await begins(sam, ['Requests', 'Paper Rivers', blue[0]]);
+  await sam.says('#queue .wait', 'in about');
+  await sam.audit('requests');
+});
+
+step('a DJ’s list keeps the requests, and undo restores a clear, at no cost to a page without the queue', async () => {
+  await kim.tap('#tab-library');
+  await kim.says('#total');
+  const fetched = [];
+  kim.page.on('request', (request) => request.url().includes('/Order/') && fetched.push(request.url()));
+  await open(ann, 'Mara Okonde', 'artist');
+  await ann.tap('.hero button', 'Shuffle');
+  await ann.says('#toast', `Playing Mara Okonde instead of ${HOSTILE}`);
+  await sam.says('.now-card', 'from Mara Okonde');
+  const state = ({ rows, list }) => [
+    list,
+    rows.map(({ song, section, by, upvotes }) => [song.id, section, by, upvotes]),
+  ];
+  const earlier = await order();
+  assert.deepEqual([earlier.requests, earlier.from_list, earlier.list.shuffle], [11, 132, true]);
+  await ann.audit('requests and a list');
+  await ann.choose('More about the queue', 'Clear', '#panel');
+  await ann.lists('#queue', []);
+  await ann.tap('#undo');
+  await ann.says('#toast', 'Restored');
+  assert.deepEqual(state(await order()), state(earlier));
+  await sam.choose(`More about ${blue[1]}`, 'Remove all of Blue Hour');
+  await begins(sam, ['Requests', 'Paper Rivers', 'Next from Mara Okonde']);
+  assert.deepEqual(fetched, []);
+});
+
+step('a song of the list becomes a request when it is moved ahead of one', async () => {
+  const [, moved, next] = titles((await order()).rows);
+  await begins(ann, ['Requests', 'Paper Rivers', 'Next from Mara Okonde', moved]);
+  await ann.page.focus('#queue li:nth-child(4) .grip');
+  await ann.page.keyboard.press('ArrowUp');
+  await kim.go(`/j/${await visited(kim, 'code')}/screen`);
+  await begins(kim, ['Requests', moved, 'Paper Rivers', 'Next from Mara Okonde', next], '#wall .next');
+  await kim.audit('wall');
+  await sam.audit('two sections');
+});
+
+step('a vote to skip can be withdrawn', async () => {
+  await sam.tap('#vote', 'Vote to skip');
+  await ann.says('#activity', '1 of 2 votes');
+  await sam.tap('#vote[aria-pressed=true]');
+  await sam.says('#vote', 'Vote to skip');
+});
+
+step('without a connection the queued entries show, and afterwards the whole order', async () => {
+  await server.kill();
+  await sam.lacks('#queue .part');
+  await begins(sam, titles((await visited(sam, 'entries')).slice(1, 6)));
+  await server.start();
+  await sam.says('#queue .part', '131 songs');
+});
+
+test('nothing went wrong meanwhile', () =>
+  assert.deepEqual(
+    [ann, sam, kim].flatMap((tab) => tab.problems),
+    [],
+  ));

@@ -1,0 +1,158 @@
+// Reading and editing all that the room will play. The socket carries only the queued entries, so views fetch what they show.
+
+import { counted, duration } from '../ui/format.js';
+import { changed, nodes, rpc, watch } from './app.js';
+import { asRow } from './catalog.js';
+import { connectedRoom } from './commands.js';
+import { visit } from './visit.js';
+
+/** @import {Entry, Failure} from '../api.js' */
+/** @import {OrderPage, OrderRow} from '../wire.js' */
+/** @typedef {Omit<OrderRow, 'song'> & {song: import('../types.js').Row, at: number}} Waiting `at` is 0 for the next song. */
+/** @typedef {Omit<OrderPage, 'revision' | 'current' | 'rows'> & {rows: Waiting[], isWhole: boolean}} Order Unless `isWhole`, it has only entries. */
+
+const ROWS = { near: 20, max: 500 };
+/** The pause between fetches grows with the room, since each change reaches everybody at once. */
+const PAUSE_MS = { least: 200, perMember: 40 };
+const PAGES_KEPT = 20;
+const RETRY_MS = 3_000;
+
+/** Counts this page's reasons to fetch again without a pause. */
+let generation = 0;
+let retry = 0;
+/** @type {{version: string, pages: Map<string, Promise<Order>>}} */
+let cache = { version: '', pages: new Map() };
+
+const isLost = () => visit.room?.link === 'lost';
+const version = () => [visit.code, visit.state?.revision, visit.current?.entry, isLost(), generation].join();
+
+function invalidate() {
+  generation += 1;
+  changed();
+}
+
+function retryLater() {
+  clearTimeout(retry);
+  retry = setTimeout(invalidate, RETRY_MS);
+}
+
+/** Calls `refresh` after the order may have changed, while the page is visible. @param {AbortSignal} signal @param {() => unknown} refresh */
+export function watchOrder(signal, refresh) {
+  let seen = { version: version(), generation, untilMs: 0 };
+  watch(signal, () => {
+    if (seen.version === version() || (seen.generation === generation && performance.now() < seen.untilMs)) return;
+    const pauseMs = Math.max(PAUSE_MS.least, PAUSE_MS.perMember * (visit.state?.members.length ?? 0));
+    seen = { version: version(), generation, untilMs: performance.now() + pauseMs };
+    refresh();
+  });
+}
+
+/** Never rejects: without an answer it has the entries from the socket. @param {number} offset @param {number} limit */
+export function showOrder(offset = 0, limit = ROWS.near) {
+  if (cache.version !== version() || cache.pages.size > PAGES_KEPT) cache = { version: version(), pages: new Map() };
+  const key = `${offset} ${limit}`;
+  const page = cache.pages.get(key) ?? load(offset, limit);
+  cache.pages.set(key, page);
+  return page;
+}
+
+/** @param {number} offset @param {number} limit @returns {Promise<Order>} */
+async function load(offset, limit) {
+  try {
+    if (!isLost()) return (await loadWhole(offset, limit)) ?? (await loadEntries(offset, limit));
+  } catch {
+    retryLater();
+  }
+  return knownEntries(offset, limit);
+}
+
+/** Null below feature level 12. @param {number} offset @param {number} limit @returns {Promise<Order | null>} */
+async function loadWhole(offset, limit) {
+  const { state, code } = visit;
+  // An older node has neither the field nor the route.
+  if (state?.list === undefined) return null;
+  const page = await rpc('Order/Show', { room: code, offset, limit }).catch(nullIfLevelNeeded);
+  if (page && page.revision < state.revision) retryLater();
+  return page && { ...page, rows: page.rows.map((row, index) => ({ ...row, at: offset + index })), isWhole: true };
+}
+
+/** @param {Failure} failure */
+export function nullIfLevelNeeded(failure) {
+  if (failure.code === 'level_needed') return null;
+  throw failure;
+}
+
+/** @param {number} offset @param {number} limit */
+async function loadEntries(offset, limit) {
+  const { state, code, current } = visit;
+  if (!state || state.entries_total === state.entries.length) return knownEntries(offset, limit);
+  const { entries, total } = await nodes.post('/web/queue', { room: code, offset: offset + 1 });
+  return ofEntries(
+    entries.slice(0, limit),
+    offset,
+    total - 1,
+    (entries[0]?.before_ms ?? 0) - (current?.length_ms ?? 0),
+  );
+}
+
+/** @param {number} offset @param {number} limit */
+function knownEntries(offset, limit) {
+  const order = ofEntries(visit.entries.slice(1), 0, visit.entries.length - 1, 0);
+  return { ...order, rows: order.rows.slice(offset, offset + limit) };
+}
+
+/** @param {Entry[]} entries @param {number} offset @param {number} total @param {number} firstMs @returns {Order} */
+function ofEntries(entries, offset, total, firstMs) {
+  let endMs = firstMs;
+  const rows = entries.map((entry, index) => {
+    const { added_by: by } = entry;
+    const isPick = by.id === null && ['radio', 'autoplay'].includes(by.name);
+    const section = isPick ? 'pick' : visit.state?.list?.entries.includes(entry.entry) ? 'list' : 'request';
+    endMs += entry.length_ms;
+    return {
+      row: `${entry.entry}`,
+      at: offset + index,
+      section,
+      entry: entry.entry,
+      song: asRow(entry),
+      by: by.name,
+      own: section === 'request' && !!visit.room?.isYou(by),
+      upvotes: 0,
+      upvoted: false,
+      group: 0,
+      group_title: '',
+      note: entry.note ?? '',
+      after_ms: endMs - entry.length_ms,
+      round: null,
+    };
+  });
+  const requests = Math.max(0, total);
+  return { rows, requests, from_list: 0, picks: 0, list: null, radio: '', can_undo_clear: false, isWhole: false };
+}
+
+/** @param {(row: Waiting) => boolean} matches @param {number} near The position to look at first. */
+export async function findRequest(matches, near = 0) {
+  const among = (/** @type {Order} */ { rows }) => rows.find((row) => row.section === 'request' && matches(row));
+  const start = near - (near % (ROWS.near / 2));
+  const from = Math.max(0, start - ROWS.near / 2);
+  const first = await showOrder(from);
+  let found = among(first);
+  for (let offset = from === 0 ? ROWS.near : 0; !found && offset < first.requests; offset += ROWS.max)
+    found = among(await showOrder(offset, Math.min(ROWS.max, first.requests - offset)));
+  return found;
+}
+
+/** Rejects with a failure. @param {string} action As in `EditOrderRequest`. */
+export async function editOrder(action, row = '', before = '') {
+  const reply = await rpc('Order/Edit', { room: connectedRoom().code, action, row, before });
+  invalidate();
+  return reply;
+}
+
+/** Such as "in about 12 min". Empty if the song is passed over for now. @param {Waiting} row */
+export function waitOf({ at, after_ms: afterMs }) {
+  if (afterMs === null) return '';
+  if (!visit.isPlaying || visit.state?.repeat === 'one') return `after ${counted(at + 1, 'song')}`;
+  const leftMs = (visit.current?.length_ms ?? 0) - visit.positionMs;
+  return `in about ${duration(Math.max(60_000, leftMs + afterMs))}`;
+}

@@ -1,0 +1,195 @@
+// Requesting songs and starting lists, and saying what came of it.
+
+import { explainCommand } from '../texts.js';
+import { counted } from '../ui/format.js';
+import { confirm, toast } from '../ui/overlays.js';
+import { rpc, watch } from './app.js';
+import { resolve } from './catalog.js';
+import { command } from './commands.js';
+import { editOrder, findRequest, nullIfLevelNeeded, showOrder, waitOf, watchOrder } from './order.js';
+import { ensureRoom } from './rooms.js';
+import { visit } from './visit.js';
+
+/** @import {Among, Row} from '../types.js' */
+/** @import {Waiting} from './order.js' */
+/** @typedef {Omit<import('../calls.js').Request<'Library/Queue'>, 'when'> & {when?: 'now' | 'next' | 'end'}} Placement */
+/** @typedef {Partial<import('../wire.js').QueueReply> & {entry: number}} Queued */
+/** @typedef {(text: string) => boolean} Say Shows an outcome on a song's row. False: the row has left the page. */
+
+const STATE_TIMEOUT_MS = 3_000;
+/** Of the songs that a request names one by one. Some come from before the first, for *Previous*. */
+const CHOSEN = { max: 1_000, earlier: 100, page: 500 };
+/** A title has 300 bytes at most. */
+const TITLE_CHARS_MAX = 75;
+
+/**
+ * Rejects with a failure. Resolves once the room's state shows the entry.
+ * @param {Row} row
+ * @param {Placement} placement
+ * @returns {Promise<Queued>}
+ */
+export async function enqueue(row, { when = 'end', ...more } = {}) {
+  const room = await ensureRoom();
+  const [wasEmpty, isTrack] = [!visit.current, row.id.startsWith('track-')];
+  const reply = isTrack
+    ? await room.send({ kind: 'enqueue', track: row.id.slice('track-'.length), next: when !== 'end' })
+    : await rpc('Library/Queue', { room: room.code, id: row.id, when, ...more });
+  await new Promise((done) => {
+    const check = () => (room.state?.revision ?? 0) >= reply.revision && done(null);
+    room.addEventListener('change', check, { signal: AbortSignal.timeout(STATE_TIMEOUT_MS) });
+    setTimeout(done, STATE_TIMEOUT_MS);
+    check();
+  });
+  if (room !== visit.room) return reply;
+  if (isTrack && when === 'now' && !wasEmpty) await command({ kind: 'jump', entry: reply.entry });
+  else if (wasEmpty && !visit.isPlaying && room.may('pause')) await command({ kind: 'play', entry: reply.entry });
+  return reply;
+}
+
+/** Queues for a tap, and reports the outcome. @param {Row} row @param {Placement & {among?: Among}} placement @param {Say} [say] */
+export async function submit(row, { among, ...placement } = {}, say = () => false) {
+  try {
+    if (placement.when === 'now' || row.id === 'library') {
+      tell(say, 'Starting…');
+      if (!(among && (await playAmong(row, among)))) announce(await enqueue(row, placement), placement.when === 'now');
+      tell(say, '');
+    } else if (row.type !== 'song') await requestAll(row, placement);
+    else if (await isWanted(row, placement, say)) await requestSong(row, placement, say);
+  } catch (failure) {
+    tell(say, explainCommand(failure));
+    toast(explainCommand(failure));
+  }
+}
+
+/** @param {Queued} reply @param {boolean} isNow */
+function announce({ title = 'the list', replaced }, isNow, limit = '') {
+  const instead = replaced && replaced !== title ? ` instead of ${replaced}` : '';
+  if (!isNow) toast(`Playing ${title} after the requests${instead && `,${instead}`}`);
+  else if (instead || limit) toast(`Playing ${title}${instead}${limit}`);
+}
+
+/** Plays songs that only the page knows as a list. False if they cannot be one. @param {Row} song @param {Among} among */
+async function playAmong(song, { title, songs, index }) {
+  const { id } = await resolve(song);
+  if (!id.startsWith('song-')) return false;
+  const { rows, offset, total } = await rowsAround(songs, index);
+  const known = (await Promise.all(rows.map(resolve)))
+    .map((row, at) => ({ id: row.id, distance: Math.abs(offset + at - index) }))
+    .filter((row) => row.id.startsWith('song-'));
+  // A history has songs twice, and may have grown since it was shown.
+  const [first] = known.filter((row) => row.id === id).sort((a, b) => a.distance - b.distance);
+  if (!first) return false;
+  const list = { type: 'list', id: '', title: [...title.replace(/\p{Cc}/gu, ' ')].slice(0, TITLE_CHARS_MAX).join('') };
+  const chosen = { ids: known.map((row) => row.id), title: list.title, first_entry: known.indexOf(first) + 1 };
+  const reply = await enqueue(list, { when: 'now', ...chosen }).catch(nullIfLevelNeeded);
+  if (reply) announce(reply, true, total > rows.length ? ` · limited to ${counted(known.length, 'song')}` : '');
+  return !!reply;
+}
+
+/** @param {Among['songs']} songs @param {number} index */
+async function rowsAround(songs, index) {
+  /** @type {import('../types.js').Source<Row>} */
+  const source = Array.isArray(songs)
+    ? async (from, limit) => ({ rows: songs.slice(from, from + limit), total: songs.length })
+    : songs;
+  const head = await source(0, CHOSEN.page);
+  const { total } = head;
+  const offset = Math.max(0, Math.min(index - CHOSEN.earlier, total - CHOSEN.max));
+  const starts = [offset, offset + CHOSEN.page].filter((start) => start < total);
+  const pages = await Promise.all(starts.map((start) => (start === 0 ? head : source(start, CHOSEN.page))));
+  return { rows: pages.flatMap((page) => page.rows), offset, total };
+}
+
+/** An undo must not reach into a room that was opened since. @param {() => unknown} undo */
+export function inThisRoom(undo) {
+  const { room } = visit;
+  return () => room === visit.room && undo();
+}
+
+/** @param {Row} list @param {Placement} placement */
+async function requestAll(list, placement) {
+  const { row, following = 0, left_out: leftOut = 0 } = await enqueue(list, placement);
+  const limit = leftOut > 0 ? `. ${counted(leftOut, 'song')} left out: no more may wait at once` : '';
+  const undo = !!row && (await showOrder()).isWhole && inThisRoom(() => removeGroup(row, list.title));
+  toast(`Added ${list.title} · ${counted(following + 1, 'song')}${limit}`, undo);
+}
+
+/** Takes back all that was requested together with a row. @param {string} row @param {string} title */
+export async function removeGroup(row, title) {
+  toast(`Removed ${counted((await editOrder('remove_group', row)).count, 'song')} of ${title}`);
+}
+
+/** @param {Row} song @param {Placement} placement @param {Say} say */
+async function requestSong(song, placement, say) {
+  tell(say, 'Adding…');
+  const { entry, row = '' } = await enqueue(song, placement);
+  toast(
+    `Added ${song.title}`,
+    inThisRoom(() => command({ kind: 'remove', entry })),
+  );
+  await followWait(say, 'Added', {
+    row,
+    entry,
+    at: Math.max(0, visit.entries.findIndex((it) => it.entry === entry) - 1),
+  });
+}
+
+/** Upvotes another person's request for the song instead, and asks before any other duplicate. @param {Row} song @param {Placement} placement @param {Say} say */
+async function isWanted({ title, artist, track }, { when }, say) {
+  const isSame = (/** @type {Partial<Row>} */ other) =>
+    (!!track && other.track === track) || (other.title === title && other.artist === artist);
+  const ask = (/** @type {string} */ about) => confirm('Already in the queue', `“${title}” ${about}.`, 'Add it again');
+  const same = await findRequest((row) => isSame(row.song));
+  if (!same) return !(visit.current && isSame(visit.current)) || ask('is the current song');
+  if (same.own || when === 'next' || !visit.may('vote') || !(await showOrder()).isWhole)
+    return ask(`was added by ${same.own ? 'you' : same.by}, and ${whenItPlays(same)}`);
+  await editOrder('upvote', same.row);
+  const withdraw = inThisRoom(() => editOrder('withdraw_upvote', same.row).then(() => tell(say, '')));
+  if (same.upvoted) toast(`You have upvoted ${title} already`);
+  else toast(`${same.by} has asked for ${title}, so you upvoted it`, withdraw);
+  await followWait(say, 'Upvoted', same);
+  return false;
+}
+
+/** @param {Waiting} row */
+function whenItPlays(row) {
+  const wait = waitOf(row);
+  return wait ? `plays ${row.at === 0 && wait.startsWith('in') ? 'next, ' : ''}${wait}` : 'waits for its folder';
+}
+
+/** @type {WeakMap<Say, AbortController>} */
+const followed = new WeakMap();
+
+/** Replaces a waiting time too. @param {Say} say @param {string} text */
+function tell(say, text) {
+  followed.get(say)?.abort();
+  return say(text);
+}
+
+/** Keeps a request's waiting time current while its row is on the page. @param {Say} say @param {string} verb @param {Pick<Waiting, 'row' | 'entry' | 'at'>} request */
+async function followWait(say, verb, request) {
+  if (!tell(say, verb)) return;
+  const [life, { room }] = [new AbortController(), visit];
+  followed.set(say, life);
+  let [last, loads, isLoaded] = [request, 0, false];
+  /** @type {Waiting | undefined} */
+  let found;
+  const draw = () => {
+    if (life.signal.aborted || !isLoaded) return;
+    const isCurrent = visit.current?.entry === last.entry;
+    const when = isCurrent ? `plays ${visit.isPlaying ? 'now' : 'first'}` : found && whenItPlays(found);
+    if (room !== visit.room || !say(when ? `${verb} · ${when}` : '')) tell(say, '');
+  };
+  const load = async () => {
+    const own = ++loads;
+    const row = await findRequest((it) => it.row === request.row || (it.entry > 0 && it.entry === last.entry), last.at);
+    if (own === loads) [found, last, isLoaded] = [row, row ?? last, true];
+    draw();
+    const isOver = !found && visit.room?.link === 'live' && visit.current?.entry !== last.entry;
+    if (own === loads && isOver) life.abort();
+  };
+  // This comes first, so that a row that has left the page causes no fetch.
+  watch(life.signal, draw);
+  watchOrder(life.signal, load);
+  await load();
+}

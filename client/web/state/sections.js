@@ -1,0 +1,33 @@
+// The sections of a room's order, laid out as one list with headings. Pure.
+
+/** @import {Order, Waiting} from './order.js' */
+/** @typedef {{section: string, title: string, count: number, at: number}} Heading `at` is the position of its first song. */
+
+export const HEADINGS_MAX = 3;
+
+/** @param {Order} order */
+export const songCount = (order) => order.requests + order.from_list + order.picks;
+
+/** Of the sections that have songs. @param {Order} order @returns {Heading[]} */
+export function headings({ isWhole, requests, from_list: listed, picks, list, radio }) {
+  const all = [
+    { section: 'request', title: 'Requests', count: requests, at: 0 },
+    { section: 'list', title: `Next from ${list?.title || 'the list'}`, count: listed, at: requests },
+    { section: 'pick', title: radio ? `Radio from ${radio}` : 'Autoplay', count: picks, at: requests + listed },
+  ];
+  return all.filter(({ count }) => isWhole && count > 0);
+}
+
+/**
+ * A page of songs and headings, which `offset` and `limit` count alike.
+ * @param {Order} order Its rows begin up to `HEADINGS_MAX` before `offset`.
+ * @param {number} offset
+ * @param {number} limit
+ * @returns {import('../types.js').Page<Heading | Waiting>}
+ */
+export function withHeadings(order, offset, limit) {
+  const [all, first] = [headings(order), order.rows[0]?.at ?? 0];
+  const rows = order.rows.flatMap((row) => [...all.filter(({ at }) => at === row.at), row]);
+  const start = offset - first - all.filter(({ at }) => at < first).length;
+  return { rows: rows.slice(start, start + limit), total: songCount(order) + all.length };
+}
