@@ -11,6 +11,7 @@ mod line;
 mod listening;
 mod notices;
 mod offline;
+mod order;
 mod outage;
 pub(crate) mod pinned;
 mod plain;

@@ -1,6 +1,7 @@
 //! Whole sessions of `jam join` on its full screen: real nodes, a real terminal, and what a person sees there.
 
 mod desktop;
+mod order;
 mod party;
 mod playlists;
 mod podcasts;

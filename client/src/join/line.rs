@@ -10,6 +10,7 @@ use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1 as wire;
 use unicode_width::UnicodeWidthStr;
 
+use super::order::{OrderWindow, origin};
 use super::sync::Sync;
 use super::{followed, keys};
 use crate::audio::{PlayerState, PlayerStatus};
@@ -34,6 +35,7 @@ const NAMES_FEW: usize = 3;
 /// All that the block shows.
 pub(super) struct LineView<'a> {
     pub room: Option<&'a Room>,
+    pub order: Option<&'a OrderWindow>,
     /// Shared time, if it is known.
     pub now: Option<SharedTime>,
     /// Who sends the room's events.
@@ -65,7 +67,7 @@ impl LineView<'_> {
             (Some(_), None) => vec!["waiting for the leader's clock".to_owned()],
             (Some(room), Some(now)) => {
                 let mut lines = self.sounding(room, now, width);
-                lines.push(next(room, now, width));
+                lines.push(next(self.order, room, now, width));
                 lines
             }
         };
@@ -100,16 +102,17 @@ impl LineView<'_> {
         };
         let mark = if sounding.playing { "▶" } else { "⏸" };
         let (at, length) = (text::clock(sounding.position), text::clock(entry.length()));
+        let whole = with_origin(self.order, room, &entry);
         let at_of = format!("{at} / {length}");
         match why {
             Some(why) if width >= SONG_MIN + at_of.width() + why.width() + 6 => {
-                vec![beside(mark, &entry, &format!("{at_of}  {why}"), width)]
+                vec![beside(mark, &entry, &whole, &format!("{at_of}  {why}"), width)]
             }
-            Some(why) => vec![beside(mark, &entry, &at_of, width), format!("  {why}")],
-            None if width < WIDTH_WITH_BAR => vec![beside(mark, &entry, &at_of, width)],
+            Some(why) => vec![beside(mark, &entry, &whole, &at_of, width), format!("  {why}")],
+            None if width < WIDTH_WITH_BAR => vec![beside(mark, &entry, &whole, &at_of, width)],
             None => {
                 let times = at.width() + length.width() + 2;
-                let song = beside(mark, &entry, "", width - times - BAR_MIN);
+                let song = beside(mark, &entry, &whole, "", width - times - BAR_MIN);
                 let bar = width - times - song.width();
                 vec![format!(
                     "{song}{at} {} {length}",
@@ -206,22 +209,25 @@ fn people(here: &[wire::Listener], unlisted: usize) -> Vec<String> {
     ]
 }
 
-/// A song and who added it, in front of what stands at the right: the song is cut where it has to be.
-fn beside(mark: &str, entry: &Entry, right: &str, width: usize) -> String {
+/// Such as `Slow Tide (from Blue Hour)`.
+fn with_origin(order: Option<&OrderWindow>, room: &Room, entry: &Entry) -> String {
+    let origin = origin(order, room, entry).map(|origin| format!(" ({origin})"));
+    text::entry_song(entry) + &origin.unwrap_or_default()
+}
+
+/// A song, `whole` if that fits, in front of what stands at the right: the song is cut where it has to be.
+fn beside(mark: &str, entry: &Entry, whole: &str, right: &str, width: usize) -> String {
     let song = text::entry_song(entry);
-    let whole = format!("{song} (added by {})", text::clean(&entry.added_by));
     let left = width.saturating_sub(mark.width() + right.width() + 3).max(SONG_MIN);
-    let song = if whole.width() <= left { whole } else { text::fit(&song, left) };
+    let song = if whole.width() <= left { whole.to_owned() } else { text::fit(&song, left) };
     format!("{mark} {song}  {right}")
 }
 
 /// The next songs, as many as have their place.
-fn next(room: &Room, now: SharedTime, width: usize) -> String {
+fn next(order: Option<&OrderWindow>, room: &Room, now: SharedTime, width: usize) -> String {
     let following = room.next_after(now, NEXT_MAX);
     let songs = |count: usize| {
-        let songs = following.iter().take(count).map(|(_, entry)| {
-            format!("{} (added by {})", text::entry_song(entry), text::clean(&entry.added_by))
-        });
+        let songs = following.iter().take(count).map(|(_, entry)| with_origin(order, room, entry));
         format!("  next: {}", songs.collect::<Vec<_>>().join(" · "))
     };
     let Some((_, first)) = following.first() else {

@@ -1,6 +1,7 @@
 //! What both faces of `jam join` share: the listener, its news in words, and what ends it.
 
 use std::future::pending;
+use std::ops::Range;
 use std::time::Duration;
 
 use jam_proto::author::Author;
@@ -10,6 +11,7 @@ use tokio::time::{Instant, sleep_until};
 use super::device::Device;
 use super::expelled;
 use super::notices::Notices;
+use super::order::{OrderNotices, OrderReader};
 use super::presence::Here;
 use super::summary::Summary;
 use crate::error::Failure;
@@ -39,7 +41,10 @@ pub(super) struct Listening {
     pub summary: Summary,
     /// Why no leader's clock is heard, while none is.
     pub unheard: Option<Unheard>,
+    pub order: OrderReader,
     notices: Notices,
+    /// `None`: programs get every event, at once.
+    order_notices: Option<OrderNotices>,
 }
 
 impl Listening {
@@ -51,7 +56,9 @@ impl Listening {
         is_json: bool,
     ) -> Self {
         let (summary, notices) = (Summary::default(), Notices::new(is_json));
-        Self { listener, device, user, here, summary, unheard: None, notices }
+        let order = OrderReader::new(listener.nodes().clone(), user.name().to_owned());
+        let order_notices = (!is_json).then(OrderNotices::default);
+        Self { listener, device, user, here, summary, unheard: None, order, notices, order_notices }
     }
 
     /// Runs a face until it ends, the time is over or a signal comes.
@@ -79,11 +86,12 @@ impl Listening {
         ended.map_err(|failure| expelled::explain(failure, self.listener.room().as_deref()))
     }
 
-    /// As [`Listener::next`]. It also returns when the device has something new.
+    /// As [`Listener::next`]. It also returns when the device or the order has something new.
     pub async fn next(&mut self, within: Duration) -> Result<Option<News>, Failure> {
         let news = tokio::select! {
             news = self.listener.next(within) => news?,
             () = self.device.changed() => None,
+            () = self.order.changed() => None,
         };
         self.device.step(&self.listener);
         Ok(news)
@@ -96,7 +104,29 @@ impl Listening {
             News::Leader { .. } => self.unheard = None,
             _ => {}
         }
-        self.notices.of(news, self.listener.room().as_deref())
+        let lines = self.notices.of(news, self.listener.room().as_deref());
+        let (News::Happened(event), Some(notices)) = (news, &mut self.order_notices) else {
+            return lines;
+        };
+        let now_ns = self.listener.nodes().dialer().world().clock.raw_ns();
+        lines.into_iter().for_each(|words| notices.push(event, words, now_ns));
+        self.due_lines(now_ns)
+    }
+
+    /// Keeps the first rows of the order and the `visible` ones up to date. Programs need none.
+    pub fn follow_order(&mut self, look: &ListenerSnapshot, visible: Range<usize>) {
+        if self.order_notices.is_some() {
+            self.order.follow(look, visible);
+        }
+    }
+
+    /// The lines that have waited for the order, and are due at this raw time.
+    pub fn due_lines(&mut self, now_ns: i64) -> Vec<String> {
+        let due = self
+            .order_notices
+            .iter_mut()
+            .flat_map(|it| it.take(self.order.window.as_ref(), now_ns));
+        due.map(|(_, words)| words).collect()
     }
 
     /// Fails if the news puts the user out of the room.
@@ -110,7 +140,8 @@ impl Listening {
         self.notices.tell_all(tells_all);
         let look = self.listener.look();
         self.summary.look(&look.status, look.clock.as_ref().map(|view| view.bound_ns));
-        let mut lines = self.notices.of_status(&look.status, look.song_here, look.room.as_deref());
+        let mut lines = self.due_lines(look.raw_ns);
+        lines.extend(self.notices.of_status(&look.status, look.song_here, look.room.as_deref()));
         lines.extend(self.notices.overdue(look.raw_ns));
         (look, lines)
     }

@@ -66,6 +66,7 @@ impl Face for Plain<'_> {
         while let Some(news) = listening.listener.waiting_news() {
             self.tell(listening.hear(&news));
         }
+        self.tell(listening.due_lines(i64::MAX));
         if let Ok(Err(failure)) = timeout(LAST_EDIT_TIMEOUT, self.controls.finish()).await {
             self.screen.tell(format!("! {failure}"));
         }
@@ -94,6 +95,7 @@ impl<'a> Plain<'a> {
         // In the background there is none, and a shell may have brought this process back.
         let is_live = self.screen.come_alive();
         let (look, lines) = listening.look(!is_live || self.in_detail);
+        listening.follow_order(&look, 0..0);
         self.tell(lines);
         self.tell(listening.device.take_lines());
         let sync = Sync { clock: look.clock.as_deref(), raw_ns: look.raw_ns, status: &look.status };
@@ -107,6 +109,7 @@ impl<'a> Plain<'a> {
             let here = listening.here.borrow();
             let line = LineView {
                 room: look.room.as_deref(),
+                order: listening.order.window.as_deref(),
                 now: look.now,
                 followed: look.followed,
                 unheard: listening.unheard.as_ref(),

@@ -25,6 +25,7 @@ mod lyrics;
 mod messages;
 mod model;
 pub(super) mod offline;
+mod order;
 mod people;
 mod podcasts;
 mod queue;
@@ -40,7 +41,8 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use crossterm::event::{Event, MouseEventKind};
-use futures_util::future::OptionFuture;
+use futures_util::FutureExt;
+use futures_util::future::{LocalBoxFuture, OptionFuture};
 use ratatui::buffer::Buffer;
 use tokio::time::{Instant, timeout};
 
@@ -60,6 +62,7 @@ use fetches::Fetches;
 use jobs::Jobs;
 use keymap::Keymap;
 use model::{Effect, Model};
+use order::changes::{Outcome, Sender};
 use theme::{Depth, Theme};
 
 /// The least time between two frames. It leaves each key of a keyboard that repeats at 60 Hz a frame of its own.
@@ -94,6 +97,9 @@ pub(super) struct Tui<'a> {
     output: Output,
     submit: Submit<'a>,
     sending: Option<Submitting<'a>>,
+    sender: Sender,
+    /// The change of the order that is being sent.
+    changing: Option<LocalBoxFuture<'a, Result<Outcome, Failure>>>,
     fetches: Fetches,
     jobs: Jobs,
     desktop: Desktop,
@@ -111,6 +117,9 @@ impl Face for Tui<'_> {
         let mut events = keys::read(true, wanted, || None);
         loop {
             let wake_at = self.show(listening)?;
+            // Keys that waited for the order may just have become edits.
+            self.send_next(listening);
+            listening.follow_order(&self.model.look, self.model.order.visible());
             let within = wake_at.saturating_duration_since(Instant::now());
             tokio::select! {
                 happened = listening.next(within) => {
@@ -132,6 +141,10 @@ impl Face for Tui<'_> {
                     self.sending = None;
                     self.model.settle(sent);
                 }
+                Some(outcome) = OptionFuture::from(self.changing.as_mut()) => {
+                    self.changing = None;
+                    self.model.settle_change(outcome);
+                }
                 Some(fetched) = self.fetches.next() => self.model.take(fetched),
                 Some(ended) = self.jobs.next() => self.model.end_job(ended),
             }
@@ -145,9 +158,9 @@ impl Face for Tui<'_> {
         let finished = timeout(LAST_EDIT_TIMEOUT, self.finish_edits(listening)).await;
         self.screen.close();
         match finished {
-            Ok(Ok(())) => {}
+            Ok(Ok(())) if self.model.waiting_keys.is_empty() => {}
             Ok(Err(failure)) => self.output.remark(&format!("! {failure}")),
-            Err(_) => self.output.remark("! your last edits are not confirmed; see `jam queue`"),
+            _ => self.output.remark("! your last edits are not confirmed; see `jam queue`"),
         }
     }
 }
@@ -172,6 +185,13 @@ impl<'a> Tui<'a> {
             screen: Screen::open_full(output),
             output,
             jobs: Jobs::new(options, &target.room, commands.run),
+            sender: Sender {
+                cluster: target.cluster.clone(),
+                room: target.room.to_string(),
+                user: user.name().to_owned(),
+                deadline: options.deadline,
+            },
+            changing: None,
             submit: (commands.submit)(options, target),
             sending: None,
             fetches: Fetches::new(
@@ -200,6 +220,7 @@ impl<'a> Tui<'a> {
             self.hear(&news, listening)?;
         }
         self.model.see(listening.listener.look());
+        self.model.see_order(listening.order.window.as_ref());
         self.model.speakers.exchange(&mut listening.device);
         self.model.hear_device(listening.device.take_lines());
         self.volume = listening.device.volume();
@@ -281,6 +302,11 @@ impl<'a> Tui<'a> {
     }
 
     fn send_next(&mut self, listening: &Listening) {
+        if self.changing.is_none()
+            && let Some(change) = self.model.changes.pending.front()
+        {
+            self.changing = Some(self.sender.clone().send(change.clone()).boxed_local());
+        }
         if self.sending.is_none()
             && let Some(command) = self.model.edits.send()
         {
@@ -292,6 +318,10 @@ impl<'a> Tui<'a> {
     async fn finish_edits(&mut self, listening: &Listening) -> Result<(), Failure> {
         loop {
             self.send_next(listening);
+            if let Some(changing) = self.changing.take() {
+                self.model.settle_change(Ok(changing.await?));
+                continue;
+            }
             let Some(sending) = self.sending.take() else { return Ok(()) };
             self.model.edits.done(&sending.await?);
         }

@@ -82,6 +82,29 @@ fn wait_for_line(log: &Path, wanted: &str) -> Result<()> {
 }
 
 #[test]
+fn the_desktop_names_the_list_and_switches_its_shuffle() -> Result<()> {
+    let (party, _) = Party::with_collection()?;
+    let log = party.path("bus.log");
+    let bus = Bus::start(&party.path("bus.conf"), &log)?;
+    let ann =
+        party.join("ann", &[("DBUS_SESSION_BUS_ADDRESS", &bus.address), ("JAM_NOTIFY", "1")])?;
+    party.jam(&["add", "--now", "--find", "Blue Hour"])?;
+    wait_for_line(&log, "from Blue Hour")?;
+    let (pid, interface) = (ann.pid()?, format!("string:{PLAYER}"));
+    bus.wait_for(pid, "Shuffle", "false")?;
+    for is_on in [true, false] {
+        let value = format!("variant:boolean:{is_on}");
+        bus.call(
+            pid,
+            &["org.freedesktop.DBus.Properties.Set", &interface, "string:Shuffle", &value],
+        )?;
+        bus.wait_for(pid, "Shuffle", &is_on.to_string())?;
+        ann.wait_for("the mode", |text| text.contains("⇄shuffle") == is_on)?;
+    }
+    Ok(())
+}
+
+#[test]
 fn the_desktop_sees_the_song_and_has_the_controls_of_the_role() -> Result<()> {
     let party = Party::start(1)?;
     let mut cover = Cursor::new(Vec::new());

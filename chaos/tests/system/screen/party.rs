@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use jam_chaos::harness::cluster::{LocalCluster, Terminal, wait_until};
 use jam_proto::level::FeatureLevel;
+use jam_testkit::collection::Collection;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -21,9 +22,22 @@ pub struct Party {
 
 impl Party {
     pub fn start(nodes: usize) -> Result<Self> {
+        Self::start_in(tempfile::tempdir()?, nodes, &[])
+    }
+
+    /// One node that has scanned the large test collection.
+    pub fn with_collection() -> Result<(Self, Collection)> {
         let dir = tempfile::tempdir()?;
+        let collection = Collection::write(dir.path())?;
+        let party = Self::start_in(dir, 1, &[&format!("--music={}", collection.music.display())])?;
+        party.cluster.jam(&["library", "scan", "--wait"])?;
+        Ok((party, collection))
+    }
+
+    fn start_in(dir: TempDir, nodes: usize, flags: &[&str]) -> Result<Self> {
+        let flags = [&["--renditions", "none"], flags].concat();
         fs::create_dir(dir.path().join("music"))?;
-        let cluster = LocalCluster::start_with(dir.path(), nodes, &["--renditions", "none"])?;
+        let cluster = LocalCluster::start_with(dir.path(), nodes, &flags)?;
         wait_until("the feature level of this build", || {
             Ok((cluster.jam(&["cluster", "status"])?["level"] == FeatureLevel::CURRENT.0)
                 .then_some(()))

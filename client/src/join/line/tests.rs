@@ -68,6 +68,7 @@ fn lines_among(
         standing: ClockStanding::default(),
     };
     LineView {
+        order: None,
         room,
         now,
         followed: None,

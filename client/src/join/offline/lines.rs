@@ -89,6 +89,7 @@ fn press(offline: &mut OfflinePlayer, key: RoomKey) -> Result<(), Failure> {
 
 fn block(look: &ListenerSnapshot, volume: Volume, with_keys: bool) -> Vec<String> {
     let view = LineView {
+        order: None,
         room: look.room.as_deref(),
         now: look.now,
         followed: None,

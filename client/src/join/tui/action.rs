@@ -64,6 +64,9 @@ pub(super) enum Action {
     Add,
     AddNext,
     Remove,
+    RemoveGroup,
+    Upvote,
+    WithdrawVote,
     Shift(Shift),
     Choose,
     Mark,
@@ -103,7 +106,7 @@ impl Action {
     /// Whether its effect depends on the rows of the view's list.
     pub fn needs_rows(self) -> bool {
         matches!(self, Self::Go(_) | Self::Mark | Self::Choose | Self::Add | Self::AddNext)
-            || matches!(self, Self::Radio | Self::Similar)
+            || matches!(self, Self::Radio | Self::Similar | Self::Upvote | Self::RemoveGroup)
             || matches!(
                 self,
                 Self::Download
@@ -133,6 +136,7 @@ const MUSIC: &[Binding] = &[
     (Action::Control(Control::Skip), "skip", &["n", ">"], "next song"),
     (Action::Control(Control::Back), "back", &["b", "<"], "previous song"),
     (Action::Control(Control::Vote), "vote", &["v"], "vote to skip"),
+    (Action::WithdrawVote, "withdraw-vote", &["V"], "withdraw that vote"),
     (Action::Control(Control::Rewind), "rewind", &["left"], "10 s back"),
     (Action::Control(Control::Forward), "forward", &["right"], "10 s ahead"),
     (Action::PreviousChapter, "previous-chapter", &["["], "previous chapter"),
@@ -144,11 +148,13 @@ const QUEUE: &[Binding] = &[
     (Action::Add, "add", &["a"], "add"),
     (Action::AddNext, "add-next", &["A"], "add as the next song"),
     (Action::Remove, "remove", &["d", "delete"], "remove"),
+    (Action::RemoveGroup, "remove-group", &["X"], "take back its album"),
+    (Action::Upvote, "upvote", &["U"], "upvote, or withdraw it"),
     (Action::Shift(Shift::Up), "move-up", &["K"], "move up"),
     (Action::Shift(Shift::Down), "move-down", &["J"], "move down"),
     (Action::Shift(Shift::Next), "move-next", &["t"], "move to the top"),
     (Action::Choose, "choose", &["enter"], "play now, add, or open"),
-    (Action::Control(Control::Shuffle), "shuffle", &["S"], "shuffle"),
+    (Action::Control(Control::Shuffle), "shuffle", &["S"], "shuffle on or off"),
     (Action::Radio, "radio", &["R"], "start a radio"),
     (Action::Undo, "undo", &["u"], "undo your last edit"),
     (Action::Invite, "invite", &["i"], "invite guests"),

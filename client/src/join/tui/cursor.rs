@@ -39,6 +39,12 @@ impl Cursor {
         self.is_pointed = false;
     }
 
+    /// The rows that can be in sight together with the selected one, and their neighbours.
+    pub fn reach(&self) -> Range<usize> {
+        let rows = self.height.get() + MARGIN;
+        self.at.saturating_sub(rows)..self.at + rows + 1
+    }
+
     /// The rows to draw, of a list that has `len`, where `height` fit.
     pub fn window(&self, len: usize, height: usize) -> Range<usize> {
         let margin = if self.is_pointed { 0 } else { MARGIN.min(height.saturating_sub(1) / 2) };

@@ -34,7 +34,10 @@ const ESCAPED_IN_PATHS: &AsciiSet =
 pub(super) struct Playing {
     pub entry: Option<Entry>,
     pub cover: Option<PathBuf>,
+    /// Who added the song, or which list it is from. `None`: that is not known yet.
+    pub origin: Option<String>,
     pub is_playing: bool,
+    pub is_shuffled: bool,
     pub position: Flicks,
     pub volume_percent: u8,
     pub may_skip: bool,
@@ -50,6 +53,7 @@ pub(super) enum Request {
     Play,
     Pause,
     Seek(SeekTo),
+    Shuffle(bool),
     /// In percent.
     Volume(u8),
 }
@@ -139,6 +143,8 @@ fn connect(player: &Player, asked: &mpsc::Sender<Request>) {
         }
     });
     let ask = asker();
+    player.connect_set_shuffle(move |_, is_on| ask(Request::Shuffle(is_on)));
+    let ask = asker();
     player.connect_set_volume(move |_, volume| {
         ask(Request::Volume((volume.clamp(0.0, 1.0) * 100.0).round() as u8));
     });
@@ -158,6 +164,7 @@ async fn update(player: &Player, now: &Playing, told_at: Instant) -> zbus::Resul
     };
     player.set_playback_status(status).await?;
     player.set_volume(f64::from(now.volume_percent) / 100.0).await?;
+    player.set_shuffle(now.is_shuffled).await?;
     player.set_can_go_next(now.may_skip).await?;
     player.set_can_go_previous(now.may_go_back).await?;
     // GNOME hides a player that can't play, and guests should see the song too.
@@ -190,13 +197,14 @@ async fn notify(mut told: watch::Receiver<Playing>) -> zbus::Result<()> {
     let (mut shown, mut replaced) = (None, 0_u32);
     loop {
         let id = |now: &Playing| now.entry.as_ref().map(|entry| entry.id);
-        let begun = told.wait_for(|now| now.is_playing && id(now) != shown).await;
+        let begun =
+            told.wait_for(|now| now.is_playing && now.origin.is_some() && id(now) != shown).await;
         let Ok(now) = begun.map(|now| now.clone()) else { return Ok(()) };
         shown = id(&now);
         let Some(entry) = now.entry else { continue };
         // The body may be read as markup.
-        let name = text::clean(&entry.added_by).replace('&', "&amp;").replace('<', "&lt;");
-        let (summary, body) = (text::entry_song(&entry), format!("added by {name}"));
+        let body = now.origin.unwrap_or_default().replace('&', "&amp;").replace('<', "&lt;");
+        let summary = text::entry_song(&entry);
         let (actions, hints) = (Vec::<&str>::new(), HashMap::<&str, Variant>::new());
         let fields = ("Jam", replaced, "audio-x-generic", summary, body, actions, hints, -1_i32);
         let path = "/org/freedesktop/Notifications";

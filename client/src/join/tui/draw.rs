@@ -7,6 +7,7 @@ mod health;
 mod library;
 mod lyrics;
 mod now;
+mod order;
 mod overlay;
 mod people;
 mod queue;
@@ -42,7 +43,10 @@ pub(super) fn draw(model: &Model, cells: &mut Buffer) -> (Option<Position>, Vec<
         (_, None) => canvas.text(area, "joining: waiting for the room", model.theme.muted),
         (View::Now, _) if model.lyrics.is_enlarged => lyrics::draw(&mut canvas, model, area),
         (View::Now, Some(room)) => now::draw(&mut canvas, model, room, area),
-        (View::Queue, Some(room)) => queue::draw(&mut canvas, model, room, area),
+        (View::Queue, Some(room)) => match model.order.shown() {
+            Some(window) => order::draw(&mut canvas, model, room, window, area),
+            None => queue::draw(&mut canvas, model, room, area),
+        },
         (View::People, Some(room)) => people::draw(&mut canvas, model, room, area),
     }
     canvas.finish()

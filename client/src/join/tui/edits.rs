@@ -20,6 +20,7 @@ use crate::print::text;
 
 /// Each event has all pending edits folded in anew, and each edit takes a round trip.
 pub(super) const PENDING_MAX: usize = 200;
+pub(super) const CURRENT_STAYS: &str = "the current song stays first; skip it, or move others";
 const NO_ROOM: &str = "the room is not known yet; try again in a moment";
 
 /// One command, and what belongs to it.
@@ -96,6 +97,8 @@ pub(super) struct Edits {
     answered: Revision,
     /// What takes the last batch back, from its end on.
     undo: Vec<Edit>,
+    /// The nodes derive the queue from an order, of which the room holds only a part.
+    is_ordered: bool,
 }
 
 impl Edits {
@@ -110,7 +113,22 @@ impl Edits {
             batch: 0,
             answered,
             undo,
+            is_ordered: false,
         }
+    }
+
+    /// Says whether the queue is derived from an order. The undo from before no longer holds.
+    pub fn set_ordered(&mut self, is_ordered: bool) {
+        self.is_ordered = is_ordered;
+        self.forget_undo();
+    }
+
+    pub fn forget_undo(&mut self) {
+        self.undo.clear();
+    }
+
+    pub fn answered(&self) -> Revision {
+        self.answered
     }
 
     /// The room to show.
@@ -135,7 +153,11 @@ impl Edits {
 
     /// Takes an event, before the room that has it.
     pub fn hear(&mut self, event: &Event) {
-        if event.revision <= self.answered {
+        // A list is refilled in the name of who started it.
+        let is_adding = self.in_flight().is_some_and(|at| self.pending[at].edit.song.is_some());
+        let may_be_refill =
+            self.is_ordered && !is_adding && matches!(event.kind, EventKind::Enqueued { .. });
+        if event.revision <= self.answered || may_be_refill {
             return;
         }
         if event.by != self.user {
@@ -290,9 +312,15 @@ impl Edits {
                 return Err("that song is still being added; try again in a moment".to_owned());
             }
             self.expect_right_in(&room, &edit.command, at)?;
-            apply(&mut room, &self.user, edit, at).map_err(|rejection| why_not(&rejection))?;
+            if self.can_predict(edit) {
+                apply(&mut room, &self.user, edit, at).map_err(|rejection| why_not(&rejection))?;
+            }
         }
         Ok(())
+    }
+
+    fn can_predict(&self, edit: &Edit) -> bool {
+        !(self.is_ordered && matches!(edit.command, Command::Back { .. } | Command::Shuffle { .. }))
     }
 
     fn predict(&mut self) {
@@ -301,7 +329,8 @@ impl Edits {
             .retain(|it| !matches!(it.stage, Stage::Done(at) if at <= committed.revision()));
         let (pending, provisional) = Default::default();
         let mut shown = Prediction { room: committed.clone(), pending, provisional };
-        let open = self.pending.iter().filter(|pending| pending.stage != Stage::Seen);
+        let open =
+            self.pending.iter().filter(|it| it.stage != Stage::Seen && self.can_predict(&it.edit));
         let dragged = self.dragged.iter().map(|edit| (edit, committed.last_effective()));
         for (edit, at) in open.map(|pending| (&pending.edit, pending.at)).chain(dragged) {
             // What the room refuses by now is not shown. The cluster's answer will say why.
@@ -359,7 +388,7 @@ fn why_not(rejection: &Rejection) -> String {
         Rejection::EntryUnknown(_) => "that song has left the queue",
         Rejection::NotCurrent { .. } => "the room has moved on to another song",
         Rejection::AlreadySkipped(_) => "that song is already skipped",
-        Rejection::EntryCurrent(_) => "the current song stays first; skip it, or move others",
+        Rejection::EntryCurrent(_) => CURRENT_STAYS,
         other => return other.to_string(),
     }
     .to_owned()

@@ -29,7 +29,7 @@ pub(super) enum Purpose {
     /// Its only line is a link.
     Invite,
     /// The room's events tell what came of it.
-    Add,
+    Edit,
     Other,
 }
 
@@ -59,8 +59,9 @@ impl Jobs {
     pub fn start(&mut self, verb: AnyVerb) {
         let purpose = match &verb {
             AnyVerb::Core(Verb::Person(PersonVerb::Invite(_))) => Purpose::Invite,
-            AnyVerb::AddItems(args) if !args.dry_run => Purpose::Add,
-            AnyVerb::Core(Verb::Add(args)) if !args.dry_run => Purpose::Add,
+            AnyVerb::AddItems(args) if !args.dry_run => Purpose::Edit,
+            AnyVerb::Core(Verb::Add(args)) if !args.dry_run => Purpose::Edit,
+            AnyVerb::Core(Verb::Clear(_)) => Purpose::Edit,
             _ => Purpose::Other,
         };
         let options = Options { quiet: purpose == Purpose::Invite, ..self.options.clone() };

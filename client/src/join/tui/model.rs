@@ -5,9 +5,11 @@ mod answers;
 mod controls;
 mod input;
 mod mouse;
+mod order;
 mod playlists;
 
 use std::cell::Cell;
+use std::collections::VecDeque;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,12 +33,15 @@ use super::keymap::Keymap;
 use super::library::Library;
 use super::lyrics::LyricsPane;
 use super::messages::{Log, Toasts, Tone};
+use super::order::OrderList;
+use super::order::changes::Changes;
 use super::people::{self, Person};
 use super::queue::QueueList;
 use super::speakers::Speakers;
 use super::theme::Theme;
 use crate::cli::AnyVerb;
 use crate::join::notices::event_text;
+use crate::join::order::{OrderNotices, origin};
 use crate::join::sync::Sync;
 use crate::join::volume::Volume;
 use crate::listener::ListenerSnapshot;
@@ -108,6 +113,10 @@ pub(super) struct Model {
     pub prompt: Option<Prompt>,
     pub overlay: Option<Overlay>,
     pub queue: QueueList,
+    pub order: OrderList,
+    pub changes: Changes,
+    /// Keys for the order that wait for a change or for rows.
+    pub waiting_keys: VecDeque<Action>,
     pub library: Library,
     pub lyrics: LyricsPane,
     pub people_cursor: Cursor,
@@ -119,6 +128,7 @@ pub(super) struct Model {
     pub health_log: Log,
     /// Of the last frame.
     pub targets: Vec<(Rect, Target)>,
+    notices: OrderNotices,
     details: Option<Box<Details>>,
     /// The song that the mouse holds.
     grabbed: Option<EntryId>,
@@ -156,6 +166,9 @@ impl Model {
             prompt: None,
             overlay: None,
             queue: QueueList::default(),
+            order: OrderList::default(),
+            changes: Changes::default(),
+            waiting_keys: VecDeque::new(),
             library: Library::new(folder),
             lyrics: LyricsPane::default(),
             people_cursor: Cursor::default(),
@@ -164,6 +177,7 @@ impl Model {
             room_log: Log::default(),
             health_log: Log::default(),
             targets: Vec::new(),
+            notices: OrderNotices::default(),
             details: None,
             grabbed: None,
             is_quitting: false,
@@ -252,6 +266,11 @@ impl Model {
         self.details.as_deref().filter(|details| details.id == track)
     }
 
+    /// Who added the current song, or which list it is from, once that is known.
+    pub fn origin(&self) -> Option<String> {
+        origin(self.order.window.as_deref(), self.room()?, &self.sounding().entry?)
+    }
+
     pub fn people(&self) -> Vec<Person<'_>> {
         self.room().map(|room| people::of(room, &self.here, self.at())).unwrap_or_default()
     }
@@ -277,9 +296,15 @@ impl Model {
         // Only the room before it knows what a song that was removed is called.
         let is_gone = matches!(event.kind, EventKind::Removed { .. });
         let words = event_text(event, if is_gone { self.look.room.as_deref() } else { room });
+        // A change of the order has its own undo.
+        let is_of_change =
+            !self.changes.pending.is_empty() || event.revision.0 <= self.changes.answered;
         self.edits.hear(event);
-        self.room_log.add(words.clone(), self.look.raw_ns);
-        self.tell(if event.by == self.user { Tone::Done } else { Tone::News }, words);
+        if is_of_change {
+            self.edits.forget_undo();
+        }
+        self.notices.push(event, words, self.look.raw_ns);
+        self.announce();
     }
 
     fn refresh_queue(&mut self) {

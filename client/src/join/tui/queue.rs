@@ -159,17 +159,24 @@ impl QueueList {
     fn find_rows(&mut self, selected: Option<EntryId>) {
         self.rows = (0..self.entries.len()).collect();
         if !self.query.is_empty() {
-            let (case, accents) = (CaseMatching::Smart, Normalization::Smart);
-            let pattern = Pattern::new(&self.query, case, accents, AtomKind::Substring);
-            let (mut matcher, mut chars) = (Matcher::default(), Vec::new());
+            let mut matches = matcher(&self.query);
             self.rows.retain(|place| {
                 let it = &self.entries[*place];
-                let text = [&it.title, &it.artist, &it.album, it.added_by.name()].join(" ");
-                pattern.score(Utf32Str::new(&text, &mut chars), &mut matcher).is_some()
+                matches([&it.title, &it.artist, &it.album, it.added_by.name()])
             });
         }
         let found = self.rows.iter().position(|place| Some(self.entries[*place].id) == selected);
         self.cursor.go_to(found.unwrap_or(self.cursor.at()), self.rows.len());
+    }
+}
+
+/// Tells whether each word of the query is in one of a song's fields.
+pub(super) fn matcher(query: &str) -> impl FnMut([&str; 4]) -> bool + use<> {
+    let pattern =
+        Pattern::new(query, CaseMatching::Smart, Normalization::Smart, AtomKind::Substring);
+    let (mut matcher, mut chars) = (Matcher::default(), Vec::new());
+    move |fields| {
+        pattern.score(Utf32Str::new(&fields.join(" "), &mut chars), &mut matcher).is_some()
     }
 }
 

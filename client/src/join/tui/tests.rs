@@ -2,6 +2,7 @@
 
 mod edits;
 mod habits;
+mod order;
 mod views;
 
 use std::collections::BTreeMap;

@@ -12,6 +12,7 @@ use crate::join::tui::action::{Action, Control, Shift, View};
 use crate::join::tui::jobs::Upload;
 use crate::join::tui::messages::Tone;
 use crate::join::tui::model::{Model, Prompt, Target};
+use crate::join::tui::order::changes::Change;
 use crate::print::text;
 
 /// Rows for a message that says what went wrong, and for uploads.
@@ -44,16 +45,17 @@ fn message(model: &Model, width: usize) -> Option<(Vec<String>, Style)> {
     let whole = |mark: &str, words: &str, style| {
         Some((text::wrap(&format!("{mark} {words}"), width), style))
     };
-    let mut unsettled = model.edits.unsettled();
+    let edits = model.edits.unsettled().map(|command| model.doing(command));
+    let mut unsettled = edits.chain(model.changes.pending.iter().map(Change::doing));
     match (toast.map(|toast| (toast.tone, &toast.text)), unsettled.next()) {
         (Some((Tone::Refused, words)), _) => whole("✗", words, theme.bad),
         (Some((Tone::Unknown, words)), _) => whole("?", words, theme.warning),
-        (_, Some(command)) => {
+        (_, Some(doing)) => {
             let more = match unsettled.count() {
                 0 => String::new(),
                 more => format!(", and {more} more"),
             };
-            Some((vec![format!("◌ pending: {}{more}", model.doing(command))], theme.warning))
+            Some((vec![format!("◌ pending: {doing}{more}")], theme.warning))
         }
         (Some((Tone::Done, words)), None) => Some((vec![format!("✓ {words}")], theme.good)),
         (Some((Tone::News, words)), None) => Some((vec![format!("• {words}")], theme.accent)),
@@ -91,9 +93,18 @@ fn status(canvas: &mut Canvas, model: &Model, mut row: Rect) {
     let no_clock = if model.is_offline { "offline" } else { "no clock yet" };
     let sync = model.sync().in_words().unwrap_or_else(|| no_clock.to_owned());
     canvas.right(&mut row, &format!(" {}", joined([sync, volume])), canvas.theme.muted);
-    let undo = model.edits.can_undo().then_some((Action::Undo, "undo"));
+    let undo = model.can_undo().then_some((Action::Undo, "undo"));
     let toggle = if model.sounding().playing { "pause" } else { "play" };
     let mut hints = hints(model).to_vec();
+    for hint in &mut hints {
+        match hint.0 {
+            Action::Control(Control::Vote) if model.order.window.is_some() && model.has_voted() => {
+                *hint = (Action::WithdrawVote, "withdraw vote")
+            }
+            Action::Choose if model.view == View::Library && model.plays_lists() => hint.1 = "play",
+            _ => {}
+        }
+    }
     // In a list, its own keys matter more.
     let rank = if matches!(model.view, View::Now | View::Health) { 0 } else { hints.len() };
     hints.insert(rank, (Action::Control(Control::Toggle), toggle));
@@ -180,8 +191,9 @@ fn player(canvas: &mut Canvas, model: &Model, mut row: Rect) {
         _ => "",
     };
     let (at, length) = (text::clock(position), text::clock(entry.length()));
+    let shuffle = if model.is_shuffled() { " ⇄shuffle" } else { "" };
     let width = row.width;
-    canvas.right(&mut row, &format!(" {at} / {length}{repeat}"), Style::new());
+    canvas.right(&mut row, &format!(" {at} / {length}{shuffle}{repeat}"), Style::new());
     if width + mark.width >= WITH_BAR {
         let mut bar = take_right(&mut row, width / 3);
         take_left(&mut bar, 1);

@@ -106,7 +106,7 @@ fn song(
     let (theme, votes) = (model.theme, room.votes(entry.id));
     let tally = format!("{} to skip", text::tally(votes.voters.len(), votes.needed));
     let state = joined(silence.into_iter().chain((!votes.voters.is_empty()).then_some(tally)));
-    let added = format!("added by {}", text::clean(&entry.added_by));
+    let added = model.origin().unwrap_or_default();
     let note = room.note(entry.id).map(|note| format!("“{}”", text::clean(note)));
     let (artist, album) = (text::clean(&entry.artist), text::clean(&entry.album));
     let album = joined([album].into_iter().chain(chapter(model)));
@@ -185,6 +185,9 @@ fn lists(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Rect) {
         take_right(&mut area, GAP);
         canvas.heading(&mut lately, "Lately");
         canvas.log(lately, &model.room_log, model.look.raw_ns);
+    }
+    if let Some(window) = model.order.shown().filter(|it| it.len() > it.first_waiting()) {
+        return super::order::next(canvas, window, &Table::new(NEXT, area.width), area);
     }
     canvas.heading(&mut area, "Next");
     let (table, next) =

@@ -14,9 +14,9 @@ use crate::join::tui::rights;
 use crate::print::text;
 
 /// The least rows of a view that spends one on the user's rights.
-const WITH_RIGHTS: u16 = 12;
+pub(super) const WITH_RIGHTS: u16 = 12;
 /// The least width with a column for notes and turns. A narrower view shows those of the selected song above the list.
-const WITH_REMARKS: u16 = 100;
+pub(super) const WITH_REMARKS: u16 = 100;
 
 const REMARKS_COLUMN: usize = 4;
 const COLUMNS: [Column; 8] = [
@@ -35,12 +35,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
     let has_rights = area.height >= WITH_RIGHTS;
     let mut first = take_top(&mut area, 1);
     if queue.entries().is_empty() {
-        let add = model.keymap.hint(Action::Add, "adds songs");
-        return canvas.text(
-            first,
-            &joined(["the queue is empty".to_owned()].into_iter().chain(add)),
-            model.theme.muted,
-        );
+        return empty(canvas, model, first);
     }
     let place = format!(" {} of {}", (queue.cursor.at() + 1).min(queue.len()), queue.len());
     canvas.right(&mut first, &place, model.theme.muted);
@@ -80,12 +75,29 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
     });
 }
 
+pub(super) fn empty(canvas: &mut Canvas, model: &Model, area: Rect) {
+    let hints = undo_hint(model).into_iter().chain(model.keymap.hint(Action::Add, "adds songs"));
+    let words = joined(["the queue is empty".to_owned()].into_iter().chain(hints));
+    canvas.text(area, &words, model.theme.muted);
+}
+
+pub(super) fn undo_hint(model: &Model) -> Option<String> {
+    model.keymap.hint(Action::Undo, "undoes the clear").filter(|_| model.undoes_clear())
+}
+
 fn summary(model: &Model, position: Flicks) -> String {
     let (queue, count) = (&model.queue, model.queue.entries().len());
     let parts = [
         (!queue.query().is_empty()).then(|| format!("/{}", queue.query())),
         (!queue.marked.is_empty()).then(|| format!("{} marked", queue.marked.len())),
+        model
+            .order
+            .window
+            .as_ref()
+            .filter(|it| it.head.requests > 0)
+            .map(|_| "Requests".to_owned()),
         Some(text::count(count, "song")),
+        undo_hint(model),
         Some(format!("{} left", text::clock(Flicks(queue.length_before(count).0 - position.0)))),
     ];
     joined(parts.into_iter().flatten())

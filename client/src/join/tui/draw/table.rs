@@ -8,7 +8,7 @@ use crate::join::tui::cursor::Cursor;
 use crate::join::tui::model::Target;
 
 /// A list with fewer rows than this needs them all for its content.
-const WITH_HEADINGS: u16 = 9;
+pub(super) const WITH_HEADINGS: u16 = 9;
 
 /// A column of a table.
 #[derive(Clone, Copy)]

@@ -2,8 +2,9 @@
 //!
 //! A shelf is shown once its first page has come. Until then, and if no node answers, a search filters the songs that are here.
 
-use jam_proto::library::Selection;
-use jam_proto::wire::v1::Row;
+use jam_proto::library::{ItemId, Selection};
+use jam_proto::order::List;
+use jam_proto::wire::v1::{QueueRequest, Row};
 
 use super::{Content, Item, Library, Picker};
 use crate::join::tui::collection::{Collection, Line};
@@ -67,6 +68,42 @@ impl Library {
             _ => None,
         };
         self.opening.is_some()
+    }
+
+    /// Whether the open shelf can be played from the selected row on. Episodes are added one at a time.
+    pub fn is_on_listed_song(&self) -> bool {
+        let picker = self.picker();
+        let is_song =
+            picker.selected().is_some_and(|it| it.entry().is_some() || song_id(it).is_some());
+        is_song
+            && picker.marked.is_empty()
+            && !matches!(self.collection(), Some(Collection::Podcasts(_)))
+    }
+
+    /// The name of the selected song, and the open shelf as a list that starts with it.
+    pub fn list_from_selected(&self) -> Option<(String, QueueRequest)> {
+        let Level { shelf, title, picker, .. } = self.levels.last()?;
+        let (at, mut list) = (picker.cursor.at(), QueueRequest::default());
+        let selected = picker.row(at)?;
+        match shelf {
+            Shelf::List { within, order, .. } => {
+                list.id =
+                    if within.is_empty() { Selection::Library.to_string() } else { within.clone() };
+                (list.order, list.first) = ((*order).to_owned(), song_id(&selected.content)?);
+            }
+            Shelf::Own(Collection::Playlist(id)) => {
+                (list.id, list.first_entry) = (id.clone(), selected.content.entry()?);
+            }
+            // No id stands for these lists, so the songs that have been read are named one by one.
+            _ => {
+                let from = at.saturating_sub(List::CHOSEN_MAX / 2);
+                let id = |row| song_id(&picker.row(row)?.content);
+                list.ids = (from..from + List::CHOSEN_MAX).filter_map(id).collect();
+                list.first_entry = (from..=at).filter_map(id).count() as u32;
+                list.title = if self.shows_search() { "Search results" } else { title }.to_owned();
+            }
+        }
+        Some((selected.name.clone(), list))
     }
 
     /// Searches the folder, or the whole library. An empty query ends the search.
@@ -160,6 +197,12 @@ impl Library {
         picker.marked = self.cluster_picker().marked.drain(..).map(without_entry).collect();
         self.levels.push(Level { shelf, title, picker, asked: Vec::new() });
     }
+}
+
+/// The id of a song of the library.
+fn song_id(content: &Content) -> Option<String> {
+    let Content::Row(row) = content else { return None };
+    ItemId::parse(&row.id).map(|_| row.id.clone())
 }
 
 /// An entry number means nothing outside its playlist.

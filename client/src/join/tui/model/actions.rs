@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use jam_proto::command::Command;
-use jam_proto::ids::TrackId;
+use jam_proto::ids::{EntryId, TrackId};
 
 use super::{Effect, Model, Page};
 use crate::cli::{AddArgs, AddItems, AnyVerb, Verb};
@@ -17,6 +17,8 @@ use crate::join::tui::shelf::Shelf;
 
 /// Lines that an overlay scrolls by a page.
 const PAGE_LINES: usize = 10;
+pub(super) const HIDDEN_NEIGHBOURS: &str =
+    "a search hides the neighbours of this song; end it first";
 
 impl Model {
     pub(super) fn act(&mut self, action: Action) {
@@ -26,15 +28,12 @@ impl Model {
         {
             return self.typed_ahead.push(action);
         }
-        if self.act_on_collection(action) {
+        if self.act_on_collection(action) || self.take_for_order(action) {
             return;
         }
         match (action, self.view) {
             (Action::Control(control), _) => self.control(control),
-            (Action::Undo, _) => {
-                let undone = self.edits.undo(self.at());
-                undone.unwrap_or_else(|why| self.tell(Tone::Refused, why));
-            }
+            (Action::Undo, _) => self.undo(),
             (Action::Invite, _) => self.run("invite"),
             (Action::Radio | Action::Similar, _) => self.recommend_from_chosen(action),
             (Action::Mixes, _) => self.show_recommended("Mixes", Recommended::Mixes),
@@ -78,6 +77,9 @@ impl Model {
             return overlay.top.set(moved(overlay.top.get(), motion, PAGE_LINES));
         }
         let len = match self.view {
+            View::Queue if self.order.shown().is_some() => {
+                return self.order.cursor.go(motion, self.order.len());
+            }
             View::Queue => self.queue.len(),
             View::Library => self.library.picker().len(),
             View::People => self.people().len(),
@@ -143,24 +145,28 @@ impl Model {
             }
             Action::Remove => self.submit(self.queue.removals()),
             Action::Shift(Shift::Up | Shift::Down) if !self.queue.query().is_empty() => {
-                self.tell(
-                    Tone::Refused,
-                    "a search hides the neighbours of this song; end it first",
-                );
+                self.tell(Tone::Refused, HIDDEN_NEIGHBOURS);
             }
             Action::Shift(shift) => self.submit(self.queue.moves(shift)),
-            Action::Choose => self.jump(),
-            Action::Mark => self.queue.mark(),
-            Action::Cancel => {
-                self.queue.marked.clear();
-                self.queue.search("");
+            Action::Choose => {
+                if let Some(entry) = self.queue.selected() {
+                    self.jump_to(entry.id);
+                }
             }
+            Action::Mark => self.queue.mark(),
+            Action::Cancel => self.cancel_in_queue(),
             _ => {}
         }
     }
 
-    fn jump(&mut self) {
-        let Some(entry) = self.queue.selected().map(|entry| entry.id) else { return };
+    pub(super) fn cancel_in_queue(&mut self) {
+        self.queue.marked.clear();
+        self.queue.search("");
+        self.order.marked.clear();
+        self.order.search("");
+    }
+
+    pub(super) fn jump_to(&mut self, entry: EntryId) {
         let jump = Edit::new(Command::Jump { entry });
         let is_current = self.sounding().entry.is_some_and(|current| current.id == entry);
         let back = Edit::new(Command::Back { entry: Some(entry) });
@@ -173,6 +179,7 @@ impl Model {
             (Action::Choose, Some(Content::Folder(folder))) => {
                 self.effects.push(Effect::ReadFolder(folder));
             }
+            (Action::Choose, _) if self.plays_lists() => self.play_open_list(),
             (Action::Choose, _) => {
                 if !self.library.open_selected() {
                     self.add(false);
@@ -229,7 +236,10 @@ impl Model {
     }
 
     fn point_to_queue(&mut self, action: Action) {
-        if matches!(action, Action::Remove | Action::Shift(_)) {
+        if matches!(
+            action,
+            Action::Remove | Action::Shift(_) | Action::Upvote | Action::RemoveGroup
+        ) {
             self.tell(Tone::Refused, "this key edits the selected song of the Queue view");
         }
     }

@@ -25,11 +25,17 @@ impl Model {
             ErrorCode::EntryUnknown => 0,
             _ => self.edits.give_up(),
         };
+        self.waiting_keys.clear();
+        self.tell_failure(&doing, dropped, &failure);
+    }
+
+    /// `dropped` edits waited behind the one that failed.
+    pub(super) fn tell_failure(&mut self, doing: &str, dropped: usize, failure: &Failure) {
         let rest = match dropped {
             0 => String::new(),
             _ => format!(" ({} after it not sent)", text::count(dropped, "edit")),
         };
-        let words = match tone_of(&failure) {
+        let words = match tone_of(failure) {
             Tone::Unknown => {
                 format!(
                     "{doing} has no known outcome{rest}; if it is applied, the screen will show it"
@@ -37,7 +43,7 @@ impl Model {
             }
             _ => format!("{doing} was refused{rest}: {failure}"),
         };
-        self.tell(tone_of(&failure), words);
+        self.tell(tone_of(failure), words);
     }
 
     /// What an edit does, such as `removing Slow Tide`.
@@ -69,7 +75,7 @@ impl Model {
         }
         match (result, purpose) {
             (Ok(()), Purpose::Invite) => self.open(Page::Invite(lines.join("\n"))),
-            (Ok(()), Purpose::Add) => {}
+            (Ok(()), Purpose::Edit) => {}
             (Ok(()), Purpose::Other) if lines.len() > 1 => self.open(Page::Text(lines)),
             (Ok(()), Purpose::Other) => lines.iter().for_each(|line| self.tell(Tone::Done, line)),
             (Err(failure), _) if lines.is_empty() => {

@@ -23,7 +23,8 @@ impl Model {
     /// Does what the desktop asks for.
     pub fn grant(&mut self, request: Request) {
         match request {
-            Request::Control(control) => self.control(control),
+            Request::Control(control) => self.act(Action::Control(control)),
+            Request::Shuffle(is_on) => self.set_shuffle(is_on),
             Request::Play => self.set_playing(true),
             Request::Pause => self.set_playing(false),
             Request::Seek(to) => self.seek(to),
@@ -41,7 +42,9 @@ impl Model {
         };
         Playing {
             cover: self.details().and_then(|it| Some(it.cover_file.as_ref()?.0.clone())),
+            origin: self.origin(),
             is_playing: playing,
+            is_shuffled: self.is_shuffled(),
             position,
             volume_percent: if self.volume.is_muted { 0 } else { self.volume.percent },
             may_skip: id.is_some_and(|entry| may(Command::Skip { entry })),
@@ -63,10 +66,7 @@ impl Model {
             },
             Control::Rewind => self.seek(SeekTo::By(Flicks::from_secs(-STEP_SECS))),
             Control::Forward => self.seek(SeekTo::By(Flicks::from_secs(STEP_SECS))),
-            Control::Shuffle => {
-                // Any number will do that differs from one key to the next.
-                self.submit(vec![Edit::new(Command::Shuffle { seed: self.look.raw_ns as u64 })]);
-            }
+            Control::Shuffle => self.set_shuffle(!self.is_shuffled()),
             Control::Repeat => {
                 let before = self.room().map_or(Repeat::Off, Room::repeat);
                 let repeat = match before {
@@ -92,8 +92,10 @@ impl Model {
 
     /// Shows edits at once and has them sent, or says why not.
     pub(super) fn submit(&mut self, edits: Vec<Edit>) {
-        let submitted = self.edits.submit(edits, self.at());
-        submitted.unwrap_or_else(|why| self.tell(Tone::Refused, why));
+        match self.edits.submit(edits, self.at()) {
+            Ok(()) => self.changes.undo.clear(),
+            Err(why) => self.tell(Tone::Refused, why),
+        }
     }
 
     fn submit_with_undo(&mut self, command: Command, undo: Command) {

@@ -133,7 +133,11 @@ impl Model {
     fn search_as_typed(&mut self) {
         let Some(Prompt { is_search: true, input }) = &self.prompt else { return };
         match self.view {
-            View::Queue => self.queue.search(input.value()),
+            View::Queue => {
+                self.queue.search(input.value());
+                self.order.search(input.value());
+                self.drop_keys_for_rows();
+            }
             _ => {
                 self.typed_ahead.clear();
                 self.library.search(input.value());

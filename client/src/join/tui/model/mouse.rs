@@ -21,6 +21,7 @@ impl Model {
             MouseEventKind::Drag(MouseButton::Left) => self.drag(at),
             MouseEventKind::Up(MouseButton::Left) => {
                 // Nobody else sees the song move before it is let go.
+                self.drop_row();
                 if let Some(edit) = self.let_go() {
                     self.submit(vec![edit]);
                 }
@@ -31,6 +32,7 @@ impl Model {
 
     /// Ends a drag, and returns its move. A terminal may miss the button's release, so each key and each click end it too.
     pub(super) fn let_go(&mut self) -> Option<Edit> {
+        self.order.grabbed = None;
         self.grabbed.take()?;
         let held = self.edits.drag(None);
         self.refresh_queue();
@@ -58,6 +60,11 @@ impl Model {
 
     fn select(&mut self, row: usize) {
         match self.view {
+            View::Queue if self.order.shown().is_some() => {
+                self.drop_keys_for_rows();
+                self.order.cursor.point_at(row, self.order.len());
+                self.order.grabbed = self.order.selected().map(|(_, row)| row.row.clone());
+            }
             View::Queue => {
                 self.queue.cursor.point_at(row, self.queue.len());
                 self.grabbed = self.queue.selected().map(|entry| entry.id);
@@ -71,6 +78,10 @@ impl Model {
     }
 
     fn drag(&mut self, at: Position) {
+        if let (Some(_), Some((_, Target::Rows(line)))) = (&self.order.grabbed, self.target_at(at))
+        {
+            return self.order.cursor.point_at(line, self.order.len());
+        }
         let (Some(id), Some((area, Target::Rows(first)))) = (self.grabbed, self.target_at(at))
         else {
             return;

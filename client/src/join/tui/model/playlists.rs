@@ -115,6 +115,10 @@ impl Model {
             View::Library => {
                 self.library.picker_mut().take_chosen().into_iter().filter_map(id).collect()
             }
+            View::Queue if self.order.shown().is_some() => {
+                let song = self.order.selected().and_then(|(_, row)| row.song.as_ref());
+                Vec::from_iter(song.filter(|song| !song.id.is_empty()).map(|song| quoted(&song.id)))
+            }
             View::Queue => {
                 self.queue.selected().map(|entry| of_track(entry.track)).into_iter().collect()
             }

@@ -1,0 +1,107 @@
+//! The room's play order, as far as it is on screen: requests, then the list, then picks.
+//!
+//! A listener follows only the queued entries. The rest is read from a node whenever the room or the current song changes.
+
+mod notices;
+mod reader;
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use jam_proto::event::Entry;
+use jam_proto::ids::EntryId;
+use jam_proto::room::Room;
+use jam_proto::wire::v1::{OrderPage, OrderRow, PlayingList};
+
+pub(super) use self::notices::{OrderNotices, playing_from};
+pub(super) use self::reader::OrderReader;
+use crate::print::text;
+
+/// Values of [`OrderRow::section`].
+pub(super) const REQUEST: &str = "request";
+pub(super) const LIST: &str = "list";
+
+/// The first rows of an order, and those around the cursor.
+#[derive(Debug, Default)]
+pub(super) struct OrderWindow {
+    /// The first page, without its rows.
+    pub head: OrderPage,
+    /// By position. The current song is at 0.
+    pub rows: BTreeMap<usize, OrderRow>,
+}
+
+impl OrderWindow {
+    /// From the page at offset 0.
+    pub fn new(mut head: OrderPage) -> Self {
+        let rows = head.current.clone().into_iter().chain(std::mem::take(&mut head.rows));
+        Self { rows: rows.enumerate().collect(), head }
+    }
+
+    /// The position of the first song that waits.
+    pub fn first_waiting(&self) -> usize {
+        usize::from(self.head.current.is_some())
+    }
+
+    /// The length of the whole order, with the current song.
+    pub fn len(&self) -> usize {
+        self.first_waiting() + self.section_lengths().iter().sum::<usize>()
+    }
+
+    pub fn section_lengths(&self) -> [usize; 3] {
+        [self.head.requests, self.head.from_list, self.head.picks].map(|rows| rows as usize)
+    }
+
+    pub fn list(&self) -> Option<&PlayingList> {
+        self.head.list.as_ref()
+    }
+
+    pub fn has_same_list(&self, other: &Self) -> bool {
+        let [own, other] = [self, other].map(|it| it.list().map(|list| (&list.id, &list.title)));
+        own == other
+    }
+
+    /// The title of the section that has this position. The current song is in none.
+    pub fn heading(&self, position: usize) -> Option<String> {
+        let [requests, from_list, _] = self.section_lengths();
+        Some(match position.checked_sub(self.first_waiting())? {
+            at if at < requests => "Requests".to_owned(),
+            at if at < requests + from_list => {
+                format!("Next from {}", text::clean(&self.list()?.title))
+            }
+            _ => self.radio().map_or("Autoplay".to_owned(), |radio| format!("Next from {radio}")),
+        })
+    }
+
+    fn radio(&self) -> Option<String> {
+        (!self.head.radio.is_empty()).then(|| format!("{} radio", text::clean(&self.head.radio)))
+    }
+
+    pub fn row_of(&self, entry: EntryId) -> Option<&OrderRow> {
+        self.rows.values().find(|row| row.entry == entry.0)
+    }
+
+    /// The list that an entry comes from. On repeat a song has several entries, and its row names only the first.
+    fn list_of(&self, entry: &Entry) -> Option<&PlayingList> {
+        let requests = 0..self.first_waiting() + self.head.requests as usize;
+        self.list().filter(|list| match self.row_of(entry.id) {
+            Some(row) => row.section == LIST,
+            None => list.by == entry.added_by.name() && self.first_missing(requests).is_none(),
+        })
+    }
+
+    fn first_missing(&self, positions: Range<usize>) -> Option<usize> {
+        (positions.start..positions.end.min(self.len())).find(|at| !self.rows.contains_key(at))
+    }
+}
+
+/// `from Blue Hour` or `added by ann`. `None`: the entry is newer than what was read of the order.
+pub(super) fn origin(order: Option<&OrderWindow>, room: &Room, entry: &Entry) -> Option<String> {
+    if order.is_some_and(|it| it.head.revision < room.revision().0 && it.row_of(entry.id).is_none())
+    {
+        return None;
+    }
+    Some(match order.and_then(|order| order.list_of(entry)) {
+        Some(list) => format!("from {}", text::clean(&list.title)),
+        None => format!("added by {}", text::clean(&entry.added_by)),
+    })
+}

@@ -1,0 +1,199 @@
+//! The whole order under the headings of its sections: as the Queue view, and as what comes next in the Now view.
+
+use jam_proto::room::Room;
+use jam_proto::time::Flicks;
+use jam_proto::wire::v1::OrderRow;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+
+use super::canvas::{Canvas, joined, take_top};
+use super::queue::{WITH_REMARKS, WITH_RIGHTS, empty, undo_hint};
+use super::table::{Column, Table, WITH_HEADINGS};
+use crate::join::order::{LIST, OrderWindow, REQUEST};
+use crate::join::tui::action::Action;
+use crate::join::tui::model::{Model, Target};
+use crate::join::tui::order::song_name;
+use crate::join::tui::rights;
+use crate::print::{rows, text};
+
+pub(super) fn draw(
+    canvas: &mut Canvas,
+    model: &Model,
+    room: &Room,
+    window: &OrderWindow,
+    mut area: Rect,
+) {
+    let (order, has_rights) = (&model.order, area.height >= WITH_RIGHTS);
+    let mut first = take_top(&mut area, 1);
+    if window.len() == 0 && window.list().is_none() {
+        return empty(canvas, model, first);
+    }
+    let place = format!(" {} of {}", (order.cursor.at() + 1).min(order.len()), order.len());
+    canvas.right(&mut first, &place, model.theme.muted);
+    canvas.text(first, &summary(model, window), Style::new());
+    if has_rights {
+        let about = order.selected().map(|(_, row)| about(model, row)).filter(|it| !it.is_empty());
+        let second = about.unwrap_or_else(|| rights::in_words(&model.user, room, model.at()));
+        canvas.line(&mut area, &second, model.theme.muted);
+    }
+    let table = Table::new(columns(window), area.width);
+    if area.height >= WITH_HEADINGS {
+        table.headings(canvas, &mut area);
+    }
+    let sections = window.section_lengths().into_iter().filter(|rows| *rows > 0).count();
+    let height = usize::from(area.height).saturating_sub(sections).max(1);
+    let (lines, mut heading) = (order.cursor.window(order.len(), height).start.., None);
+    for (line, at) in lines.map_while(|line| Some((line, order.position(line)?))) {
+        if !begin_row(canvas, &mut area, &mut heading, window.heading(at)) {
+            break;
+        }
+        let (cells, style) = match window.rows.get(&at) {
+            Some(row) => cells(model, window, at, row),
+            None => (["", "", "…", "", "", "", "", "", ""].map(str::to_owned), model.theme.muted),
+        };
+        canvas.target(Rect { height: 1, ..area }, Target::Rows(line));
+        table.row(
+            canvas,
+            &mut area,
+            &cells,
+            if line == order.cursor.at() { style.reversed() } else { style },
+        );
+    }
+}
+
+/// The first songs that wait.
+pub(super) fn next(canvas: &mut Canvas, window: &OrderWindow, table: &Table<3>, mut area: Rect) {
+    let mut heading = None;
+    for (at, row) in (window.first_waiting()..).map_while(|at| window.rows.get_key_value(&at)) {
+        if !begin_row(canvas, &mut area, &mut heading, window.heading(*at)) {
+            break;
+        }
+        table.row(canvas, &mut area, &[song_name(row), requester(row), length(row)], Style::new());
+    }
+}
+
+/// Draws a row's heading if it differs from the last. Returns whether the row still fits.
+fn begin_row(
+    canvas: &mut Canvas,
+    area: &mut Rect,
+    last: &mut Option<String>,
+    heading: Option<String>,
+) -> bool {
+    if let Some(title) = heading.as_ref().filter(|_| heading != *last) {
+        canvas.heading(area, title);
+    }
+    *last = heading;
+    area.height > 0
+}
+
+fn columns(window: &OrderWindow) -> [Column; 9] {
+    let if_any = |has: fn(&OrderRow) -> bool, column| {
+        if window.rows.values().any(has) { column } else { Column::fixed("", 0) }
+    };
+    [
+        Column::fixed("", 2),
+        Column::fixed("row", 7).right().from(90),
+        Column::shares("song", 4),
+        Column::shares("album", 2).from(110),
+        if_any(|row| !remarks(row).is_empty(), Column::shares("", 2).from(WITH_REMARKS)),
+        if_any(|row| row.upvotes > 0, Column::fixed("", 4).right()),
+        if_any(|row| row.section != LIST, Column::fixed("added by", 10).from(60)),
+        Column::fixed("length", 7).right().from(60),
+        Column::fixed("starts in", 9).right(),
+    ]
+}
+
+fn cells(model: &Model, window: &OrderWindow, at: usize, row: &OrderRow) -> ([String; 9], Style) {
+    let (id, is_current) = (Some(row.row.as_str()), at < window.first_waiting());
+    let is_pending = model.changes.pending.iter().any(|change| change.call.row() == id)
+        || model.order.grabbed.as_deref() == id
+        || is_current && row.entry == 0;
+    let (state, style) = match is_current {
+        _ if is_pending => ('◌', model.theme.warning),
+        true => (if model.sounding().playing { '▶' } else { '⏸' }, model.theme.accent),
+        false => (' ', Style::new()),
+    };
+    let is_marked = model.order.marked.contains_key(&row.row);
+    let upvotes = format!("{}{}", if row.upvoted { '▲' } else { '△' }, row.upvotes);
+    let starts_in =
+        row.after_ms.map(|ms| text::clock(Flicks(current_left(model, window).0 + millis(ms).0)));
+    let cells = [
+        format!("{}{state}", if is_marked { '●' } else { ' ' }),
+        if row.entry == 0 { text::clean(&row.row) } else { row.entry.to_string() },
+        song_name(row),
+        row.song.as_ref().map(|song| text::clean(&song.album)).unwrap_or_default(),
+        remarks(row),
+        if row.upvotes > 0 { upvotes } else { String::new() },
+        requester(row),
+        length(row),
+        starts_in.unwrap_or_default(),
+    ];
+    (cells, if is_marked { style.bold() } else { style })
+}
+
+/// What is left of the order's current song: all of it while it is being copied.
+fn current_left(model: &Model, window: &OrderWindow) -> Flicks {
+    let (current, sounding) = (window.head.current.as_ref(), model.sounding());
+    match (current, sounding.entry) {
+        (Some(OrderRow { entry: 0, song: Some(song), .. }), _) => millis(song.length_ms),
+        (Some(row), Some(entry)) if row.entry == entry.id.0 => {
+            Flicks(entry.length().0 - sounding.position.0)
+        }
+        _ => Flicks::ZERO,
+    }
+}
+
+fn millis(ms: u64) -> Flicks {
+    Flicks::from_millis(ms as i64)
+}
+
+fn summary(model: &Model, window: &OrderWindow) -> String {
+    let (order, offline) = (&model.order, window.list().map_or(0, |list| list.unavailable));
+    let search = match order.visible().end {
+        end if end < window.len() => format!("/{} in the first {end}", order.query()),
+        _ => format!("/{}", order.query()),
+    };
+    let last = window.len().checked_sub(1).and_then(|last| window.rows.get(&last));
+    let rest = last.and_then(|row| Some(millis(row.after_ms? + row.song.as_ref()?.length_ms)));
+    let parts = [
+        (!order.query().is_empty()).then_some(search),
+        (!order.marked.is_empty()).then(|| format!("{} marked", order.marked.len())),
+        Some(text::count(window.len(), "song")),
+        undo_hint(model),
+        model.is_shuffled().then(|| "shuffle on".to_owned()),
+        (offline > 0).then(|| format!("{offline} more offline")),
+        rest.map(|rest| {
+            format!("{} left", text::clock(Flicks(current_left(model, window).0 + rest.0)))
+        }),
+    ];
+    joined(parts.into_iter().flatten())
+}
+
+/// The remarks of the selected row, and the keys that only some rows have.
+fn about(model: &Model, row: &OrderRow) -> String {
+    let album = format!("removes all of {}", text::clean(&row.group_title));
+    let upvote = if row.upvoted { "withdraws your upvote" } else { "upvotes" };
+    let is_waiting_request = row.section == REQUEST && row.after_ms.is_some();
+    let parts = [
+        Some(remarks(row)),
+        model.keymap.hint(Action::Upvote, upvote).filter(|_| is_waiting_request && !row.own),
+        model
+            .keymap
+            .hint(Action::RemoveGroup, &album)
+            .filter(|_| row.own && !row.group_title.is_empty()),
+    ];
+    joined(parts.into_iter().flatten())
+}
+
+fn remarks(row: &OrderRow) -> String {
+    let note = (!row.note.is_empty()).then(|| format!("“{}”", text::clean(&row.note)));
+    joined(note.into_iter().chain(row.round.map(|round| format!("round {}", round + 1))))
+}
+
+fn requester(row: &OrderRow) -> String {
+    if row.section == LIST { String::new() } else { text::clean(&row.by) }
+}
+
+fn length(row: &OrderRow) -> String {
+    row.song.as_ref().map(rows::length).unwrap_or_default()
+}

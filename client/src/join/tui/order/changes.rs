@@ -1,0 +1,193 @@
+//! The user's changes of the order, which are sent one after the other.
+//!
+//! Only a node can work out their result. So they are not predicted, and show once the order has been read again.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use jam_proto::wire::v1::library_client::LibraryClient;
+use jam_proto::wire::v1::order_client::OrderClient;
+use jam_proto::wire::v1::{EditOrderRequest, QueueReply, QueueRequest};
+
+use crate::error::Failure;
+use crate::join::order::playing_from;
+use crate::net::connection::ClusterConnection;
+use crate::print::text;
+
+/// What a node is asked. A row is named by its id or by its entry number.
+#[derive(Clone, Debug, PartialEq)]
+pub(in crate::join::tui) enum Call {
+    Play(String),
+    Remove(String),
+    RemoveGroup(String),
+    /// An empty `before` is the end of the row's section.
+    Move {
+        row: String,
+        before: String,
+    },
+    Next(String),
+    Upvote(String, bool),
+    Shuffle(bool),
+    UndoClear,
+    WithdrawVote,
+    /// Requests the song with this id, and moves it ahead of a row.
+    Request {
+        id: String,
+        before: Option<String>,
+    },
+    PlayList(Box<QueueRequest>),
+}
+
+#[derive(Clone, Debug)]
+pub(in crate::join::tui) struct Change {
+    pub call: Call,
+    /// The song or album, for messages.
+    pub subject: String,
+    pub undo: Option<Call>,
+}
+
+/// What came of a change.
+pub(in crate::join::tui) struct Outcome {
+    pub revision: u64,
+    pub words: String,
+}
+
+#[derive(Default)]
+pub(in crate::join::tui) struct Changes {
+    /// The first is being sent.
+    pub pending: VecDeque<Change>,
+    /// Takes back the changes of the last key, from its end on.
+    pub undo: Vec<Change>,
+    /// The room's revision after the last change.
+    pub answered: u64,
+}
+
+impl Call {
+    /// The row that it changes.
+    pub fn row(&self) -> Option<&str> {
+        match self {
+            Self::Play(row)
+            | Self::Remove(row)
+            | Self::RemoveGroup(row)
+            | Self::Move { row, .. }
+            | Self::Next(row)
+            | Self::Upvote(row, _) => Some(row),
+            _ => None,
+        }
+    }
+}
+
+impl Change {
+    pub fn new(call: Call, subject: impl Into<String>) -> Self {
+        Self { call, subject: subject.into(), undo: None }
+    }
+
+    /// Such as `removing Slow Tide`.
+    pub fn doing(&self) -> String {
+        format!("{} {}", self.verbs().0, self.subject).trim_end().to_owned()
+    }
+
+    fn done(&self) -> String {
+        format!("{} {}", self.verbs().1, self.subject).trim_end().to_owned()
+    }
+
+    fn verbs(&self) -> (&'static str, &'static str) {
+        match self.call {
+            Call::Play(_) | Call::PlayList(_) => ("switching to", "switched to"),
+            Call::Remove(_) | Call::RemoveGroup(_) => ("removing", "removed"),
+            Call::Move { .. } | Call::Next(_) => ("moving", "moved"),
+            Call::Upvote(_, true) => ("upvoting", "upvoted"),
+            Call::Upvote(_, false) => ("withdrawing your upvote of", "withdrew your upvote of"),
+            Call::Shuffle(true) => ("turning shuffle on", "shuffle is on"),
+            Call::Shuffle(false) => ("turning shuffle off", "shuffle is off"),
+            Call::UndoClear => ("restoring the queue", "restored the queue"),
+            Call::WithdrawVote => ("withdrawing your vote", "withdrew your vote to skip"),
+            Call::Request { .. } => ("requesting", "requested"),
+        }
+    }
+}
+
+/// Sends a change, with retries that are applied once.
+#[derive(Clone)]
+pub(in crate::join::tui) struct Sender {
+    pub cluster: ClusterConnection,
+    pub room: String,
+    pub user: String,
+    pub deadline: Duration,
+}
+
+impl Sender {
+    pub async fn send(mut self, change: Change) -> Result<Outcome, Failure> {
+        self.cluster.allow_slow_answers();
+        self.cluster.extend(self.deadline);
+        let (doing, mut words) = (change.doing(), change.done());
+        let (mut row, mut before) =
+            (change.call.row().unwrap_or_default().to_owned(), String::new());
+        let action = match change.call {
+            Call::Play(_) => "play",
+            Call::Remove(_) => "remove",
+            Call::RemoveGroup(_) => "remove_group",
+            Call::Next(_) => "next",
+            Call::Upvote(_, true) => "upvote",
+            Call::Upvote(_, false) => "withdraw_upvote",
+            Call::Shuffle(true) => "shuffle_on",
+            Call::Shuffle(false) => "shuffle_off",
+            Call::UndoClear => "undo_clear",
+            Call::WithdrawVote => "withdraw_vote",
+            Call::Move { before: next, .. } => {
+                before = next;
+                "move"
+            }
+            Call::Request { id, before: next } => {
+                let reply = self.queue(&doing, QueueRequest { id, ..Default::default() }).await?;
+                let Some(next) = next else {
+                    return Ok(Outcome { revision: reply.revision, words });
+                };
+                (row, before) = (reply.row, next);
+                "move"
+            }
+            Call::PlayList(list) => {
+                let reply =
+                    self.queue(&doing, QueueRequest { when: "now".to_owned(), ..*list }).await?;
+                let words = playing_from(&reply.title, &reply.replaced);
+                return Ok(Outcome { revision: reply.revision, words });
+            }
+        };
+        let Self { mut cluster, room, user, .. } = self;
+        let asked = EditOrderRequest {
+            room,
+            action: action.to_owned(),
+            row,
+            before,
+            request: request_id(),
+            user,
+        };
+        let reply = cluster
+            .edit(&doing, &mut false, async |node, _| {
+                node.service(OrderClient::new).edit(asked.clone()).await
+            })
+            .await?;
+        if action == "remove_group" && reply.count != 1 {
+            words = format!(
+                "removed {} of {}",
+                text::count(reply.count as usize, "song"),
+                change.subject
+            );
+        }
+        Ok(Outcome { revision: reply.revision, words })
+    }
+
+    async fn queue(&mut self, doing: &str, songs: QueueRequest) -> Result<QueueReply, Failure> {
+        let (room, user) = (self.room.clone(), self.user.clone());
+        let asked = QueueRequest { room, user, request: request_id(), ..songs };
+        self.cluster
+            .edit(doing, &mut false, async |node, _| {
+                node.service(LibraryClient::new).queue(asked.clone()).await
+            })
+            .await
+    }
+}
+
+fn request_id() -> String {
+    hex::encode(rand::random::<[u8; 16]>())
+}

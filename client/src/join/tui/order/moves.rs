@@ -1,0 +1,90 @@
+//! The changes that move or remove the chosen rows, each with its undo.
+
+use jam_proto::wire::v1::OrderRow;
+
+use super::changes::{Call, Change};
+use super::{OrderList, song_name};
+use crate::join::order::REQUEST;
+use crate::join::tui::action::Shift;
+
+impl OrderList {
+    /// The last row goes first, so an undo requests them again in their order. `may_move`: it also returns them to their positions.
+    pub fn removals(&mut self, may_move: bool) -> Vec<Change> {
+        let removal = |(at, row): (usize, OrderRow)| {
+            let mut later = (at + 1..).map_while(|at| self.shown()?.rows.get(&at));
+            let next = later.find(|it| !self.marked.contains_key(&it.row));
+            let before =
+                next.filter(|it| may_move && it.section == REQUEST).map(|it| it.row.clone());
+            let id = row.song.as_ref().map(|song| song.id.clone()).filter(|id| !id.is_empty());
+            let undo = id.map(|id| Call::Request { id, before });
+            Change { call: Call::Remove(row.row.clone()), subject: song_name(&row), undo }
+        };
+        let removals = self.chosen().into_iter().rev().map(removal).collect();
+        self.marked.clear();
+        self.landing = None;
+        removals
+    }
+
+    /// Moves the chosen rows, which keep their order among each other. `None`: a neighbour has not been read.
+    pub fn moves(&mut self, shift: Shift) -> Option<Vec<Change>> {
+        let (window, mut chosen) = (self.window.clone()?, self.chosen());
+        let (first, mut rows) = (window.first_waiting(), window.rows.clone());
+        let mut changes = Vec::new();
+        if shift != Shift::Up {
+            chosen.reverse();
+        }
+        for (from, row) in &chosen {
+            let (id, from) = (row.row.clone(), *from);
+            let is_chosen = |other: &OrderRow| chosen.iter().any(|(_, it)| it.row == other.row);
+            let mut later = (from + 1..).map_while(|at| rows.get(&at));
+            let next = later.find(|it| shift != Shift::Next || !is_chosen(it));
+            let is_known = next.is_some() || from + chosen.len() >= window.len();
+            // A song that becomes a request can't return to its section.
+            let stays = |to| window.heading(to) == window.heading(from);
+            let to = match shift {
+                Shift::Next => first,
+                Shift::Up if from > first => from - 1,
+                Shift::Down if from + 1 < window.len() && stays(from + 1) => from + 1,
+                _ => continue,
+            };
+            let undo = (is_known && stays(to)).then(|| ahead_of(row, next));
+            let call = match shift {
+                Shift::Next => Call::Next(id.clone()),
+                _ if is_chosen(rows.get(&to)?) => continue,
+                Shift::Up => Call::Move { row: id.clone(), before: rows.get(&to)?.row.clone() },
+                Shift::Down if to + 1 == window.len() => ahead_of(row, None),
+                Shift::Down => ahead_of(row, Some(rows.get(&(to + 1))?)),
+            };
+            if shift != Shift::Next {
+                let passed = rows.insert(to, row.clone())?;
+                rows.insert(from, passed);
+            }
+            self.landing = Some((id, to));
+            changes.push(Change { call, subject: song_name(row), undo });
+        }
+        Some(changes)
+    }
+
+    /// Moves the row that the mouse held to the cursor.
+    pub fn drop_grabbed(&mut self) -> Option<Change> {
+        let (id, window) = (self.grabbed.take()?, self.window.clone()?);
+        let from = self.position_of(&id).filter(|at| *at >= window.first_waiting())?;
+        let (row, to) = (&window.rows[&from], self.selected()?.0.max(window.first_waiting()));
+        let call = match to {
+            _ if to == from => return None,
+            _ if to > from => ahead_of(row, window.rows.get(&(to + 1))),
+            _ => Call::Move { row: id.clone(), before: window.rows.get(&to)?.row.clone() },
+        };
+        let stays = to > from || window.heading(to) == window.heading(from);
+        let undo = stays.then(|| ahead_of(row, window.rows.get(&(from + 1))));
+        self.landing = Some((id, to));
+        self.find_rows(Some(from));
+        Some(Change { call, subject: song_name(row), undo })
+    }
+}
+
+/// Moves a row ahead of another of its section, or else to the end of that.
+fn ahead_of(row: &OrderRow, next: Option<&OrderRow>) -> Call {
+    let before = next.filter(|next| next.section == row.section).map(|next| next.row.clone());
+    Call::Move { row: row.row.clone(), before: before.unwrap_or_default() }
+}
