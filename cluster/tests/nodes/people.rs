@@ -2,6 +2,7 @@
 
 mod rules;
 pub mod site;
+mod votes;
 
 use jam_cluster::people::tokens::{Payload, SigningKey};
 use jam_proto::command::Command;
