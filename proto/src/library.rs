@@ -31,7 +31,6 @@ pub use self::regions::Regions;
 pub use self::viewer::{Scope, Viewer};
 use crate::author::Author;
 use crate::ids::{PersonId, RoomCode, TrackId};
-use crate::order::Orders;
 
 /// Items in the catalog, missing and hidden ones included.
 pub const ITEMS_MAX: usize = 2_000_000;
@@ -60,9 +59,6 @@ pub struct Library {
     group_aliases: OrdMap<u64, u64>,
     pub(crate) copy_budget_bytes: Option<u64>,
     pub(crate) rooms: OrdMap<RoomCode, RoomLibrary>,
-    pub(crate) orders: Orders,
-    /// Each room's order as it was before its last clear.
-    pub(crate) cleared: Orders,
     pub(crate) radio: radio::Radio,
     pub(crate) account_regions: OrdMap<PersonId, Regions>,
     pub(crate) revision: u64,

@@ -41,6 +41,7 @@ use crate::event::{Event, EventKind, Song};
 use crate::ids::{ContentHash, Origin, RoomCode, SessionId, TrackId};
 use crate::level::{self, FeatureLevel};
 use crate::library::Library;
+use crate::order::Orders;
 use crate::people::{Denial, People};
 use crate::playlists::Playlists;
 use crate::plays::Plays;
@@ -82,6 +83,9 @@ pub struct Shard {
     sessions: Sessions,
     people: People,
     library: Library,
+    orders: Orders,
+    /// Each room's order as it was before its last clear.
+    cleared: Orders,
     answers: Answers,
     playlists: Playlists,
     speakers: Speakers,

@@ -1,12 +1,16 @@
 //! One song of the catalog.
 
+use std::sync::Arc;
+
 use prost::Message;
 use prost::bytes::Bytes;
 
 use super::{DETAILS_BYTES_MAX, Group, GroupKind, ItemId, Regions, SourceId};
 use crate::author::Author;
 use crate::command::Rejection;
+use crate::convert::cut_tag;
 use crate::error_code::ErrorCode;
+use crate::event::Song;
 use crate::ids::TrackId;
 use crate::time::SharedTime;
 use crate::wire::log::v1::{Credit, ItemDetails};
@@ -73,6 +77,15 @@ impl Item {
     /// Its tags and its file. Each call decodes them.
     pub fn details(&self) -> ItemDetails {
         ItemDetails::decode(&self.details[..]).expect("details are validated when they are stored")
+    }
+
+    /// The catalog's tags are newer than those in the copy, which survives a retag.
+    pub(crate) fn retagged(&self, song: Arc<Song>) -> Arc<Song> {
+        let details = self.details();
+        let [title, artist, album, album_artist] =
+            [details.title, details.artist, details.album, details.album_artist].map(cut_tag);
+        let tagged = Song { title, artist, album, album_artist, ..Song::clone(&song) };
+        if tagged == *song { song } else { Arc::new(Song { titled: true, ..tagged }) }
     }
 
     /// Whether two versions of an item have the same tags and the same file.

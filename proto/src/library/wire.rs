@@ -9,7 +9,6 @@ use super::{Cursor, Item, ItemId, Library, Regions, RoomLibrary, Source, SourceI
 use crate::author::Author;
 use crate::convert::{Malformed, instant};
 use crate::ids::{EntryId, PersonId, RoomCode, TrackId};
-use crate::order::Orders;
 use crate::wire::log::v1 as log;
 
 impl Library {
@@ -27,8 +26,6 @@ impl Library {
             sources: self.sources().map(|(id, source)| source.to_wire(id)).collect(),
             items: self.items().map(|item| item.to_wire()).collect(),
             radio: self.radio.to_wire(),
-            orders: self.orders.to_wire(),
-            cleared: self.cleared.to_wire(),
             positions: self.positions.to_wire(),
             last_item: self.last_item,
             last_source: self.last_source,
@@ -48,14 +45,13 @@ impl Library {
                 })
                 .collect(),
             revision: self.revision,
+            ..Default::default()
         }
     }
 
     pub(crate) fn from_wire(wire: &log::LibrarySnapshot) -> Result<Self, Malformed> {
         let mut library = Self {
             positions: super::Positions::from_wire(&wire.positions)?,
-            orders: Orders::from_wire(&wire.orders)?,
-            cleared: Orders::from_wire(&wire.cleared)?,
             last_item: wire.last_item,
             last_source: wire.last_source,
             group_aliases: wire.group_aliases.iter().map(|alias| (alias.from, alias.to)).collect(),

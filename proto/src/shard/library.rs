@@ -11,7 +11,6 @@ mod queueing;
 mod sources;
 mod uploads;
 
-pub(super) use self::queueing::with_tags_of;
 use super::answers::{Answer, key_of};
 use super::{Applied, Outcome, Shard, Times};
 use crate::author::Author;
@@ -20,6 +19,7 @@ use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::RoomCode;
 use crate::library::{ITEMS_MAX, Item, ItemId, Library};
+use crate::order::Orders;
 use crate::wire::log::v1 as log;
 use log::library_change::Kind;
 
@@ -72,8 +72,15 @@ impl Shard {
         applied
     }
 
+    pub(super) fn write_library(&self) -> log::LibrarySnapshot {
+        let (orders, cleared) = (self.orders.to_wire(), self.cleared.to_wire());
+        log::LibrarySnapshot { orders, cleared, ..self.library.to_wire() }
+    }
+
     pub(super) fn read_library(&mut self, wire: &log::LibrarySnapshot) -> Result<(), Malformed> {
         self.library = Library::from_wire(wire)?;
+        self.orders = Orders::from_wire(&wire.orders)?;
+        self.cleared = Orders::from_wire(&wire.cleared)?;
         for (track, item) in self.library.copies() {
             if !self.tracks.contains_key(&track) {
                 return Err(Malformed::Missing("the track of an item"));
@@ -88,8 +95,8 @@ impl Shard {
     /// A person has another name, or is forgotten. What they shared stays in the library, without their name.
     pub(super) fn rename_in_library(&mut self, was: &Author, now: &Author) {
         self.library.radio.rename(was, now);
-        self.library.orders.rename(was, now);
-        self.library.cleared.rename(was, now);
+        self.orders.rename(was, now);
+        self.cleared.rename(was, now);
         let own = self.library.cursors().filter(|(_, cursor)| cursor.by == *was);
         for code in own.map(|(code, _)| code.clone()).collect::<Vec<RoomCode>>() {
             self.edit_room_library(&code, |room| {

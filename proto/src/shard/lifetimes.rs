@@ -112,8 +112,8 @@ impl Shard {
         self.count(code, &Turnover { came: Vec::new(), gone: room.usages().collect() }, aged);
         self.holdings.remove_room(&room);
         self.library.rooms.remove(code);
-        self.library.orders.remove(code);
-        self.library.cleared.remove(code);
+        self.orders.remove(code);
+        self.cleared.remove(code);
         self.library.radio.rooms.remove(code);
         self.lifetimes.close(code);
         for invite in self.people.invites_to(code) {

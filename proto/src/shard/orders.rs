@@ -51,18 +51,18 @@ impl Shard {
 
     /// A room's order as of its last event, if it has one.
     pub fn stored_order(&self, code: &RoomCode) -> Option<&Order> {
-        self.library.orders.get(code)
+        self.orders.get(code)
     }
 
     /// The rooms that have an order, or cursors from which the next change makes one.
     pub fn ordered_rooms(&self) -> BTreeSet<&RoomCode> {
         let cursors = self.library.cursors().map(|(code, _)| code);
-        self.library.orders.iter().map(|(code, _)| code).chain(cursors).collect()
+        self.orders.iter().map(|(code, _)| code).chain(cursors).collect()
     }
 
     /// Whether a room's last clear can be undone.
     pub fn can_undo_clear(&self, code: &RoomCode) -> bool {
-        self.library.cleared.get(code).is_some()
+        self.cleared.get(code).is_some()
     }
 
     pub(super) fn has_lists(&self) -> bool {
@@ -138,7 +138,7 @@ impl Shard {
             }
             _ => {}
         }
-        self.library.orders.insert(code, order);
+        self.orders.insert(code, order);
     }
 
     /// Brings the queues of the rooms that an operation has changed in step with their orders.
@@ -157,7 +157,7 @@ impl Shard {
 
     /// Ends a room's list, because a radio replaces it.
     pub(super) fn end_list(&mut self, act: Act<'_>) -> Vec<Event> {
-        self.library.cleared.remove(act.code);
+        self.cleared.remove(act.code);
         let order = self.stored_order(act.code).and_then(|_| self.order_for(act).ok());
         let Some(mut order) = order else { return Vec::new() };
         order.end_list();

@@ -55,7 +55,7 @@ impl Shard {
                 .collect(),
             lost: self.lost().map(|id| id.to_wire()).collect(),
             people: (self.level >= FeatureLevel::PEOPLE).then(|| self.people.to_wire()),
-            library: (self.level >= FeatureLevel::LIBRARY).then(|| self.library.to_wire()),
+            library: (self.level >= FeatureLevel::LIBRARY).then(|| self.write_library()),
             answers: self.answers.to_wire(),
             playlists: (self.level >= FeatureLevel::LIBRARY).then(|| self.playlists.to_wire()),
             speakers: (self.level >= FeatureLevel::LIBRARY).then(|| self.speakers.to_wire()),

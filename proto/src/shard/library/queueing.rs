@@ -8,12 +8,12 @@ use imbl::OrdSet;
 
 use crate::author::Author;
 use crate::command::{Command, Rejection};
-use crate::convert::{Malformed, cut_tag};
+use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind, Song};
 use crate::ids::{EntryId, RoomCode, TrackId, check_user_name};
-use crate::library::{Cursor, Item, ItemId, RoomLibrary, Viewer};
+use crate::library::{Cursor, ItemId, RoomLibrary, Viewer};
 use crate::room::Room;
 use crate::rules::{Role, Switch};
 use crate::shard::answers::{Answer, Sender};
@@ -284,7 +284,7 @@ impl Shard {
                 "the song has no copy on the nodes; add it again",
             )
         };
-        Ok(with_tags_of(item, song.ok_or_else(not_copied)?))
+        Ok(item.retagged(song.ok_or_else(not_copied)?))
     }
 
     fn enqueue(
@@ -307,13 +307,4 @@ impl Shard {
         self.expect_within_limits(code, &kind, by)?;
         Ok((id, self.append(code, kind, by, times)))
     }
-}
-
-/// The catalog's tags are newer than those in the copy, which survives a retag.
-pub(in crate::shard) fn with_tags_of(item: &Item, song: Arc<Song>) -> Arc<Song> {
-    let details = item.details();
-    let [title, artist, album, album_artist] =
-        [details.title, details.artist, details.album, details.album_artist].map(cut_tag);
-    let tagged = Song { title, artist, album, album_artist, ..Song::clone(&song) };
-    if tagged == *song { song } else { Arc::new(Song { titled: true, ..tagged }) }
 }

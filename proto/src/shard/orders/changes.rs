@@ -176,7 +176,7 @@ impl Shard {
         let mut order = self.order_for(act)?;
         let before = order.row(row).map(|row| row.upvotes.len());
         let count = order.set_upvote(row, act.by, is_on)?;
-        self.library.orders.expect_space(act.code, &order)?;
+        self.orders.expect_space(act.code, &order)?;
         let is_news = before != Some(count);
         Ok((if is_news { self.store_edit(order, None, act) } else { Vec::new() }, count))
     }

@@ -160,9 +160,9 @@ impl Shard {
         if order.requests.is_empty() && order.list().is_none() && order.station.is_none() {
             return;
         }
-        self.library.cleared.remove(act.code);
-        if self.library.cleared.expect_space(act.code, &order).is_ok() {
-            self.library.cleared.insert(act.code, order);
+        self.cleared.remove(act.code);
+        if self.cleared.expect_space(act.code, &order).is_ok() {
+            self.cleared.insert(act.code, order);
         }
     }
 
@@ -172,13 +172,13 @@ impl Shard {
         mut order: Order,
         act: Act<'_>,
     ) -> Result<(Vec<Event>, usize), Rejection> {
-        let Some(cleared) = self.library.cleared.get(act.code).cloned() else {
+        let Some(cleared) = self.cleared.get(act.code).cloned() else {
             let message =
                 "there is no clear to undo; playing another list or a radio makes it final";
             return Err(Rejection::other(ErrorCode::NoHistory, message));
         };
         order.restore(&cleared)?;
-        self.library.orders.expect_space(act.code, &order)?;
+        self.orders.expect_space(act.code, &order)?;
         let is_plain = self.stored_order(act.code).is_none()
             && order.list.is_none()
             && order.groups.is_empty();
@@ -186,12 +186,12 @@ impl Shard {
         // A plain queue stays one, unless a song has found no space in it.
         let is_queued = |order: &Order| order.entries.len() > order.requests.len();
         if is_plain && self.stored_order(act.code).is_some_and(is_queued) {
-            self.library.orders.remove(act.code);
+            self.orders.remove(act.code);
         }
         if cleared.station.is_some() {
             self.library.radio.room_mut(act.code).station = cleared.station;
         }
-        self.library.cleared.remove(act.code);
+        self.cleared.remove(act.code);
         Ok((events, cleared.requests.len()))
     }
 

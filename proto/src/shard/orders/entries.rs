@@ -61,7 +61,7 @@ impl Shard {
             update.append(EventKind::OrderChanged, &Author::upkeep());
         }
         let Update { order, events, .. } = update;
-        self.library.orders.insert(act.code, order);
+        self.orders.insert(act.code, order);
         self.edit_room_library(act.code, |room| room.cursors.clear());
         events
     }
@@ -69,7 +69,7 @@ impl Shard {
 
 impl<'a> Update<'a> {
     fn run(shard: &'a mut Shard, order: Order, cause: &Cause, act: Act<'a>) -> Self {
-        shard.library.orders.remove(act.code);
+        shard.orders.remove(act.code);
         let mut update = Self { shard, act, order, events: Vec::new(), uncopied: None };
         if let Cause::Edit(Some(kind)) = cause {
             update.append_command(kind.clone(), act.by);

@@ -111,7 +111,7 @@ impl Shard {
         let cause = if start.now { Cause::Jump } else { Cause::Edit(None) };
         let (mut events, entry) = self.store_with_entry(order, first, cause, act)?;
         events.extend(self.end_station(act.code, act.times));
-        self.library.cleared.remove(act.code);
+        self.cleared.remove(act.code);
         Ok((events, entry))
     }
 
@@ -159,7 +159,7 @@ impl Shard {
     }
 
     fn store_with_entry(&mut self, order: Order, row: RowId, cause: Cause, act: Act<'_>) -> Added {
-        self.library.orders.expect_space(act.code, &order)?;
+        self.orders.expect_space(act.code, &order)?;
         let events = self.store_order(order, cause, act);
         let (room, order) = (&self.rooms[act.code], self.stored_order(act.code));
         let mut entries = room.queue_at(room.last_effective()).into_iter().map(|entry| entry.id);

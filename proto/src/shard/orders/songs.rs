@@ -10,7 +10,6 @@ use crate::limits::REPEATED_SECS_MIN;
 use crate::order::{List, Order, Row, RowId, Slot};
 use crate::room::Room;
 use crate::shard::Shard;
-use crate::shard::library::with_tags_of;
 use crate::time::{Flicks, SharedTime};
 
 /// Whether a row can get a queue entry.
@@ -116,7 +115,7 @@ impl Shard {
             return Readiness::Gone;
         }
         Readiness::Ready(match item {
-            Some(item) => with_tags_of(item, song),
+            Some(item) => item.retagged(song),
             None => song,
         })
     }
