@@ -218,7 +218,7 @@ error_codes! {
     SessionDamaged = "session_damaged", Refused;
     /// `jam`: too many commands of one user are under way on this machine.
     TooManySessions = "too_many_sessions", Refused;
-    /// `jam`: the file changed while it was read.
+    /// A file, or the data of an export, changed while it was read.
     Changed = "changed", Refused;
     /// `jam`: there are no songs in the folder.
     NoSongs = "no_songs", Refused;
