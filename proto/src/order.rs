@@ -162,6 +162,12 @@ impl Order {
         if let Some(request) = self.requests.iter_mut().find(|row| row.id == id) {
             request.placement = Placement::Pinned;
         }
+        // A shuffle keeps the songs that it has left, also if this one was played already.
+        if let Some((list, key)) = self.list.as_mut().filter(|list| list.seed != 0).zip(id.key())
+            && (!self.repeats || list.remaining().next().is_some())
+        {
+            list.taken.remove(&key);
+        }
         self.begin(id);
         if id.key().is_some() && self.list().is_some_and(|list| list.seed == 0) {
             self.history.clear();
@@ -228,7 +234,11 @@ impl Order {
 
     pub(crate) fn remove(&mut self, id: RowId) -> Result<(), Rejection> {
         match (id, self.list_mut()) {
-            (RowId::List(key), Some(list)) => list.remove(key).map(|()| self.version += 1)?,
+            (RowId::List(key), Some(list)) => {
+                list.remove(key)?;
+                self.history.retain(|row| row.id != id);
+                self.version += 1;
+            }
             _ => drop(self.take_request(id)),
         }
         Ok(())
@@ -260,6 +270,10 @@ impl Order {
         self.requests
             .retain(|row| cleared.list().is_none() || row.placement != Placement::Repeated);
         let since = std::mem::replace(&mut self.requests, cleared.requests.clone());
+        // *Previous* may have brought back a song that waited to be repeated.
+        let present: BTreeSet<RowId> =
+            since.iter().chain(&self.current).map(|row| row.id).collect();
+        self.requests.retain(|row| !present.contains(&row.id));
         for row in since {
             let rank = self.number();
             self.requests.push(Row { rank, ..row });
@@ -280,9 +294,11 @@ impl Order {
         self.sort_requests();
         let used: BTreeSet<u64> = self.requests.iter().map(|row| row.group).collect();
         self.groups.retain(|group| used.contains(&group.id));
-        let goes_on = self.repeats || self.current.iter().any(|row| row.id.key().is_some());
-        if let Some(list) = self.list_mut() {
-            list.is_finished = !goes_on && list.is_at_end();
+        let (repeats, plays) =
+            (self.repeats, self.current.iter().any(|row| row.id.key().is_some()));
+        if let Some(list) = self.list_mut().filter(|_| !plays) {
+            let is_empty = list.unavailable == 0 && list.playable().next().is_none();
+            list.is_finished = if repeats { is_empty } else { list.is_at_end() };
         }
     }
 

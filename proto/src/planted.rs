@@ -51,7 +51,7 @@ impl Bug {
     /// If there is none of that name.
     pub fn plant_as_told() {
         if let Ok(name) = std::env::var("JAM_PLANTED") {
-            name.parse::<Self>().expect("JAM_PLANTED names a bug").plant();
+            plant(&name).expect("JAM_PLANTED names a bug");
         }
     }
 
@@ -79,6 +79,32 @@ impl Bug {
             Self::BadSong => "bad-song",
         }
     }
+}
+
+/// A bug in the play order that can be planted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum OrderBug {
+    /// A shuffle forgets its played songs when the queue is refilled.
+    ForgetfulShuffle = Bug::ALL.len() as u8 + 1,
+}
+
+impl OrderBug {
+    pub(crate) fn is_planted(self) -> bool {
+        PLANTED.load(Ordering::Relaxed) == self as u8
+    }
+}
+
+/// Plants a bug of either kind by its name.
+///
+/// # Errors
+/// If none has that name.
+pub fn plant(name: &str) -> Result<(), String> {
+    match name {
+        "forgetful-shuffle" => PLANTED.store(OrderBug::ForgetfulShuffle as u8, Ordering::Relaxed),
+        _ => name.parse::<Bug>().map_err(|known| format!("{known}, forgetful-shuffle"))?.plant(),
+    }
+    Ok(())
 }
 
 impl fmt::Display for Bug {

@@ -131,8 +131,8 @@ impl List {
         let (count, mut keys) = (self.songs.len(), BTreeSet::from([self.position]));
         keys.extend(self.remaining().take(AHEAD).map(|slot| slot.key));
         if self.seed == 0 {
-            for at in focus.iter().filter_map(|key| self.index_of(*key)).chain([self.next_index()])
-            {
+            let focus = focus.iter().copied().chain(recent.take(1));
+            for at in focus.filter_map(|key| self.index_of(key)).chain([self.next_index()]) {
                 let around = (0..count.min(BEHIND + AHEAD)).map(|step| at + step);
                 keys.extend(around.map(|at| self.songs[(at + BEHIND * (count - 1)) % count].key));
             }
@@ -210,10 +210,12 @@ impl List {
         self.position = if self.seed == 0 { before } else { earlier }.unwrap_or(0);
     }
 
-    /// Plays the song at the position again. In a shuffle that is `last`, from the history.
+    /// Plays `last`, from the history, again. Without it, a list in order plays the song at its position.
     pub(super) fn resume(&mut self, last: Option<Row>, repeats: bool) -> Option<Row> {
         let row = if self.seed == 0 {
-            let slot = self.slot(self.position).or_else(|| self.before(self.position));
+            let last = last.and_then(|row| self.slot(row.id.key()?));
+            let slot =
+                last.or_else(|| self.slot(self.position)).or_else(|| self.before(self.position));
             self.row(slot.or_else(|| self.playable().last().filter(|_| repeats))?)
         } else {
             last?

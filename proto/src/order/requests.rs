@@ -39,9 +39,9 @@ impl Order {
         first
     }
 
+    /// Songs that wait to be repeated count, as they do in the queue.
     pub(crate) fn waiting_of(&self, person: &Author) -> usize {
-        let is_own = |row: &&Row| row.by == *person && row.placement != Placement::Repeated;
-        self.requests.iter().filter(is_own).count()
+        self.requests.iter().filter(|row| row.by == *person).count()
     }
 
     /// Moves a row ahead of another one, or to the end of its section. Whatever is moved among the requests becomes one.
@@ -60,6 +60,8 @@ impl Order {
         if let (RowId::List(key), Some(list)) = (id, &mut self.list) {
             self.version += 1;
             if among(&self.requests).is_none() {
+                // *Previous* would take the list to the song's new position.
+                self.history.retain(|row| row.id != id);
                 return list.move_before(key, before.and_then(RowId::key).unwrap_or(0));
             }
             list.taken.insert(key);
@@ -93,9 +95,10 @@ impl Order {
 
     /// Mixes the requests once, except those that `stays` selects. Turns and upvotes still come first.
     pub(crate) fn shuffle_requests(&mut self, seed: u64, stays: impl Fn(&Row) -> bool) {
-        let mut mixed: Vec<Row> = self.requests.iter().filter(|row| !stays(row)).cloned().collect();
-        mixed.sort_by_cached_key(|row| shuffle_rank(seed, row.rank));
-        for (slot, row) in self.requests.iter_mut().filter(|row| !stays(row)).zip(mixed) {
+        let mut mixed: Vec<_> =
+            (1..).zip(self.requests.iter().filter(|row| !stays(row)).cloned()).collect();
+        mixed.sort_by_cached_key(|(position, _)| shuffle_rank(seed, *position));
+        for (slot, (_, row)) in self.requests.iter_mut().filter(|row| !stays(row)).zip(mixed) {
             *slot = row;
         }
         for at in 0..self.requests.len() {

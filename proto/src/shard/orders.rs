@@ -19,6 +19,7 @@ use crate::command::Rejection;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::RoomCode;
 use crate::level::FeatureLevel;
+use crate::limits::HISTORY_ENTRIES_MAX;
 use crate::order::{Order, Row, RowId};
 use crate::room::Room;
 use crate::rules::Switch;
@@ -83,8 +84,9 @@ impl Shard {
         let queue = room.queue_at(room.last_effective());
         let rows: Vec<_> = queue.iter().map(|entry| order.row_of(entry.id)).collect();
         let ended = if room.repeat() == Repeat::One { 0 } else { ended };
-        // After two rounds of a repeated queue, further ones change nothing that is heard.
-        let steps = ended.min(2 * rows.len() + ended % rows.len());
+        // After two rounds of a repeated queue and a full history, further rounds change nothing.
+        let rounds = HISTORY_ENTRIES_MAX.div_ceil(rows.len()).max(2);
+        let steps = ended.min(rounds * rows.len() + ended % rows.len());
         for step in 1..=if order.is_switching() { 0 } else { steps } {
             order.leave();
             // A queue that repeats goes round by itself, which may or may not be what the order has next.
@@ -117,7 +119,10 @@ impl Shard {
                 let (id, is_dry) = (row.id, room.queue_len_at(at) == 0);
                 order.entries.insert(entry.id, id);
                 order.picks.push(row);
-                if is_dry && order.current.is_none() && order.begin(id) {
+                // An empty room plays it at once, also ahead of a song that waits for its copy.
+                if is_dry {
+                    order.defer_current();
+                    order.begin(id);
                     order.switch = None;
                 }
             }

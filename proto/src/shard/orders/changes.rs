@@ -59,6 +59,12 @@ impl Shard {
         let before = total(&order);
         // An outdated excerpt must not hold up the queue. The leader sends another.
         take_excerpt(&mut order, excerpt).ok();
+        #[cfg(feature = "planted")]
+        if let Some(list) = order.list_mut().filter(|list| list.seed != 0)
+            && crate::planted::OrderBug::ForgetfulShuffle.is_planted()
+        {
+            list.taken = imbl::OrdSet::unit(list.position);
+        }
         // The room does not wait for a song that the list has left out meanwhile.
         let awaited = order.current.as_ref().filter(|_| order.is_switching());
         if awaited.is_some_and(|row| row.id.key().is_some() && order.row(row.id).is_none()) {
@@ -92,7 +98,7 @@ impl Shard {
             Kind::WithdrawVote(_) => Ok(uncounted(self.withdraw_vote(act))),
             Kind::Upvote(row) => self.upvote(parse(row)?, true, act),
             Kind::WithdrawUpvote(row) => self.upvote(parse(row)?, false, act),
-            Kind::RemoveGroup(row) => self.remove_group(parse(row)?, act),
+            Kind::RemoveGroup(row) => self.remove_group(parse(row)?, excerpt, act),
             Kind::Play(row)
             | Kind::Remove(row)
             | Kind::Next(row)
@@ -181,11 +187,11 @@ impl Shard {
         Ok((if is_news { self.store_edit(order, None, act) } else { Vec::new() }, count))
     }
 
-    fn remove_group(&mut self, id: RowId, act: Act<'_>) -> Changed {
+    fn remove_group(&mut self, id: RowId, excerpt: Option<&log::Excerpt>, act: Act<'_>) -> Changed {
         let mut order = self.order_for(act)?;
         let row = order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id));
         let Some(row) = row.filter(|row| row.group != 0) else {
-            return Ok((self.edit_row(&Kind::Remove(id.to_string()), id, None, act)?, 1));
+            return Ok((self.edit_row(&Kind::Remove(id.to_string()), id, excerpt, act)?, 1));
         };
         self.expect_remove(&row, act)?;
         let before = order.requests.len();

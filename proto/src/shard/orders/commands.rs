@@ -10,6 +10,7 @@ use crate::ids::EntryId;
 use crate::order::{Order, RowId};
 use crate::rules::Role;
 use crate::shard::Shard;
+use crate::wire::log::v1::Placement;
 
 type Changed = Result<Vec<Event>, Rejection>;
 
@@ -35,6 +36,7 @@ impl Shard {
         };
         let is_heard =
             |entry| self.rooms[act.code].position_at(entry, act.times.audible) == Some(0);
+        let has_source = order.list().is_some() || self.station(act.code).is_some();
         let events = match (command, kind) {
             (Command::Enqueue { next, .. }, Some(EventKind::Enqueued { entry, .. })) => {
                 self.request_song(&entry.song, None, *next, act)?.0
@@ -54,10 +56,12 @@ impl Shard {
             (_, Some(EventKind::Jumped { entry })) => self.play_row(row(entry)?, order, act)?,
             (Command::Back { .. }, _) => {
                 order.back()?;
-                self.store_order(order, Cause::Back, act)
+                let events = self.store_order(order, Cause::Back, act);
+                self.follow_picks(act);
+                events
             }
             (&Command::Shuffle { seed }, _) => self.shuffle(seed.max(1), order, act),
-            (Command::Clear, _) if order.list().is_some() || order.upcoming().next().is_some() => {
+            (Command::Clear, _) if has_source || order.upcoming().next().is_some() => {
                 self.remember_cleared(act);
                 order.clear();
                 self.store_edit(order, Some(EventKind::Cleared), act)
@@ -65,6 +69,19 @@ impl Shard {
             _ => return Ok(None),
         };
         Ok(Some(events))
+    }
+
+    /// Picks may have got new entries, which their radio has to know in order to withdraw them.
+    fn follow_picks(&mut self, act: Act<'_>) {
+        let Some(order) = self.stored_order(act.code) else { return };
+        let picks =
+            order.current.iter().chain(&order.picks).filter(|row| row.placement == Placement::Pick);
+        let entries =
+            order.entries.iter().filter(|(_, id)| picks.clone().any(|row| row.id == **id));
+        let entries: Vec<EntryId> = entries.map(|(entry, _)| *entry).collect();
+        if self.library.radio.room(act.code).is_some() {
+            self.library.radio.room_mut(act.code).entries = entries;
+        }
     }
 
     fn end_current(

@@ -47,8 +47,11 @@ impl Shard {
         let (Ok(order), mut trial) = (self.order_for(act), self.clone()) else {
             return (false, None);
         };
+        let entries = order.entries.clone();
         let update = Update::run(&mut trial, order, &Cause::Upkeep, act);
-        (!update.events.is_empty() || self.stored_order(code).is_none(), update.uncopied)
+        // An entry may pass to another row of the same song without an event.
+        let is_due = !update.events.is_empty() || update.order.entries != entries;
+        (is_due || self.stored_order(code).is_none(), update.uncopied)
     }
 
     /// Stores a changed order, and makes the room's queue follow it.
