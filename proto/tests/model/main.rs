@@ -5,6 +5,7 @@ mod lead;
 mod limits;
 mod order_of_queues;
 mod people;
+mod play_order;
 mod properties;
 mod rules;
 mod year;

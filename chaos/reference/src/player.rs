@@ -1,0 +1,392 @@
+//! Requests, then the list, then the radio's picks.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::mem::take;
+
+use crate::list::{Key, List};
+use crate::{Control, GUESTS, Person, Repeat, Song, Source, split_mix};
+
+/// One room.
+#[derive(Clone, Debug, Default)]
+pub struct Player {
+    /// The song that plays.
+    pub current: Option<Row>,
+    pub(crate) queue: Queue,
+    cleared: Option<Queue>,
+    picks: Vec<Row>,
+    history: Vec<Row>,
+    had_turn: BTreeSet<Person>,
+    votes: BTreeSet<Person>,
+    repeat: Repeat,
+    is_fair: bool,
+    limit: Option<u16>,
+    counter: u64,
+}
+
+/// What a clear removes and its undo restores.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Queue {
+    pub requests: Vec<Row>,
+    pub list: Option<List>,
+    has_radio: bool,
+    /// The id of the list's song that played on after the clear.
+    outlasting: Option<u64>,
+}
+
+/// A song in a player.
+#[derive(Clone, Debug, Default)]
+pub struct Row {
+    /// Which one.
+    pub song: Song,
+    /// Who asked for it, or started its list.
+    pub by: Person,
+    /// Who upvoted it.
+    pub upvotes: BTreeSet<Person>,
+    /// Set for a song of the list.
+    pub key: Option<Key>,
+    kind: Kind,
+    id: u64,
+    arrival: u64,
+    group: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+enum Kind {
+    #[default]
+    Plain,
+    Pinned,
+    Repeated,
+    Pick,
+}
+
+impl Player {
+    /// The player after a control; `None` if it refuses that.
+    pub fn after(&self, by: Person, control: &Control) -> Option<Self> {
+        let mut next = self.clone();
+        next.apply(by, control)?;
+        next.settle();
+        Some(next)
+    }
+
+    /// All that follows the current song. On repeat that goes once around the list.
+    pub fn upcoming(&self) -> Vec<Row> {
+        let mut rows = self.queue.requests.clone();
+        if let Some(list) = self.list() {
+            let (mut again, left) = list.split();
+            again.retain(|key| self.repeat == Repeat::All && Some(*key) != self.current_key());
+            rows.extend(left.into_iter().chain(again).map(|key| listed(list, key)));
+        }
+        rows.into_iter().chain(self.picks.clone()).collect()
+    }
+
+    /// The seed of the list's shuffle, or 0. `None` without a list.
+    pub fn seed(&self) -> Option<u64> {
+        self.list().map(|list| list.seed)
+    }
+
+    fn apply(&mut self, by: Person, control: &Control) -> Option<()> {
+        match *control {
+            Control::Start { source, ref songs, first, seed, now } => {
+                let key =
+                    |at: usize| if source == Source::Chosen { at as Key + 1 } else { songs[at] };
+                let at = first.checked_sub(1).filter(|_| seed == 0).map(key);
+                let songs = (0..songs.len()).map(|at| (key(at), songs[at])).collect();
+                let is_endless = source == Source::Library;
+                let list = List {
+                    songs,
+                    by,
+                    is_endless,
+                    seed,
+                    first: Some(key(first)),
+                    at,
+                    ..List::default()
+                };
+                self.replace_list(Some(list.clone()));
+                self.queue.requests.retain(|row| row.kind != Kind::Repeated);
+                if now {
+                    self.play(listed(&list, key(first)));
+                }
+                self.history.clear();
+            }
+            Control::Radio(..) if self.repeat == Repeat::All => return None,
+            Control::Radio(song, now) => {
+                self.replace_list(None);
+                let pick =
+                    self.fresh(Row { song, by: "radio", kind: Kind::Pick, ..Row::default() });
+                self.queue.has_radio = true;
+                if now { self.play(pick) } else { self.picks.push(pick) }
+            }
+            Control::Request(ref songs, next) => self.request(by, songs, next)?,
+            Control::Scan(ref songs) => {
+                self.queue.list.as_mut()?.songs.extend(songs.iter().zip(songs))
+            }
+            Control::End if self.repeat == Repeat::One => self.votes.clear(),
+            Control::End | Control::Skip => self.leave(),
+            Control::RemoveCurrent => self.current.take().map(|row| self.remove(&row))?,
+            Control::Previous => self.previous()?,
+            Control::Shuffle(seed) => self.shuffle(seed),
+            Control::Repeat(repeat) => self.repeat = repeat,
+            Control::Play(at) => self.play(self.row(at)?),
+            Control::Remove(at) => self.remove(&self.row(at)?),
+            Control::RemoveGroup(at) => match self.row(at)?.group {
+                None => self.remove(&self.row(at)?),
+                group => self.queue.requests.retain(|row| row.group != group),
+            },
+            Control::Move(at, before) if before == Some(at) => {}
+            Control::Move(at, before) => {
+                self.move_row(by, self.row(at)?, before.and_then(|at| self.row(at)))?
+            }
+            Control::Upvote(at, is_on) => {
+                set(
+                    &mut self.queue.requests.get_mut(at).filter(|row| row.by != by)?.upvotes,
+                    by,
+                    is_on,
+                );
+            }
+            Control::Vote(is_on) => set(&mut self.votes, by, is_on),
+            Control::Clear => self.clear(),
+            Control::UndoClear => self.cleared.take().map(|queue| self.restore(queue))?,
+            Control::FairTurns(is_on) => self.is_fair = is_on,
+            Control::Limit(limit) => self.limit = limit,
+        }
+        Some(())
+    }
+
+    fn settle(&mut self) {
+        if self.votes.len() >= 2 {
+            self.leave();
+        }
+        self.picks.retain(|_| self.queue.has_radio && self.repeat != Repeat::All);
+        self.sort_requests();
+        if self.current.is_none() {
+            self.votes.clear();
+            self.row(0).into_iter().for_each(|row| self.begin(row));
+        }
+        if let (None, Some(list)) = (self.current_key(), &mut self.queue.list) {
+            list.is_over |= match self.repeat {
+                Repeat::All => list.removed.len() == list.songs.len(),
+                _ => !list.is_endless && list.split().1.is_empty(),
+            };
+        }
+    }
+
+    fn sort_requests(&mut self) {
+        let mut free = self.queue.requests.clone();
+        free.retain(|row| row.kind != Kind::Pinned);
+        free.sort_by_cached_key(|row| {
+            let own =
+                self.queue.requests.iter().filter(|it| it.by == row.by && self.takes_turn(it));
+            let round = own.filter(|it| it.arrival < row.arrival).count()
+                + usize::from(self.had_turn.contains(row.by));
+            (
+                if self.takes_turn(row) { round } else { usize::MAX },
+                Reverse(row.upvotes.len()),
+                row.arrival,
+            )
+        });
+        let slots = self.queue.requests.iter_mut().filter(|row| row.kind != Kind::Pinned);
+        slots.zip(free).for_each(|(slot, row)| *slot = row);
+    }
+
+    fn leave(&mut self) {
+        self.votes.clear();
+        let Some(row) = self.current.take() else { return };
+        if self.repeat == Repeat::All && self.list().is_none() {
+            self.append(Row { kind: Kind::Repeated, upvotes: BTreeSet::new(), ..row.clone() });
+        }
+        self.history.push(row);
+    }
+
+    fn begin(&mut self, row: Row) {
+        self.unqueue(&row);
+        if let Some((list, key)) = self.queue.list.as_mut().zip(row.key) {
+            let left = list.split().1;
+            if left.is_empty() || list.seed == 0 && !left.contains(&key) {
+                list.used.clear();
+            }
+            list.go_to(key);
+        }
+        if self.takes_turn(&row) {
+            if !self.had_turn.insert(row.by) {
+                self.had_turn = [row.by].into();
+            }
+        } else if row.kind != Kind::Pinned
+            && !self.queue.requests.iter().any(|it| self.takes_turn(it))
+        {
+            self.had_turn.clear();
+        }
+        self.current = Some(row);
+    }
+
+    fn play(&mut self, mut row: Row) {
+        self.leave();
+        match row.key {
+            Some(_) if self.seed() == Some(0) => self.history.clear(),
+            None if row.kind != Kind::Pick => row.kind = Kind::Pinned,
+            _ => {}
+        }
+        self.begin(row);
+    }
+
+    fn previous(&mut self) -> Option<()> {
+        match (self.current.take(), &mut self.queue.list) {
+            (Some(Row { key: Some(key), .. }), Some(list)) => {
+                list.used.remove(&key);
+                list.at = match list.seed {
+                    0 => list.split().0.into_iter().rfind(|it| *it != key),
+                    _ => self.history.iter().rev().find_map(|row| row.key),
+                };
+            }
+            (Some(row), _) if row.kind == Kind::Pick => self.picks.insert(0, row),
+            (Some(row), _) => self.queue.requests.insert(0, Row { kind: Kind::Pinned, ..row }),
+            (None, _) => {}
+        }
+        let mut row = self.history.pop().or_else(|| {
+            let list = self.queue.list.as_ref().filter(|list| list.seed == 0)?;
+            let (mut behind, mut left) = List { used: BTreeSet::new(), ..list.clone() }.split();
+            Some(listed(list, behind.pop().or(left.pop().filter(|_| self.repeat == Repeat::All))?))
+        })?;
+        match (row.key, &mut self.queue.list) {
+            (Some(key), Some(list)) => list.go_to(key),
+            (Some(_), None) => row = self.fresh(row),
+            (None, _) => self.unqueue(&row),
+        }
+        (self.current, self.votes) = (Some(row), BTreeSet::new());
+        Some(())
+    }
+
+    fn request(&mut self, by: Person, songs: &[Song], next: bool) -> Option<()> {
+        let limit = self.limit.filter(|_| GUESTS.contains(&by)).map_or(usize::MAX, usize::from);
+        let space =
+            limit.saturating_sub(self.queue.requests.iter().filter(|row| row.by == by).count());
+        let group = (songs.len() > 1).then_some(self.counter);
+        let (first, kind) =
+            if next { (0, Kind::Pinned) } else { (self.queue.requests.len(), Kind::Plain) };
+        for (at, &song) in (first..).zip(songs).take(space) {
+            let row = self.fresh(Row { song, by, kind, group, ..Row::default() });
+            self.queue.requests.insert(at, row);
+        }
+        (space > 0).then_some(())
+    }
+
+    fn move_row(&mut self, by: Person, mut row: Row, before: Option<Row>) -> Option<()> {
+        self.unqueue(&row);
+        let at = self.queue.requests.iter().position(|it| before.iter().any(|row| row.id == it.id));
+        if let Some((list, key)) = self.queue.list.as_mut().zip(row.key) {
+            if at.is_none() {
+                let before = before.and_then(|row| row.key);
+                let is_next_round =
+                    list.seed != 0 && before.is_some_and(|it| list.used.contains(&it));
+                set(&mut list.used, key, is_next_round);
+                list.moves.push((key, before));
+                self.history.retain(|it| it.key != row.key);
+                return (list.at != row.key).then_some(());
+            }
+            list.used.insert(key);
+            row = self.fresh(Row { by, ..row });
+        }
+        self.queue
+            .requests
+            .insert(at.unwrap_or(self.queue.requests.len()), Row { kind: Kind::Pinned, ..row });
+        Some(())
+    }
+
+    fn remove(&mut self, row: &Row) {
+        self.unqueue(row);
+        if let Some((list, key)) = self.queue.list.as_mut().zip(row.key) {
+            list.removed.insert(key);
+            self.history.retain(|it| it.key != row.key);
+        }
+    }
+
+    fn shuffle(&mut self, seed: u64) {
+        match self.queue.list.as_mut().filter(|list| !list.is_over) {
+            Some(list)
+                if list.seed == seed || seed != 0 && list.removed.len() == list.songs.len() => {}
+            Some(list) => {
+                list.shuffle(seed);
+                self.history.retain(|_| seed != 0);
+            }
+            None if seed == 0 => {}
+            None => {
+                let mut rows: Vec<_> = (1..).zip(take(&mut self.queue.requests)).collect();
+                rows.sort_by_key(|(position, _)| split_mix(seed, *position));
+                rows.into_iter().for_each(|(_, row)| self.append(row));
+            }
+        }
+    }
+
+    fn replace_list(&mut self, list: Option<List>) {
+        if self.current_key().is_some() {
+            self.current = self.current.take().map(|row| self.fresh(row));
+        }
+        (self.queue.list, self.queue.has_radio, self.cleared) = (list, false, None);
+        self.picks.clear();
+    }
+
+    fn clear(&mut self) {
+        if self.list().is_some() || self.queue.has_radio || !self.queue.requests.is_empty() {
+            let (queue, key) = (take(&mut self.queue), self.current_key());
+            self.replace_list(None);
+            self.cleared = Some(Queue {
+                outlasting: key.and(self.current.as_ref()).map(|row| row.id),
+                ..queue
+            });
+        }
+    }
+
+    fn restore(&mut self, cleared: Queue) {
+        let (mut since, current) =
+            (take(&mut self.queue.requests), self.current.as_ref().map(|row| row.id));
+        self.queue = cleared;
+        since.retain(|row| self.list().is_none() || row.kind != Kind::Repeated);
+        self.queue
+            .requests
+            .retain(|row| Some(row.id) != current && since.iter().all(|it| it.id != row.id));
+        since.into_iter().for_each(|row| self.append(row));
+        if current.is_some() && current == self.queue.outlasting {
+            self.current = self.list().and_then(|list| Some(listed(list, list.at?)));
+        }
+    }
+
+    fn append(&mut self, row: Row) {
+        self.counter += 1;
+        self.queue.requests.push(Row { arrival: self.counter, ..row });
+    }
+
+    fn fresh(&mut self, row: Row) -> Row {
+        self.counter += 1;
+        Row { id: self.counter, arrival: self.counter, key: None, ..row }
+    }
+
+    fn unqueue(&mut self, row: &Row) {
+        self.queue.requests.retain(|it| it.id != row.id);
+        self.picks.retain(|it| it.id != row.id);
+    }
+
+    fn takes_turn(&self, row: &Row) -> bool {
+        self.is_fair && row.key.is_none() && row.kind == Kind::Plain
+    }
+
+    fn row(&self, at: usize) -> Option<Row> {
+        self.upcoming().into_iter().nth(at)
+    }
+
+    fn list(&self) -> Option<&List> {
+        self.queue.list.as_ref().filter(|list| !list.is_over)
+    }
+
+    fn current_key(&self) -> Option<Key> {
+        self.current.as_ref()?.key
+    }
+}
+
+fn listed(list: &List, key: Key) -> Row {
+    Row { song: list.songs[&key], by: list.by, key: Some(key), ..Row::default() }
+}
+
+fn set<T: Ord>(members: &mut BTreeSet<T>, member: T, is_in: bool) {
+    members.remove(&member);
+    members.extend(is_in.then_some(member));
+}

@@ -1,0 +1,181 @@
+//! Rooms play the same songs as the reference player, whenever their songs are copied.
+//!
+//! A failure prints its shrunk controls. `JAM_SEEDS=A..B` runs other seeds.
+
+mod controls;
+mod faults;
+mod jam;
+mod migration;
+mod people;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use jam_proto::command::Command;
+use jam_reference::{Control, DJS, Person, Player, Random, Row, Song};
+
+use self::jam::{ANN, Jam, length_secs};
+
+const SEEDS: &str = "0..300";
+const CONTROLS: usize = 120;
+/// The lengths of the albums in each library. The longest exceeds an excerpt.
+const LIBRARIES: [&[u32]; 3] = [&[1, 2, 3], &[2, 7, 15, 40], &[1, 15, 260]];
+/// Music that plays without a leader.
+const READY_SECS: u32 = 30 * 60;
+
+/// A room and the reference, which get the same controls.
+struct Run {
+    jam: Jam,
+    player: Player,
+    /// So many songs must follow without another log entry.
+    ready: usize,
+}
+
+#[test]
+fn random_controls_play_the_same_songs_as_the_reference() {
+    #[cfg(feature = "planted")]
+    jam_proto::planted::Bug::plant_as_told();
+    let seeds = std::env::var("JAM_SEEDS").unwrap_or_else(|_| SEEDS.to_owned());
+    let (from, to) = seeds.split_once("..").expect("JAM_SEEDS is A..B");
+    let [from, to] = [from, to].map(|seed| seed.parse::<u64>().expect("a seed"));
+    for seed in from..to {
+        let mut steps: Vec<u64> = (seed << 16..).take(CONTROLS).collect();
+        let Err(mut failure) = run(seed, &steps) else { continue };
+        steps.truncate(failure.len());
+        for at in (0..steps.len()).rev() {
+            let fewer = [&steps[..at], &steps[at + 1..]].concat();
+            if let Err(shorter) = run(seed, &fewer) {
+                (steps, failure) = (fewer, shorter);
+            }
+        }
+        panic!("seed {seed} differs from the reference:\n{}", failure.join("\n"));
+    }
+}
+
+/// Each step has a seed of its own, so that others can be left out. A failure has the controls, and then what went wrong.
+fn run(seed: u64, steps: &[u64]) -> Result<(), Vec<String>> {
+    let mut story = Vec::new();
+    let outcome = catch_unwind(AssertUnwindSafe(|| {
+        let mut random = Random::new(seed);
+        let jam = Jam::new(LIBRARIES[random.below(LIBRARIES.len())]);
+        let (start, diligence) = (random.start(&jam.albums), random.below(4));
+        let mut opening = [Control::FairTurns(random.one_in(2)), start].into_iter();
+        let mut run = Run { jam, player: Player::default(), ready: 0 };
+        for step in [seed, seed].iter().chain(steps) {
+            let mut random = Random::new(*step);
+            let (by, control) = match opening.next() {
+                Some(control) => (DJS[0], control),
+                None => random.control(&run.player, &run.jam.albums),
+            };
+            story.push(format!("{by}: {control:?}"));
+            run.control(by, &control, &mut random);
+            run.interfere(diligence, &mut random);
+        }
+    }));
+    outcome.map_err(|panic| {
+        story.push(panic.downcast_ref::<String>().cloned().unwrap_or_default());
+        story
+    })
+}
+
+impl Run {
+    fn control(&mut self, by: Person, control: &Control, random: &mut Random) {
+        if *control == Control::End {
+            let count = if random.one_in(5) { self.ready.max(1) } else { 1 };
+            return (0..count).for_each(|_| self.end_song());
+        }
+        // These name the song that is heard. Only the DJ who left it may skip again before the next one is ready.
+        let names_heard = matches!(control, Control::Vote(_) | Control::RemoveCurrent)
+            || *control == Control::Skip && self.jam.switched_by != by;
+        while self.jam.order().is_switching() && (names_heard || self.jam.heard().is_none()) {
+            self.work();
+        }
+        let (heard, revision) = (self.jam.entry(), self.jam.room().revision());
+        let expected = self.player.after(by, control);
+        let answer = self.jam.control(by, control, random.one_in(2));
+        assert_eq!(answer.is_ok(), expected.is_some(), "the room answered {answer:?}");
+        expected.into_iter().for_each(|player| self.player = player);
+        if self.jam.order().is_switching() {
+            assert_eq!(self.jam.entry(), heard, "a song plays on until the next one is ready");
+        }
+        self.compare();
+        if self.jam.room().revision() != revision {
+            self.check_ready(false);
+        }
+    }
+
+    fn end_song(&mut self) {
+        let next = self.player.after(ANN, &Control::End).expect("a song can always end");
+        while self.jam.order().is_switching() || self.ready == 0 && next.current.is_some() {
+            self.work();
+        }
+        self.jam.end_song();
+        (self.player, self.ready) = (next, self.ready.saturating_sub(1));
+        self.compare();
+    }
+
+    /// What must not show in the order.
+    fn interfere(&mut self, diligence: usize, random: &mut Random) {
+        match random.below(16) {
+            0 => self.jam.restart(),
+            1 => self.jam.evict_copies(),
+            2 => self.jam.send(ANN, Command::Pause { entry: None }).expect("a DJ may pause"),
+            3 => self.jam.bump_epoch(),
+            _ if random.below(4) < diligence => {
+                for _ in 0..random.below(12) {
+                    self.jam.work();
+                }
+                self.work();
+            }
+            _ => return,
+        }
+        self.compare();
+    }
+
+    fn work(&mut self) {
+        let is_idle = !self.jam.work();
+        self.compare();
+        self.check_ready(is_idle);
+    }
+
+    fn compare(&self) {
+        let show = |row: &Row| (row.song, row.by.to_owned(), row.key, row.upvotes.len());
+        let show_own = |row: &jam_proto::order::Row| {
+            (jam::song(row), row.by.to_string(), row.id.key(), row.upvotes.len())
+        };
+        let (order, current) = (self.jam.order(), self.player.current.as_ref());
+        assert_eq!(order.current.as_ref().map(show_own), current.map(show), "the current song");
+        if !order.is_switching() {
+            assert_eq!(self.jam.heard(), current.map(|row| row.song), "the song that is heard");
+        }
+        assert_eq!(order.list().map(|list| list.seed), self.player.seed(), "the shuffle");
+        let (rows, expected) = (self.jam.rows(), self.player.upcoming());
+        for at in 0..rows.len().max(expected.len()) {
+            assert_eq!(rows.get(at).map(show_own), expected.get(at).map(show), "row {at}");
+        }
+    }
+
+    /// After a change, the queue alone plays the next half hour, as far as that is copied. With an idle leader, all of it is.
+    fn check_ready(&mut self, is_idle: bool) {
+        let is_copied = |song: &Song| is_idle || self.jam.has_copy(*song);
+        let (mut player, mut songs) = (self.player.clone(), Vec::<Song>::new());
+        let playing = |player: &Player| player.current.as_ref().map(|row| row.song);
+        if self.jam.order().is_switching() {
+            assert!(
+                playing(&player).is_some_and(|song| !is_copied(&song)),
+                "it waits in vain for {:?}",
+                playing(&player)
+            );
+            return self.ready = 0;
+        }
+        while songs.iter().copied().map(length_secs).sum::<u32>() < READY_SECS {
+            player = player.after(ANN, &Control::End).expect("a song can always end");
+            let Some(song) = playing(&player).filter(is_copied) else {
+                break;
+            };
+            songs.push(song);
+        }
+        let count = songs.len() + usize::from(player.current.is_none());
+        assert_eq!(self.jam.queued(count), songs, "the next half hour");
+        self.ready = songs.len();
+    }
+}
