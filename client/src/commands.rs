@@ -26,6 +26,7 @@ mod queue;
 mod radio;
 mod remarks;
 mod remove;
+mod reorder;
 mod rooms;
 mod rules;
 mod shell;
@@ -94,7 +95,7 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::Offline(verb) => downloads::run(&typed.logged_in(), verb).boxed_local().await,
         AnyVerb::Core(verb) => run(typed, verb, output).await,
         AnyVerb::AddItems(args) => add::add(&typed.logged_in(), args, output).boxed_local().await,
-        AnyVerb::Order(verb) => order::run(&typed.logged_in(), verb, output).boxed_local().await,
+        AnyVerb::Order(verb) => reorder::run(&typed.logged_in(), verb, output).boxed_local().await,
         AnyVerb::Podcast(args) => podcasts::run(&typed.logged_in(), args).boxed_local().await,
         AnyVerb::Collection(verb) => {
             Box::pin(playlists::run(&typed.logged_in(), verb, output)).await

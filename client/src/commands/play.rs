@@ -7,7 +7,7 @@ use jam_proto::order::RowId;
 
 use super::add::{self, Meaning};
 use super::edit::Editor;
-use super::order::OrderEditor;
+use super::reorder::OrderEditor;
 use crate::cli::target::Target;
 use crate::cli::{AddItems, Entries, Options};
 use crate::error::Failure;

@@ -7,7 +7,7 @@ use jam_proto::order::RowId;
 
 use super::View;
 use super::edit::{claim, edit_json, finish, song_of};
-use super::order::OrderEditor;
+use super::reorder::OrderEditor;
 use crate::cli::target::Target;
 use crate::cli::{Entries, Options};
 use crate::error::Failure;
