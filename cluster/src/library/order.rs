@@ -2,6 +2,9 @@
 
 pub(crate) mod fill;
 mod page;
+mod recent;
+
+use std::sync::Arc;
 
 use jam_proto::author::User;
 use jam_proto::command::Rejection;
@@ -15,9 +18,11 @@ use jam_proto::wire::log::v1::change_order::Kind;
 use jam_proto::wire::log::v1::{Caller, ChangeOrder, MoveRow, library_change};
 use jam_proto::wire::v1::order_server::Order;
 use jam_proto::wire::v1::{EditOrderReply, EditOrderRequest, OrderPage, Row, ShowOrderRequest};
+use tokio::sync::Mutex;
 use tonic::{Request, Response, Status};
 
 use self::page::View;
+use self::recent::Recent;
 use super::catalog::page;
 use super::changes::{operation, viewer};
 use super::queueing::{Queueing, expect_playable, seed};
@@ -27,7 +32,11 @@ use crate::people::Requester;
 /// An edit is prepared again after a copy, and when somebody else changed the list meanwhile.
 const ATTEMPTS_MAX: usize = 6;
 
-pub(crate) struct OrderService(pub Queueing);
+pub(crate) struct OrderService {
+    queueing: Queueing,
+    /// One page is made at a time, which bounds what a crowd takes from the music.
+    recent: Arc<Mutex<Recent>>,
+}
 
 /// An edit that the log would accept.
 struct Prepared {
@@ -46,9 +55,16 @@ impl Order for OrderService {
         let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
         let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
         who.expect_enter(&code).await?;
-        let Queueing { changes, members, .. } = self.0.clone();
-        let view = self.view(changes.read().await, &who, &asked.room, &asked.user).await?;
-        let shown = changes.compute(move || view.page(&members, page(asked.offset, asked.limit)));
+        let Queueing { changes, members, .. } = self.queueing.clone();
+        changes.read().await;
+        // The state is read under the lock, so a kept list never gives way to an older one.
+        let mut recent = self.recent.clone().lock_owned().await;
+        let view =
+            self.view(changes.group.read(Shard::clone), &who, &asked.room, &asked.user).await?;
+        let shown = changes.compute(move || {
+            let rest = recent.rest(&members, &view.state, &view.room, &view.order);
+            view.page(rest, page(asked.offset, asked.limit))
+        });
         Ok(Response::new(shown.await?))
     }
 
@@ -62,7 +78,7 @@ impl Order for OrderService {
         if asked.request.is_empty() {
             asked.request = hex::encode(rand::random::<[u8; 16]>());
         }
-        let caller = self.0.changes.caller(&who, &asked.user, &asked.request)?;
+        let caller = self.queueing.changes.caller(&who, &asked.user, &asked.request)?;
         for _ in 0..ATTEMPTS_MAX {
             if let Some((Answer { revision, value }, song)) =
                 self.attempt(&who, &caller, &asked).await?
@@ -75,6 +91,10 @@ impl Order for OrderService {
 }
 
 impl OrderService {
+    pub fn new(queueing: Queueing) -> Self {
+        Self { queueing, recent: Arc::default() }
+    }
+
     async fn view(
         &self,
         state: Shard,
@@ -87,8 +107,8 @@ impl OrderService {
             return Err(ApiError::LevelNeeded { command: "the play order", needed, in_force });
         }
         let (code, viewer) = (RoomCode::parse(room)?, viewer(&state, who, room)?);
-        let (user, now) = (User::new(who.person(), user), self.0.changes.clock.now());
-        self.0.changes.compute(move || View::of(state, &code, viewer, user, now)).await?
+        let (user, now) = (User::new(who.person(), user), self.queueing.changes.clock.now());
+        self.queueing.changes.compute(move || View::of(state, &code, viewer, user, now)).await?
     }
 
     /// `None`: nothing was changed, and another attempt may succeed.
@@ -98,7 +118,7 @@ impl OrderService {
         caller: &Caller,
         asked: &EditOrderRequest,
     ) -> Result<Option<(Answer, Option<Row>)>, ApiError> {
-        let (changes, queueing) = (&self.0.changes, self.0.clone());
+        let (changes, queueing) = (&self.queueing.changes, self.queueing.clone());
         let state = changes.current().await?;
         if let Some(first) = state.answer_to(caller) {
             return Ok(Some((first, None)));
@@ -107,7 +127,7 @@ impl OrderService {
         let (sender, asked) = (caller.clone(), asked.clone());
         let prepared = changes.compute(move || prepare(&queueing, view, sender, &asked)).await??;
         if let Some(item) = prepared.uncopied {
-            return self.0.sources.copy(item).await.map(|_| None);
+            return self.queueing.sources.copy(item).await.map(|_| None);
         }
         let kind = library_change::Kind::ChangeOrder(prepared.change);
         match changes.propose(operation(Some(caller.clone()), kind)).await {

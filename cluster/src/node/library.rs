@@ -137,7 +137,7 @@ impl Parts {
             relay,
             rooms,
         }));
-        routes.add_order(Arc::new(OrderService(queueing.clone())));
+        routes.add_order(Arc::new(OrderService::new(queueing.clone())));
         routes.add_library(Arc::new(LibraryService { queueing, blobs: joined.blobs.clone() }));
         Ok(routes)
     }

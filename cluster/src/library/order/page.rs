@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use jam_proto::author::User;
-use jam_proto::event::Entry;
+use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::RoomCode;
 use jam_proto::library::{ItemState, Viewer};
 use jam_proto::order::{List, Order, Row, RowId};
@@ -15,8 +15,8 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::Placement;
 use jam_proto::wire::v1::{self as wire, OrderPage, OrderRow, PlayingList};
 
+use super::recent::Rest;
 use crate::error::api_error::ApiError;
-use crate::library::members::Members;
 use crate::library::rows;
 
 /// Waiting times need the length of every earlier song, so only so many songs of a list have one.
@@ -49,16 +49,20 @@ impl View {
         Ok(Self { state, room, order, viewer, user, heard, waiting })
     }
 
-    pub fn page(&self, members: &Members, range: Range<usize>) -> OrderPage {
+    pub fn page(&self, rest: Option<&Rest>, range: Range<usize>) -> OrderPage {
         let (order, code) = (&self.order, self.room.code());
-        let whole = order.list().map(|list| members.whole(&self.state, code, list));
-        let slots = whole.as_ref().map(|whole| order.next_in(whole)).unwrap_or_default();
+        let whole = rest.map(|rest| &rest.whole);
+        let slots = rest.map(|rest| rest.slots.as_slice()).unwrap_or_default();
         let row_at = |at: usize| match at.checked_sub(order.requests.len()) {
             None => order.requests.get(at).cloned(),
-            Some(at) if at < slots.len() => whole.as_ref().map(|whole| whole.row(slots[at])),
+            Some(at) if at < slots.len() => whole.map(|whole| whole.row(slots[at])),
             Some(at) => order.picks.get(at - slots.len()).cloned(),
         };
-        let (rounds, timed) = (order.rounds(), order.requests.len() + TIMED_MAX);
+        // In a plain queue, repeat suspends turns.
+        let has_turns =
+            self.state.stored_order(code).is_some() || self.room.repeat() == Repeat::Off;
+        let rounds = if has_turns { order.rounds() } else { BTreeMap::new() };
+        let timed = order.requests.len() + TIMED_MAX;
         let earlier = (0..range.start).take_while(|_| range.start < timed).map_while(row_at);
         let mut after_ms: u64 = earlier.filter_map(|row| self.length_ms(&row)).sum();
         let rows = range.map_while(|at| {
@@ -80,7 +84,7 @@ impl View {
             requests: order.requests.len() as u32,
             from_list: slots.len() as u32,
             picks: order.picks.len() as u32,
-            list: whole.as_ref().map(describe),
+            list: whole.map(describe),
             radio: station.map(|station| station.title.clone()).unwrap_or_default(),
             can_undo_clear: self.state.can_undo_clear(code),
         }
