@@ -19,6 +19,7 @@
 //! | every place votes again | [`mod@voting`] |
 //! | songs that are kept can be fetched | [`mod@songs`] |
 //! | no item is lost, and no refill is doubled | `library` |
+//! | a room plays the same songs as the reference player | `play_order` |
 //! | each edit of a playlist is applied once | `playlists` |
 //! | a restored cluster has what was acknowledged before its backup | [`mod@backups`] |
 //! | who runs as a node without a right to ends by itself | [`mod@impostors`] |
@@ -41,6 +42,7 @@ pub mod logins;
 mod operations;
 pub mod order;
 mod page_rooms;
+pub(crate) mod play_order;
 pub(crate) mod playlists;
 pub mod progress;
 pub mod replay;

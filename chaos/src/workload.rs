@@ -4,6 +4,7 @@
 mod client;
 pub mod coded_listener;
 pub(crate) mod collector;
+pub(crate) mod djs;
 pub(crate) mod editors;
 pub mod fetch;
 pub mod guest;

@@ -9,7 +9,7 @@ use super::sometimes::Counters;
 use super::verdict::Verdict;
 use super::{
     acknowledged, agreement, backups, freshness, hearing, impostors, library, linearizable, logins,
-    order, playlists, progress, rules, shared_time, songs, standing, streams, voting,
+    order, play_order, playlists, progress, rules, shared_time, songs, standing, streams, voting,
 };
 use crate::history::History;
 
@@ -89,6 +89,10 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     }
     if library::is_told(history) {
         promises.push(Judgement { promise: "library", verdict: library::judge(history, &replay) });
+    }
+    if play_order::is_told(history) {
+        let verdict = play_order::judge(history, &replay);
+        promises.push(Judgement { promise: "play_order", verdict });
     }
     if playlists::is_told(history) {
         promises.push(Judgement { promise: "playlists", verdict: playlists::judge(history) });

@@ -1,8 +1,11 @@
 //! No item is lost and no refill is doubled: a song keeps its id through moves and outages, and each shuffle queues it exactly once.
+//!
+//! The queue may withdraw a waiting entry and add its song again later, but a song never has two entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jam_proto::wire::v1::event::Kind;
+use jam_proto::event::{Event, EventKind};
+use jam_proto::room::Room;
 use serde::{Deserialize, Serialize};
 
 use super::replay::Replay;
@@ -36,16 +39,35 @@ pub(crate) fn is_told(history: &History) -> bool {
 pub(crate) fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
     let queued_in = |room: &str| {
         let events = replay.room(room).into_iter().flat_map(|room| room.events.values());
-        let titles = events.filter_map(|(event, _)| match &event.kind {
-            Some(Kind::Enqueued(queued)) => Some(queued.entry.as_ref()?.title.clone()),
-            _ => None,
-        });
-        replay.open().is_none().then(|| titles.collect())
+        let events = events.filter_map(|(event, _)| Event::from_wire(event).ok());
+        replay.open().is_none().then(|| queued_titles(events))
     };
     check(history.notes(TOPIC), queued_in)
 }
 
-/// `queued_in` gives the title of each entry that a room ever had; `None` if the log is not known to its end.
+/// The title of each entry that a room ever had, except those that were withdrawn unplayed as their song's only one.
+fn queued_titles(mut events: impl Iterator<Item = Event>) -> Vec<String> {
+    let Some(mut room) = events.next().as_ref().and_then(Room::begin) else { return Vec::new() };
+    let mut titles = Vec::new();
+    for event in events {
+        match &event.kind {
+            EventKind::Enqueued { entry, .. } => titles.push(entry.title.clone()),
+            EventKind::Removed { entry } => {
+                let mut waiting = room.queue_at(event.effective_at).into_iter().skip(1);
+                if let Some(withdrawn) = waiting.find(|it| it.id == *entry)
+                    && titles.iter().filter(|it| **it == withdrawn.title).count() == 1
+                {
+                    titles.retain(|it| *it != withdrawn.title);
+                }
+            }
+            _ => {}
+        }
+        room.fold(&event).expect("a replay has each event");
+    }
+    titles
+}
+
+/// `queued_in` gives a room's [`queued_titles`]; `None` if the log is not known to its end.
 fn check(
     steps: impl Iterator<Item = (usize, Step)>,
     queued_in: impl Fn(&str) -> Option<Vec<String>>,

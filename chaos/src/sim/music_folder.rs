@@ -10,9 +10,9 @@ use crate::workload::collector::Mount;
 
 const PATH: &str = "/music";
 
-/// Whether the nodes of a plan have it.
+/// Whether the nodes of a plan have it. With logins it has the collector's songs, and otherwise those of the DJs.
 pub(super) fn is_wanted(plan: &Plan) -> bool {
-    plan.people && plan.level.is_none()
+    plan.level.is_none() && (plan.people || !plan.backups)
 }
 
 pub(super) fn startup(config: Config, has_music: bool) -> Startup {

@@ -236,9 +236,7 @@ pub fn inside(plan: &Plan, out: &Path) -> anyhow::Result<()> {
 
 #[cfg(feature = "planted")]
 fn plant(bug: &str) -> anyhow::Result<()> {
-    let bug: jam_proto::planted::Bug = bug.parse().map_err(anyhow::Error::msg)?;
-    bug.plant();
-    Ok(())
+    jam_proto::planted::plant(bug).map_err(anyhow::Error::msg)
 }
 
 #[cfg(not(feature = "planted"))]

@@ -28,7 +28,7 @@ use crate::history::{History, Phase, What};
 use crate::sound::coded_pcm;
 use crate::workload::{
     Client, Host, InProcessListener, Member, Orders, Party, Song, Watcher, WorkloadContext,
-    collector, editors, listening, operate,
+    collector, djs, editors, listening, operate,
 };
 
 const HOST: &str = "host";
@@ -157,7 +157,10 @@ fn populate(
     sim_hosts.start(OFFICE, async move {
         let addresses = context.addresses.clone();
         if let Some(mount) = mount {
-            tokio::spawn(collector::run(world.clone(), context.clone(), mount));
+            match context.people {
+                true => tokio::spawn(collector::run(world.clone(), context.clone(), mount)),
+                false => tokio::spawn(djs::run(world.clone(), context.clone(), mount)),
+            };
         }
         if context.people {
             tokio::spawn(Member::new(&world, context.clone()).run());

@@ -80,7 +80,7 @@ impl Collector {
             let sound = wav(&position_coded(self.draws.draw(), SONG_RATE, 0.5), 1, SONG_RATE);
             self.files.push(MusicFile {
                 name: format!("{number}.wav"),
-                bytes: with_title(sound, &title(number)),
+                bytes: with_tags(sound, &[("INAM", &title(number))]),
             });
         }
         let moved = self.draws.below(self.files.len() as u64) as usize;
@@ -166,11 +166,13 @@ fn title(number: usize) -> String {
     format!("tune {number:02}")
 }
 
-fn with_title(wav: Vec<u8>, title: &str) -> Vec<u8> {
+/// Each text has an odd number of bytes.
+pub(super) fn with_tags(wav: Vec<u8>, tags: &[(&str, &str)]) -> Vec<u8> {
     let chunk = |id: &[u8], parts: &[&[u8]]| {
         let body = parts.concat();
         [id, &(body.len() as u32).to_le_bytes(), &body].concat()
     };
-    let info = chunk(b"LIST", &[b"INFO", &chunk(b"INAM", &[title.as_bytes(), &[0]])]);
+    let tags = tags.iter().flat_map(|(id, text)| chunk(id.as_bytes(), &[text.as_bytes(), &[0]]));
+    let info = chunk(b"LIST", &[b"INFO", &Vec::from_iter(tags)]);
     chunk(b"RIFF", &[&wav[8..], &info])
 }

@@ -1,0 +1,124 @@
+//! After each control, a room has the same current song and the same songs ahead as the reference player.
+//!
+//! Songs without a copy are passed over while their source is offline or does not answer. The reference knows no copies, so a
+//! difference is excused if the log shows such an outage during that control.
+
+use std::ops::Range;
+
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::log_entry::Op;
+use serde::{Deserialize, Serialize};
+
+use super::replay::Replay;
+use super::verdict::{Findings, Verdict};
+use crate::history::History;
+
+pub(crate) const TOPIC: &str = "djs";
+/// A counter.
+pub(crate) const COMPARED: &str = "room played as the reference";
+/// The longest that a control may take after all is healed.
+const CONTROL_NS_MAX: i64 = 15_000_000_000;
+
+/// What the DJs record.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Step {
+    Sent {
+        room: String,
+        control: String,
+        at_ns: i64,
+    },
+    /// One attempt of a call.
+    Failed {
+        error: String,
+    },
+    /// The current song, and all that follow.
+    Compared {
+        expected: Vec<String>,
+        shown: Vec<String>,
+    },
+    Ended {
+        healed_ns: i64,
+        at_ns: i64,
+    },
+}
+
+pub(crate) fn is_told(history: &History) -> bool {
+    history.notes::<Step>(TOPIC).next().is_some()
+}
+
+pub(crate) fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
+    check(history.notes(TOPIC), |room, records| had_outage(replay, room, records))
+}
+
+fn had_outage(replay: &Replay<'_>, room: &str, records: Range<usize>) -> bool {
+    let (mut is_offline, mut lacks_songs) = (false, false);
+    for step in replay.steps().iter().take_while(|step| step.record < records.end) {
+        if step.record >= records.start && (is_offline || lacks_songs) {
+            break;
+        }
+        let Some(Op::Library(change)) = &step.op else { continue };
+        match &change.kind {
+            Some(Kind::SetSource(source)) => is_offline = !source.online,
+            Some(Kind::ChangeOrder(change)) if change.room == room => {
+                lacks_songs = change.excerpt.as_ref().map_or(lacks_songs, |it| it.unavailable > 0);
+            }
+            _ => {}
+        }
+    }
+    is_offline || lacks_songs
+}
+
+fn check(
+    steps: impl Iterator<Item = (usize, Step)>,
+    had_outage: impl Fn(&str, Range<usize>) -> bool,
+) -> Verdict {
+    let (mut found, mut pending, mut last_error) = (Findings::default(), None, String::new());
+    for (index, step) in steps {
+        match step {
+            Step::Sent { room, control, at_ns } => {
+                (pending, last_error) = (Some((index, room, control, at_ns)), String::new());
+            }
+            Step::Failed { error } => last_error = format!("; the last error was: {error}"),
+            Step::Compared { expected, shown } => match pending.take() {
+                _ if expected == shown => found.judged(),
+                Some((sent, room, control, _)) if !had_outage(&room, sent..index) => found.broken(
+                    format!("after {control}, {room} has {shown:?} and the reference {expected:?}{last_error}"),
+                    [sent, index],
+                ),
+                _ => {}
+            },
+            Step::Ended { healed_ns, at_ns } => {
+                if let Some((sent, room, control, sent_ns)) = pending.take()
+                    && at_ns - sent_ns.max(healed_ns) > CONTROL_NS_MAX
+                {
+                    found.broken(format!("{control} never took effect in {room}{last_error}"), [sent, index]);
+                }
+            }
+        }
+    }
+    found.verdict("no control was compared with the reference")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn verdict(last: Step, had_outage: bool) -> Verdict {
+        let sent = Step::Sent { room: "R".into(), control: "Skip".into(), at_ns: 0 };
+        check([sent.clone(), compared("1"), sent, last].into_iter().enumerate(), |_, _| had_outage)
+    }
+
+    fn compared(shown: &str) -> Step {
+        Step::Compared { expected: vec!["1".into()], shown: vec![shown.into()] }
+    }
+
+    #[test]
+    fn other_songs_and_stuck_controls_are_found() {
+        let ended = |healed_ns| Step::Ended { healed_ns, at_ns: CONTROL_NS_MAX + 1 };
+        verdict(compared("1"), false).assert_held();
+        verdict(compared("2"), false).assert_broken("after Skip");
+        verdict(compared("2"), true).assert_held();
+        verdict(ended(0), true).assert_broken("never took effect");
+        verdict(ended(1), false).assert_held();
+    }
+}
