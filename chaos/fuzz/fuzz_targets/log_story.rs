@@ -40,6 +40,7 @@ fuzz_target!(|deeds: Vec<Deed>| {
         assert_eq!(followed.get(code), Some(room));
         look_at(room, SharedTime(log.now()));
         look_at(room, room.last_effective());
+        assert!(shard.order_at(code, SharedTime(log.now())).is_some());
     }
     assert_eq!(Shard::from_wire(&shard.to_wire()).as_ref(), Ok(&shard));
 });

@@ -1,5 +1,7 @@
 //! Operations of the log that make sense often enough to go deep: few users, few rooms, few songs.
 
+mod library;
+
 use arbitrary::Arbitrary;
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::event::Repeat;
@@ -9,10 +11,14 @@ use jam_proto::rules::{MemberChange, Role, Setting, Switch};
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{
-    ClockEpoch, ForgetTrack, LogEntry, OpenSession, PauseUnheard, RaiseLevel, RegisterTrack,
-    ReplaceNode,
+    Caller, ClockEpoch, ForgetTrack, LibraryChange, LogEntry, OpenSession, PauseUnheard,
+    RaiseLevel, RegisterTrack, ReplaceNode,
 };
 use jam_proto::wire::v1::Track;
+
+use self::library::LibraryDeed;
+
+const SONGS: u8 = 5;
 
 /// One entry of the log, or time that passes.
 #[derive(Arbitrary, Clone, Debug)]
@@ -37,6 +43,8 @@ pub enum Deed {
     Replace { place: u64, holder: u64 },
     /// The feature level rises to the highest.
     Raise,
+    /// By a user, or by a node.
+    Library { user: Option<u8>, deed: LibraryDeed },
 }
 
 /// Which number a command has.
@@ -148,6 +156,13 @@ impl Log {
             }
             Deed::Replace { place, holder } => Op::ReplaceNode(ReplaceNode { node: place, holder }),
             Deed::Raise => Op::RaiseLevel(RaiseLevel { level: FeatureLevel::CURRENT.0 }),
+            Deed::Library { user, ref deed } => {
+                let caller = user.map(|user| Caller {
+                    user: format!("user {}", user % 4),
+                    ..Default::default()
+                });
+                Op::Library(Box::new(LibraryChange { caller, kind: Some(deed.kind()) }))
+            }
         };
         let lead = Flicks::from_millis(400).0;
         Some(LogEntry {
@@ -168,7 +183,7 @@ fn room(room: u8) -> RoomCode {
 }
 
 fn song(song: u8) -> TrackId {
-    TrackId([song % 5; 32])
+    TrackId([song % SONGS; 32])
 }
 
 fn entry(entry: u8) -> EntryId {
