@@ -17,6 +17,10 @@ type Known<Given, Wanted> = Given extends (infer Item)[]
     ? { [Name in keyof Given]: Name extends Keys<Wanted> ? Known<Given[Name], Field<Wanted, Name>> : never }
     : Given;
 
+/** `Exact` for a union: it also refuses the fields of the other variants. */
+export type OneOf<Given, Variants> = Exact<Given, Matching<Given, Variants>>;
+type Matching<Given, Variant> = Variant extends unknown ? (Given extends Variant ? Variant : never) : never;
+
 type NodeStatus = { id: number; address: string; role: string; alive: boolean; is_drained: boolean };
 type Services = Methods & { 'Cluster/Status': Call<Empty, { nodes: NodeStatus[] }> };
 export type Method = keyof Services;

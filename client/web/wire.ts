@@ -16,6 +16,13 @@ export type Command =
   | { kind: "repeat"; repeat: "off" | "all" | "one" }
   | { kind: "note"; entry: number; text: string };
 
+export type Outgoing =
+  | { type: "hello"; version: 1; room: string; token?: string; changes?: boolean; user?: string }
+  | { type: "open"; session: string }
+  | { type: "command"; session: string; number: number; command: Command }
+  | { type: "probe"; seq: number; immediate?: boolean }
+  | { type: "report"; device: string; state: string; bound_ns?: number | null; need_ns?: number | null; changes?: number; buffer_ms?: number; underruns?: number; silences?: number; silent_ns?: number; kbps?: number | null; receipt?: string };
+
 export type Methods = {
   'AppPasswords/Manage': { request: Input<AppPasswordsRequest>; reply: AppPasswordsReply };
   'Catalog/Get': { request: Input<GetRequest>; reply: Listing };

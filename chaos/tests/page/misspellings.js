@@ -2,7 +2,7 @@
 
 import { nodes, rpc } from '../../../client/web/state/app.js';
 import { catalog } from '../../../client/web/state/catalog.js';
-import { command, control } from '../../../client/web/state/commands.js';
+import { command, connectedRoom, control } from '../../../client/web/state/commands.js';
 
 const recent = await rpc('Plays/Recent', { limit: 100 });
 // @ts-expect-error: a method
@@ -62,3 +62,32 @@ command({ kind: 'move', entry: 1 });
 control('skip');
 // @ts-expect-error: a command for the current song
 control('skpi');
+
+/** @param {string | null} id @param {string} name */
+export function commandsWithSpreads(id, name) {
+  command({ kind: 'member', ...(id ? { id } : { name }), change: 'dj' });
+  // @ts-expect-error: a field in one branch of a spread
+  command({ kind: 'member', ...(id ? { idd: id } : { name }), change: 'dj' });
+  // @ts-expect-error: the same, sent directly
+  connectedRoom().send({ kind: 'member', ...(id ? { idd: id } : { name }), change: 'dj' });
+  // @ts-expect-error: a field of another command
+  command({ kind: 'clear', name });
+}
+
+/** @param {object} fields */
+export function forwardedRequests(fields) {
+  rpc('Speakers/Send', { ...fields, request: '' });
+  // @ts-expect-error: a field that a wrapper adds
+  rpc('Speakers/Send', { ...fields, requst: '' });
+}
+
+/** @param {import('../../../client/web/net/socket.js').Socket} socket */
+export function socketMessages(socket) {
+  socket.send({ type: 'report', device: '', ...{ state: '', kbps: null } });
+  // @ts-expect-error: a message
+  socket.send({ type: 'reprot', device: '', state: '' });
+  // @ts-expect-error: a required field
+  socket.send({ type: 'report', devce: '', state: '' });
+  // @ts-expect-error: an optional field in a spread
+  socket.send({ type: 'report', device: '', ...{ state: '', kpbs: null } });
+}

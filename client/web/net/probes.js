@@ -80,6 +80,7 @@ export class Probes {
   }
 
   #probe() {
+    /** @type {import('../wire.js').Outgoing} */
     const probe = { type: 'probe', seq: (this.#seq += 1), immediate: this.#burst.length > 0 };
     this.#sentNs = performance.now() * 1e6;
     this.#socket.send(probe);

@@ -78,7 +78,11 @@ export class Room extends EventTarget {
     return id === this.you?.person.id && (id !== null || name === this.you.person.name);
   }
 
-  /** Resolves when the command is applied. Rejects with a failure, whose outcome may be unknown. @param {Command} command */
+  /**
+   * Resolves when the command is applied. Rejects with a failure, whose outcome may be unknown.
+   * @template {Command} Given
+   * @param {import('../calls.js').OneOf<Given, Command>} command
+   */
   send(command) {
     const untilMs = performance.now() + COMMAND_TIMEOUT_MS;
     const sent = this.#queue.then(() => this.#submit(command, untilMs));
@@ -111,7 +115,7 @@ export class Room extends EventTarget {
     }
   }
 
-  /** Repeats a request until the cluster has judged it. @param {object} request @param {number} untilMs */
+  /** Repeats a request until the cluster has judged it. @param {import('../wire.js').Outgoing} request @param {number} untilMs */
   async #ask(request, untilMs) {
     for (let mayBeApplied = false; ; ) {
       /** @type {{error?: Failure}} */

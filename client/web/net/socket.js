@@ -53,7 +53,11 @@ export class Socket {
     this.#dial();
   }
 
-  /** Does nothing without a connection. @param {object} message */
+  /**
+   * Does nothing without a connection.
+   * @template {import('../wire.js').Outgoing} Given
+   * @param {import('../calls.js').OneOf<Given, import('../wire.js').Outgoing>} message
+   */
   send(message) {
     if (this.isOpen) this.#socket?.send(JSON.stringify(message));
   }
@@ -93,7 +97,9 @@ export class Socket {
       return void this.redial();
     }
     const socket = this.#socket;
-    socket.onopen = () => socket.send(JSON.stringify({ type: 'hello', version: VERSION, token: this.#nodes.token, ...this.#hello }));
+    /** @returns {import('../wire.js').Outgoing} */
+    const hello = () => ({ type: 'hello', version: VERSION, token: this.#nodes.token, ...this.#hello });
+    socket.onopen = () => socket.send(JSON.stringify(hello()));
     socket.onclose = () => {
       this.#closes += 1;
       if (this.#closes >= CLOSES_SUSPICIOUS) this.#nodes.checkWebSockets(this.#origin, () => this.#closes > 0);

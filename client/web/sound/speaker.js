@@ -6,7 +6,7 @@
 import { randomHex } from '../net/random.js';
 
 /** @import {Failure} from '../api.js' */
-/** @import {Request} from '../calls.js' */
+/** @import {Exact, Request} from '../calls.js' */
 /** @typedef {import('../wire.js').Speaker} SpeakerRow */
 /** @typedef {'Adjust' | 'Attach' | 'Detach' | 'Send' | 'Take' | 'Watch'} Method */
 /** @typedef {{[Name in Method]: [method: Name, request: Request<`Speakers/${Name}`>, settle?: () => unknown]}[Method]} Step */
@@ -189,17 +189,22 @@ export class Speaker {
 
   /**
    * @template {'Send' | 'Adjust'} Name
+   * @template {Request<`Speakers/${Name}`>} Given
    * @param {Name} method
-   * @param {Request<`Speakers/${Name}`>} request
+   * @param {Exact<Given, Request<`Speakers/${Name}`>>} request
    */
   #ask(method, request) {
-    this.#call(method, { ...request, request: randomHex(16) }).catch((failure) => this.#events.onFailure(failure));
+    // tsc cannot check a literal that spreads a generic type.
+    /** @type {['Send' | 'Adjust', object]} */
+    const [name, fields] = [method, request];
+    this.#call(name, { ...fields, request: randomHex(16) }).catch((failure) => this.#events.onFailure(failure));
   }
 
   /**
    * @template {Method} Name
+   * @template {Request<`Speakers/${Name}`>} Given
    * @param {Name} method
-   * @param {Request<`Speakers/${Name}`>} request
+   * @param {Exact<Given, Request<`Speakers/${Name}`>>} request
    */
   async #call(method, request) {
     /** @type {[`/web/api/Speakers/${Method}`, object]} */

@@ -66,7 +66,9 @@ export function changes() {
  */
 export function rpc(method, request) {
   // A method without these two fields ignores them.
-  const message = { user: nodes.person ? '' : userName(), request: randomHex(16), ...request };
+  /** @type {Request<'Order/Edit'>} */
+  const common = { user: nodes.person ? '' : userName(), request: randomHex(16) };
+  const message = { ...common, ...request };
   return nodes.post(/** @type {never} */ (`/web/api/${method}`), /** @type {never} */ (message));
 }
 

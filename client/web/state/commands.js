@@ -5,6 +5,8 @@ import { toast } from '../ui/overlays.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
+/** @import {Command} from '../wire.js' */
+
 const SLOW_MS = 1_000;
 /** @type {Record<string, 'all' | 'one'>} */
 const NEXT_REPEAT = { off: 'all', all: 'one' };
@@ -16,7 +18,11 @@ export function connectedRoom() {
   return visit.room;
 }
 
-/** Resolves with whether it was applied. @param {import('../api.js').Command} request */
+/**
+ * Resolves with whether it was applied.
+ * @template {Command} Given
+ * @param {import('../calls.js').OneOf<Given, Command>} request
+ */
 export async function command(request) {
   let dismiss = () => {};
   const slow = setTimeout(() => {
