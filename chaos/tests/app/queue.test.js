@@ -58,6 +58,18 @@ step('an album plays from the clicked song, goes back from there, and shuffles a
   await ann.lists('#queue', blue.slice(4));
 });
 
+step('undo returns a removed song to its place in the list', async () => {
+  const rest = blue.slice(4);
+  for (const removed of [rest[0], rest.at(-2)]) {
+    const others = rest.filter((title) => title !== removed);
+    await ann.choose(`More about ${removed}`, 'Remove from the queue', '#queue');
+    await ann.says('#toast', `Removed ${removed}`);
+    await ann.lists('#queue', others);
+    await ann.tap('#undo');
+    await begins(ann, ['Next from Blue Hour', ...rest]);
+  }
+});
+
 step('the library plays in its sort order, and its last rows can be removed, moved and played', async () => {
   const total = collection.songs.length;
   const byYear = async (offset) =>
@@ -219,6 +231,19 @@ step('without a connection the queued entries show, and afterwards the whole ord
   await begins(sam, titles((await visited(sam, 'entries')).slice(1, 6)));
   await server.start();
   await sam.says('#queue .part', '131 songs');
+});
+
+step('ending the list removes all its songs, and keeps the current song and the requests', async () => {
+  await ann.says('#queue .part', '131 songs');
+  const earlier = await order();
+  const requests = titles(earlier.rows.filter(({ section }) => section === 'request'));
+  assert.equal(requests.length, 2);
+  await ann.choose('More about the queue', 'End the list early', '#panel');
+  await ann.says('#toast', 'Ended the list');
+  const { current, rows, from_list: fromList } = await order();
+  assert.deepEqual([current.entry, fromList], [earlier.current.entry, 0]);
+  assert.deepEqual(titles(rows.filter(({ section }) => section !== 'pick')), requests);
+  await sam.waitFor('the list to go', () => !document.getElementById('queue').textContent.includes('Next from Mara'));
 });
 
 test('nothing went wrong meanwhile', () =>

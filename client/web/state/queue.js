@@ -39,7 +39,9 @@ export async function remove(row, follower) {
     const { entry } = await enqueue(song);
     if (follower && visit.may('move')) await edit('move', `${entry}`, follower.row);
   };
-  toast(`Removed ${titleOf(row)}`, row.section === 'request' && !isLost && inThisRoom(undo));
+  // A row that is known only by its entry number cannot be restored.
+  const restore = row.section === 'list' && !Number(row.row) && inThisRoom(() => editOrder('restore', row.row));
+  toast(`Removed ${titleOf(row)}`, restore || (row.section === 'request' && !isLost && inThisRoom(undo)));
 }
 
 /**
@@ -62,6 +64,8 @@ export async function shuffle() {
   if (list) await editOrder(list.shuffle ? 'shuffle_off' : 'shuffle_on');
   else if (await command({ kind: 'shuffle', seed: Math.floor(Math.random() * 2 ** 53) })) toast('Shuffled the queue');
 }
+
+export const endList = () => editOrder('end_list').then(() => toast('Ended the list'));
 
 export const withdrawVote = () => editOrder('withdraw_vote');
 

@@ -44,14 +44,15 @@ export function waitingRow(list, item, index, isWhole) {
   const moveBefore = async (/** @type {number} */ before) =>
     move(item, await target(list, item, before), await follower());
   const more = (/** @type {MouseEvent} */ event) => {
-    const group = item.group_title || 'this request';
+    const uploadedAlbum = isWhole && section === 'request' && song.id.startsWith('track-') && song.album;
+    const group = item.group > 0 ? item.group_title || 'this request' : uploadedAlbum;
     /** @type {import('../../ui/overlays.js').MenuItem[]} */
     const queueing = [
       visit.isDj && ['play', 'Play now', playNow],
       visit.may('move') && item.at > 0 && ['skip', 'Play next', () => moveBefore(0)],
       noteItem(item),
       mayRemove && ['close', 'Remove from the queue', drop],
-      mayRemove && item.group > 0 && ['close', `Remove all of ${group}`, () => removeGroup(item.row, group)],
+      mayRemove && group && ['close', `Remove all of ${group}`, () => removeGroup(item.row, group)],
     ];
     event.preventDefault();
     if (song.id) openMenu(event, song, { queueing });

@@ -3,7 +3,7 @@
 import { changed, changes, isGuest, nodes, watch } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { showOrder, waitOf, watchOrder } from '../../state/order.js';
-import { clear, shuffle, undoClear } from '../../state/queue.js';
+import { clear, endList, shuffle, undoClear } from '../../state/queue.js';
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
 import { HEADINGS_MAX, songCount, withHeadings } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
@@ -39,7 +39,7 @@ export async function queue(signal) {
       h('h2', '', 'Up next ', upcomingCount() > 0 && h('span', 'quiet small', upcomingCount().toLocaleString('en'))),
       visit.may('add') && Object.assign(link('/search', 'button', icon('add'), 'Add songs'), { id: 'open-add' }),
       (visit.may('move') || !isGuest()) &&
-        iconButton('more', 'More about the queue', (event) => queueMenu(event, order(), library()), {
+        iconButton('more', 'More about the queue', (event) => queueMenu(event, order()), {
           id: 'queue-menu',
         }),
     ],
@@ -135,13 +135,12 @@ function nowPlaying() {
   return root;
 }
 
-/** @param {MouseEvent} event @param {Order} order @param {RoomLibrary | null} library */
-function queueMenu(event, { list, can_undo_clear: canUndo }, library) {
-  const cursor = list && library?.cursors.find(({ background }) => background);
+/** @param {MouseEvent} event @param {Order} order */
+function queueMenu(event, { list, can_undo_clear: canUndo }) {
   menu(event, 'Queue', [
     visit.may('move') && ['shuffle', list?.shuffle ? 'Turn shuffle off' : 'Shuffle', shuffle],
     !isGuest() && ['add', 'Save as a playlist', () => newPlaylist({ room: visit.code })],
-    visit.isDj && cursor && ['pause', 'End the list early', () => changeRoom({ stop_cursor: cursor.cursor })],
+    visit.isDj && list && ['pause', 'End the list early', endList],
     visit.isDj && ['close', 'Clear', clear],
     visit.isDj && canUndo && ['history', 'Undo the last clear', undoClear],
   ]);

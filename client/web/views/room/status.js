@@ -50,7 +50,8 @@ export function activity() {
   } else if (last && (player.nowNs() ?? Infinity) - last.at_ns < NEWS_NS) {
     if (last.what === 'voted') parts.push('Last song skipped by vote');
     const verb = { skipped: 'last song skipped', went_back: 'turned back', cleared: 'queue cleared' }[last.what];
-    if (verb && last.by.name) parts.push(`${capital(verb)} by ${visit.nameOf(last.by)}`);
+    const isRefilled = last.what === 'cleared' && visit.entries.slice(1).some((it) => it.added_by.name !== 'autoplay');
+    if (verb && last.by.name && !isRefilled) parts.push(`${capital(verb)} by ${visit.nameOf(last.by)}`);
   }
   return parts.join(' · ');
 }
