@@ -12,5 +12,5 @@ test('a part that goes back replaces all parts from its index on', async () => {
     c: { index: 1, text: ',"néw"]', next: '' },
   };
   const file = await readExport(async (cursor) => parts[cursor]);
-  assert.deepEqual(JSON.parse(await file.text()), [0, 'néw']);
+  assert.equal(await file.text(), '[0,"néw"]\n');
 });

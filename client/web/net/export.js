@@ -10,5 +10,5 @@ export async function readExport(read) {
     parts.splice(index, Infinity, new Blob([text]));
     cursor = next;
   } while (cursor);
-  return new Blob(parts, { type: 'application/json' });
+  return new Blob([...parts, '\n'], { type: 'application/json' });
 }

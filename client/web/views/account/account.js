@@ -65,17 +65,16 @@ export function accountView() {
         }),
         inviteList(null),
       ),
-    nodes.person &&
-      section(
-        'Your data',
-        null,
-        h(
-          'div',
-          'group',
-          action('Download everything stored about you', 'Export', 'export', exportAll),
-          action('Delete your account', 'Delete', 'delete-account', erase),
-        ),
+    section(
+      'Your data',
+      null,
+      h(
+        'div',
+        'group',
+        action('Download everything stored about you', 'Export', 'export', exportAll),
+        nodes.person && action('Delete your account', 'Delete', 'delete-account', erase),
       ),
+    ),
   );
 }
 

@@ -102,7 +102,8 @@ export const inviteList = (room) =>
   later(async (again) => {
     const { invites } = await nodes.post('/web/account', { action: 'invites' });
     const rows = invites
-      .filter((invite) => invite.room === room)
+      // The first operator's setup code no longer works once there is an operator.
+      .filter((invite) => invite.room === room && invite.purpose !== 'claim')
       .map(({ id, purpose, uses_left: uses, expires_unix: expires }) => {
         const withdraw = () =>
           attempt(() => nodes.post('/web/account', { action: 'withdraw', invite: id }).then(again).then(checkWall));
