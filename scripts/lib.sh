@@ -83,8 +83,9 @@ node_packages() {
     command -v npm >/dev/null || install nodejs npm
     node_modules=$(mkdir -p "${CARGO_TARGET_DIR:-target}/node" && cd "${CARGO_TARGET_DIR:-target}/node" && pwd)/node_modules
     for package in "$@"; do
-        grep -qs "\"version\": \"${package##*@}\"" "$node_modules/${package%@*}/package.json" ||
-            npm install --prefix "${node_modules%/*}" --save-exact --ignore-scripts --silent "$package" >&2 ||
+        ! grep -qs "\"version\": \"${package##*@}\"" "$node_modules/${package%@*}/package.json" || continue
+        note "installing $package with npm"
+        npm install --prefix "${node_modules%/*}" --save-exact --ignore-scripts --silent "$package" >&2 ||
             die "npm could not install $package"
     done
 }
@@ -100,6 +101,7 @@ python_packages() {
     venv=$(realpath -m "${CARGO_TARGET_DIR:-target}/python")
     ! grep -qsxF "$*" "$venv/installed" || return 0
     python3 -c 'import ensurepip' 2>/dev/null || install python3-venv
+    note "installing $* with pip"
     { python3 -m venv "$venv" && "$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile "$@"; } >&2 ||
         die "pip could not install $*"
     say "$*" >>"$venv/installed"
