@@ -31,6 +31,8 @@ const REST_MIN: Duration = Duration::from_millis(20);
 const SILENT_AFTER: Duration = Duration::from_secs(1);
 /// A song is reported as ready once this part of a second is cached from where it starts: 50 ms.
 const BEGINS_WITH: u32 = 20;
+/// A node refuses a song that has just left the queue. So an upcoming one is reported only if it is still wanted after this time.
+const REFUSAL_GRACE: Duration = Duration::from_secs(1);
 
 /// The downloads that run, and what decides when the next one starts.
 pub(super) struct Downloads<'a> {
@@ -39,6 +41,8 @@ pub(super) struct Downloads<'a> {
     handles: BTreeMap<FetchJob, AbortHandle>,
     meter: ThroughputMeter,
     later: RetryQueue,
+    /// Refusals that were not reported yet, and when each came.
+    refusals: BTreeMap<TrackId, (Instant, String)>,
     songs: LocalSongs,
     /// When the nodes were last asked for a song's manifests.
     asked_at: BTreeMap<TrackId, Instant>,
@@ -68,6 +72,7 @@ impl<'a> Downloads<'a> {
             handles: BTreeMap::new(),
             meter: ThroughputMeter::new(&cache.fetcher),
             later: RetryQueue::default(),
+            refusals: BTreeMap::new(),
             songs: LocalSongs::default(),
             asked_at: BTreeMap::new(),
             reported: BTreeSet::new(),
@@ -86,6 +91,7 @@ impl<'a> Downloads<'a> {
         self.cache.keep_only(wishes, &mut self.songs).await;
         self.forget_unwanted(wishes);
         self.report_ready(wishes);
+        self.report_refusals(wishes);
         let ahead_s = self.cache.ahead_s(wishes);
         // `ahead_s` has a bonus for a complete song, but the next one is due at its end.
         let left_s = wishes.first().map_or(0.0, |wish| {
@@ -245,8 +251,19 @@ impl<'a> Downloads<'a> {
         if self.later.failed(job, Instant::now(), lasting.is_some())
             && let Some(why) = lasting
         {
-            self.cache.reporter.tell(News::Trouble(why));
+            self.refusals.entry(job.track()).or_insert((Instant::now(), why));
         }
+    }
+
+    fn report_refusals(&mut self, wishes: &[WantedTrack]) {
+        self.refusals.retain(|track, (since, why)| {
+            let is_current = wishes.first().is_some_and(|wish| wish.track == *track);
+            let is_due = is_current || since.elapsed() >= REFUSAL_GRACE;
+            if is_due && is_wanted(wishes, *track) {
+                self.cache.reporter.tell(News::Trouble(std::mem::take(why)));
+            }
+            !is_due
+        });
     }
 }
 
