@@ -1,10 +1,13 @@
 //! All that the state holds about one person, but for hashes.
 
+use std::collections::BTreeSet;
+
 use jam_proto::author::Author;
 use jam_proto::ids::check_user_name;
 use jam_proto::people::secrets::digest;
 use jam_proto::people::{Actor, Denial};
 use jam_proto::playlists::User;
+use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::{Device, MeReply, MeRequest, Mentions, Person};
 
@@ -64,7 +67,8 @@ fn add_rooms(reply: &mut MeReply, state: &Shard, author: &Author) {
             reply.is_cut = true;
             return;
         }
-        let added: Vec<String> = room.added_by(author).map(|entry| entry.title.clone()).collect();
+        let queued = room.added_by(author).map(|entry| entry.title.clone());
+        let added: Vec<String> = queued.chain(unqueued_requests(state, room, author)).collect();
         listed += 1 + added.len();
         let last =
             room.last_action().into_iter().chain(room.stopped()).find(|last| last.by == *author);
@@ -76,4 +80,12 @@ fn add_rooms(reply: &mut MeReply, state: &Shard, author: &Author) {
             last_action: last.map_or("", |last| last.what.as_str()).to_owned(),
         });
     }
+}
+
+/// The titles of a person's requests that have no queue entry yet.
+fn unqueued_requests(state: &Shard, room: &Room, author: &Author) -> Vec<String> {
+    let Some(order) = state.stored_order(room.code()) else { return Vec::new() };
+    let queued: BTreeSet<_> = room.added_by(author).filter_map(|it| order.row_of(it.id)).collect();
+    let own = order.requests.iter().filter(|row| row.by == *author && !queued.contains(&row.id));
+    own.filter_map(|row| Some(state.library().item(row.item?)?.details().title)).collect()
 }
