@@ -36,7 +36,7 @@ pub(crate) enum ListeningVerb {
         after_help = "Examples:\n  jam here\n  jam here --also\n  jam here --on kitchen\n\nWithout a room, it takes the one that you are listening to, or else your personal room."
     )]
     Here(HereArgs),
-    /// List your running players, and which of them sound
+    /// List your running players, and which of them are playing
     #[command(
         after_help = "Examples:\n  jam speakers\n  jam speakers stop kitchen\n  jam speakers cap 2"
     )]
@@ -44,7 +44,7 @@ pub(crate) enum ListeningVerb {
         #[command(subcommand)]
         verb: Option<SpeakersVerb>,
     },
-    /// Show or set the volume of your devices that sound
+    /// Show or set the volume of your playing devices
     #[command(
         after_help = "Examples:\n  jam volume 40\n  jam volume +10 --on kitchen\n  jam volume mute"
     )]
@@ -130,7 +130,7 @@ pub(crate) enum SpeakersVerb {
         /// Its name or id
         name: String,
     },
-    /// Limit how many devices of each account sound at once (for operators)
+    /// Limit how many devices of each account play at once (for operators)
     #[command(after_help = "Examples:\n  jam speakers cap 2\n  jam speakers cap 0      no limit")]
     Cap {
         /// The limit, or 0 for none
