@@ -21,6 +21,12 @@ bench_playlists() {
     run_python playlists "$@"
 }
 
+benchmark order "shuffle on and off, and a page of 50, in a playing list of 1,000 and of 100,000 songs" --sizes 200
+bench_order() {
+    programs
+    run_python order "$@"
+}
+
 benchmark library "scans beside mpd, search beside Meilisearch, memory and restart ([DATA] --sizes SONGS..., --alone)" --sizes=200
 bench_library() {
     install ffmpeg
