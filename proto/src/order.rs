@@ -244,6 +244,15 @@ impl Order {
         Ok(())
     }
 
+    /// Undoes the removal of a song of the list. It is back with the next excerpt.
+    pub(crate) fn put_back(&mut self, id: RowId) -> Result<(), Rejection> {
+        let removed = self.list_mut().and_then(|list| list.removed.remove(&id.key()?));
+        let message = "only a song that was removed from the playing list can be restored";
+        removed
+            .map(|_| self.version += 1)
+            .ok_or_else(|| Rejection::other(ErrorCode::Invalid, message))
+    }
+
     /// Of the selected rows, only those with a queue entry stay. The list counts as one, by its first row.
     pub(crate) fn stop(&mut self, is_selected: impl Fn(&Row) -> bool) {
         let queued: BTreeSet<RowId> = self.entries.values().copied().collect();
@@ -274,6 +283,10 @@ impl Order {
         let present: BTreeSet<RowId> =
             since.iter().chain(&self.current).map(|row| row.id).collect();
         self.requests.retain(|row| !present.contains(&row.id));
+        // An album that its author has requested again comes only once.
+        let again: BTreeSet<_> =
+            since.iter().filter(|it| it.group != 0).map(|it| (it.by.clone(), it.item)).collect();
+        self.requests.retain(|row| row.group == 0 || !again.contains(&(row.by.clone(), row.item)));
         for row in since {
             let rank = self.number();
             self.requests.push(Row { rank, ..row });
@@ -296,7 +309,10 @@ impl Order {
         self.groups.retain(|group| used.contains(&group.id));
         let (repeats, plays) =
             (self.repeats, self.current.iter().any(|row| row.id.key().is_some()));
-        if let Some(list) = self.list_mut().filter(|_| !plays) {
+        // Autoplay has only followed the list, so repeat returns to that.
+        let is_pick = self.current.iter().any(|row| row.placement == Placement::Pick);
+        let returns = repeats && is_pick && self.requests.is_empty();
+        if let Some(list) = self.list.as_mut().filter(|it| !plays && (returns || !it.is_finished)) {
             let is_empty = list.unavailable == 0 && list.playable().next().is_none();
             list.is_finished = if repeats { is_empty } else { list.is_at_end() };
         }

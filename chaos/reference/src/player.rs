@@ -344,6 +344,9 @@ impl Player {
         self.queue
             .requests
             .retain(|row| Some(row.id) != current && since.iter().all(|it| it.id != row.id));
+        let of_album = |row: &Row| row.group.map(|_| (row.by, row.song));
+        let again: BTreeSet<_> = since.iter().filter_map(of_album).collect();
+        self.queue.requests.retain(|row| of_album(row).is_none_or(|it| !again.contains(&it)));
         since.into_iter().for_each(|row| self.append(row));
         if current.is_some() && current == self.queue.outlasting {
             self.current = self.list().and_then(|list| Some(listed(list, list.at?)));

@@ -4,12 +4,13 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use jam_proto::ids::RoomCode;
-use jam_proto::library::{Library, Selection, Viewer};
+use jam_proto::library::{Library, Viewer};
 use jam_proto::order::{List, Slot};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ListPlan;
 
 use super::catalog::{changes_lists, sorted_songs};
+use super::rows::playlist_of;
 
 /// Each takes 8 bytes a song.
 const CACHED_LISTS_MAX: usize = 32;
@@ -110,6 +111,5 @@ impl Cache {
 
 /// 0 unless the list is a playlist that its author can still read.
 pub(super) fn playlist_revision(state: &Shard, room: &RoomCode, list: &List) -> u64 {
-    let Some(Selection::Playlist(id)) = Selection::parse(&list.plan.selection) else { return 0 };
-    state.playlist_seen_by(&state.list_viewer(room, list), id).map_or(0, |it| it.revision)
+    playlist_of(state, room, list).map_or(0, |playlist| playlist.revision)
 }

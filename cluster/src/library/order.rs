@@ -194,13 +194,15 @@ fn action(
         ("upvote", Some(row)) => Kind::Upvote(row),
         ("withdraw_upvote", Some(row)) => Kind::WithdrawUpvote(row),
         ("remove_group", Some(row)) => Kind::RemoveGroup(row),
+        ("restore", Some(row)) => Kind::Restore(row),
+        ("end_list", None) => Kind::EndList(true),
         ("shuffle_on", None) => Kind::Shuffle(seed(&asked.request)),
         ("shuffle_off", None) => Kind::Shuffle(0),
         ("undo_clear", None) => Kind::UndoClear(true),
         ("withdraw_vote", None) => Kind::WithdrawVote(true),
         _ => {
-            let message = "the action must be play, remove, move, next, upvote, withdraw_upvote or remove_group with a row, \
-                           or shuffle_on, shuffle_off, undo_clear or withdraw_vote without one";
+            let message = "the action must be play, remove, move, next, upvote, withdraw_upvote, remove_group or restore with a row, \
+                           or shuffle_on, shuffle_off, end_list, undo_clear or withdraw_vote without one";
             return Err(ApiError::Invalid(message.to_owned()));
         }
     })

@@ -255,7 +255,7 @@ fn not_in(
 pub(super) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<String> {
     match state.library().radio().room(room).and_then(|radio| radio.station.as_ref()) {
         Some(station) => Some(format!("{} radio", station.title)),
-        None => Some(state.order_at(room, now)?.list()?.plan.title.clone()),
+        None => Some(rows::list_title(state, room, state.order_at(room, now)?.list()?)),
     }
 }
 
@@ -316,7 +316,9 @@ pub(super) fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejectio
         ItemState::Offline => {
             "its music folder or server is offline; choose another song, or try again when that is back"
         }
-        ItemState::Missing => "its file is missing; choose another song, or put the file back",
+        ItemState::Missing => {
+            "its file is missing or damaged; choose another song, or put the file back"
+        }
     };
     Err(Rejection::other(
         ErrorCode::NotCopied,

@@ -1,7 +1,8 @@
 //! Songs as clients see them. The caller has checked who may see them.
 
-use jam_proto::ids::TrackId;
+use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection, Viewer};
+use jam_proto::order::List;
 use jam_proto::playlists::{LIKES, Playlist};
 use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
@@ -84,6 +85,21 @@ pub(crate) fn playlist(state: &Shard, viewer: &Viewer, list: &Playlist) -> Row {
         added_unix: list.created_unix,
         ..Row::default()
     }
+}
+
+/// A playlist may have been renamed since a room began to play it.
+pub(crate) fn list_title(state: &Shard, room: &RoomCode, list: &List) -> String {
+    playlist_of(state, room, list).map_or(&list.plan.title, |playlist| &playlist.name).clone()
+}
+
+/// `None` unless a room's list is a playlist that its author can still read.
+pub(super) fn playlist_of<'a>(
+    state: &'a Shard,
+    room: &RoomCode,
+    list: &List,
+) -> Option<&'a Playlist> {
+    let Selection::Playlist(id) = Selection::parse(&list.plan.selection)? else { return None };
+    state.playlist_seen_by(&state.list_viewer(room, list), id).map(AsRef::as_ref)
 }
 
 /// The id of what a room plays, for everybody in it. That of a playlist is also its link, so it is left out.

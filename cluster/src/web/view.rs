@@ -14,7 +14,7 @@ use jam_proto::wire::peer::v1::RoomListeners;
 use serde::Serialize;
 
 use super::messages::Person;
-use crate::library::rows::shown_id;
+use crate::library::rows::{list_title, shown_id};
 use crate::songs::blobs::Blobs;
 use crate::songs::packs::renditions;
 
@@ -62,7 +62,7 @@ impl ListView {
             entries.iter().filter(|it| order.row_of(it.id).is_some_and(|row| row.key().is_some()));
         order.list().map(|list| Self {
             id: shown_id(&list.plan.selection),
-            title: list.plan.title.clone(),
+            title: list_title(shard, room.code(), list),
             shuffle: list.seed != 0,
             entries: own.map(|entry| entry.id.0).collect(),
         })

@@ -114,16 +114,32 @@ impl List {
     ) -> Self {
         let mut whole = Self { songs: self.play_order(members), ..self.clone() };
         self.moves.iter().for_each(|moved| whole.replay(*moved));
-        if self.seed == 0 && self.position != 0 && whole.index_of(self.position).is_none() {
-            // The song was deleted from its playlist or the library. The list goes on with the one that followed it.
-            let next = self.remaining().find_map(|slot| whole.index_of(slot.key));
-            whole.songs.insert(next.unwrap_or(whole.songs.len()), Slot::new(self.position, GONE));
+        if self.seed == 0 && self.position != 0 {
+            whole.hold_position(self.remaining());
         }
         whole.keep(|slot| !self.removed.contains(&slot.key));
         whole.unavailable = whole.remaining().filter(|it| !is_available(it.item)).count() as u32;
         whole.keep(|slot| is_available(slot.item));
         whole.total = whole.playable().count() as u32;
         whole
+    }
+
+    /// The song at the position may have been deleted, or moved further down its playlist. The list then goes on with the songs
+    /// that `followed` it.
+    fn hold_position(&mut self, followed: impl Iterator<Item = Slot>) {
+        let next: Vec<usize> =
+            followed.filter_map(|slot| self.index_of(slot.key)).take(2).collect();
+        match (self.index_of(self.position), &next[..]) {
+            (None, _) => {
+                let at = next.first().copied().unwrap_or(self.songs.len());
+                self.songs.insert(at, Slot::new(self.position, GONE));
+            }
+            // If only the next song is earlier now, that is the one that was moved.
+            (Some(at), &[first, second]) if first.max(second) < at => {
+                self.songs[first..=at].rotate_right(1)
+            }
+            _ => {}
+        }
     }
 
     /// `recent` has the keys that were played last, newest first.
@@ -232,6 +248,10 @@ impl List {
 
     /// A new seed mixes what a shuffle has left. Turning it on or off begins a pass at the position.
     pub(super) fn set_seed(&mut self, seed: u64) {
+        if seed == 0 && !self.is_stopped {
+            // The shuffled excerpt must not pass for an earlier order of the playlist.
+            self.songs = self.remaining().take(1).collect();
+        }
         if self.seed == 0 || seed == 0 {
             self.first = self.position;
             self.taken = (seed != 0).then_some(self.position).into_iter().collect();

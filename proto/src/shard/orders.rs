@@ -22,7 +22,7 @@ use crate::level::FeatureLevel;
 use crate::limits::HISTORY_ENTRIES_MAX;
 use crate::order::{Order, Row, RowId};
 use crate::room::Room;
-use crate::rules::Switch;
+use crate::rules::{MemberChange, Switch};
 use crate::time::SharedTime;
 use crate::wire::log::v1::Placement;
 
@@ -132,6 +132,11 @@ impl Shard {
                     order.take_request(id);
                 }
             }
+            EventKind::MemberChanged { person, change: MemberChange::Kick | MemberChange::Ban } => {
+                for row in &mut order.requests {
+                    row.upvotes.remove(person);
+                }
+            }
             EventKind::WentBack { entry } => {
                 let mut earlier = order.clone();
                 if earlier.back().is_ok() {
@@ -160,7 +165,7 @@ impl Shard {
         }
     }
 
-    /// Ends a room's list, because a radio replaces it.
+    /// Ends a room's list, with its queued songs.
     pub(super) fn end_list(&mut self, act: Act<'_>) -> Vec<Event> {
         self.cleared.remove(act.code);
         let order = self.stored_order(act.code).and_then(|_| self.order_for(act).ok());

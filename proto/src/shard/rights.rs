@@ -37,14 +37,16 @@ impl Shard {
             (_, _, None) => self.may_enter(user.id(), code),
             (_, _, Some(room)) => {
                 let role = person.map_or_else(|| room.role_of(user), |it| it.role_in(room))?;
-                room::may(
-                    user,
-                    role,
-                    room.settings(),
-                    &*self.with_name(code, command)?,
-                    room,
-                    at.max(room.last_effective()),
-                )
+                let mut settings = *room.settings();
+                // With an order, the limit counts requests rather than queue entries.
+                settings.waiting.take_if(|_| self.stored_order(code).is_some());
+                let at = at.max(room.last_effective());
+                room::may(user, role, &settings, &*self.with_name(code, command)?, room, at)?;
+                if let (Command::Enqueue { .. }, Some(_)) = (command, self.stored_order(code)) {
+                    let waiting = || self.order_at(code, at).map_or(0, |it| it.waiting_of(user));
+                    room.settings().may_add(role, waiting)?;
+                }
+                Ok(())
             }
         }
     }

@@ -3,6 +3,7 @@
 //! A failure prints its shrunk controls. `JAM_SEEDS=A..B` runs other seeds.
 
 mod controls;
+mod edits;
 mod faults;
 mod jam;
 mod migration;
@@ -34,6 +35,7 @@ struct Run {
 fn random_controls_play_the_same_songs_as_the_reference() {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_as_told();
+    #[expect(clippy::disallowed_methods, reason = "it only chooses the seeds")]
     let seeds = std::env::var("JAM_SEEDS").unwrap_or_else(|_| SEEDS.to_owned());
     let (from, to) = seeds.split_once("..").expect("JAM_SEEDS is A..B");
     let [from, to] = [from, to].map(|seed| seed.parse::<u64>().expect("a seed"));

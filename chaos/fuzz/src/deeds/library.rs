@@ -32,6 +32,8 @@ pub enum Edit {
     RemoveGroup(u8),
     Shuffle(u8),
     UndoClear,
+    EndList,
+    Restore(u8),
     WithdrawVote,
 }
 
@@ -126,6 +128,8 @@ fn change(edit: &Edit) -> Change {
         Edit::Upvote(at, false) => Change::WithdrawUpvote(row(at)),
         Edit::RemoveGroup(at) => Change::RemoveGroup(row(at)),
         Edit::Shuffle(seed) => Change::Shuffle((seed % 3).into()),
+        Edit::EndList => Change::EndList(true),
+        Edit::Restore(at) => Change::Restore(row(at)),
         Edit::UndoClear => Change::UndoClear(true),
         Edit::WithdrawVote => Change::WithdrawVote(true),
     }

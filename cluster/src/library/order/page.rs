@@ -84,7 +84,7 @@ impl View {
             requests: order.requests.len() as u32,
             from_list: slots.len() as u32,
             picks: order.picks.len() as u32,
-            list: whole.map(describe),
+            list: whole.map(|list| describe(list, rows::list_title(&self.state, code, list))),
             radio: station.map(|station| station.title.clone()).unwrap_or_default(),
             can_undo_clear: self.state.can_undo_clear(code),
         }
@@ -145,10 +145,10 @@ impl View {
     }
 }
 
-fn describe(list: &List) -> PlayingList {
+fn describe(list: &List, title: String) -> PlayingList {
     PlayingList {
         id: rows::shown_id(&list.plan.selection),
-        title: list.plan.title.clone(),
+        title,
         by: list.by.to_string(),
         shuffle: list.seed != 0,
         seed: list.seed,

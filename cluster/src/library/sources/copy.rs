@@ -218,7 +218,7 @@ pub(super) fn locate(state: &Shard, id: ItemId) -> Result<(SourceId, u64, ItemDe
             "the source '{}' is offline, and '{}' has no copy; try again when it is back",
             source.name, song.title
         ))),
-        None => Err(unplayable(&song, "its file is missing")),
+        None => Err(unplayable(&song, "its file is missing or damaged")),
     }
 }
 

@@ -1,12 +1,14 @@
 //! Applies `ChangeOrder`: the changes that name rows rather than queue entries. Each needs the right of the command that it resembles.
 
+use std::collections::BTreeSet;
+
 use super::Act;
 use super::entries::Cause;
 use super::requests::Added;
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
-use crate::event::{Event, EventKind};
+use crate::event::{Album, Event, EventKind};
 use crate::ids::{EntryId, RoomCode, check_user_name};
 use crate::library::ItemId;
 use crate::order::{Order, Row, RowId};
@@ -94,6 +96,16 @@ impl Shard {
             Kind::UndoClear(_) => {
                 self.expect_right(&Command::Clear, act)?;
                 self.undo_clear(self.order_for(act)?, act)
+            }
+            Kind::EndList(_) => {
+                self.expect_right(&Command::Clear, act)?;
+                Ok(uncounted(self.end_list(act)))
+            }
+            Kind::Restore(row) => {
+                self.expect_right(&Command::Remove { entry: ANY }, act)?;
+                let mut order = self.order_for(act)?;
+                order.put_back(parse(row)?)?;
+                Ok(uncounted(self.store_edit(order, None, act)))
             }
             Kind::WithdrawVote(_) => Ok(uncounted(self.withdraw_vote(act))),
             Kind::Upvote(row) => self.upvote(parse(row)?, true, act),
@@ -190,14 +202,32 @@ impl Shard {
     fn remove_group(&mut self, id: RowId, excerpt: Option<&log::Excerpt>, act: Act<'_>) -> Changed {
         let mut order = self.order_for(act)?;
         let row = order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id));
-        let Some(row) = row.filter(|row| row.group != 0) else {
+        let Some(row) = row.filter(|row| row.group != 0 || self.uploaded_album(row).is_some())
+        else {
             return Ok((self.edit_row(&Kind::Remove(id.to_string()), id, excerpt, act)?, 1));
         };
         self.expect_remove(&row, act)?;
-        let before = order.requests.len();
-        order.requests.retain(|other| other.group != row.group);
-        let count = before - order.requests.len();
-        Ok((self.store_edit(order, None, act), count))
+        let is_with_it = |other: &mut Row| match row.group {
+            0 => other.by == row.by && self.uploaded_album(other) == self.uploaded_album(&row),
+            group => other.group == group,
+        };
+        let removed: BTreeSet<_> =
+            order.requests.extract_if(.., is_with_it).map(|it| it.id).collect();
+        if !self.has_plain_queue(act) {
+            return Ok((self.store_edit(order, None, act), removed.len()));
+        }
+        let entries = order.entries.into_iter().filter(|(_, row)| removed.contains(row));
+        let kinds = entries.map(|(entry, _)| EventKind::Removed { entry });
+        Ok((
+            kinds.map(|kind| self.append(act.code, kind, act.by, act.times)).collect(),
+            removed.len(),
+        ))
+    }
+
+    /// Files are requested one by one, so only their tags say that they are an album.
+    fn uploaded_album(&self, row: &Row) -> Option<Album<'_>> {
+        let is_upload = row.item.is_none() && row.placement != log::Placement::Pick;
+        self.songs.get(&row.track.filter(|_| is_upload)?)?.from_album()
     }
 
     fn withdraw_vote(&mut self, act: Act<'_>) -> Vec<Event> {

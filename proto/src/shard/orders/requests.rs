@@ -37,7 +37,6 @@ impl Shard {
         self.expect_enqueue(act.code, act.by, asked.next, act.times)?;
         let (first, rest) = asked.items.split_first().ok_or(Malformed::Missing("the songs"))?;
         let mut order = self.order_for(act)?;
-        self.space_for_requests(&order, act)?;
         let first =
             Row::of_song(&*self.first_song(ItemId(*first), act)?, Some(ItemId(*first)), act.by);
         let rest = rest.iter().map(|item| Row::of_item(Some(ItemId(*item)), act.by));

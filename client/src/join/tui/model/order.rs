@@ -335,7 +335,11 @@ impl Model {
                     row.filter(|row| row.group != 0).map(|row| text::clean(&row.group_title));
                 let id = row.map_or_else(|| entry.id.to_string(), |row| row.row.clone());
                 Some(Change::new(
-                    Call::RemoveGroup(id),
+                    if album.is_some() || row.is_none() {
+                        Call::RemoveGroup(id)
+                    } else {
+                        Call::Remove(id)
+                    },
                     album.unwrap_or_else(|| text::entry_song(entry)),
                 ))
             }

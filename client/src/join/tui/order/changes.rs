@@ -20,6 +20,8 @@ pub(in crate::join::tui) enum Call {
     Play(String),
     Remove(String),
     RemoveGroup(String),
+    /// Undoes the removal of a song of the list.
+    Restore(String),
     /// An empty `before` is the end of the row's section.
     Move {
         row: String,
@@ -69,6 +71,7 @@ impl Call {
             Self::Play(row)
             | Self::Remove(row)
             | Self::RemoveGroup(row)
+            | Self::Restore(row)
             | Self::Move { row, .. }
             | Self::Next(row)
             | Self::Upvote(row, _) => Some(row),
@@ -95,6 +98,7 @@ impl Change {
         match self.call {
             Call::Play(_) | Call::PlayList(_) => ("switching to", "switched to"),
             Call::Remove(_) | Call::RemoveGroup(_) => ("removing", "removed"),
+            Call::Restore(_) => ("restoring", "restored"),
             Call::Move { .. } | Call::Next(_) => ("moving", "moved"),
             Call::Upvote(_, true) => ("upvoting", "upvoted"),
             Call::Upvote(_, false) => ("withdrawing your upvote of", "withdrew your upvote of"),
@@ -127,6 +131,7 @@ impl Sender {
             Call::Play(_) => "play",
             Call::Remove(_) => "remove",
             Call::RemoveGroup(_) => "remove_group",
+            Call::Restore(_) => "restore",
             Call::Next(_) => "next",
             Call::Upvote(_, true) => "upvote",
             Call::Upvote(_, false) => "withdraw_upvote",

@@ -4,7 +4,7 @@ use jam_proto::wire::v1::OrderRow;
 
 use super::changes::{Call, Change};
 use super::{OrderList, song_name};
-use crate::join::order::REQUEST;
+use crate::join::order::{LIST, REQUEST};
 use crate::join::tui::action::Shift;
 
 impl OrderList {
@@ -16,7 +16,8 @@ impl OrderList {
             let before =
                 next.filter(|it| may_move && it.section == REQUEST).map(|it| it.row.clone());
             let id = row.song.as_ref().map(|song| song.id.clone()).filter(|id| !id.is_empty());
-            let undo = id.map(|id| Call::Request { id, before });
+            let restore = (row.section == LIST).then(|| Call::Restore(row.row.clone()));
+            let undo = restore.or(id.map(|id| Call::Request { id, before }));
             Change { call: Call::Remove(row.row.clone()), subject: song_name(&row), undo }
         };
         let removals = self.chosen().into_iter().rev().map(removal).collect();

@@ -142,6 +142,7 @@ fn keys_name_rows_and_are_undone() {
         ),
         ("jjjxjxt", vec![next("l5"), next("l3")], vec![]),
         ("jd", vec![Call::Remove("r1".into())], vec![again]),
+        ("jjjd", vec![Call::Remove("l3".into())], vec![Call::Restore("l3".into())]),
         ("jU", vec![Call::Upvote("r1".into(), false)], vec![Call::Upvote("r1".into(), true)]),
         ("jjX", vec![Call::RemoveGroup("r2".into())], vec![]),
         ("jjjjj\r", vec![Call::Play("l5".into())], vec![Call::Play("l0".into())]),

@@ -86,7 +86,11 @@ impl Shard {
         let both = self.library.radio.room(code).zip(self.room(code));
         let (radio, room) = both.ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
         let is_due = radio.picks == pick.picks && radio.needs_pick(room, times.effective_in(room));
-        let viewer = self.radio_viewer(code).filter(|_| is_due);
+        // A list may have been started while the pick was copied.
+        let is_early = radio.station.is_none()
+            && self.stored_order(code).is_some()
+            && self.has_unqueued_songs(code, times.audible);
+        let viewer = self.radio_viewer(code).filter(|_| is_due && !is_early);
         viewer.ok_or(Rejection::Stale { number: pick.picks, last: radio.picks })
     }
 
