@@ -277,7 +277,8 @@ impl List {
         }
         // A song that goes ahead of one in the next pass belongs to that pass.
         self.taken.remove(&key);
-        self.taken.extend((self.seed != 0 && self.taken.contains(&before)).then_some(key));
+        let is_next_pass = self.seed != 0 && before != 0 && self.taken.contains(&before);
+        self.taken.extend(is_next_pass.then_some(key));
         self.moves.push(ListMove { key, before });
         self.replay(ListMove { key, before });
         Ok(())

@@ -7,7 +7,7 @@ use jam_proto::order::Slot;
 use jam_proto::rules::MemberChange;
 use jam_proto::wire::log::v1 as log;
 use jam_proto::wire::v1::Track;
-use jam_reference::{Control, Repeat};
+use jam_reference::{Control, Repeat, Source};
 use log::change_order::Kind as Change;
 use log::library_change::Kind;
 use log::log_entry::Op;
@@ -99,13 +99,7 @@ fn autoplay_waits_for_the_list_and_repeat_returns_to_it() {
     let mut jam = Jam::new(&[2, 1]);
     jam.does(
         ANN,
-        Control::Start {
-            source: jam_reference::Source::Album,
-            songs: vec![1, 2],
-            first: 0,
-            seed: 0,
-            now: true,
-        },
+        Control::Start { source: Source::Album, songs: vec![1, 2], first: 0, seed: 0, now: true },
     );
     assert_eq!(autoplay(&mut jam, 3), Err(ErrorCode::Stale));
     jam.catch_up();
@@ -124,4 +118,17 @@ fn a_kick_takes_the_upvotes_with_it() {
     let kick = Command::Member { person: DAN.into(), change: MemberChange::Kick };
     assert_eq!(jam.send(ANN, kick), Ok(()));
     assert_eq!(jam.listen(9), [1, 2, 3]);
+}
+
+#[test]
+fn a_song_moved_to_the_end_of_a_list_that_was_shuffled_before_it_began_still_plays() {
+    let mut jam = Jam::new(&[4]);
+    jam.does(ANN, Control::Request(vec![1], false));
+    let songs = jam.albums[0].clone();
+    jam.does(ANN, Control::Start { source: Source::Library, songs, first: 0, seed: 0, now: false });
+    jam.does(ANN, Control::Shuffle(7));
+    let mut expected = jam.songs();
+    expected.rotate_left(1);
+    jam.does(ANN, Control::Move(0, None));
+    assert_eq!((jam.songs().len(), jam.songs()), (4, expected));
 }
