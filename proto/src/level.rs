@@ -54,6 +54,8 @@ impl FeatureLevel {
     pub const LIBRARY: Self = Self(11);
     /// Rooms play requests and then a whole list; upvotes; a skip by vote needs two votes among several people.
     pub const LISTS: Self = Self(12);
+    /// Machines that come and go, folders that move, limits on what guests see; regrouped albums, ratings and imported counts.
+    pub const HOUSEHOLD: Self = Self(12);
     /// The highest that this build knows.
     pub const CURRENT: Self = Self(12);
 }
