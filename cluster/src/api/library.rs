@@ -169,7 +169,7 @@ impl LibraryService {
     }
 
     async fn keep_upload(&self, who: &Requester, request: KeepRequest) -> Result<Row, ApiError> {
-        let (changes, KeepRequest { track, folder, user }) = (self.changes(), request);
+        let (changes, KeepRequest { track, folder, user, .. }) = (self.changes(), request);
         let id = TrackId::from_wire(&hex::decode(track).unwrap_or_default())?;
         let (caller, state) = (changes.caller(who, &user, "")?, changes.current().await?);
         who.expect_hear(id).await?;
