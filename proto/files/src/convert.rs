@@ -66,12 +66,27 @@ impl Ffmpeg {
         format: Convertible,
         limits: Limits,
     ) -> Result<Header, Refusal> {
-        let read = |flac: NamedTempFile| jam_media::read_header(Box::new(flac.into_file()), limits);
+        self.header_and_more(path, format, limits).map(|(header, _)| header)
+    }
+
+    /// As [`Self::header`], with the further tags.
+    ///
+    /// # Errors
+    /// As [`Self::header`].
+    pub fn header_and_more(
+        &self,
+        path: &Path,
+        format: Convertible,
+        limits: Limits,
+    ) -> Result<(Header, jam_media::MoreDetails), Refusal> {
+        let read = |flac: NamedTempFile| {
+            jam_media::read_header_and_more(Box::new(flac.into_file()), limits)
+        };
         let (sample, log) = self.run(path, format, true)?;
-        let header = read(sample)?;
+        let (header, more) = read(sample)?;
         let length_ms = match stated_length_ms(&log) {
             Some(length_ms) => length_ms,
-            None => read(self.convert(path, format)?)?.length_ms,
+            None => read(self.convert(path, format)?)?.0.length_ms,
         };
         if u64::from(length_ms) > limits.secs_max.saturating_mul(1000) {
             return Err(Refusal::TooLong { limit_secs: limits.secs_max });
@@ -84,7 +99,7 @@ impl Ffmpeg {
             Convertible::HeAac => "he-aac",
         };
         let fingerprint = header.fingerprint ^ u64::from(length_ms);
-        Ok(Header { length_ms, codec: codec.to_owned(), fingerprint, ..header })
+        Ok((Header { length_ms, codec: codec.to_owned(), fingerprint, ..header }, more))
     }
 
     /// Reads a file's embedded cover.

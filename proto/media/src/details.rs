@@ -59,6 +59,20 @@ pub struct Details {
     pub release_track_mbid: String,
 }
 
+/// Further tags. Unlike [`Details`], this may grow.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct MoreDetails {
+    /// The composers, separated by semicolons.
+    pub composer: String,
+}
+
+impl MoreDetails {
+    pub(crate) fn of(fields: &[Fields]) -> Self {
+        Self { composer: values(fields, &[ItemKey::Composer]).join("; ") }
+    }
+}
+
 impl Details {
     /// Adds the other fields to `tags`. Each comes from the first of `fields` that has it.
     pub(crate) fn of(tags: Tags, fields: &[Fields]) -> Self {

@@ -15,7 +15,7 @@ use crate::frame_headers::{self, FrameKind};
 use crate::identify::{self, Head};
 use crate::inspect::{check_elementary, check_headers, codec_name, over_limit, trimmed};
 use crate::refusal::{cut_short, unreadable};
-use crate::{Cover, Details, Limits, Refusal, Source, codec, sbr};
+use crate::{Cover, Details, Limits, MoreDetails, Refusal, Source, codec, sbr};
 
 /// Bytes of packets in a fingerprint.
 const FINGERPRINT_BYTES: usize = 64 << 10;
@@ -42,6 +42,17 @@ pub struct Header {
 /// # Errors
 /// If they show that Jam does not play the file, or if reading fails.
 pub fn read_header(source: Source, limits: Limits) -> Result<Header, Refusal> {
+    read_header_and_more(source, limits).map(|(header, _)| header)
+}
+
+/// As [`read_header`], with the further tags.
+///
+/// # Errors
+/// As [`read_header`].
+pub fn read_header_and_more(
+    source: Source,
+    limits: Limits,
+) -> Result<(Header, MoreDetails), Refusal> {
     guarded(source, |file| {
         let mut demux = identify::open(file.open())?;
         check_stream(&demux, file)?;
@@ -63,13 +74,29 @@ pub fn read_header(source: Source, limits: Limits) -> Result<Header, Refusal> {
         }
         let mut fingerprint = [0; 8];
         hasher.finalize_xof().fill(&mut fingerprint);
-        Ok(Header {
+        let header = Header {
             has_cover: !demux.pictures.is_empty(),
             details: Details::of(demux.tags, &demux.fields),
             length_ms: u32::try_from(length_ms).unwrap_or(u32::MAX),
             codec,
             fingerprint: u64::from_le_bytes(fingerprint),
-        })
+        };
+        Ok((header, MoreDetails::of(&demux.fields)))
+    })
+}
+
+/// Hashes all audio packets of a song, which a retag leaves the same and any edit changes. Reads the whole file.
+///
+/// # Errors
+/// If it is not a song, if it is damaged, or if reading fails.
+pub fn hash_sound(source: Source) -> Result<[u8; 32], Refusal> {
+    guarded(source, |file| {
+        let (mut demux, mut hasher) = (identify::open(file.open())?, blake3::Hasher::new());
+        while let Some(placed) = demux.next().map_err(cut_short)? {
+            hasher.update(&placed.packet.data);
+        }
+        hasher.update(&demux.sample_rate().to_le_bytes()).update(&demux.delay.to_le_bytes());
+        Ok(hasher.finalize().into())
     })
 }
 

@@ -1,7 +1,9 @@
 //! Decodes text whose encoding is not stated, or is stated wrongly: old tags, playlists and cue sheets.
 
+use std::ops::RangeInclusive;
+
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{Encoding, SHIFT_JIS, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
 /// Bytes that the detector sees, from the first one outside ASCII.
 const SAMPLE_BYTES: usize = 64 << 10;
@@ -31,6 +33,9 @@ fn code_page(bytes: &[u8]) -> &'static Encoding {
     }
     let first = Encoding::ascii_valid_up_to(bytes);
     let sample = &bytes[..bytes.len().min(first + SAMPLE_BYTES)];
+    if has_kana(sample) {
+        return SHIFT_JIS;
+    }
     let count = sample.iter().filter(|byte| !byte.is_ascii()).count();
     if count < RELIABLE_BYTES && looks_western(sample) {
         return WINDOWS_1252;
@@ -38,6 +43,17 @@ fn code_page(bytes: &[u8]) -> &'static Encoding {
     let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
     detector.feed(sample, sample.len() == bytes.len());
     detector.guess(None, Utf8Detection::Allow)
+}
+
+/// Whether it is valid Shift JIS with a good share of kana. The detector takes hiragana for Cyrillic in code page 866, where
+/// every other letter would be a capital В.
+fn has_kana(bytes: &[u8]) -> bool {
+    let text = SHIFT_JIS.decode_without_bom_handling(bytes).0;
+    let count = |range: RangeInclusive<char>| text.chars().filter(|c| range.contains(c)).count();
+    let (kana, all) = (count('ぁ'..='ー'), count('\u{80}'..=char::MAX));
+    // Other code pages come out as half-width katakana and errors. ID3v1 may cut a character.
+    let odd = count('\u{ff61}'..='\u{ff9f}') + count('\u{fffd}'..='\u{fffd}');
+    kana >= 2 && kana * 2 >= all && kana > odd * 3
 }
 
 /// Western words have no four accented letters in a row, and no symbol before a letter.
@@ -86,4 +102,21 @@ fn as_utf8(bytes: &[u8]) -> Option<&str> {
 
 fn latin1_bytes(text: &str) -> Option<Vec<u8>> {
     text.chars().map(|c| u8::try_from(c).ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use encoding_rs::{GBK, IBM866, WINDOWS_1251};
+
+    use super::*;
+
+    #[test]
+    fn hiragana_and_cyrillic_are_told_apart() {
+        let japanese = ["さくら", "あい", "ありがとう", "おかえり", "赤いくつ", "うたかた (Live)", "いのちの歌", "恋するうた", "青い空"];
+        let others = [(IBM866, "Весна на улице"), (IBM866, "Валя Ветрова"), (WINDOWS_1251, "Весна на улице"), (GBK, "让一切随风")];
+        for (encoding, title) in japanese.map(|it| (SHIFT_JIS, it)).into_iter().chain(others) {
+            let field: String = encoding.encode(title).0.iter().copied().map(char::from).collect();
+            assert_eq!(CodePage::of([field.as_str()].into_iter()).repair(&field), title);
+        }
+    }
 }
