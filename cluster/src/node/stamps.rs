@@ -28,6 +28,10 @@ impl Stamper for LeaderStamps {
         self.presence.lead(room, foreseen, self.metrics.recent_commit_ns(), Instant::now())
     }
 
+    fn opens_running_clock(&self) -> bool {
+        self.clock.has_run_on()
+    }
+
     fn was_connected(&self, guest: PersonId, within: std::time::Duration) -> bool {
         self.presence.was_connected(guest, within, Instant::now())
     }

@@ -74,6 +74,7 @@ impl NodeClock {
                 reference: saved.reference.into(),
                 heard: saved.reference.into(),
                 lead: Lead::Following,
+                has_run_on: false,
                 bound_ns_max: CONTINUED_BOUND_NS_MAX,
             },
             None => State {
@@ -91,6 +92,7 @@ impl NodeClock {
                 reference: Succession::default(),
                 heard: Succession::default(),
                 lead: Lead::Following,
+                has_run_on: false,
                 bound_ns_max: CONTINUED_BOUND_NS_MAX,
             },
         };

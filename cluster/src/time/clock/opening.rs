@@ -30,6 +30,11 @@ impl NodeClock {
         state.continues(succession, last_stamp, self.raw_ns()).is_some()
     }
 
+    /// Whether [`Self::open`] began a new epoch from a clock that never stopped. Listeners are then still playing by that time.
+    pub(crate) fn has_run_on(&self) -> bool {
+        self.state.load().has_run_on
+    }
+
     /// What this clock says to another node that asks for its time. Looks for a sleep first.
     pub fn told(&self) -> ReadClockReply {
         self.notices_sleep();
@@ -56,7 +61,7 @@ impl NodeClock {
                 state.map = SlewedMap::settled(self.wall_clock_map(raw_ns));
             }
             state.hear(succession);
-            state.lead = Lead::Opening;
+            (state.lead, state.has_run_on) = (Lead::Opening, false);
             let begun = match state.continues(succession, last_stamp, raw_ns) {
                 Some(doubt) => Begun::Continued(doubt),
                 // One that slept while it led opens the same term anew. Its time of that term and epoch is known to
@@ -142,7 +147,10 @@ fn begin_with_others(
             state.adopt(&reading, drift);
             return Begun::Continued(doubt);
         }
-        Found::Now(reading, _) => reading.shared,
+        Found::Now(reading, _) => {
+            state.has_run_on = true;
+            reading.shared
+        }
         Found::AtLeast(shared) => shared,
         Found::Nothing => last_stamp,
     };

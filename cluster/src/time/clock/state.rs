@@ -42,6 +42,8 @@ pub struct State {
     /// The leaders up to the last one that was heard of.
     pub heard: Succession,
     pub lead: Lead,
+    /// The last opening began a new epoch from a clock that never stopped, and was only too uncertain to be continued.
+    pub has_run_on: bool,
     /// Time is continued below this bound, ns.
     pub bound_ns_max: i64,
 }

@@ -63,6 +63,24 @@ fn the_gap_of_a_new_epoch_is_a_silence_and_a_pause_is_not() {
 }
 
 #[test]
+fn a_new_epoch_of_a_running_clock_sets_the_music_back_by_its_lead() {
+    for (lead, silences) in [(0.4, 1), (0.0, 0)] {
+        let mut sim = Sim::new(0.0, &[(44_100, 20.0)]);
+        sim.run_until(3.1);
+        let floor = SharedTime(Flicks::from_secs(3).0);
+        let position = |sim: &Sim| sim.room.at(floor + Flicks::from_secs(1)).position.as_secs_f64();
+        let without = position(&sim);
+        sim.event(3.0 + lead, EventKind::EpochBumped { epoch: 2, floor });
+        sim.publish();
+        sim.view.epoch = 2;
+        sim.run_until(4.0);
+        assert_eq!(sim.renderer.silence().times, silences);
+        assert!((without - position(&sim) - lead).abs() < 1e-6);
+        assert!(sim.worst(3.5, 4.0, &[]) < CLOSE);
+    }
+}
+
+#[test]
 fn an_epoch_that_begins_before_the_song_is_a_silence() {
     let mut sim = Sim::new(0.0, &[(44_100, 20.0)]);
     sim.run_until(3.0);

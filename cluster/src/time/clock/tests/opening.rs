@@ -57,6 +57,9 @@ fn a_time_that_is_too_doubtful_raises_the_floor() {
     let opened = clock.open(&log.0, at(4000), (2, 1), &others, 0);
     assert_eq!((opened.epoch, opened.floor), (2, at(5000).0));
     assert_eq!(clock.at(0), at(5000));
+    assert!(clock.has_run_on(), "rooms play on");
+    clock.open(&log.0, at(4000), (3, 1), &[stopped(&log, 5000)], 0);
+    assert!(!clock.has_run_on(), "rooms resume");
 }
 
 #[test]
