@@ -7,8 +7,8 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, bail};
 use instant_acme::{
-    Account, AuthorizationStatus, ChallengeType, Identifier, NewAccount, NewOrder, Order,
-    OrderStatus, RetryPolicy,
+    Account, AccountBuilder, AuthorizationStatus, ChallengeType, Identifier, NewAccount, NewOrder,
+    Order, OrderStatus, Problem, RetryPolicy,
 };
 use jam_certs::{Contents, Pair, provider};
 use jam_link::tls::Acceptor;
@@ -97,10 +97,7 @@ async fn keep_certified(world: World, domain: Domain, certificates: Arc<Certific
 }
 
 async fn obtain(world: &World, domain: &Domain, acceptor: &Acceptor) -> anyhow::Result<()> {
-    let account =
-        account(world, domain).await.with_context(|| format!("can't use {}", domain.directory))?;
-    let names = [Identifier::Dns(domain.name.clone())];
-    let mut order = account.new_order(&NewOrder::new(&names)).await?;
+    let mut order = new_order(world, domain).await?;
     let mut authorizations = order.authorizations();
     while let Some(mut authorization) = authorizations.next().await.transpose()? {
         if authorization.status != AuthorizationStatus::Valid {
@@ -132,16 +129,47 @@ async fn failure(order: &mut Order) -> Option<String> {
     challenges.iter().find_map(|challenge| Some(challenge.error.as_ref()?.to_string()))
 }
 
-async fn account(world: &World, domain: &Domain) -> anyhow::Result<Account> {
-    let builder = match &domain.directory_ca {
-        Some(path) => Account::builder_with_root(path)
-            .with_context(|| format!("--acme-ca {}", path.display()))?,
-        None => Account::builder()?,
-    };
-    let (disk, path) = (world.disk.clone(), domain.account.clone());
-    if let Some(saved) = world.try_blocking(move || load(disk.as_ref(), &path)).await? {
-        return Ok(builder.from_credentials(saved).await?);
+/// Creates an account if there is none, or if the CA has lost or deactivated the saved one.
+async fn new_order(world: &World, domain: &Domain) -> anyhow::Result<Order> {
+    let names = [Identifier::Dns(domain.name.clone())];
+    let unusable = || format!("can't use {}", domain.directory);
+    if let Some(account) = saved_account(world, domain).await.with_context(unusable)? {
+        match account.new_order(&NewOrder::new(&names)).await {
+            Err(instant_acme::Error::Api(problem)) if is_account_gone(&problem) => {
+                tracing::warn!(%problem, "the CA no longer accepts this node's account; creating another");
+            }
+            order => return Ok(order?),
+        }
     }
+    let account = create_account(world, domain).await.with_context(unusable)?;
+    Ok(account.new_order(&NewOrder::new(&names)).await?)
+}
+
+/// RFC 8555, 6.7 and 7.3.6.
+fn is_account_gone(problem: &Problem) -> bool {
+    let kind =
+        problem.r#type.as_deref().and_then(|it| it.strip_prefix("urn:ietf:params:acme:error:"));
+    matches!(kind, Some("accountDoesNotExist" | "unauthorized"))
+}
+
+fn account_builder(domain: &Domain) -> anyhow::Result<AccountBuilder> {
+    match &domain.directory_ca {
+        Some(path) => Account::builder_with_root(path)
+            .with_context(|| format!("--acme-ca {}", path.display())),
+        None => Ok(Account::builder()?),
+    }
+}
+
+async fn saved_account(world: &World, domain: &Domain) -> anyhow::Result<Option<Account>> {
+    let (disk, path) = (world.disk.clone(), domain.account.clone());
+    let Some(saved) = world.try_blocking(move || load(disk.as_ref(), &path)).await? else {
+        return Ok(None);
+    };
+    Ok(Some(account_builder(domain)?.from_credentials(saved).await?))
+}
+
+async fn create_account(world: &World, domain: &Domain) -> anyhow::Result<Account> {
+    let builder = account_builder(domain)?;
     let wanted =
         NewAccount { contact: &[], terms_of_service_agreed: true, only_return_existing: false };
     let (account, credentials) = builder.create(&wanted, domain.directory.clone(), None).await?;

@@ -100,6 +100,24 @@ async fn a_domain_gets_a_certificate_and_keeps_it_over_a_restart() {
 }
 
 #[tokio::test]
+async fn an_account_that_the_ca_does_not_know_is_replaced() {
+    let mut machine = Machine::new();
+    let pebble = Pebble::start(&machine, machine.port, 3600).await;
+    machine.start(&pebble.flags()).await;
+    machine.logs("obtained a certificate").await;
+    let mut folders = fs::read_dir(machine.path("data/acme")).expect("a folder");
+    let folder = folders.next().expect("an account").expect("an entry").path();
+    let account = fs::read_to_string(folder.join("account.json")).expect("an account");
+    fs::write(folder.join("account.json"), account.replace("/my-account/", "/my-account/ff"))
+        .expect("a file");
+    fs::remove_file(folder.join("identity.pem")).expect("a certificate");
+    machine.start(&pebble.flags()).await;
+    let count = |text| machine.read("log").matches(text).count();
+    wait("a new certificate", async || (count("obtained a certificate") == 2).then_some(())).await;
+    assert_eq!(count("accounts in memory"), 2);
+}
+
+#[tokio::test]
 async fn a_running_node_renews_its_certificate() {
     let mut machine = Machine::new();
     let pebble = Pebble::start(&machine, machine.port, 15).await;
