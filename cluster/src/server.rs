@@ -9,6 +9,7 @@ mod connection;
 mod descriptors;
 mod door;
 mod frames;
+mod pings;
 mod proxies;
 mod proxy_header;
 mod slots;
@@ -40,6 +41,7 @@ use crate::net::credential::LogLimit;
 use crate::net::send_budget::{Line, Lines};
 use connection::Connection;
 use door::Door;
+use pings::{PING_EVERY, PING_TIMEOUT, PingTimer};
 use streams::{Driver, Executor};
 use tasks::Shares;
 use visit::{End, Visit};
@@ -57,10 +59,8 @@ pub use tasks::Tasks;
 
 /// Streams at one time on one connection.
 const STREAMS_MAX: u32 = 512;
-const HEADER_BYTES_MAX: u32 = 16 << 10;
-/// A client that answers no ping for the sum of these is gone, and its listener with it.
-const PING_EVERY: Duration = Duration::from_secs(5);
-const PING_TIMEOUT: Duration = Duration::from_secs(5);
+/// Subsonic apps send whole playlists in the URL, which the `http` crate limits to 64 KiB.
+const HEADER_BYTES_MAX: u32 = 80 << 10;
 /// After a failed accept, which most often means that the process has no file descriptor left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -213,9 +213,10 @@ impl Server {
         line: &Line,
         mut stop: watch::Receiver<bool>,
     ) {
-        let (closing, service) = (line.closing(), self.service(connection.caller(tasks.clone())));
+        let (closing, pings) = (line.closing(), PingTimer::default());
+        let service = self.service(connection.caller(tasks.clone()), pings.clone());
         let mut driver = Driver::new(tasks);
-        let protocols = protocols(driver.executor());
+        let protocols = protocols(driver.executor(), pings);
         let serving = protocols.serve_connection_with_upgrades(TokioIo::new(connection), service);
         tokio::pin!(serving);
         let farewell = async {
@@ -248,6 +249,7 @@ impl Server {
     fn service(
         &self,
         caller: Caller,
+        pings: PingTimer,
     ) -> impl Service<
         Request<Incoming>,
         Response = Response,
@@ -257,6 +259,7 @@ impl Server {
         let (handler, proxies) = (self.handler.clone(), self.rules.proxies.clone());
         let is_proxy = proxies.trusts(caller.from.ip());
         service_fn(move |request: Request<Incoming>| {
+            pings.note_request(request.headers());
             let client = is_proxy.then(|| caller.of_request(&proxies, request.headers()));
             let tasks = client.as_ref().map(|client| client.tasks.clone());
             // Hyper drops the body for HTTP/1 alone.
@@ -284,13 +287,13 @@ enum Farewell {
 }
 
 /// How connections are served. Extended CONNECT (RFC 8441) is not offered: with it, browsers would open WebSockets as streams of HTTP/2.
-fn protocols(executor: Executor) -> Builder<Executor> {
+fn protocols(executor: Executor, pings: PingTimer) -> Builder<Executor> {
     let mut protocols = Builder::new(executor);
     // With its clock HTTP/1 gives headers 30 s to come.
     protocols.http1().timer(TokioTimer::new());
     protocols
         .http2()
-        .timer(TokioTimer::new())
+        .timer(pings)
         .keep_alive_interval(Some(PING_EVERY))
         .keep_alive_timeout(PING_TIMEOUT)
         .max_header_list_size(HEADER_BYTES_MAX)
