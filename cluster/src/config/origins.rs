@@ -4,6 +4,8 @@
 //! A page can't send gRPC's content type to another origin without asking first, nor leave out `Origin` where it writes,
 //! nor choose `Host`: each of these is checked. The cluster's own page may ask every node for what is made for it.
 
+pub(super) mod machine;
+
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
@@ -38,6 +40,9 @@ impl HostNames {
         literal.unwrap_or(host).parse::<IpAddr>().is_ok()
             || host.eq_ignore_ascii_case("localhost")
             || self.0.contains(&host.to_ascii_lowercase())
+            || host
+                .strip_suffix('.')
+                .is_some_and(|it| it.contains('.') && self.0.contains(&it.to_ascii_lowercase()))
     }
 }
 
@@ -87,7 +92,8 @@ pub fn is_for_pages(path: &str) -> bool {
     path.starts_with("/web/") || path.starts_with("/audio/")
 }
 
-/// Whether a path belongs to the Subsonic API. It takes app passwords and nothing that a browser adds by itself, so any page may call it.
+/// Whether a path belongs to the Subsonic API. It takes app passwords and nothing that a browser adds by itself, so any page may call it,
+/// under any host name.
 pub(crate) fn is_for_apps(path: &str) -> bool {
     path == "/rest" || path.starts_with("/rest/")
 }
@@ -148,6 +154,7 @@ pub fn check<B>(
     match request.uri().path() {
         path if path.starts_with(RPC_PATHS) => check_rpc(request),
         "/livez" | "/readyz" => Ok(()),
+        path if is_for_apps(path) => Ok(()),
         _ => check_host(request, names),
     }
 }
@@ -206,7 +213,7 @@ fn check_host<B>(request: &Request<B>, names: &HostNames) -> Result<(), (StatusC
         return Ok(());
     }
     let sentence = "this node does not know the host name in the request; use its IP address, or start jamd \
-                    with --public-url http://NAME:PORT";
+                    or `jam host` with --public-url http://NAME:PORT";
     Err((StatusCode::MISDIRECTED_REQUEST, sentence.to_owned()))
 }
 

@@ -143,6 +143,12 @@ impl CommandLine {
         if let Some(name) = mdns {
             config.access.host_names.add(&format!("{name}.local"));
         }
+        // The local network can point these names at loopback, so a node that trusts every caller must not take them.
+        if config.access.requires_login || config.access.token.is_some() {
+            for name in super::origins::machine::names(disk) {
+                config.access.host_names.add(&name);
+            }
+        }
         if exceptions.is_legacy() {
             config.level_max = config.level_max.min(legacy::LEVEL_MAX);
         }

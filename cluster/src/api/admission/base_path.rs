@@ -4,12 +4,18 @@ use axum::extract::Request;
 use axum::response::{IntoResponse, Redirect, Response};
 use http::Uri;
 
-use crate::config::origins::WebOrigins;
+use crate::config::origins::{WebOrigins, is_for_apps};
 
 /// Removes the base path from a request, before anything decides by its path.
 ///
 /// Returns a redirect for the base path without a slash, from which the page's relative URLs would not resolve.
 pub(super) fn strip(request: &mut Request, origins: &WebOrigins) -> Option<Response> {
+    let redirect = strip_base(request, origins);
+    strip_slashes(request);
+    redirect
+}
+
+fn strip_base(request: &mut Request, origins: &WebOrigins) -> Option<Response> {
     let asked = request.uri().path_and_query()?.as_str();
     let matches = origins.base_paths().filter_map(|base| Some((base, asked.strip_prefix(base)?)));
     let matches = matches.filter(|(_, rest)| rest.is_empty() || rest.starts_with(['/', '?']));
@@ -17,8 +23,22 @@ pub(super) fn strip(request: &mut Request, origins: &WebOrigins) -> Option<Respo
     let redirect =
         (!rest.starts_with('/')).then(|| Redirect::temporary(&format!("{base}/")).into_response());
     let rest = if redirect.is_some() { "/" } else { rest };
-    let mut parts = request.uri().clone().into_parts();
-    parts.path_and_query = Some(rest.parse().ok()?);
-    *request.uri_mut() = Uri::from_parts(parts).ok()?;
+    *request.uri_mut() = with_path(request.uri(), rest)?;
     redirect
+}
+
+/// An app whose server address ends in a slash asks for `//rest/METHOD`.
+fn strip_slashes(request: &mut Request) -> Option<()> {
+    let (uri, path) = (request.uri(), request.uri().path());
+    let extra = path.bytes().take_while(|byte| *byte == b'/').count().checked_sub(1)?;
+    if extra > 0 && is_for_apps(&path[extra..]) {
+        *request.uri_mut() = with_path(uri, &uri.path_and_query()?.as_str()[extra..])?;
+    }
+    Some(())
+}
+
+fn with_path(uri: &Uri, path_and_query: &str) -> Option<Uri> {
+    let mut parts = uri.clone().into_parts();
+    parts.path_and_query = Some(path_and_query.parse().ok()?);
+    Uri::from_parts(parts).ok()
 }
