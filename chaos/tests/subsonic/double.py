@@ -5,6 +5,7 @@ import io
 import json
 import threading
 import wave
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, urlsplit
 
@@ -54,7 +55,9 @@ class Handler(BaseHTTPRequestHandler):
         for name, value in headers.items():
             self.send_header(name, value)
         self.end_headers()
-        self.wfile.write(body)
+        # A node that only checks for a file hangs up early.
+        with suppress(ConnectionError):
+            self.wfile.write(body)
 
 
 class Double(ThreadingHTTPServer):

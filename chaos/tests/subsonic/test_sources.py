@@ -232,6 +232,38 @@ class Misbehaving(Case):
         self.assertEqual(get(self.port, f"/web/sound/{songs['Song 1']}"), sound(1))
         self.assertIn("offline", self.refusal("add", room, "--item", songs["Song 3"]))
 
+    def test_private_playlists_of_others_are_withdrawn_and_never_read(self):
+        self.server.playlists = {"Own": [1], "Shared": [2], "Secret": [3]}
+        self.start()
+        self.assertIn("Secret", self.playlists())
+        rows = ("Own", "Ann", False), ("Shared", "bo", True), ("Secret", "bo", False), ("Unstated", "bo", None)
+        lists = [{"id": name, "name": name, "owner": owner, "public": public} for name, owner, public in rows]
+        self.server.faults = {"getPlaylists": lambda _: {"playlists": {"playlist": lists}}}
+        self.assertEqual(self.scan()["problem"], "")
+        self.assertEqual(set(self.playlists()), {"Own", "Shared"})
+        self.assertNotIn("Unstated", [query.get("id") for _, query in self.server.calls])
+
+    def test_joint_artists_are_listed_singly(self):
+        pair, joint = [{"name": "Mira"}, {"name": "Bo"}], "Mira • Bo"
+        names = {"artist": "Mira", "displayArtist": joint, "displayAlbumArtist": joint}
+        self.server.songs = [{**song(1), **names, "artists": pair, "albumArtists": pair}]
+        self.start()
+        self.assertEqual([it["title"] for it in self.jam("artists")], ["Bo", "Mira"])
+        self.assertEqual(self.jam("songs")[0]["artist"], joint)
+
+    def test_a_missing_disk_is_an_outage_and_a_missing_file_is_not(self):
+        self.start()
+        room = self.jam("create", "Party")[0]["room"]
+        self.server.faults = dict.fromkeys(["download", "stream"], lambda query: query["id"] == "2" and failed(0))
+        self.assertIn("can't be played", self.refusal("add", room, "--item", self.songs()["Song 2"]))
+        self.assertTrue(self.scan()["online"])
+        self.server.faults = dict.fromkeys(["download", "stream"], lambda _: failed(0))
+        self.jam("add", room, "--all", "--shuffle")
+        wait("the outage", lambda: "music disk" in self.scan()["problem"])
+        self.server.faults = {}
+        wait("the shuffle", lambda: self.scan()["copied"])
+        self.assertNotIn("skipping a song", (self.home / "log").read_text())
+
     def test_mistakes_are_explained_without_the_password(self):
         for program in (*self.jamd, "--check-config"), (BIN / "jam", "host", f"--listen={self.address}"):
             for url, file, advice in (

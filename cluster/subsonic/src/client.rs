@@ -7,10 +7,12 @@ mod answer;
 mod body;
 mod error;
 mod listing;
+mod personal;
 mod records;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
@@ -22,6 +24,7 @@ use self::answer::list;
 pub use self::body::Body;
 pub use self::error::Error;
 pub use self::listing::Listing;
+pub use self::personal::{Named, Personal};
 pub use self::records::{Playlist, Song};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -40,6 +43,7 @@ pub struct Client {
     salt: AtomicU64,
     /// The server has no token login.
     sends_password: AtomicBool,
+    last_file_failed: AtomicBool,
 }
 
 impl Client {
@@ -65,7 +69,13 @@ impl Client {
             http = http.tls_certs_only([]);
         }
         let http = http.build().map_err(Error::from);
-        Self { account, http, salt: random.into(), sends_password: false.into() }
+        Self {
+            account,
+            http,
+            salt: random.into(),
+            sends_password: false.into(),
+            last_file_failed: false.into(),
+        }
     }
 
     /// Checks the login, and finds out whether later calls must send the password instead of a token.
@@ -89,10 +99,27 @@ impl Client {
         Song::read(&self.fetch("getSong", &[("id", id)], "song").await?).ok_or(Error::Malformed)
     }
 
-    /// The playlists that the account sees.
+    /// The account's own playlists, and the public ones. A server may show an administrator everybody's private ones too.
     pub async fn playlists(&self) -> Result<Vec<Playlist>, Error> {
         let all = self.fetch("getPlaylists", &[], "playlists").await?;
-        Ok(list(&all["playlist"]).iter().filter_map(Playlist::read).collect())
+        let all = list(&all["playlist"]).iter();
+        let shared = all.filter(|list| records::is_own_or_public(list, &self.account.user));
+        Ok(shared.filter_map(Playlist::read).collect())
+    }
+
+    /// The artists that the account has starred or rated.
+    pub async fn personal_artists(&self) -> Result<Vec<Named>, Error> {
+        let all = self.fetch_if_offered("getArtists", "artists").await?;
+        // That list has only album artists, and on some servers no stars.
+        let starred = self.fetch_if_offered("getStarred2", "starred2").await?;
+        let listed = list(&all["index"]).iter().flat_map(|index| list(&index["artist"]));
+        let mut by_id = BTreeMap::<String, Named>::new();
+        for artist in list(&starred["artist"]).iter().chain(listed).filter_map(Named::read) {
+            let rating = artist.personal.rating;
+            let known = &mut by_id.entry(artist.id.clone()).or_insert(artist).personal;
+            known.rating = known.rating.max(rating);
+        }
+        Ok(by_id.into_values().collect())
     }
 
     /// The ids of a playlist's songs, in order.
@@ -111,12 +138,19 @@ impl Client {
 
     /// A song's original file. An account that may not download gets what the server streams.
     pub async fn file(&self, id: &str) -> Result<Body, Error> {
-        match self.binary("download", &[("id", id)]).await {
+        let body = match self.binary("download", &[("id", id)]).await {
             Err(error) if error.is_refusal() || error == Error::Login => {
                 self.binary("stream", &[("id", id), ("format", "raw")]).await
             }
             body => body,
-        }
+        };
+        self.last_file_failed.store(body.is_err(), Relaxed);
+        body
+    }
+
+    /// Whether the last call of [`Self::file`] failed.
+    pub fn last_file_failed(&self) -> bool {
+        self.last_file_failed.load(Relaxed)
     }
 
     /// A picture of at most `bytes_max`.
@@ -133,6 +167,13 @@ impl Client {
     ) -> Result<Value, Error> {
         let mut answer = self.call_as(self.sends_password.load(Relaxed), method, query).await?;
         answer.get_mut(member).map(Value::take).ok_or(Error::Malformed)
+    }
+
+    async fn fetch_if_offered(&self, method: &str, member: &str) -> Result<Value, Error> {
+        match self.fetch(method, &[], member).await {
+            Err(error) if error.is_refusal() => Ok(Value::Null),
+            answer => answer,
+        }
     }
 
     async fn call_as(

@@ -2,6 +2,7 @@
 
 mod entry;
 mod files;
+mod outage;
 mod playlists;
 mod scan;
 
@@ -27,6 +28,7 @@ impl Sources {
 
     async fn monitor_remote(&self, folder: &Folder, server: &Client) {
         let (mut claim, mut pause) = (Claim::default(), RETRY_FIRST);
+        let mut source = None;
         loop {
             let request = folder.state.borrow().requested;
             let error = match server.ping().await {
@@ -35,7 +37,15 @@ impl Sources {
                 pinged => pinged.err(),
             };
             let interval = if error == Some(Error::Login) { LOGIN_INTERVAL } else { PING_INTERVAL };
-            let (due, problem) = (Instant::now() + interval, error.map(|it| it.to_string()));
+            let mut problem = error.map(|it| it.to_string());
+            source = folder.state.borrow().active.or(source);
+            if problem.is_none()
+                && server.last_file_failed()
+                && outage::is_disk_away(&self.changes, server, source).await
+            {
+                problem = Some(outage::PROBLEM.to_owned());
+            }
+            let due = Instant::now() + interval;
             while Instant::now() < due {
                 match claim.update(self, folder, problem.is_none()).await {
                     Ok(role) => publish(folder, role, problem.clone(), request),

@@ -14,7 +14,7 @@ const MESSAGE_WORDS_MAX: usize = 40;
 #[derive(Clone)]
 pub struct Account {
     pub(super) base: Url,
-    user: String,
+    pub(super) user: String,
     password: String,
 }
 

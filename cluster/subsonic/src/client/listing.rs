@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::Client;
-use super::answer::{flag, id, list, number, text};
+use super::answer::{flag, id, list, number};
 use super::error::Error;
-use super::records::Song;
+use super::personal::Named;
+use super::records::{Song, credited, names};
 
 /// The protocol's maximum. Servers may send fewer, so only a page without anything new is the last.
 const PAGE: &str = "500";
@@ -24,6 +25,7 @@ pub struct Listing {
     offset: usize,
     albums: BTreeMap<String, Album>,
     seen: BTreeSet<String>,
+    personal_albums: Vec<Named>,
     /// Albums came again instead of an empty page, and no search has made up for that.
     may_lack_albums: bool,
 }
@@ -38,6 +40,7 @@ enum Phase {
 
 struct Album {
     artist: String,
+    artists: Vec<String>,
     cover: String,
     is_compilation: bool,
     unseen_songs: u64,
@@ -58,14 +61,22 @@ impl Listing {
         }
     }
 
+    /// The albums listed so far that the account has starred or rated.
+    pub fn personal_albums(&self) -> &[Named] {
+        &self.personal_albums
+    }
+
     async fn list_albums(&mut self, client: &Client) -> Result<(), Error> {
         let (offset, known) = (self.offset.to_string(), self.albums.len());
         let query = [("type", "alphabeticalByName"), ("size", PAGE), ("offset", &offset)];
         let page = or_empty(client.fetch("getAlbumList2", &query, "albumList2").await)?;
         let page = list(&page["album"]);
+        let personal = page.iter().filter_map(Named::read);
+        self.personal_albums.extend(personal.filter(|it| !self.albums.contains_key(&it.id)));
         self.albums.extend(page.iter().filter_map(|it| {
             let album = Album {
-                artist: text(&it["artist"]),
+                artist: credited(it),
+                artists: names(&it["artists"]),
                 cover: id(&it["coverArt"]).unwrap_or_default(),
                 is_compilation: flag(&it["isCompilation"]),
                 unseen_songs: it.get("songCount").map_or(u64::MAX, number).max(1),
@@ -123,6 +134,9 @@ impl Listing {
                 album.unseen_songs = album.unseen_songs.saturating_sub(1);
                 song.is_compilation = album.is_compilation;
                 fill(&mut song.album_artist, &album.artist);
+                if song.album_artists.is_empty() {
+                    song.album_artists.clone_from(&album.artists);
+                }
                 fill(&mut song.cover, &album.cover);
             }
         }

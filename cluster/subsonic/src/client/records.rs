@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::answer::{flag, id, list, number, text};
+use super::personal::Personal;
 
 /// A song. What the server does not state is empty or 0, and texts have no control characters.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,10 +23,14 @@ pub struct Song {
     pub album_id: String,
     /// As credited.
     pub album_artist: String,
+    /// Each by itself, if the server tells them apart.
+    pub album_artists: Vec<String>,
     /// Its album is a compilation.
     pub is_compilation: bool,
     /// It is tagged as explicit.
     pub is_explicit: bool,
+    /// As credited.
+    pub composer: String,
     /// Its genres.
     pub genres: Vec<String>,
     /// The number of its disc.
@@ -48,6 +53,10 @@ pub struct Song {
     pub isrc: String,
     /// The MusicBrainz id of the recording.
     pub mbid: String,
+    /// Its ReplayGain as the texts of tags: track gain, track peak, album gain and album peak.
+    pub replay_gain: [String; 4],
+    /// The account's star, rating and plays.
+    pub personal: Personal,
 }
 
 /// A playlist without its songs.
@@ -66,19 +75,24 @@ impl Song {
     /// `None`: a folder, a video, or something without an id.
     pub(super) fn read(song: &Value) -> Option<Self> {
         let small = |name: &str| u32::try_from(number(&song[name])).unwrap_or(0);
-        let names = |name: &str| list(&song[name]).iter().map(|it| text(&it["name"]));
         let genre = list(&song["genres"]).is_empty().then(|| text(&song["genre"]));
         let mut read = Self {
             id: id(&song["id"]).filter(|_| !flag(&song["isDir"]) && !flag(&song["isVideo"]))?,
             title: text(&song["title"]),
-            artist: text(&song["artist"]),
-            artists: names("artists").filter(|name| !name.is_empty()).collect(),
+            artist: credited(song),
+            artists: names(&song["artists"]),
             album: text(&song["album"]),
             album_id: id(&song["albumId"]).unwrap_or_default(),
             album_artist: text(&song["displayAlbumArtist"]),
+            album_artists: names(&song["albumArtists"]),
             is_compilation: false,
             is_explicit: song["explicitStatus"] == "explicit",
-            genres: names("genres").chain(genre).filter(|name| !name.is_empty()).collect(),
+            composer: text(&song["displayComposer"]),
+            genres: names(&song["genres"])
+                .into_iter()
+                .chain(genre)
+                .filter(|name| !name.is_empty())
+                .collect(),
             disc: small("discNumber"),
             number: small("track"),
             year: small("year"),
@@ -93,11 +107,14 @@ impl Song {
             cover: id(&song["coverArt"]).unwrap_or_default(),
             isrc: list(&song["isrc"]).first().map(text).unwrap_or_default(),
             mbid: text(&song["musicBrainzId"]),
+            replay_gain: ["trackGain", "trackPeak", "albumGain", "albumPeak"]
+                .map(|name| text(&song["replayGain"][name])),
+            personal: Personal::read(song),
         };
         read.suffix.make_ascii_lowercase();
         if read.path.is_empty() {
-            let [artist, album, title] =
-                [&read.artist, &read.album, &read.title].map(|it| it.replace(['/', '\\'], "_"));
+            let [artist, album, title] = [&text(&song["artist"]), &read.album, &read.title]
+                .map(|it| it.replace(['/', '\\'], "_"));
             read.path =
                 relative(&format!("{artist}/{album}/{:02} {title}.{}", read.number, read.suffix));
         }
@@ -113,6 +130,22 @@ impl Playlist {
             comment: text(&list["comment"]),
         })
     }
+}
+
+/// A server that names no owner has no lists of others. Logins ignore case on some servers.
+pub(super) fn is_own_or_public(playlist: &Value, user: &str) -> bool {
+    let owner = text(&playlist["owner"]);
+    owner.is_empty() || owner.to_lowercase() == user.to_lowercase() || flag(&playlist["public"])
+}
+
+/// Some servers put only the first of several names into `artist`.
+pub(super) fn credited(record: &Value) -> String {
+    let display = text(&record["displayArtist"]);
+    if display.is_empty() { text(&record["artist"]) } else { display }
+}
+
+pub(super) fn names(records: &Value) -> Vec<String> {
+    list(records).iter().map(|it| text(&it["name"])).filter(|name| !name.is_empty()).collect()
 }
 
 fn relative(path: &str) -> String {

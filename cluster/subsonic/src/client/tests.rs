@@ -78,3 +78,23 @@ proptest! {
         prop_assert_eq!(parse(200, whole[..end].to_owned() + &noise), Err(Error::Malformed));
     }
 }
+
+#[test]
+fn stars_are_read_in_the_forms_that_servers_write() {
+    for (starred, wanted) in [
+        (json!("1970-01-01T01:01:00.123456789+01:00"), (true, 60)),
+        (json!("1970-01-01T00:01:00"), (true, 60)),
+        (json!(true), (true, 0)),
+        (json!("0001-01-01T00:00:00Z"), (false, 0)),
+        (json!(false), (false, 0)),
+        (Value::Null, (false, 0)),
+    ] {
+        let song = json!({"id": 1, "starred": starred, "userRating": "9", "playCount": 7});
+        let it = Song::read(&song).expect("a song").personal;
+        assert_eq!(
+            ((it.is_starred, it.starred_unix), it.rating, it.plays),
+            (wanted, 5, 7),
+            "{song}"
+        );
+    }
+}

@@ -8,7 +8,7 @@ use jam_proto::library::SourceId;
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_subsonic::client::Song;
 
-use crate::library::details::{hash, of_header};
+use crate::library::details::{hash, of_header, replay_gain, set_album_key};
 
 pub(super) fn of(source: SourceId, song: Song) -> ItemDetails {
     let artist = |name: String| Artist { name, ..Artist::default() };
@@ -16,8 +16,9 @@ pub(super) fn of(source: SourceId, song: Song) -> ItemDetails {
         title: song.title,
         artist: song.artist,
         artists: song.artists.into_iter().map(artist).collect(),
-        album: song.album,
+        album: song.album.clone(),
         album_artist: song.album_artist,
+        album_artists: song.album_artists.into_iter().map(artist).collect(),
         genres: song.genres,
         disc: song.disc,
         number: song.number,
@@ -36,9 +37,13 @@ pub(super) fn of(source: SourceId, song: Song) -> ItemDetails {
         ..Header::default()
     };
     let mut entry = of_header(header, Path::new(&song.path));
-    if entry.album_key != 0 && !song.album_id.is_empty() {
-        entry.album_key = hash(&[b"remote", &source.0.to_le_bytes(), song.album_id.as_bytes()]);
+    // An album that comes from the path is not the one that the server has for untagged songs.
+    if entry.album_key != 0 && !song.album_id.is_empty() && song.album.starts_with(&entry.album) {
+        let key = hash(&[b"remote", &source.0.to_le_bytes(), song.album_id.as_bytes()]);
+        set_album_key(&mut entry, key);
     }
+    entry.composer = cut_tag(song.composer);
+    entry.replay_gain = replay_gain::parse(&song.replay_gain);
     // The protocol has no checksum. The id is left out, so that a song is recognised after the server rebuilds its database.
     let fingerprint =
         hash(&[song.path.as_bytes(), &song.bytes.to_le_bytes(), &song.secs.to_le_bytes()]);

@@ -13,7 +13,7 @@ use jam_subsonic::client::{Body, Client, Error};
 use jam_world::{Cursor, File, Open};
 use tokio::time::timeout;
 
-use super::entry;
+use super::{entry, outage};
 use crate::disk::temp_file::TempFile;
 use crate::library::details::LIMITS;
 use crate::library::sources::Sources;
@@ -44,7 +44,18 @@ impl Sources {
         server: &Client,
         song: &ItemDetails,
     ) -> Result<Prepared, Failure> {
-        let mut body = Self::open_remote(server, song).await?;
+        let mut body = match Self::open_remote(server, song).await {
+            Err(Failure::Unplayable(_)) => {
+                let source = folder.state.borrow().active;
+                if source.is_none() || outage::is_disk_away(&self.changes, server, source).await {
+                    folder.probe_now.notify_one();
+                    return Err(temporary(outage::PROBLEM));
+                }
+                // The disk may just have come back.
+                Self::open_remote(server, song).await?
+            }
+            body => body?,
+        };
         let blobs = self.blobs.clone();
         let mut file = self
             .changes
@@ -86,8 +97,8 @@ impl Sources {
         };
         match server.file(id).await {
             Err(Error::NotFound) if now == Err(Error::NotFound) => Err(Failure::Changed),
-            // The server works, and can't read this one file. A retry would hold up the songs after it.
-            Err(error @ (Error::Refused { .. } | Error::Status(404 | 500))) if now.is_ok() => {
+            // The server works, and can't read this file. A retry would hold up the songs after it.
+            Err(error) if now.is_ok() && outage::is_unreadable(&error) => {
                 Err(Failure::Unplayable(error.to_string()))
             }
             body => Ok(body?),

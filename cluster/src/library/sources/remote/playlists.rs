@@ -35,12 +35,20 @@ pub(super) async fn mirror(
     let mirrors = state.playlists().iter().filter(|list| list.source == Some(source));
     let mut unseen: BTreeMap<u64, Arc<Playlist>> =
         mirrors.map(|it| (it.id.0, it.clone())).collect();
+    let with_mirror = |list: client::Playlist| {
+        let id = hash(&[b"mirror", &source.0.to_le_bytes(), list.id.as_bytes()]);
+        (id, unseen.remove(&id), list)
+    };
+    let lists: Vec<_> = lists.into_iter().map(with_mirror).collect();
+    // First, so that no later failure leaves a private playlist visible.
+    for id in unseen.into_keys() {
+        propose(changes, id, MirrorPlaylist { source: source.0, ..MirrorPlaylist::default() })
+            .await?;
+    }
     let library = state.library().clone();
     let items = changes.compute(move || by_remote_id(&library, source)).await?;
     let mut problem = String::new();
-    for list in lists {
-        let id = hash(&[b"mirror", &source.0.to_le_bytes(), list.id.as_bytes()]);
-        let known = unseen.remove(&id);
+    for (id, known, list) in lists {
         match server.playlist_songs(&list.id).await {
             Ok(songs) => {
                 let songs: Vec<u32> = songs
@@ -54,10 +62,6 @@ pub(super) async fn mirror(
             }
             Err(error) => problem = unreadable(&format!("the playlist '{}'", list.name), &error)?,
         }
-    }
-    for id in unseen.into_keys() {
-        propose(changes, id, MirrorPlaylist { source: source.0, ..MirrorPlaylist::default() })
-            .await?;
     }
     Ok(problem)
 }

@@ -17,6 +17,7 @@ use tokio::time::{sleep, timeout};
 use super::{entry, playlists};
 use crate::error::api_error::ApiError;
 use crate::library::changes::Changes;
+use crate::library::details::albums;
 use crate::library::sources::batch::Batch;
 use crate::library::sources::folder::{Folder, Unindexed};
 use crate::library::sources::identity;
@@ -68,7 +69,7 @@ async fn scan(
 ) -> Result<String, ApiError> {
     let library = changes.current().await?.library().clone();
     let mut batch = Batch::new(changes, source, library.source(source).map_or(0, |it| it.batches));
-    let limit = folder.settings.items_max;
+    let (limit, earlier) = (folder.settings.items_max, library.clone());
     let mut diff = changes.compute(move || Diff::new(&library, source, limit)).await?;
     for _ in 0..2 {
         let listed = index(changes, folder, server, &mut diff, &mut batch).await?;
@@ -87,6 +88,7 @@ async fn scan(
         batch.merge(merge).await?;
     }
     batch.commit().await?;
+    albums::regroup(changes, earlier).await?;
     let problem = playlists::mirror(changes, server, source).await?;
     tracing::info!(
         source = folder.settings.name,
@@ -190,7 +192,7 @@ impl Diff {
             return None;
         }
         if let Some(item) = item {
-            let has_changed = item.is_missing || item.details() != details;
+            let has_changed = item.is_missing || !albums::is_current(item.details(), &details);
             return has_changed.then_some((Some(item.id), details));
         }
         self.is_full |= self.space == 0;
