@@ -6,6 +6,7 @@
 mod entries;
 mod ids;
 mod playlist;
+mod ratings;
 mod wire;
 
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use imbl::{OrdMap, OrdSet};
 pub use self::entries::{Entries, Entry};
 pub use self::ids::{Mark, Visibility};
 pub use self::playlist::Playlist;
+pub use self::ratings::{IMPORT_BATCH_MAX, Imported, RATINGS_MAX, Ratings, STARS_MAX, Subject};
 use crate::author::Author;
 pub use crate::author::User;
 use crate::library::{ItemId, PlaylistId};
@@ -40,7 +42,7 @@ pub const NAME_BYTES_MAX: usize = 400;
 pub const DESCRIPTION_BYTES_MAX: usize = 2_000;
 /// Playlists in the cluster, and also people who have a collection.
 pub const PLAYLISTS_MAX: usize = 100_000;
-/// Entries, marks, editors and songs of saved play queues in the cluster.
+/// Entries, marks, editors, ratings, imported records and songs of saved play queues in the cluster.
 pub const RECORDS_MAX: usize = 5_000_000;
 
 /// Everybody's playlists, likes and follows. A clone shares all of it.
@@ -67,6 +69,7 @@ pub(crate) struct Collection {
     pub owned: OrdSet<PlaylistId>,
     pub edited: OrdSet<PlaylistId>,
     pub marks: OrdMap<Mark, Marked>,
+    pub ratings: Ratings,
     /// What counts towards [`OWN_ENTRIES_MAX`].
     pub entries: usize,
 }
@@ -105,6 +108,12 @@ impl Playlists {
     /// When a person liked a song.
     pub fn liked_unix(&self, user: &User, item: ItemId) -> Option<i64> {
         self.likes_of(user)?.entries.starting_with(item.0).next().map(|entry| entry.added_unix)
+    }
+
+    /// How often a person's import says that they played a song.
+    pub fn imported_plays(&self, user: &User, item: ItemId) -> u32 {
+        let own = self.collections.get(user);
+        own.and_then(|own| own.ratings.imported(Subject::Song(item))).map_or(0, |it| it.plays)
     }
 
     /// What a person has saved or follows. An album or an artist may have been renamed since.
@@ -177,6 +186,17 @@ impl Playlists {
             self.records += 1;
         }
         self.lists.insert(list.id, Arc::new(list));
+    }
+
+    /// Albums and artists may have been renamed since.
+    pub(crate) fn stored_ratings(&self, user: &User) -> Ratings {
+        self.collections.get(user).map(|own| own.ratings.clone()).unwrap_or_default()
+    }
+
+    pub(crate) fn put_ratings(&mut self, user: &User, ratings: Ratings) {
+        self.records += ratings.records();
+        let old = std::mem::replace(&mut self.collection_mut(user).ratings, ratings);
+        self.records -= old.records();
     }
 
     /// An empty queue deletes the saved one.

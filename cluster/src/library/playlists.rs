@@ -1,8 +1,9 @@
-//! The `Playlists` service. It turns ids into changes for the log, and state into rows; [`jam_proto::shard`] checks the rights.
+//! The `Playlists` and `Ratings` services. They turn ids into changes for the log, and state into rows; [`jam_proto::shard`] checks the rights.
 
 mod edits;
 mod identify;
 mod likes;
+mod ratings;
 mod reader;
 mod room_songs;
 
@@ -226,5 +227,26 @@ impl wire::playlists_server::Playlists for PlaylistService {
 
     async fn liked(&self, request: Request<wire::LikedRequest>) -> Reply<wire::LikedReply> {
         self.read(request.get_ref().user.clone(), request, likes::among).await
+    }
+}
+
+#[tonic::async_trait]
+impl wire::ratings_server::Ratings for PlaylistService {
+    async fn rate(&self, request: Request<wire::RateRequest>) -> Reply<wire::RateReply> {
+        self.commit(Requester::of(request.extensions()), Box::new(request.into_inner())).await?;
+        Ok(Response::new(wire::RateReply {}))
+    }
+
+    async fn list(&self, request: Request<wire::ListRatingsRequest>) -> Reply<wire::RatingListing> {
+        self.read(request.get_ref().user.clone(), request, ratings::list).await
+    }
+
+    async fn import(
+        &self,
+        request: Request<wire::ImportRatingsRequest>,
+    ) -> Reply<wire::ImportRatingsReply> {
+        let who = Requester::of(request.extensions());
+        let (answer, _) = self.commit(who, Box::new(request.into_inner())).await?;
+        Ok(Response::new(wire::ImportRatingsReply { unknown: answer.value as u32 }))
     }
 }

@@ -1,9 +1,10 @@
-//! Wires the service for playlists and likes.
+//! Wires the services for playlists, likes and ratings.
 
 use std::sync::Arc;
 
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::playlists_server::{Playlists, PlaylistsServer};
+use jam_proto::wire::v1::ratings_server::{Ratings, RatingsServer};
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
@@ -38,12 +39,19 @@ impl Parts {
             .with("Remove", |it, asked| it.remove(asked))
             .with("Move", |it, asked| it.r#move(asked))
             .with("Show", |it, asked| it.show(asked))
-            .with("List", |it, asked| it.list(asked))
+            .with("List", |it, asked| Playlists::list(it, asked))
             .with("Watch", |it, asked| it.watch(asked))
             .with("Identify", |it, asked| it.identify(asked))
             .with("Like", |it, asked| it.like(asked))
             .with("Likes", |it, asked| it.likes(asked))
             .with("Liked", |it, asked| it.liked(asked));
-        (service, json.router)
+        grpc.add_service(
+            RatingsServer::from_arc(service.clone()).max_decoding_message_size(REQUEST_BYTES_MAX),
+        );
+        let ratings = JsonRoutes::new("Ratings", &service)
+            .with("Rate", |it, asked| it.rate(asked))
+            .with("List", |it, asked| Ratings::list(it, asked))
+            .with("Import", |it, asked| it.import(asked));
+        (service, json.router.merge(ratings.router))
     }
 }

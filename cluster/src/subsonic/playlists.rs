@@ -6,6 +6,7 @@ use jam_proto::command::Rejection;
 use jam_proto::library::{ItemId, Selection};
 use jam_proto::playlists::{BATCH_MAX, Playlist, Visibility};
 use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::playlists_server::Playlists;
 use jam_search::fold;
 use jam_subsonic::{Code, Element, Error};
 

@@ -49,6 +49,10 @@ impl Mark {
         }
     }
 
+    pub(crate) fn group(&self) -> Option<Group> {
+        if let Self::Group(group) = self { Some(*group) } else { None }
+    }
+
     pub(crate) fn playlist(&self) -> Option<PlaylistId> {
         if let Self::Playlist(id) = self { Some(*id) } else { None }
     }

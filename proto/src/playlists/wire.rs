@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use super::{Collection, Entries, Entry, Mark, Marked, Playlist, Playlists, User, Visibility};
+use super::{
+    Collection, Entries, Entry, Mark, Marked, Playlist, Playlists, Ratings, User, Visibility,
+};
 use crate::convert::Malformed;
 use crate::library::{ItemId, PlaylistId, SourceId};
 use crate::wire::log::v1 as log;
@@ -18,6 +20,7 @@ impl Playlists {
             person: user.to_string(),
             revision: own.revision,
             marks: own.marks.iter().map(mark).collect(),
+            ratings: own.ratings.to_wire(),
         };
         let play_queues = self.play_queues.iter().map(|(user, queue)| log::StoredPlayQueue {
             person: user.to_string(),
@@ -51,6 +54,9 @@ impl Playlists {
             for it in &own.marks {
                 let mark = Mark::parse(&it.mark).ok_or(Malformed::Missing("what is followed"))?;
                 all.mark(&user, &mark, Marked { revision: it.revision, added_unix: it.added_unix });
+            }
+            if let Some(ratings) = &own.ratings {
+                all.put_ratings(&user, Ratings::from_wire(ratings)?);
             }
             all.collection_mut(&user).revision = own.revision;
         }

@@ -4,9 +4,11 @@
 
 mod access;
 mod entries;
+mod imports;
 mod likes;
 mod mirrors;
 mod play_queue;
+mod ratings;
 mod settings;
 
 use std::sync::Arc;
@@ -35,6 +37,7 @@ pub struct Edited {
 }
 
 /// Who changes which playlist, and when.
+#[derive(Clone)]
 struct Edit {
     id: PlaylistId,
     user: User,
@@ -83,6 +86,8 @@ impl Shard {
                 Kind::Remove(remove) => shard.remove_entries(remove, &edit),
                 Kind::Move(reorder) => shard.move_entries(reorder, &edit),
                 Kind::Like(likes) => shard.set_likes(likes, &edit),
+                Kind::Rate(set) => shard.rate(set, &edit).map(|()| 0),
+                Kind::ImportRatings(batch) => shard.import_ratings(batch, &edit),
                 Kind::Mirror(mirror) => shard.mirror_playlist(mirror, &edit).map(|()| 0),
             };
             // Apps save their queue every few seconds, which must wake no watcher.
@@ -106,7 +111,7 @@ impl Shard {
         Ok(())
     }
 
-    /// Deletes a person's playlists, likes and follows. What they added to others' playlists stays, without their name.
+    /// Deletes a person's playlists, likes, ratings and follows. What they added to others' playlists stays, without their name.
     pub(super) fn forget_in_playlists(&mut self, person: &Author) {
         let user = User::of(person);
         self.playlists.put_play_queue(&user, Arc::default());
@@ -128,6 +133,7 @@ impl Shard {
                 Arc::make_mut(&mut self.playlists.list_mut(list.id).contributors)[at] = None;
             }
         }
+        self.playlists.records -= own.ratings.records();
         self.playlists.collections.remove(&user);
     }
 

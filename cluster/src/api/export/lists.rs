@@ -54,6 +54,7 @@ impl Writer<'_> {
             List::FollowedArtists => self.likes("artist").await,
             List::FollowedPlaylists => self.likes("playlist").await,
             List::FollowedPeople => self.likes("person").await,
+            List::Ratings => self.ratings().await,
             List::Plays => self.plays().await,
             // Episodes without a key belong to the shared library.
             List::Episodes => self.episodes("", |episode| !episode.key.is_empty()).await,
@@ -103,6 +104,14 @@ impl Writer<'_> {
         let asked = wire::LikesRequest { r#type: kind.to_owned(), offset, limit: LIMIT, user };
         let page = self.services.playlists.likes(self.caller.request(asked)).await?;
         self.write(page.into_inner().rows, |row| json!(row)).await
+    }
+
+    async fn ratings(&mut self) -> Result<usize, Status> {
+        let (offset, user) = (self.at.offset, self.caller.name.clone());
+        let asked = wire::ListRatingsRequest { ids: Vec::new(), offset, limit: LIMIT, user };
+        let service = &*self.services.playlists;
+        let page = wire::ratings_server::Ratings::list(service, self.caller.request(asked)).await?;
+        self.write(page.into_inner().rows, |rated| flattened(json!(rated), "row")).await
     }
 
     async fn plays(&mut self) -> Result<usize, Status> {

@@ -115,7 +115,7 @@ fn parse_mark(reader: &Reader, id: &str) -> Result<Mark, ApiError> {
 }
 
 /// What is gone or hidden stays in the list without its name, so that it can be removed.
-fn row(reader: &Reader, mark: &Mark) -> Row {
+pub(super) fn row(reader: &Reader, mark: &Mark) -> Row {
     let bare = Row { r#type: mark.kind().to_owned(), id: mark.to_string(), ..Row::default() };
     let row = match mark {
         Mark::Person(user) => {

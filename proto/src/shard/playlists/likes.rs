@@ -6,7 +6,7 @@ use super::entries::{Song, expect_batch};
 use super::{Edit, expect_at_most, invalid};
 use crate::command::Rejection;
 use crate::ids::TrackId;
-use crate::library::ItemId;
+use crate::library::{ItemId, PlaylistId};
 use crate::playlists::{Entry, MARKS_MAX, Mark, Marked, Playlist, Visibility};
 use crate::shard::Shard;
 use crate::wire::log::v1 as log;
@@ -34,6 +34,11 @@ impl Shard {
     ) -> Result<u64, Rejection> {
         let (user, mut seen) = (&edit.user, BTreeSet::new());
         let mut songs = self.expect_songs(Some(songs), edit)?;
+        let items = songs.iter().filter_map(|song| match song {
+            Song::Item(id) => Some(id.0),
+            Song::Track(_) => None,
+        });
+        let (named_items, named_marks) = (items.collect::<Vec<_>>(), marks.clone());
         songs.retain(|song| {
             seen.insert(*song) && !matches!(*song, Song::Item(id) if self.playlists.likes(user, id))
         });
@@ -44,21 +49,32 @@ impl Shard {
         self.expect_records(songs.len() + marks.len(), [user])?;
 
         if !songs.is_empty() {
-            let empty = Playlist::empty_likes(edit.id, user.clone(), edit.now_unix);
-            let likes = self.playlists.likes_of(user).map_or(&empty, |likes| &**likes);
-            self.expect_space_in(likes, songs.len())?;
-            let (id, newest) = (likes.id, likes.entries.iter().next().map_or(0, |entry| entry.id));
-            if self.playlists.likes_of(user).is_none() {
-                self.expect_unused(id)?;
-                self.playlists.insert(empty);
-            }
+            let id = self.likes_with_space(songs.len(), edit)?;
+            let newest = self.playlists.lists[&id].entries.iter().next().map_or(0, |it| it.id);
             self.insert_songs(id, &songs, newest, edit)?;
         }
         let marked = Marked { revision: self.playlists.revision, added_unix: edit.now_unix };
         for mark in &marks {
             self.playlists.mark(user, mark, marked);
         }
+        self.release_likes(user, &named_items, &named_marks);
         Ok((songs.len() + marks.len()) as u64)
+    }
+
+    /// The sender's list of likes, which is created if they have none. This must be the last check of a change.
+    pub(super) fn likes_with_space(
+        &mut self,
+        more: usize,
+        edit: &Edit,
+    ) -> Result<PlaylistId, Rejection> {
+        if let Some(likes) = self.playlists.likes_of(&edit.user) {
+            return self.expect_space_in(likes, more).map(|()| likes.id);
+        }
+        let empty = Playlist::empty_likes(edit.id, edit.user.clone(), edit.now_unix);
+        self.expect_space_in(&empty, more)?;
+        self.expect_unused(edit.id)?;
+        self.playlists.insert(empty);
+        Ok(edit.id)
     }
 
     /// Needs no access to the songs: they may have been deleted or restricted since.
@@ -70,6 +86,7 @@ impl Shard {
         let tracks = songs.tracks.iter().filter_map(|track| TrackId::from_wire(track).ok());
         let copied = tracks.flat_map(|track| self.library.items_of(track)).map(|item| item.id.0);
         let entries: Vec<u32> = items.chain(copied).collect();
+        self.release_likes(&edit.user, &entries, marks);
         let likes = self
             .playlists
             .likes_of(&edit.user)
@@ -79,7 +96,7 @@ impl Shard {
         unliked + marks.iter().filter(|mark| self.playlists.unmark(&edit.user, mark)).count() as u64
     }
 
-    fn expect_markable(&self, mark: &Mark, edit: &Edit) -> Result<(), Rejection> {
+    pub(super) fn expect_markable(&self, mark: &Mark, edit: &Edit) -> Result<(), Rejection> {
         match mark {
             Mark::Group(group)
                 if self.library.items_in(*group).any(|item| edit.viewer.sees(item)) =>
@@ -98,8 +115,9 @@ impl Shard {
         }
     }
 
-    /// Two items turned out to be one song. Likes are found by item, so they move to the one that stays.
+    /// Two items turned out to be one song. Likes and ratings are found by item, so they move to the one that stays.
     pub(in crate::shard) fn merge_likes(&mut self, keep: ItemId, drop: ItemId) {
+        self.merge_ratings(keep, drop);
         if !self.library.is_held(drop) {
             return;
         }

@@ -1,5 +1,6 @@
 //! Playlists, likes and follows in the replicated state.
 
+mod ratings;
 mod steps;
 
 use jam_proto::error_code::ErrorCode::{

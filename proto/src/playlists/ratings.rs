@@ -1,0 +1,196 @@
+//! One person's ratings, and what they imported from another player.
+//!
+//! The two are stored apart, so that an import can be replaced without touching what the person did in Jam. Imported counts are not
+//! plays, which keeps them out of reports, pools and popularity.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use imbl::OrdMap;
+
+use crate::convert::Malformed;
+use crate::library::{Group, GroupKind, ItemId, Library};
+use crate::wire::log::v1 as log;
+
+/// The best rating.
+pub const STARS_MAX: u32 = 5;
+/// Ratings that one person gives, and also the records of one import.
+pub const RATINGS_MAX: usize = 200_000;
+/// Records in one batch of an import.
+pub const IMPORT_BATCH_MAX: usize = 500;
+
+/// What can be rated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Subject {
+    /// These sort first, so the groups are found without a look at them.
+    Song(ItemId),
+    /// An album or an artist.
+    Group(Group),
+}
+
+/// One person's ratings and their import. A clone shares all of it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Ratings {
+    /// 0 hides an imported rating.
+    pub(crate) own: OrdMap<Subject, u32>,
+    pub(crate) imported: OrdMap<Subject, Imported>,
+    pub(crate) run: log::ImportRun,
+}
+
+/// What an import says of one subject.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Imported {
+    /// 0: none.
+    pub rating: u32,
+    /// How often the song was played there.
+    pub plays: u32,
+    /// When it was last played there; 0: unknown.
+    pub played_unix: u32,
+    /// The number of the run that wrote these three.
+    pub(crate) run: u32,
+    /// The number of the last run that starred it, or 0.
+    pub(crate) starred_in: u32,
+    /// An import made the like and the person has not touched it, so an import may remove it.
+    pub(crate) owns_like: bool,
+}
+
+impl Subject {
+    /// From its id.
+    pub fn parse(text: &str) -> Option<Self> {
+        let group = || Group::parse(text).filter(|group| group.kind != GroupKind::Genre);
+        ItemId::parse(text).map(Self::Song).or_else(|| group().map(Self::Group))
+    }
+
+    /// After any merges and renames.
+    pub fn current(self, library: &Library) -> Self {
+        match self {
+            Self::Song(id) => Self::Song(library.item(id).map_or(id, |item| item.id)),
+            Self::Group(group) => Self::Group(library.resolve(group)),
+        }
+    }
+}
+
+impl Imported {
+    /// Whether it has a star there.
+    pub fn is_starred(&self) -> bool {
+        self.starred_in != 0
+    }
+
+    /// Records of one run add up, and a later run replaces an earlier one.
+    pub(crate) fn with(self, other: Self) -> Self {
+        let run = self.run.max(other.run);
+        let [one, two] = [self, other].map(|it| if it.run == run { it } else { Self::default() });
+        Self {
+            rating: one.rating.max(two.rating),
+            plays: one.plays.saturating_add(two.plays),
+            played_unix: one.played_unix.max(two.played_unix),
+            run,
+            starred_in: self.starred_in.max(other.starred_in),
+            owns_like: self.owns_like || other.owns_like,
+        }
+    }
+}
+
+impl Ratings {
+    /// The rating given in Jam, or else the imported one; 0: none.
+    pub fn rating(&self, subject: Subject) -> u32 {
+        let imported = || self.imported(subject).map_or(0, |it| it.rating);
+        self.own.get(&subject).copied().unwrap_or_else(imported)
+    }
+
+    /// What the import says of it.
+    pub fn imported(&self, subject: Subject) -> Option<&Imported> {
+        self.imported.get(&subject)
+    }
+
+    /// All that has a rating or an imported record.
+    pub fn subjects(&self) -> BTreeSet<Subject> {
+        let rated = self.own.iter().filter(|(_, stars)| **stars != 0).map(|(subject, _)| subject);
+        rated.chain(self.imported.keys()).copied().collect()
+    }
+
+    pub(crate) fn records(&self) -> usize {
+        self.own.len() + self.imported.len()
+    }
+
+    pub(crate) fn has(&self, subject: Subject) -> bool {
+        self.own.contains_key(&subject) || self.imported.contains_key(&subject)
+    }
+
+    pub(crate) fn owns_like(&self, subject: Subject) -> bool {
+        self.imported(subject).is_some_and(|it| it.owns_like)
+    }
+
+    pub(crate) fn release_like(&mut self, subject: Subject) {
+        if self.owns_like(subject) {
+            self.imported.entry(subject).or_default().owns_like = false;
+        }
+    }
+
+    /// Of two ratings, the higher one stays.
+    pub(crate) fn merge(&mut self, keep: Subject, drop: Subject) {
+        if let Some(stars) = self.own.remove(&drop) {
+            let kept = self.own.entry(keep).or_default();
+            *kept = stars.max(*kept);
+        }
+        if let Some(record) = self.imported.remove(&drop) {
+            let kept = self.imported.entry(keep).or_default();
+            *kept = kept.with(record);
+        }
+    }
+
+    /// Moves albums and artists to the ids that they have now.
+    pub(crate) fn follow_renames(&mut self, library: &Library) {
+        let first = Subject::Group(Group { kind: GroupKind::Album, key: 0 });
+        let own = self.own.range(first..).map(|(subject, _)| *subject);
+        let groups: Vec<_> = own.chain(self.imported.range(first..).map(|it| *it.0)).collect();
+        for old in groups {
+            let current = old.current(library);
+            if current != old {
+                self.merge(current, old);
+            }
+        }
+    }
+
+    /// `None` if there is nothing, as in all snapshots below feature level 12.
+    pub(super) fn to_wire(&self) -> Option<log::StoredRatings> {
+        let own = self.own.iter();
+        let own = own.map(|(id, rating)| log::SetRating { id: id.to_string(), rating: *rating });
+        let imported = self.imported.iter().map(|(id, record)| {
+            let Imported { rating, plays, played_unix, run, starred_in, owns_like } = *record;
+            let id = id.to_string();
+            log::StoredImported { id, rating, plays, played_unix, run, starred_in, owns_like }
+        });
+        (*self != Self::default()).then(|| log::StoredRatings {
+            own: own.collect(),
+            imported: imported.collect(),
+            run: Some(self.run),
+        })
+    }
+
+    pub(super) fn from_wire(wire: &log::StoredRatings) -> Result<Self, Malformed> {
+        let subject = |id: &str| Subject::parse(id).ok_or(Malformed::Missing("what is rated"));
+        let mut all = Self { run: wire.run.unwrap_or_default(), ..Self::default() };
+        for stored in &wire.own {
+            all.own.insert(subject(&stored.id)?, stored.rating);
+        }
+        for stored in &wire.imported {
+            let log::StoredImported {
+                rating, plays, played_unix, run, starred_in, owns_like, ..
+            } = *stored;
+            let record = Imported { rating, plays, played_unix, run, starred_in, owns_like };
+            all.imported.insert(subject(&stored.id)?, record);
+        }
+        Ok(all)
+    }
+}
+
+impl fmt::Display for Subject {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Song(id) => id.fmt(out),
+            Self::Group(group) => group.fmt(out),
+        }
+    }
+}

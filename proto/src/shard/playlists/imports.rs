@@ -1,0 +1,199 @@
+//! Importing a person's stars, ratings and play counts from another player.
+//!
+//! An import is too large for one log entry. Each batch takes effect at once and stamps its records with the run's number, and the
+//! last one removes the records of earlier runs. An interrupted import therefore loses nothing, and the next one completes it.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::entries::Song;
+use super::ratings::{expect_stars, parse_subject};
+use super::{Edit, expect_at_most, invalid};
+use crate::command::Rejection;
+use crate::error_code::ErrorCode;
+use crate::library::{Group, ItemId};
+use crate::playlists::{
+    IMPORT_BATCH_MAX, Imported, MARKS_MAX, Mark, Marked, RATINGS_MAX, Ratings, Subject, User,
+};
+use crate::shard::Shard;
+use crate::wire::log::v1 as log;
+use crate::wire::v1::{ImportRatingsRequest, ImportedRecord};
+
+/// The likes that a batch adds, with their dates.
+#[derive(Default)]
+struct Stars {
+    songs: Vec<(ItemId, i64)>,
+    groups: Vec<(Group, i64)>,
+}
+
+impl Shard {
+    /// Answers with the number of records that name nothing that the sender sees.
+    pub(super) fn import_ratings(
+        &mut self,
+        batch: &ImportRatingsRequest,
+        edit: &Edit,
+    ) -> Result<u64, Rejection> {
+        expect_at_most(batch.records.len(), IMPORT_BATCH_MAX, "records in a batch")?;
+        let mut known = Vec::new();
+        for record in &batch.records {
+            expect_stars(record.rating)?;
+            let subject = parse_subject(&record.id)?.current(&self.library);
+            known.extend(self.expect_seen(subject, edit).ok().map(|()| (subject, record)));
+        }
+        let unknown = (batch.records.len() - known.len()) as u64;
+        let mut ratings = self.ratings_for_change(&edit.user, known.iter().map(|it| it.0));
+        let Some(run) = advance(ratings.run, batch)? else { return Ok(unknown) };
+        ratings.run = run;
+        let stars = self.add_records(&mut ratings, &known, edit);
+        let what = "records of interrupted imports (undo the import first)";
+        expect_at_most(ratings.imported.len(), 2 * RATINGS_MAX, what)?;
+        let new_likes = stars.songs.len() + stars.groups.len();
+        self.expect_space_for_ratings(&edit.user, &ratings, new_likes)?;
+
+        self.like_stars(stars, edit)?;
+        if batch.last {
+            self.remove_earlier_runs(&mut ratings, edit);
+        }
+        self.playlists.put_ratings(&edit.user, ratings);
+        Ok(unknown)
+    }
+
+    /// The person has liked or unliked these in Jam, so no import removes them.
+    pub(super) fn release_likes(&mut self, user: &User, songs: &[u32], marks: &BTreeSet<Mark>) {
+        if self.playlists.stored_ratings(user).imported.is_empty() {
+            return;
+        }
+        let groups = marks.iter().filter_map(Mark::group).map(Subject::Group);
+        let mut ratings = self.ratings_for_change(user, groups.clone());
+        for subject in songs.iter().map(|id| Subject::Song(ItemId(*id))).chain(groups) {
+            ratings.release_like(subject.current(&self.library));
+        }
+        self.playlists.put_ratings(user, ratings);
+    }
+
+    /// A star that an earlier run brought is not liked again, because the person may have unliked it since.
+    fn add_records(
+        &self,
+        ratings: &mut Ratings,
+        records: &[(Subject, &ImportedRecord)],
+        edit: &Edit,
+    ) -> Stars {
+        let (run, mut stars, mut saved) = (ratings.run.number, Stars::default(), None);
+        for &(subject, record) in records {
+            let stored = ratings.imported.entry(subject).or_default();
+            let mut is_liked = || match subject {
+                Subject::Song(id) => self.playlists.likes(&edit.user, id),
+                Subject::Group(group) => {
+                    saved.get_or_insert_with(|| self.saved_groups(&edit.user)).contains_key(&group)
+                }
+            };
+            let owns_like = record.starred && !stored.is_starred() && !is_liked();
+            let date = Some(record.starred_unix).filter(|it| (1..edit.now_unix).contains(it));
+            let date = date.unwrap_or(edit.now_unix);
+            match subject {
+                Subject::Song(id) if owns_like => stars.songs.push((id, date)),
+                Subject::Group(group) if owns_like => stars.groups.push((group, date)),
+                _ => {}
+            }
+            *stored = stored.with(Imported {
+                rating: record.rating,
+                plays: if matches!(subject, Subject::Song(_)) { record.plays } else { 0 },
+                played_unix: record.played_unix.min(edit.now_unix).try_into().unwrap_or(0),
+                run,
+                starred_in: if record.starred { run } else { 0 },
+                owns_like,
+            });
+        }
+        stars
+    }
+
+    /// Each song goes where its date belongs among the likes. A refusal changes nothing.
+    fn like_stars(&mut self, mut stars: Stars, edit: &Edit) -> Result<(), Rejection> {
+        let marked = self.playlists.collections.get(&edit.user).map_or(0, |own| own.marks.len());
+        expect_at_most(marked + stars.groups.len(), MARKS_MAX, "saved albums and follows")?;
+        if !stars.songs.is_empty() {
+            let id = self.likes_with_space(stars.songs.len(), edit)?;
+            let earlier = self.playlists.list_mut(id).entries.clone();
+            let (mut older, mut dated) = (earlier.iter().peekable(), edit.clone());
+            stars.songs.sort_by_key(|(_, date)| Reverse(*date));
+            for (song, date) in stars.songs {
+                while older.next_if(|entry| entry.added_unix >= date).is_some() {}
+                let before = older.peek().map_or(0, |entry| entry.id);
+                dated.now_unix = date;
+                self.insert_songs(id, &[Song::Item(song)], before, &dated)?;
+            }
+            self.playlists.list_mut(id).changed_unix = edit.now_unix;
+        }
+        for (group, added_unix) in stars.groups {
+            let marked = Marked { revision: self.playlists.revision, added_unix };
+            self.playlists.mark(&edit.user, &Mark::Group(group), marked);
+        }
+        Ok(())
+    }
+
+    fn remove_earlier_runs(&mut self, ratings: &mut Ratings, edit: &Edit) {
+        ratings.follow_renames(&self.library);
+        let (run, saved) = (ratings.run.number, self.saved_groups(&edit.user));
+        let mut songs = Vec::new();
+        for (&subject, record) in ratings.imported.clone().iter() {
+            let has_lost_star = record.is_starred() && record.starred_in != run;
+            if record.run != run {
+                ratings.imported.remove(&subject);
+            } else if has_lost_star {
+                let unstarred = Imported { starred_in: 0, owns_like: false, ..*record };
+                ratings.imported.insert(subject, unstarred);
+            }
+            match subject {
+                _ if !(has_lost_star && record.owns_like) => {}
+                Subject::Song(id) => songs.push(id.0),
+                // If renames have joined several marks, one of them may be the person's own.
+                Subject::Group(group) => {
+                    if let Some([only]) = saved.get(&group).map(Vec::as_slice) {
+                        self.playlists.unmark(&edit.user, &Mark::Group(*only));
+                    }
+                }
+            }
+        }
+        let likes = self.playlists.likes_of(&edit.user).map(|likes| likes.id);
+        if let Some(likes) = likes.filter(|_| !songs.is_empty()) {
+            self.take_entries(likes, &songs, edit.now_unix);
+        }
+    }
+
+    /// The albums and artists that a person has marked, by their current ids.
+    fn saved_groups(&self, user: &User) -> BTreeMap<Group, Vec<Group>> {
+        let mut all = BTreeMap::<_, Vec<_>>::new();
+        for group in self.playlists.marks_of(user).filter_map(|(mark, _)| mark.group()) {
+            all.entry(self.library.resolve(group)).or_default().push(group);
+        }
+        all
+    }
+}
+
+/// The run with this batch in it; `None`: the batch was applied already.
+fn advance(
+    mut run: log::ImportRun,
+    batch: &ImportRatingsRequest,
+) -> Result<Option<log::ImportRun>, Rejection> {
+    if batch.run == 0 {
+        return Err(invalid("an import needs a random `run` other than 0"));
+    }
+    if batch.run != run.id && batch.batch == 0 {
+        let number = run.number.saturating_add(1);
+        run = log::ImportRun { id: batch.run, number, ..log::ImportRun::default() };
+    }
+    if batch.run != run.id {
+        let message = "another import of yours has begun meanwhile; let it end, or import again";
+        return Err(Rejection::other(ErrorCode::Changed, message));
+    }
+    if batch.batch < run.batches {
+        return Ok(None);
+    }
+    if batch.batch > run.batches {
+        return Err(invalid(format!("batch {} of this import must come next", run.batches)));
+    }
+    run.batches = run.batches.saturating_add(1);
+    run.records = run.records.saturating_add(batch.records.len() as u32);
+    expect_at_most(run.records as usize, RATINGS_MAX, "records in an import")?;
+    Ok(Some(run))
+}

@@ -1,0 +1,97 @@
+//! Rating songs, albums and artists. A rating gives no access to its song, and does not keep it.
+
+use super::{Edit, expect_at_most, invalid};
+use crate::command::Rejection;
+use crate::library::ItemId;
+use crate::playlists::{Mark, RATINGS_MAX, Ratings, STARS_MAX, Subject, User};
+use crate::shard::Shard;
+use crate::wire::log::v1 as log;
+
+impl Shard {
+    /// A person's ratings and import, by current ids. It looks at each album and artist among them.
+    pub fn ratings_of(&self, user: &User) -> Ratings {
+        let mut ratings = self.playlists.stored_ratings(user);
+        ratings.follow_renames(&self.library);
+        ratings
+    }
+
+    pub(super) fn rate(&mut self, set: &log::SetRating, edit: &Edit) -> Result<(), Rejection> {
+        expect_stars(set.rating)?;
+        let subject = parse_subject(&set.id)?.current(&self.library);
+        let mut ratings = self.ratings_for_change(&edit.user, [subject]);
+        // What has been deleted or restricted since can still lose its rating.
+        if set.rating != 0 || !ratings.has(subject) {
+            self.expect_seen(subject, edit)?;
+        }
+        if set.rating == 0 && ratings.imported(subject).is_none() {
+            ratings.own.remove(&subject);
+        } else {
+            ratings.own.insert(subject, set.rating);
+        }
+        expect_at_most(ratings.own.len(), RATINGS_MAX, "ratings")?;
+        self.expect_space_for_ratings(&edit.user, &ratings, 0)?;
+        self.playlists.put_ratings(&edit.user, ratings);
+        Ok(())
+    }
+
+    /// Follows renames only if the change names an album or an artist, so that one of songs stays cheap.
+    pub(super) fn ratings_for_change(
+        &self,
+        user: &User,
+        subjects: impl IntoIterator<Item = Subject>,
+    ) -> Ratings {
+        match subjects.into_iter().any(|it| matches!(it, Subject::Group(_))) {
+            true => self.ratings_of(user),
+            false => self.playlists.stored_ratings(user),
+        }
+    }
+
+    pub(super) fn expect_seen(&self, subject: Subject, edit: &Edit) -> Result<(), Rejection> {
+        match subject {
+            Subject::Song(id) => self.item_for(&edit.viewer, id).map(drop),
+            Subject::Group(group) => self.expect_markable(&Mark::Group(group), edit),
+        }
+    }
+
+    pub(super) fn expect_space_for_ratings(
+        &self,
+        user: &User,
+        ratings: &Ratings,
+        new_likes: usize,
+    ) -> Result<(), Rejection> {
+        let more = ratings.records().saturating_sub(self.playlists.stored_ratings(user).records());
+        self.expect_records(more + new_likes, [user])
+    }
+
+    /// Two items turned out to be one song. Runs before their likes are merged.
+    pub(super) fn merge_ratings(&mut self, keep: ItemId, drop: ItemId) {
+        let (kept, dropped) = (Subject::Song(keep), Subject::Song(drop));
+        for (user, own) in &self.playlists.collections.clone() {
+            if !own.ratings.has(dropped) && !own.ratings.has(kept) {
+                continue;
+            }
+            let mut ratings = own.ratings.clone();
+            ratings.merge(kept, dropped);
+            let is_own_like =
+                |id| self.playlists.likes(user, id) && !own.ratings.owns_like(Subject::Song(id));
+            if is_own_like(keep) || is_own_like(drop) {
+                ratings.release_like(kept);
+            }
+            self.playlists.revision += 1;
+            self.playlists.put_ratings(user, ratings);
+        }
+    }
+}
+
+pub(super) fn parse_subject(id: &str) -> Result<Subject, Rejection> {
+    Subject::parse(id).ok_or_else(|| {
+        invalid("only songs, albums and artists have ratings; `jam search WORDS` shows their ids")
+    })
+}
+
+pub(super) fn expect_stars(rating: u32) -> Result<(), Rejection> {
+    if rating > STARS_MAX {
+        return Err(invalid(format!("a rating is 1 to {STARS_MAX} stars, or 0 to remove it")));
+    }
+    Ok(())
+}
