@@ -13,6 +13,12 @@ pub enum ListError {
     /// More entries than the limit.
     #[error("it has more than {0} entries, the limit; split it")]
     TooLong(usize),
+    /// Not a property list with tracks.
+    #[error("it is not the XML of iTunes or Apple Music; use File > Library > Export there")]
+    NotItunes,
+    /// An iTunes export where one playlist is expected.
+    #[error("it is a library, not one playlist; read it with `jam playlist import`")]
+    Library,
     /// Invalid syntax.
     #[error("line {line}: {why}; fix that line, or export the list again")]
     Syntax {

@@ -2,9 +2,12 @@
 //!
 //! LRC has no standard, so no line is an error: what is neither a time stamp nor a known header is text.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use jam_media::{Refusal, Source, clean};
+
+use crate::names::{caseless, stem_key};
 
 /// The size of a file, of its text in UTF-8, and of its lines with all repeats.
 pub const BYTES_MAX: usize = 256 << 10;
@@ -61,6 +64,27 @@ pub fn sidecars(song: &Path) -> [PathBuf; 4] {
     appended.push(".lrc");
     let with = |extension| song.with_extension(extension);
     [with("lrc"), with("LRC"), with("Lrc"), appended.into()]
+}
+
+/// The lyrics files of a song among the names in its folder, the preferred one first.
+///
+/// Unlike [`sidecars`], this ignores letter case and Unicode form, and allows a language, as in `Song.en.lrc`.
+pub fn sidecars_among(song: &Path, names: &[OsString]) -> Vec<PathBuf> {
+    let own = song.file_name().unwrap_or_default();
+    let (stem, whole, exact) = (stem_key(own), caseless(&own.to_string_lossy()), sidecars(song));
+    let is_language =
+        |code: &str| code.len() == 2 && code.bytes().all(|it| it.is_ascii_lowercase());
+    let ranked = names.iter().filter_map(|name| {
+        Path::new(name).extension().filter(|it| it.eq_ignore_ascii_case("lrc"))?;
+        let (key, path) = (stem_key(name), song.with_file_name(name));
+        let is_translation =
+            key.rsplit_once('.').is_some_and(|it| it.0 == stem && is_language(it.1));
+        let rank = [key == stem, key == whole, is_translation].iter().position(|it| *it)?;
+        Some((rank, exact.iter().position(|it| *it == path).unwrap_or(exact.len()), path))
+    });
+    let mut ranked: Vec<_> = ranked.collect();
+    ranked.sort();
+    ranked.into_iter().map(|(.., path)| path).collect()
 }
 
 impl Lyrics {
@@ -136,8 +160,18 @@ impl Row {
                 None => break,
             };
         }
+        let rest = if stamps.is_empty() { rest } else { without_voice(rest) };
         (!has_header || !stamps.is_empty()).then(|| Self { stamps, text: without_stamps(rest) })
     }
+}
+
+/// Removes the mark of a duet's singer: `v1:` and `bg:`, or Walaoke's `M:`, `F:` and `D:`.
+fn without_voice(text: &str) -> &str {
+    let is_voice = |mark: &str| {
+        matches!(mark, "M" | "F" | "D" | "bg")
+            || mark.strip_prefix(['v', 'V']).is_some_and(|it| it.parse::<u16>().is_ok())
+    };
+    text.split_once(':').filter(|(mark, _)| is_voice(mark)).map_or(text, |(_, sung)| sung)
 }
 
 /// Unifies line breaks, and restores them in LRC that lost them all.

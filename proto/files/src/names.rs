@@ -5,6 +5,8 @@ use std::cmp::Ordering;
 use std::ffi::OsStr;
 use std::path::Path;
 
+use unicode_normalization::UnicodeNormalization;
+
 /// A larger picture beside the songs is not read.
 pub const PICTURE_BYTES_MAX: u64 = 32 << 20;
 
@@ -35,7 +37,15 @@ const COMPANIONS: &[&str] = &[
     "m3u8", "md5", "nfo", "pdf", "pls", "sfv", "tif", "tiff", "toc", "txt", "url", "wvc", "xml",
     "xspf",
 ];
-const SPELLED_DISCS: [&str; 6] = ["one", "two", "three", "four", "five", "six"];
+const AUDIO: &[&str] = &[
+    "aac", "aif", "aifc", "aiff", "alac", "ape", "caf", "dsf", "flac", "m4a", "m4b", "mka", "mp2",
+    "mp3", "mp4", "oga", "ogg", "opus", "wav", "wave", "webm", "wma", "wv",
+];
+/// Of downloads that have no song's name yet.
+const UNFINISHED: &[&str] = &["crdownload", "download", "part", "partial", "tmp"];
+/// Other sides of a sleeve.
+pub(crate) const OTHER_SIDES: [&str; 5] = ["back", "inlay", "inside", "rear", "small"];
+pub(crate) const SPELLED_DISCS: [&str; 6] = ["one", "two", "three", "four", "five", "six"];
 /// The best first.
 const COVERS: &[&str] = &["cover", "folder", "front", "album", "albumart", "artwork"];
 
@@ -47,13 +57,34 @@ pub fn is_litter(name: &OsStr) -> bool {
         [b'.', b'0'..=b'9', rest @ ..] => !rest.contains(&b' ') || rest.contains(&b'.'),
         // In other letter case these are names of albums.
         [b'.', ..] | b"RECYCLER" | b"RECYCLED" => true,
+        // Safari keeps an unfinished download in such a folder.
+        bytes if bytes.ends_with(b".download") => true,
         _ => LITTER.iter().any(|litter| name.eq_ignore_ascii_case(litter)),
     }
 }
 
-/// Whether the extension is that of a picture, list, log or other file that accompanies songs.
+/// Whether the extension is that of a picture, list, log or other file that accompanies songs, or of an unfinished download.
 pub fn is_companion(name: &OsStr) -> bool {
-    has_extension(name, PICTURES) || has_extension(name, COMPANIONS)
+    has_extension(name, PICTURES) || has_extension(name, COMPANIONS) || is_unfinished(name)
+}
+
+/// Each program appends its own suffix to the name of a song, as in `a.mp3.!qB`. A plain number marks a second download.
+fn is_unfinished(name: &OsStr) -> bool {
+    let (stem, suffix) =
+        (Path::new(name).file_stem(), Path::new(name).extension().unwrap_or_default());
+    let is_suffix =
+        || !is_audio_extension(suffix) && !suffix.as_encoded_bytes().iter().all(u8::is_ascii_digit);
+    has_extension(name, UNFINISHED)
+        || stem.is_some_and(|it| has_extension(it, AUDIO)) && is_suffix()
+}
+
+/// Whether the extension is that of a picture that can be a cover.
+pub fn is_picture(name: &OsStr) -> bool {
+    has_extension(name, PICTURES) && !is_litter(name)
+}
+
+pub(crate) fn is_audio_extension(word: &OsStr) -> bool {
+    AUDIO.iter().any(|known| word.eq_ignore_ascii_case(known))
 }
 
 /// Whether the extension is that of a cue sheet.
@@ -68,15 +99,56 @@ fn has_extension(name: &OsStr, known: &[&str]) -> bool {
 
 /// How likely a picture is its folder's front cover; the lowest rank wins. `None`: it is not a cover.
 pub fn cover_rank(name: &OsStr) -> Option<u8> {
-    let stem = Path::new(name)
-        .file_stem()
-        .filter(|_| has_extension(name, PICTURES) && !is_litter(name))?;
-    let stem = stem.to_string_lossy().to_lowercase();
-    let has = |word: &&str| stem.split(|c: char| !c.is_alphabetic()).any(|part| part == *word);
-    let is_other = ["back", "rear", "inside", "inlay", "small"].iter().any(has);
-    let within =
-        || COVERS.iter().position(has).filter(|_| !is_other).map(|rank| rank + COVERS.len());
-    u8::try_from(COVERS.iter().position(|cover| *cover == stem).or_else(within)?).ok()
+    cover_rank_in(name, Path::new(""))?.try_into().ok()
+}
+
+/// As [`cover_rank`], where the words of the album's name mean nothing.
+pub(crate) fn cover_rank_in(name: &OsStr, album: &Path) -> Option<usize> {
+    if !is_picture(name) {
+        return None;
+    }
+    let stem = stem_key(name);
+    COVERS.iter().position(|cover| *cover == stem).or_else(|| {
+        let words = own_words(name, album);
+        let mut after_front = words.iter().rev().take_while(|word| *word != "front");
+        let is_other = after_front.any(|word| OTHER_SIDES.contains(&word.as_str()));
+        let rank = COVERS.iter().position(|cover| words.iter().any(|word| word == cover));
+        rank.filter(|_| !is_other).map(|rank| rank + COVERS.len())
+    })
+}
+
+/// The words of a picture's name without numbers. The album's name is left out if it has several of its words.
+pub(crate) fn own_words(name: &OsStr, album: &Path) -> Vec<String> {
+    let all = words_of(stem_key(name).replace(char::is_numeric, " ").as_ref());
+    let mut own = all.clone();
+    for word in words_of(album.file_name().unwrap_or_default()) {
+        if let Some(at) = own.iter().position(|it| *it == word) {
+            own.remove(at);
+        }
+    }
+    if own.len() + 1 < all.len() { own } else { all }
+}
+
+/// What a song and a picture of its own share: their name without extension, case and Unicode form.
+pub fn stem_key(name: &OsStr) -> String {
+    caseless(&Path::new(name).file_stem().unwrap_or_default().to_string_lossy())
+}
+
+pub(crate) fn words_of(name: &OsStr) -> Vec<String> {
+    words(&name.to_string_lossy())
+}
+
+pub(crate) fn words(text: &str) -> Vec<String> {
+    let text = caseless(text);
+    text.split(|c: char| !c.is_alphanumeric())
+        .filter(|it| !it.is_empty())
+        .map(str::to_owned)
+        .collect()
+}
+
+/// The same for names that macOS and Windows treat as one.
+pub(crate) fn caseless(text: &str) -> String {
+    if text.is_ascii() { text.to_ascii_lowercase() } else { text.to_lowercase().nfc().collect() }
 }
 
 /// The disc that a folder holds, for names such as `CD1`, `Disc 02` or `Disk 3 - Live`.

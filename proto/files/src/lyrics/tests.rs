@@ -84,3 +84,10 @@ proptest! {
         prop_assert!(lines.iter().all(|line| !line.text.contains(char::is_control)));
     }
 }
+
+#[test]
+fn voice_marks_are_not_sung() {
+    let lyrics = Lyrics::parse("[0:01]v2: <0:01>up <0:02>here\n[0:03]F: down\n[0:04]Ann: hello");
+    let lines = lyrics.expect("lyrics").lines;
+    assert_eq!(Vec::from_iter(lines.iter().map(|it| &*it.text)), ["up here", "down", "Ann: hello"]);
+}
