@@ -1,5 +1,12 @@
 //! The `Lyrics` service.
 
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{DefaultBodyLimit, Path, State};
+use axum::routing::post;
+use bytes::Bytes;
+use http::{Extensions, StatusCode};
 use jam_proto::command::Rejection;
 use jam_proto::ids::TrackId;
 use jam_proto::library::{ATTACHED_LYRICS, Selection};
@@ -11,6 +18,7 @@ use tonic::{Request, Response, Status};
 
 use super::sources::SourcesService;
 use crate::error::api_error::ApiError;
+use crate::error::http_error::HttpError;
 use crate::library::changes::browsing_viewer;
 use crate::library::sources::lyrics_to_wire;
 use crate::people::Requester;
@@ -32,7 +40,24 @@ impl Lyrics for SourcesService {
     }
 }
 
+/// The body is an `.lrc` file in any encoding.
+async fn attach_file(
+    State(service): State<Arc<SourcesService>>,
+    Path(track): Path<String>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<StatusCode, HttpError> {
+    let text = service.changes.compute(move || jam_files::decode_text(&body)).await?;
+    service.attach_lyrics(&Requester::of(&extensions), AttachLyricsRequest { track, text }).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
 impl SourcesService {
+    pub fn lyrics_route(self: Arc<Self>) -> Router {
+        let attach = post(attach_file).layer(DefaultBodyLimit::max(jam_files::lyrics::BYTES_MAX));
+        Router::new().route("/web/lyrics/{track}", attach).with_state(self)
+    }
+
     async fn read_lyrics(
         &self,
         who: &Requester,

@@ -3,6 +3,7 @@
 //! The search index and the sorted lists are derived from the replicated library. Each request first brings them up to date, so no
 //! answer is older than the state. One search and one listing run at a time, which bounds what they take from the music.
 
+mod artists;
 pub(crate) mod extras;
 mod groups;
 mod lists;
@@ -18,12 +19,14 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::v1::catalog_server::Catalog;
 use jam_proto::wire::v1::{GetRequest, ListRequest, Listing, Row, SearchRequest};
 use tokio::sync::Mutex;
+use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
+pub(crate) use self::artists::{IGNORED_ARTICLES, main_artists, sort_key};
 pub(crate) use self::groups::{changes_lists, group_row, is_listed};
 use self::lists::{ListKey, Lists};
 pub(crate) use self::lists::{expect_sortable, sorted_songs};
-use self::search::Searcher;
+use self::search::{Asker, Searcher};
 use super::changes::{Changes, browsing_viewer};
 use super::rows;
 use crate::error::api_error::ApiError;
@@ -71,9 +74,10 @@ impl CatalogService {
         pages: [(&'static str, Range<usize>); N],
     ) -> Result<[Vec<Row>; N], ApiError> {
         expect_few_words(words)?;
-        let words = words.to_owned();
+        let (words, now) = (words.to_owned(), Instant::now());
         self.with(&self.searcher, move |it, state| {
-            it.search_types(state, &viewer, &words, &[], &pages).map(|listing| listing.rows)
+            let asker = Asker { state, viewer: &viewer, name: "", now };
+            it.search_types(asker, &words, pages).map(|listing| listing.rows)
         })
         .await
     }
@@ -95,17 +99,18 @@ impl Catalog for CatalogService {
     async fn search(&self, request: Request<SearchRequest>) -> Result<Response<Listing>, Status> {
         let (who, request) = (Requester::of(request.extensions()), request.into_inner());
         expect_few_words(&request.words)?;
-        if !["", "song", "album", "artist", "genre", "playlist"].contains(&request.r#type.as_str())
-        {
+        if !extras::types(&request).iter().all(|kind| extras::TYPES.contains(kind)) {
             return Err(invalid(
-                "the type must be song, album, artist, genre or playlist".to_owned(),
+                "the type must be song, album, artist, genre, playlist or podcast".to_owned(),
             ));
         }
         let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
+        let now = Instant::now();
         let listing = self.with(&self.searcher, move |searcher, state| {
             let room = RoomCode::parse(&request.room).ok();
             let extras = extras::extras(state, &viewer, room.as_ref(), &request);
-            searcher.search(state, &viewer, &request, &extras, page(request.offset, request.limit))
+            let asker = Asker { state, viewer: &viewer, name: &request.user, now };
+            searcher.search(asker, &request, &extras, page(request.offset, request.limit))
         });
         Ok(Response::new(listing.await?))
     }

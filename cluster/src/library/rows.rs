@@ -40,6 +40,7 @@ pub(crate) fn song(state: &Shard, item: &Item) -> Row {
         isrc: details.isrc,
         musicbrainz_id: details.recording_mbid,
         label: details.label,
+        composer: details.composer,
         explicit: details.explicit,
         ..Row::default()
     }

@@ -21,6 +21,7 @@ use self::listing::Reader;
 use super::plays::author;
 use crate::error::api_error::ApiError;
 use crate::library::changes::{Changes, operation, viewer};
+use crate::library::details::albums::books;
 use crate::library::details::{self, spoken};
 use crate::library::queueing::parse_id;
 use crate::people::Requester;
@@ -108,12 +109,16 @@ impl PodcastsService {
         &self,
         who: &Requester,
         user: &str,
-        new: wire::NewEpisode,
+        mut new: wire::NewEpisode,
     ) -> Result<wire::Episode, ApiError> {
         let (changes, owner) = (&self.changes, author(who, user)?);
         let id = TrackId::from_wire(&hex::decode(&new.track).unwrap_or_default())?;
         let (caller, state) = (changes.caller(who, user, "")?, changes.current().await?);
         who.expect_hear(id).await?;
+        // Older nodes would drop the field, and their state would differ.
+        if state.level() < jam_proto::level::FeatureLevel::HOUSEHOLD {
+            new.subscribed_on.clear();
+        }
         let track = state.track(&id).cloned().ok_or(Denial::TrackGone)?;
         let absent = || {
             ApiError::Unavailable("this node does not have the episode yet; try again".to_owned())
@@ -122,7 +127,8 @@ impl PodcastsService {
         let tags = changes.compute(move || details::of_upload(file, &track, "")).await?;
         let invalid =
             || ApiError::Invalid("each key must be 16 hex digits, not all zero".to_owned());
-        let details = Some(spoken::of_episode(new, &owner, tags).ok_or_else(invalid)?);
+        let details = spoken::of_episode(new, &owner, tags).ok_or_else(invalid)?;
+        let details = Some(Box::pin(books::adopt(changes, &owner, id, details)).await?);
         let keep =
             log::KeepUpload { track: id.to_wire(), details, now_unix: changes.people.now_unix() };
         let answer = changes.commit(operation(Some(caller), Kind::KeepEpisode(keep))).await?;

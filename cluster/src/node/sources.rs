@@ -13,6 +13,7 @@ use tonic::service::RoutesBuilder;
 use super::Parts;
 use crate::api::sources::SourcesService;
 use crate::library::changes::Changes;
+use crate::library::details::albums::job::RegroupAlbums;
 use crate::library::sources::{MarkSourcesOffline, Sources};
 use crate::songs::blobs::Blobs;
 use crate::web::json::JsonRoutes;
@@ -28,6 +29,9 @@ impl Parts {
         let sources = Sources::new(changes.clone(), blobs.clone(), &self.music, &self.data);
         tasks.spawn(sources.clone().run());
         tasks.spawn(self.leader(&changes.group).repeat(MarkSourcesOffline::default()));
+        tasks.spawn(sources.clone().rescan_after_upgrade());
+        let regrouping = RegroupAlbums::new(changes.clone(), blobs.clone());
+        tasks.spawn(self.leader(&changes.group).repeat(regrouping));
         let service =
             Arc::new(SourcesService { changes: changes.clone(), sources: sources.clone() });
         let server = SourcesServer::from_arc(service.clone());
@@ -44,7 +48,7 @@ impl Parts {
         let json = JsonRoutes::new("Sources", &service)
             .with("Status", |service, request| service.status(request))
             .with("Scan", |service, request| service.scan(request));
-        http.extend([json.router, service.cover_route()]);
+        http.extend([json.router, service.clone().lyrics_route(), service.cover_route()]);
         sources
     }
 }

@@ -8,6 +8,7 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Credit, ItemDetails};
 use jam_proto::wire::v1::Row;
 
+use super::artists::AlbumCredit;
 use crate::library::rows::links;
 
 /// Smaller groups are summed for each request.
@@ -43,7 +44,15 @@ pub(crate) fn is_listed(item: &Item) -> bool {
 
 /// Whether the change of an item affects a list or a group. Copying or queueing it does not.
 pub(crate) fn changes_lists(old: Option<&Arc<Item>>, new: Option<&Arc<Item>>) -> bool {
-    let facts = |item: &Item| (is_listed(item), item.source, item.added_unix, item.regions.clone());
+    let facts = |item: &Item| {
+        (
+            is_listed(item),
+            item.source,
+            item.added_unix,
+            item.regions.clone(),
+            item.restricted_by().to_vec(),
+        )
+    };
     old.zip(new).is_none_or(|(old, new)| facts(old) != facts(new) || !old.has_details_of(new))
 }
 
@@ -70,8 +79,10 @@ pub(super) fn album_artist(details: &ItemDetails) -> &str {
 pub(crate) fn group_row(state: &Shard, viewer: &Viewer, group: Group) -> Option<Row> {
     let group = state.library().resolve(group);
     let (mut row, mut albums) = (Row { added_unix: i64::MAX, ..Row::default() }, BTreeSet::new());
-    for item in state.library().items_in(group).filter(|item| viewer.sees(item) && is_listed(item))
-    {
+    let seen = state.library().items_in(group).filter(|item| viewer.sees(item) && is_listed(item));
+    let (mut items, mut album_credit) = (Vec::from_iter(seen), AlbumCredit::default());
+    state.keep_best_encodings(&mut items);
+    for item in items {
         let details = item.details();
         row.songs += 1;
         row.length_ms += u64::from(details.length_ms);
@@ -85,8 +96,15 @@ pub(crate) fn group_row(state: &Shard, viewer: &Viewer, group: Group) -> Option<
             fill(&mut row.musicbrainz_id, &credit.mbid);
             albums.extend(details.album_group());
         } else {
+            album_credit.add(&details);
             add_to_album(&mut row, details);
         }
+    }
+    match album_credit.finish() {
+        Some((name, artists)) => {
+            (row.artist, row.artists) = (name, links(GroupKind::Artist, artists))
+        }
+        None => (row.artist, row.compilation) = (VARIOUS_ARTISTS.to_owned(), true),
     }
     let (kind, id) = (group.kind.as_str().to_owned(), group.to_string());
     (row.songs > 0).then_some(Row { r#type: kind, id, albums: albums.len() as u32, ..row })
@@ -99,21 +117,7 @@ fn add_to_album(row: &mut Row, details: ItemDetails) {
     fill(&mut row.label, &details.label);
     row.compilation |= details.compilation;
     row.explicit |= details.explicit;
-    if row.album_artist.is_empty() {
-        let is_tagged = !details.album_artist.is_empty() || details.compilation;
-        let first =
-            details.artists.first().map(|it| Group { kind: GroupKind::Artist, key: it.key });
-        if is_tagged || row.artists.is_empty() && row.artist.is_empty() {
-            row.artist = album_artist(&details).to_owned();
-            row.album_artist = details.album_artist;
-            let credits = if is_tagged { details.album_artists } else { details.artists };
-            row.artists = links(GroupKind::Artist, credits);
-        } else if first.is_some_and(|first| row.artists.iter().all(|it| it.id != first.to_string()))
-        {
-            (row.artist, row.artists, row.compilation) =
-                (VARIOUS_ARTISTS.to_owned(), Vec::new(), true);
-        }
-    }
+    fill(&mut row.album_artist, &details.album_artist);
     if row.date.is_empty() || !details.date.is_empty() && details.date < row.date {
         row.date = details.date;
     }

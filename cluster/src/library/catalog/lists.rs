@@ -11,6 +11,7 @@ use jam_proto::wire::log::v1::{ItemDetails, ListPlan};
 use jam_proto::wire::v1::{ListRequest, Listing, Row};
 use jam_search::fold;
 
+use super::artists::{is_album_of, main_artists_of, sort_key};
 use super::groups::{GroupRows, changes_lists, credit, is_listed};
 use crate::error::api_error::ApiError;
 use crate::library::rows;
@@ -27,6 +28,8 @@ pub(super) struct ListKey {
     kind: Option<GroupKind>,
     within: Option<Group>,
     order: Order,
+    /// Only album artists or an artist's own albums, or only the others.
+    is_main: Option<bool>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -58,8 +61,11 @@ pub(super) struct Lists {
 
 impl Lists {
     pub fn follow(&mut self, library: &Library) {
+        // Which encoding of a song is listed depends on the sources that are online.
+        let online = |library: &Library| Vec::from_iter(library.sources().map(|it| it.1.is_online));
         if library.revision() != self.library.revision()
-            && library.changed_since(&self.library).any(|(old, new)| changes_lists(old, new))
+            && (online(library) != online(&self.library)
+                || library.changed_since(&self.library).any(|(old, new)| changes_lists(old, new)))
         {
             *self = Self::default();
         }
@@ -102,7 +108,7 @@ pub(crate) fn sorted_songs(state: &Shard, viewer: &Viewer, plan: &ListPlan) -> O
     let key = ListKey::of_plan(plan)?.ok()?;
     let ids = key.sort(state, viewer).into_iter().map(|id| ItemId(id as u32));
     let music = ids.filter(|id| key.within.is_some() || !state.library().is_spoken(*id));
-    Some(music.map(|id| Slot::new(id.0, id)).collect())
+    Some(music.map(|id| Slot::new(state.library().song_key(id), id)).collect())
 }
 
 pub(crate) fn expect_sortable(plan: &ListPlan) -> Result<(), ApiError> {
@@ -140,18 +146,43 @@ impl ListKey {
             "random" => Order::Random(request.seed),
             _ => return invalid("the order must be name, added, year or random"),
         };
-        Ok(Self { kind, within, order })
+        let has_roles = kind == Some(GroupKind::Artist)
+            || kind == Some(GroupKind::Album)
+                && within.is_some_and(|it| it.kind == GroupKind::Artist);
+        let is_main = match request.role.as_str() {
+            "" => None,
+            role @ ("main" | "guest") if has_roles => Some(role == "main"),
+            _ => {
+                return invalid(
+                    "the role must be main or guest, in a list of artists or of one artist's albums",
+                );
+            }
+        };
+        Ok(Self { kind, within, order, is_main })
     }
 
     fn sort(self, state: &Shard, viewer: &Viewer) -> Vec<u64> {
         let selection = self.within.map_or(Selection::Library, Selection::Group);
         let members = state.members(viewer, selection, self.order == Order::Album);
         let items = members.iter().map(|member| member.item).filter(|item| is_listed(item));
-        let mut ranked: Vec<_> = match self.kind {
+        let mut ranked: Vec<(u64, Rank)> = match self.kind {
             None if self.order == Order::Album => return items.map(|it| it.id.0.into()).collect(),
             None => items.map(|it| (it.id.0.into(), self.rank(it, &it.details(), None))).collect(),
             Some(kind) => self.rank_groups(kind, items).into_iter().collect(),
         };
+        match (self.is_main, self.kind, self.within) {
+            (Some(is_main), Some(kind @ GroupKind::Album), Some(artist)) => {
+                let artist = state.library().resolve(artist);
+                ranked.retain(|&(key, _)| {
+                    is_album_of(state, viewer, Group { kind, key }, artist) == is_main
+                });
+            }
+            (Some(is_main), ..) => {
+                let main = main_artists_of(members.iter().map(|member| &**member.item));
+                ranked.retain(|(key, _)| main.contains(key) == is_main);
+            }
+            (None, ..) => {}
+        }
         // Stable, and the ids ascend.
         ranked.sort_by(|(_, one), (_, other)| {
             (one.number, &one.text).cmp(&(other.number, &other.text))
@@ -189,7 +220,7 @@ impl ListKey {
         };
         let is_fallback = self.order == Order::Name && sort_name.is_empty();
         let (number, text) = match self.order {
-            Order::Name => (0, fold(if is_fallback { name } else { sort_name })),
+            Order::Name => (0, sort_key(name, sort_name)),
             // The log assigns ids in the order in which songs are first seen.
             Order::Added | Order::Album => (item.id.0.into(), String::new()),
             Order::Year => {

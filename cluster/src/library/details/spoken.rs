@@ -22,8 +22,7 @@ const BOOK_GENRES: [&str; 6] =
 pub(super) fn classify(mut details: ItemDetails, path: &Path) -> ItemDetails {
     let genres: Vec<String> = details.genres.iter().map(|genre| fold(&genre.name)).collect();
     let has = |names: &[&str]| genres.iter().any(|genre| names.contains(&genre.as_str()));
-    let book =
-        path.extension().is_some_and(|it| it.eq_ignore_ascii_case("m4b")) || has(&BOOK_GENRES);
+    let book = is_book_file(path) || has(&BOOK_GENRES);
     if book || has(&["podcast", "podcasts"]) {
         details.spoken = Some(Spoken { book, ..Spoken::default() });
         if details.album_key == 0 {
@@ -33,6 +32,16 @@ pub(super) fn classify(mut details: ItemDetails, path: &Path) -> ItemDetails {
         }
     }
     details
+}
+
+pub(super) fn is_book_file(path: &Path) -> bool {
+    path.extension().is_some_and(|it| it.eq_ignore_ascii_case("m4b"))
+}
+
+/// Of a person's show.
+pub(crate) fn album_key(owner: &Author, show_key: u64) -> u64 {
+    let own_name = if owner.id().is_none() { owner.name() } else { "" };
+    hash(&[b"show", &owner.id_to_wire(), own_name.as_bytes(), &show_key.to_le_bytes()])
 }
 
 /// Reads the chapters of a spoken entry from its file. Blocks.
@@ -57,13 +66,12 @@ pub(crate) fn of_episode(
     let parse =
         |key: &str| u64::from_str_radix(key, 16).ok().filter(|it| *it != 0 && key.len() == 16);
     let (show_key, key) = (parse(&new.show_key)?, parse(&new.key)?);
-    let name = if owner.id().is_none() { owner.name() } else { "" };
     let [title, album, artist] = [new.title, new.show, new.author].map(|it| cut_tag(clean(&it)));
     let notes = new.notes.replace(|c: char| c.is_control() && c != '\n', " ");
     Some(ItemDetails {
         title: if title.is_empty() { file.title } else { title },
         album,
-        album_key: hash(&[b"show", &owner.id_to_wire(), name.as_bytes(), &show_key.to_le_bytes()]),
+        album_key: album_key(owner, show_key),
         artist,
         number: new.number,
         length_ms: file.length_ms,
@@ -74,6 +82,7 @@ pub(crate) fn of_episode(
             show_key,
             key,
             book: new.book,
+            subscribed_on: cut(&clean(&new.subscribed_on), 64),
             published_unix: new.published_unix.clamp(0, u32::MAX.into()),
             notes: cut(&notes, NOTES_BYTES_MAX),
             chapters: bounded(new.chapters, file.length_ms),

@@ -2,8 +2,9 @@
 
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, check_text};
-use jam_proto::library::{ItemId, Selection, Viewer};
+use jam_proto::library::{Item, ItemId, Selection, Viewer};
 use jam_proto::limits::{QUEUE_ENTRIES_MAX, TAG_BYTES_MAX};
 use jam_proto::order::{List, Order, RowId, Slot};
 use jam_proto::shard::Shard;
@@ -32,6 +33,7 @@ pub(super) fn start(
     let mut list = List::new(plan(request)?, by, seed, 0);
     let selection = Selection::parse(&list.plan.selection);
     let all = members.of(state, &code, &list, seed == 0);
+    expect_offered(state, viewer, &state.list_viewer(&code, &list), request, &all)?;
     let first = first_key(state, viewer, request, &all)?;
     let item = |slot: &Slot| state.library().item(slot.item);
     let some = all.first().and_then(item).ok_or_else(|| no_songs(state, viewer, selection))?;
@@ -71,6 +73,26 @@ pub(super) fn start(
     })
 }
 
+/// Explains why a list lacks the chosen song, or all songs, if the room's guests are the reason.
+fn expect_offered(
+    state: &Shard,
+    own: &Viewer,
+    of_list: &Viewer,
+    request: &QueueRequest,
+    all: &[Slot],
+) -> Result<(), ApiError> {
+    let is_withheld = |item: &Item| own.sees(item) && !of_list.sees(item);
+    let first = ItemId::parse(&request.first).and_then(|id| state.library().item(id));
+    if own.person().is_some()
+        && (first.is_some_and(|it| is_withheld(it))
+            || all.is_empty() && state.library().items().any(|it| is_withheld(it)))
+    {
+        let why = "this room has guests, so this list leaves out restricted and dropped sources; add the song or its album, or have the owner run `jam room open-sources NAME`";
+        return Err(Rejection::other(ErrorCode::Restricted, why).into());
+    }
+    Ok(())
+}
+
 fn plan(request: &QueueRequest) -> Result<ListPlan, ApiError> {
     if request.ids.is_empty() {
         let (selection, sort) = (parse_id(&request.id)?.to_string(), request.order.clone());
@@ -105,9 +127,11 @@ fn first_key(
 ) -> Result<u32, Rejection> {
     let wanted =
         ItemId::parse(&request.first).and_then(|id| state.library().item(id)).map(|it| it.id);
+    let song = |id| state.library().song_key(id);
+    let other_encoding = || all.iter().find(|slot| Some(song(slot.item)) == wanted.map(song));
     let found = match request.first_entry {
         0 if request.first.is_empty() => return Ok(0),
-        0 => all.iter().find(|slot| Some(slot.item) == wanted),
+        0 => all.iter().find(|slot| Some(slot.item) == wanted).or_else(other_encoding),
         key => all.iter().find(|slot| slot.key == key),
     };
     found

@@ -4,19 +4,41 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
 
 use jam_files::{convert, cue, lists, names};
-use jam_media::{Header, Refusal};
+use jam_media::{Header, MoreDetails, Refusal};
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::DETAILS_BYTES_MAX;
 use jam_proto::limits::SONG_BYTES_MAX;
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_world::Cursor;
 use prost::Message;
 
-use super::folder::Unindexed;
+use super::Sources;
+use super::folder::{Folder, Unindexed};
 use super::root::{Root, unreadable};
 use super::walk::{Changed, Siblings, name};
-use crate::library::details::{self, LIMITS};
+use crate::library::details::{self, LIMITS, paths};
+
+const LEVEL_INTERVAL: Duration = Duration::from_millis(200);
+
+impl Sources {
+    /// From feature level 12 on, more of each header is stored. After a rolling upgrade, that level comes later than the first scan.
+    pub async fn rescan_after_upgrade(self: Arc<Self>) {
+        let (level, mut was_older) = (|| self.changes.group.read(|state| state.level()), false);
+        while !self.folders.is_empty() && level() < FeatureLevel::HOUSEHOLD {
+            was_older |= level() == FeatureLevel::LIBRARY;
+            tokio::time::sleep(LEVEL_INTERVAL).await;
+        }
+        if was_older {
+            self.folders.iter().for_each(Folder::request_scan);
+        }
+        // A node stops when one of its tasks ends.
+        std::future::pending().await
+    }
+}
 
 /// `source` is the source's name. Blocks.
 pub(super) fn read(
@@ -49,31 +71,43 @@ pub(super) fn read(
 
 /// Blocks.
 pub(super) fn header(root: &Root, path: &Path) -> Result<Header, Refusal> {
-    let read = root.guarded(path, || Ok(jam_media::read_header(root.media(path)?, LIMITS)));
+    header_and_more(root, path).map(|(header, _)| header)
+}
+
+fn header_and_more(root: &Root, path: &Path) -> Result<(Header, MoreDetails), Refusal> {
+    let read =
+        root.guarded(path, || Ok(jam_media::read_header_and_more(root.media(path)?, LIMITS)));
     read.map_err(unreadable)?.or_else(|refusal| {
-        root.with_ffmpeg(path, refusal, |ffmpeg, path, format| ffmpeg.header(path, format, LIMITS))
+        root.with_ffmpeg(path, refusal, |ffmpeg, path, format| {
+            ffmpeg.header_and_more(path, format, LIMITS)
+        })
     })
 }
 
 fn entries(root: &Root, source: &str, file: &Changed) -> Result<Vec<ItemDetails>, Refusal> {
-    let whole = header(root, &file.path)?;
+    let (whole, more) = header_and_more(root, &file.path)?;
     let bytes = |path: &Path| path.as_os_str().as_encoded_bytes().to_vec();
     let entry = |header: Header, cue_start, cue_end| {
-        let cover = file.siblings.cover.as_deref().filter(|_| !header.has_cover);
-        ItemDetails {
-            has_cover: header.has_cover || cover.is_some(),
+        let fingerprint = header.fingerprint;
+        let tags = details::of_tags(header, more.clone());
+        let is_disc = || file.path.parent().is_some_and(|it| paths::is_within_album(&tags, it));
+        let above = || file.siblings.cover_above.as_deref().filter(|_| is_disc());
+        let cover = if tags.has_cover { None } else { file.cover.as_deref().or_else(above) };
+        let tagged = ItemDetails {
+            has_cover: tags.has_cover || cover.is_some(),
             file: Some(ItemFile {
                 path: bytes(&file.path),
                 bytes: file.bytes,
                 stamp: file.stamp,
-                fingerprint: header.fingerprint,
+                fingerprint,
                 cover_path: cover.map(bytes).unwrap_or_default(),
                 remote_id: String::new(),
                 cue_start,
                 cue_end,
             }),
-            ..details::of_header(header, &Path::new(source).join(&file.path))
-        }
+            ..tags
+        };
+        details::in_source(tagged, source)
     };
     let images = file.siblings.images.get_or_init(|| images(root, &file.siblings));
     match images.get(name(&file.path)) {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use jam_files::lyrics::{BYTES_MAX, Line, Lyrics, LyricsError, sidecars};
+use jam_files::lyrics::{BYTES_MAX, Line, Lyrics, LyricsError, sidecars_among};
 use jam_media::{Refusal, SECTORS_PER_SEC};
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::library::{ATTACHED_LYRICS, Item, ItemId, SOURCE_LYRICS};
@@ -191,7 +191,9 @@ async fn read_source(folder: &Folder, file: ItemFile) -> Result<Lyrics, ApiError
 fn read(root: &Root, file: &ItemFile) -> io::Result<Lyrics> {
     let path = stamp::path(&file.path);
     let mut lyrics = Lyrics::default();
-    for sidecar in sidecars(path) {
+    let listed = root.world.disk.entries(&root.path.join(path.parent().unwrap_or(path)))?;
+    let names: Vec<_> = listed.into_iter().map(|(name, _)| name).collect();
+    for sidecar in sidecars_among(path, &names) {
         match read_sidecar(root, &sidecar) {
             Ok(Ok(read)) => lyrics = lyrics.or(read),
             Ok(Err(error)) => tracing::warn!(file = ?sidecar, %error, "ignoring a lyrics file"),

@@ -1,5 +1,7 @@
 //! Lists a music folder a few entries at a time, and finds the files that differ from the catalog. It reads no file.
 
+mod pictures;
+
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::io;
@@ -7,9 +9,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use jam_files::{cue, names};
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, Library, SourceId};
 use jam_world::{FileKind, Stat};
 
+use self::pictures::{File, Pictures};
 use super::folder::Unindexed;
 use super::notifications::Notifications;
 use super::root::Root;
@@ -25,12 +29,14 @@ pub(super) struct Changed {
     pub stamp: u64,
     /// The items that the catalog has at its path.
     pub items: Vec<ItemId>,
+    pub cover: Option<PathBuf>,
     pub siblings: Arc<Siblings>,
 }
 
 /// What the songs of one folder share.
 pub(super) struct Siblings {
-    pub cover: Option<PathBuf>,
+    /// Their cover, if their tags show that the folder is within their album's.
+    pub cover_above: Option<PathBuf>,
     pub sheets: Vec<PathBuf>,
     pub names: Vec<OsString>,
     /// The files that those cue sheets split into tracks, by name.
@@ -40,8 +46,8 @@ pub(super) struct Siblings {
 #[derive(Default)]
 struct Pending {
     path: PathBuf,
-    /// The cover of the album, if this is a disc folder.
-    cover: Option<(PathBuf, Stat)>,
+    /// The cover of the folder above, or else of an earlier folder in that.
+    cover: Option<File>,
 }
 
 /// A listing in progress. Paths are relative to the root.
@@ -57,6 +63,8 @@ pub(super) struct Walk {
     pub changed: Vec<Changed>,
     pub unindexed: BTreeMap<PathBuf, Unindexed>,
     pub files: u32,
+    /// Part of every stamp, so that another value has all files read again.
+    salt: u32,
 }
 
 impl Walk {
@@ -80,6 +88,11 @@ impl Walk {
             self.unseen.entry(file.path).or_default().push((item.id, file.stamp));
         }
         Self { unindexed_before, notifications: Some(notifications), ..self }
+    }
+
+    /// From feature level 12 on, more of each header is stored, so files that were read before count as changed.
+    pub fn at_level(self, level: FeatureLevel) -> Self {
+        Self { salt: (level >= FeatureLevel::HOUSEHOLD).into(), ..self }
     }
 
     pub fn is_done(&self) -> bool {
@@ -140,16 +153,17 @@ impl Walk {
                 Err(error) => self.failed(path, &error),
             }
         }
-        let pictures =
-            files.iter().filter(|(_, stat)| (1..=names::PICTURE_BYTES_MAX).contains(&stat.len));
-        let ranked = pictures.filter_map(|file| Some((names::cover_rank(name(&file.0))?, file)));
-        let cover =
-            ranked.min_by_key(|(rank, _)| *rank).map(|(_, file)| file.clone()).or(folder.cover);
-        self.pending.extend(folders.into_iter().rev().map(|path| Pending {
-            cover: cover.clone().filter(|_| names::disc_number(name(&path)).is_some()),
-            path,
-        }));
-        self.compare(files, cover);
+        let pictures = Pictures::find(root, &folder.path, &files, &folders);
+        if let Some(next) = self.pending.last_mut()
+            && next.cover.is_none()
+            && next.path.parent() == folder.path.parent()
+            && folder.path.iter().count() > 1
+        {
+            next.cover = folder.cover.clone().or_else(|| pictures.cover.clone());
+        }
+        let below = |path| Pending { path, cover: pictures.cover.clone() };
+        self.pending.extend(folders.into_iter().rev().map(below));
+        self.compare(files, &pictures, folder.cover);
     }
 
     /// The file behind a link. `None`: the walk reaches the target by its own path, so it is indexed once.
@@ -169,23 +183,24 @@ impl Walk {
         root.open(link).map(|(_, stat)| Some(stat))
     }
 
-    fn compare(&mut self, mut files: Vec<(PathBuf, Stat)>, cover: Option<(PathBuf, Stat)>) {
+    fn compare(&mut self, mut files: Vec<File>, pictures: &Pictures, above: Option<File>) {
         files.retain(|(path, _)| {
             names::is_cue_sheet(name(path)) || !names::is_companion(name(path))
         });
         let sheets = files.iter().filter(|(path, _)| names::is_cue_sheet(name(path)));
-        let companions = sheets.clone().chain(&cover);
+        let mix = |all: u32, (path, stat): &File| all ^ stamp::with_path(path, stat) as u32;
         let companions =
-            companions.fold(0, |all, (path, stat)| all ^ stamp::with_path(path, stat) as u32);
+            sheets.clone().chain(pictures.cover.as_ref().or(above.as_ref())).fold(self.salt, mix);
         let siblings = Arc::new(Siblings {
-            cover: cover.as_ref().map(|(path, _)| path.clone()),
+            cover_above: above.as_ref().map(|(path, _)| path.clone()),
             sheets: sheets.map(|(path, _)| path.clone()).collect(),
             names: files.iter().map(|(path, _)| name(path).to_owned()).collect(),
             images: OnceLock::new(),
         });
         for (path, stat) in files {
             self.files += 1;
-            let stamp = stamp::of(&stat, companions);
+            let own = pictures.of_song(&path);
+            let stamp = stamp::of(&stat, own.into_iter().fold(companions, mix));
             let known = self.unseen.remove(path.as_os_str().as_encoded_bytes()).unwrap_or_default();
             let verdict = self.unindexed_before.get(&path).filter(|it| it.stamp == Some(stamp));
             if let Some(verdict) = verdict.filter(|_| known.is_empty()) {
@@ -193,7 +208,8 @@ impl Walk {
             } else if known.is_empty() || known.iter().any(|(_, indexed)| *indexed != stamp) {
                 let (items, siblings) =
                     (known.iter().map(|(id, _)| *id).collect(), siblings.clone());
-                self.changed.push(Changed { path, bytes: stat.len, stamp, items, siblings });
+                let cover = own.or(pictures.cover.as_ref()).map(|(path, _)| path.clone());
+                self.changed.push(Changed { cover, path, bytes: stat.len, stamp, items, siblings });
             }
         }
     }

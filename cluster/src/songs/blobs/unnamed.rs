@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{Stream, stream};
-use jam_media::{Details, Limits, read_header};
+use jam_media::{Cover, Details, Limits, read_header};
 use jam_proto::ids::TrackId;
 use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::wire::v1::Track;
@@ -28,15 +28,17 @@ impl Blobs {
             Received { id: TrackId(rand::random()), bytes, offset: bytes, file_name, origin };
         start.check()?;
         let (unnamed, id) = self.receive_unnamed(&start, data).await?;
-        self.adopt(unnamed, id, start).await
+        self.adopt(unnamed, id, start, None).await
     }
 
     /// Appends a piece to the unfinished file `start.id`, unless it begins elsewhere than at the file's end. Returns the file's
     /// length, and its committed track once it is complete.
+    /// `cover` is asked after the last piece, for a file that contains none.
     pub(crate) async fn upload_piece<E>(
         self: &Arc<Self>,
         start: Received,
         data: impl Stream<Item = Result<Bytes, E>> + Unpin,
+        cover: impl FnOnce() -> Option<Cover>,
     ) -> Result<(u64, Option<(Track, Details)>), SongError> {
         start.check()?;
         let lock = self.receive_piece(&start, data).await?;
@@ -54,8 +56,8 @@ impl Blobs {
                 read_header(source, Limits { secs_max: SONG_SECS_MAX }).unwrap_or_default().details;
             Ok((lock, TrackId(hasher.finalize().into()), tags))
         };
-        let (lock, id, tags) = self.heavy(identify).await?;
-        let added = self.adopt(lock, id, Received { offset: held, ..start }).await?;
+        let (lock, id, tags) = self.blocking(identify).await?;
+        let added = self.adopt(lock, id, Received { offset: held, ..start }, cover()).await?;
         Ok((held, Some((added.track, tags))))
     }
 
@@ -71,6 +73,7 @@ impl Blobs {
         };
         let (_permit, lock) = timeout(TURN_TIMEOUT, turn).await.map_err(|_| SongError::Busy)?;
         let held = lock.length();
+        self.free_space_for(bytes.saturating_sub(held)).await;
         let promise =
             self.blocking(move || store.make_way(id, origin, bytes.saturating_sub(held))).await?;
         let (writer, mut pace, mut end) =
@@ -96,8 +99,10 @@ impl Blobs {
         unnamed: BlobLock,
         id: TrackId,
         start: Received,
+        cover: Option<Cover>,
     ) -> Result<Added, SongError> {
         if let Some(track) = self.kept(&id) {
+            self.confirm(id).await?;
             unnamed.discard()?;
             return Ok(Added { track, missing_frames: 0 });
         }
@@ -105,7 +110,7 @@ impl Blobs {
         let named = named.await.map_err(|_| SongError::Busy)?;
         let disk = self.world.disk.clone();
         self.world.try_blocking(move || disk.rename(&unnamed.path(), &named.path())).await?;
-        self.upload(Received { id, ..start }, stream::empty()).await
+        self.upload_with_cover(Received { id, ..start }, stream::empty(), cover).await
     }
 
     /// Writes all bytes to the file of `start`. Returns its lock, and their hash.
@@ -119,6 +124,7 @@ impl Blobs {
         let permit = timeout(TURN_TIMEOUT, self.receiving.take(origin));
         let _permit = permit.await.map_err(|_| SongError::Busy)?;
         let lock = self.store.lock_blob(id, LockKind::Upload).await;
+        self.free_space_for(bytes).await;
         let promise = self.blocking(move || store.make_way(id, origin, bytes)).await?;
         let (writer, mut hasher) = (lock.write_on(bytes, promise), blake3::Hasher::new());
         let mut pace = Pace::default();

@@ -2,8 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use jam_proto::wire::log::v1::Credit;
+use jam_proto::wire::v1::ListRequest;
+use jam_proto::wire::v1::catalog_client::CatalogClient;
+
 use super::folder::{Music, PICTURE};
 use super::node::Node;
+use crate::cluster::channel;
 
 #[tokio::test]
 async fn albums_are_neither_split_nor_mixed() {
@@ -44,4 +49,122 @@ async fn albums_are_neither_split_nor_mixed() {
     let artists = |path| Vec::from_iter(song(path).artists.into_iter().map(|artist| artist.name));
     assert_eq!(artists("mixed/1"), ["K/DA"]);
     assert_eq!(artists("mixed/2"), ["Ann", "Bo"]);
+}
+
+/// Each song is a path and its tags. Returns the titles of each album in order, with its artist.
+async fn albums_of(songs: &[(&str, &str)]) -> Vec<String> {
+    let music = Music::new();
+    for (sound, (path, tags)) in (0..).zip(songs) {
+        music.put(format!("{path}.wav"), sound, tags);
+    }
+    let node = Node::start(&[&music.flag()]).await;
+    let list = async |kind: &str, within: &str| {
+        let request =
+            ListRequest { r#type: kind.into(), within: within.into(), ..Default::default() };
+        CatalogClient::new(channel(&node.address)).list(request).await.expect("a list").into_inner()
+    };
+    let mut albums = Vec::new();
+    for album in list("album", "").await.rows {
+        let titles = list("song", &album.id).await.rows.into_iter().map(|song| song.title);
+        albums.push(format!("{} by {}", titles.collect::<String>(), album.artist));
+    }
+    let revision = node.library().revision();
+    node.scan().await;
+    assert_eq!(node.library().revision(), revision, "the grouping is not stable");
+    albums.sort();
+    albums
+}
+
+#[tokio::test]
+async fn discs_join_whatever_their_folders_are_called() {
+    let albums = albums_of(&[
+        ("Ann/Sun/01 a", "TALB=Sky|TPE1=Ann|TPOS=1"),
+        ("Ann/Moon/01 b", "TALB=Sky|TPE1=Ann|TPOS=2"),
+        ("Ann/Sea/Ebb/01 c", "TALB=Sea|TPE1=Ann"),
+        ("Ann/Sea/Ebb/02 d", "TALB=Sea|TPE1=Ann|TPE2=Ann"),
+        ("Ann/Sea/Flood/01 e", "TALB=Sea|TPE1=Ann"),
+        ("x/01 f", "TALB=Land (CD 1)|TPE1=Ann"),
+        ("y/z/01 g", "TALB=Land (CD 2)|TPE1=Ann"),
+        ("Air/101", "TIT2=h|TALB=Air|TPE1=Ann|TRCK=1"),
+        ("Air/102", "TIT2=i|TALB=Air|TPE1=Ann|TRCK=2"),
+        ("Air/201", "TIT2=j|TALB=Air|TPE1=Ann|TRCK=1"),
+        ("Bo/Fire/CD1/01 k", ""),
+        ("Bo/Fire/CD2/01 l", ""),
+    ]);
+    assert_eq!(albums.await, ["ab by Ann", "cde by Ann", "fg by Ann", "hij by Ann", "kl by Bo"]);
+}
+
+#[tokio::test]
+async fn namesakes_and_editions_stay_apart() {
+    let albums = albums_of(&[
+        ("new/01 a", "TALB=Best|TPE1=Ann"),
+        ("new/01 b", "TALB=Best|TPE1=Bo"),
+        ("1990/Live/01 c", "TALB=Live|TPE2=Ann|TDRC=1990"),
+        ("1995/Live/01 d", "TALB=Live|TPE2=Ann|TDRC=1995"),
+        ("Ann/Ann I/01 e", "TALB=Ann|TPE2=Ann"),
+        ("Ann/Ann II/01 f", "TALB=Ann|TPE2=Ann"),
+        ("Cy/Hum/Mono/01 g", "TALB=Hum|TPE2=Cy"),
+        ("Cy/Hum/Stereo/01 g", "TALB=Hum|TPE2=Cy"),
+    ]);
+    assert_eq!(
+        albums.await.join(", "),
+        "a by Ann, b by Bo, c by Ann, d by Ann, e by Ann, f by Ann, g by Cy, g by Cy"
+    );
+}
+
+#[tokio::test]
+async fn guests_and_duets_make_no_compilation() {
+    let albums = albums_of(&[
+        ("One/01 a", "TALB=One|TPE1=Ann (feat. Bo)"),
+        ("One/02 b", "TALB=One|TPE1=Ann ft. Cy"),
+        ("Two/01 c", "TALB=Two|TPE1=Ann & Bo"),
+        ("Two/02 d", "TALB=Two|TPE1=Ann"),
+        ("Mix/01 e", "TALB=Mix|TPE1=Ann"),
+        ("Mix/02 f", "TALB=Mix|TPE1=Bo"),
+    ]);
+    assert_eq!(albums.await, ["ab by Ann", "cd by Ann", "ef by Various Artists"]);
+}
+
+#[tokio::test]
+async fn lists_of_names_are_split() {
+    let cases = [
+        ("Ann;Bo Featuring Cy", "Ann|Bo|Cy"),
+        ("Ann [Ft.Bo]", "Ann|Bo"),
+        ("Ann / Bo", "Ann|Bo"),
+        ("Big Feat feat. Bo", "Big Feat|Bo"),
+        ("Big Feat & Friends", "Big Feat & Friends"),
+        ("Salt, Sand & Sea", "Salt, Sand & Sea"),
+    ];
+    let music = Music::new();
+    for (sound, (credit, _)) in (0..).zip(cases) {
+        music.put(
+            format!("{sound}.wav"),
+            sound,
+            &format!("TPE1={credit}|TCON=Dub; R&B/Soul|TCOM=Di\0Ed"),
+        );
+    }
+    let names = |all: Vec<Credit>| Vec::from_iter(all.into_iter().map(|it| it.name)).join("|");
+    let items = Node::start(&[&music.flag()]).await.items();
+    for (index, (_, artists)) in cases.into_iter().enumerate() {
+        let song = items[&format!("{index}.wav")].details();
+        assert_eq!(
+            [names(song.artists), names(song.genres), song.composer],
+            [artists, "Dub|R&B/Soul", "Di; Ed"]
+        );
+    }
+}
+
+#[tokio::test]
+async fn covers_follow_the_shared_table() {
+    let table = include_str!("../../../../proto/files/beside-cases.txt");
+    let (music, lines) = (Music::new(), table.lines().filter(|line| !line.starts_with("//")));
+    for (sound, path) in (0..).zip(lines.clone().flat_map(|line| line.split(" | "))) {
+        if path.ends_with(".wav") { music.put(path, sound, "") } else { music.write(path, PICTURE) }
+    }
+    let items = Node::start(&[&music.flag()]).await.items();
+    for line in lines {
+        let [song, cover, _] = line.split(" | ").collect::<Vec<_>>()[..] else { continue };
+        let found = items[song].details().file.expect("a file").cover_path;
+        assert_eq!(String::from_utf8_lossy(&found), cover.trim_matches('-'), "{song}");
+    }
 }

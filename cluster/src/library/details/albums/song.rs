@@ -1,0 +1,108 @@
+//! One file, as it is compared with the others of its album title.
+
+use jam_proto::library::Item;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::{Grouping, ItemDetails};
+use jam_search::fold;
+
+use crate::library::details::hash;
+
+/// Encoders pad, and rips differ in their gaps.
+const LENGTH_TOLERANCE_MS: u32 = 3000;
+const LOSSLESS: [&str; 8] = ["alac", "ape", "dsd", "dsf", "flac", "pcm", "wavpack", "wv"];
+/// Above any bitrate in kbit/s.
+const LOSSLESS_QUALITY: u32 = 1 << 20;
+
+/// The disc and the number. A song without a number has a hash of its title instead.
+pub(super) type Position = (u32, u64);
+
+pub(super) struct Song<'a> {
+    pub item: &'a Item,
+    /// As they are stored.
+    pub tags: Box<ItemDetails>,
+    pub own: Grouping,
+    /// In the album that it is being grouped into.
+    pub disc: u32,
+    /// Other songs move with their folder, so that old ids lead on, but contradict nothing.
+    pub is_present: bool,
+    kbps: u32,
+}
+
+pub(super) fn is_present(item: &Item) -> bool {
+    !item.is_missing && !item.is_hidden
+}
+
+impl<'a> Song<'a> {
+    pub fn new(state: &Shard, item: &'a Item) -> Option<Self> {
+        let tags = Box::new(item.details());
+        let bytes = match &tags.file {
+            // The size of an image says nothing about one of its tracks.
+            Some(file) if (file.cue_start, file.cue_end) != (0, 0) => 0,
+            Some(file) => file.bytes,
+            None => item.track.and_then(|id| state.track(&id)).map_or(0, |track| track.bytes),
+        };
+        let kbps = bytes.saturating_mul(8) / u64::from(tags.length_ms.max(1));
+        let (own, kbps) = (tags.grouping?, kbps.min(u16::MAX.into()) as u32);
+        Some(Self { item, own, disc: own.disc, is_present: is_present(item), kbps, tags })
+    }
+
+    pub fn position(&self) -> Position {
+        let number = match self.tags.number {
+            0 => hash(&[fold(&self.tags.title).as_bytes()]),
+            number => number.into(),
+        };
+        (self.disc.max(1), number)
+    }
+
+    pub fn year(&self) -> Option<u16> {
+        self.tags.date.get(..4)?.parse().ok()
+    }
+
+    /// The key of its first artist; 0: it has none.
+    pub fn lead(&self) -> u64 {
+        self.tags.artists.first().map_or(0, |artist| artist.key)
+    }
+
+    /// Whether a song at the same position is the same recording. A wrong yes hides a song, so title, artist and length must agree.
+    pub fn is_same(&self, other: &Song) -> bool {
+        let (one, two) = (&self.tags, &other.tags);
+        let is_recoded = self.is_encoded_unlike(other);
+        // Old tags cut names short, and shops append remarks.
+        let overlap = |one: &str, two: &str| {
+            let (one, two) = (fold(one), fold(two));
+            one.starts_with(&two) || two.starts_with(&one)
+        };
+        let has_title =
+            fold(&one.title) == fold(&two.title) || is_recoded && overlap(&one.title, &two.title);
+        // What is left of an unfinished download is shorter.
+        let has_length = one.length_ms.abs_diff(two.length_ms) <= LENGTH_TOLERANCE_MS
+            || one.number > 0 && self.item.is_missing != other.item.is_missing;
+        // Untitled tracks, and the parts of a book, may agree in all of that.
+        let is_distinctive = one.number > 0 && one.spoken.is_none()
+            || is_recoded
+            || one.fingerprint() != 0 && one.fingerprint() == two.fingerprint();
+        has_title
+            && has_length
+            && is_distinctive
+            && (self.lead() == other.lead() || overlap(&one.artist, &two.artist))
+    }
+
+    /// Another codec, or a bitrate that is a quarter higher.
+    pub fn is_encoded_unlike(&self, other: &Song) -> bool {
+        self.tags.codec != other.tags.codec
+            || self.kbps.max(other.kbps) * 4 > self.kbps.min(other.kbps) * 5
+    }
+
+    /// Lossless above lossy, and then the bitrate, weighted by roughly how much a codec makes of it.
+    pub fn quality(&self) -> u32 {
+        let weighted = match self.tags.codec.as_str() {
+            _ if self.item.is_missing => return 0,
+            "pcm" => self.kbps / 3,
+            "opus" | "he-aac" => self.kbps * 3 / 2,
+            "aac" | "vorbis" => self.kbps * 5 / 4,
+            _ => self.kbps,
+        };
+        1 + weighted
+            + if LOSSLESS.contains(&self.tags.codec.as_str()) { LOSSLESS_QUALITY } else { 0 }
+    }
+}

@@ -1,0 +1,61 @@
+//! Regrouping items, and the choice among the encodings of a song.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::library::{Item, ItemId, ItemState, Viewer};
+use crate::shard::Shard;
+use crate::shard::answers::Answer;
+use crate::wire::log::v1 as log;
+
+impl Shard {
+    /// Keeps one encoding of each song: the best of those that can be played now.
+    pub fn keep_best_encodings(&self, items: &mut Vec<&Arc<Item>>) {
+        let (encodings, mut best) = (&self.library.albums.encodings, BTreeMap::new());
+        for item in items.iter() {
+            if let Some(encoding) = encodings.get(&item.id) {
+                let known: &mut &Item = best.entry(encoding.song).or_insert(&***item);
+                if self.encoding_rank(item) > self.encoding_rank(known) {
+                    *known = item;
+                }
+            }
+        }
+        let best: BTreeMap<_, _> = best.into_iter().map(|(song, item)| (song, item.id)).collect();
+        items.retain(|item| encodings.get(&item.id).is_none_or(|it| best[&it.song] == item.id));
+    }
+
+    /// False if the viewer sees a better encoding of the same song. Decodes nothing.
+    pub fn is_best_encoding(&self, viewer: &Viewer, item: &Item) -> bool {
+        let mut all = self.library.encodings_of(item.id).filter_map(|id| self.library.item(id));
+        !all.any(|other| viewer.sees(other) && self.encoding_rank(other) > self.encoding_rank(item))
+    }
+
+    fn encoding_rank(&self, item: &Item) -> (bool, bool, u32, Reverse<ItemId>) {
+        let quality = self.library.albums.encodings.get(&item.id).map_or(0, |it| it.quality);
+        let state = self.state_of(item);
+        (state.is_playable(), state != ItemState::Missing, quality, Reverse(item.id))
+    }
+
+    /// Answers with the number of items that had changed since the proposer read them. Those are left alone.
+    pub(super) fn regroup_items(&mut self, batch: &log::RegroupItems) -> Result<Answer, Rejection> {
+        let mut checked = Vec::with_capacity(batch.items.len());
+        for new in &batch.items {
+            let details = new.details.as_ref().ok_or(Malformed::Missing("the details"))?;
+            checked.push((ItemId(new.item), new.if_hash, details.to_stored()?, details.explicit));
+        }
+        let mut outdated = 0u64;
+        for (id, hash, details, is_explicit) in checked {
+            if self.library.item(id).is_some_and(|item| item.details_hash() == hash) {
+                self.edit_item(id, |item| {
+                    (item.details, item.is_explicit) = (details, is_explicit)
+                });
+            } else {
+                outdated += 1;
+            }
+        }
+        Ok(Answer::of(outdated))
+    }
+}
