@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { AlbumOrder, findSongs } from '../../../client/web/state/folders.js';
 
 globalThis.File = File;
-const file = (path) => Object.assign(new File([], path.split('/').at(-1)), { webkitRelativePath: path });
+const file = (path) => Object.assign(new File(['.'], path.split('/').at(-1)), { webkitRelativePath: path });
 
 test('folders give their songs in natural order, and discs share an album', async () => {
   const found = await findSongs(
@@ -77,4 +77,15 @@ test('companions are left out of loose files', async () => {
 test('a recycle bin is read if it is the folder that was given', async () => {
   assert.equal((await findSongs([entry('Music/#recycle')])).length, 1);
   assert.equal((await findSongs([file('#recycle/1.mp3')])).length, 1);
+});
+
+test('covers and lyrics follow the table that jam follows', async () => {
+  const lines = readFileSync(new URL('../../../proto/files/beside-cases.txt', import.meta.url), 'utf8')
+    .split('\n')
+    .filter((line) => line && !line.startsWith('//'));
+  const all = new Set(lines.flatMap((line) => line.split(' | ')).filter((path) => path !== '-'));
+  const found = (await findSongs([...all].map(file))).map((song) =>
+    [song.file, song.cover, song.lyrics].map((it) => it?.webkitRelativePath ?? '-').join(' | '),
+  );
+  assert.deepEqual(found.sort(), lines.filter((line) => line.includes('|')).sort());
 });

@@ -23,16 +23,17 @@ const NAME_CHARS_MAX = 75;
  * @param {File} file
  * @param {(share: number) => void} progress From 0 to 1.
  * @param {AbortSignal} [signal]
+ * @param {Blob} [cover] For a file that contains none. It follows the last piece.
  * @returns {Promise<Uploaded>}
  */
-export async function upload(nodes, file, progress, signal) {
+export async function upload(nodes, file, progress, signal, cover) {
   const key = keyOf(file);
   /** The nodes that have no space for the file. @type {Set<string>} */
   const full = new Set();
   for (let [offset, furthest, failures] = [0, 0, 0]; ; ) {
     const { origin } = nodes;
     signal?.throwIfAborted();
-    const request = await sendPiece(nodes, { file, key, offset }, progress, signal);
+    const request = await sendPiece(nodes, { file, key, offset, cover }, progress, signal);
     const answer = request.status === 200 ? JSON.parse(request.responseText) : null;
     if (answer?.track) return answer;
     signal?.throwIfAborted();
@@ -64,10 +65,12 @@ function keyOf({ name, size, lastModified }) {
   return key;
 }
 
-/** @param {Nodes} nodes @param {{file: File, key: string, offset: number}} piece @param {(share: number) => void} progress @param {AbortSignal} [signal] */
-async function sendPiece(nodes, { file, key, offset }, progress, signal) {
+/** @param {Nodes} nodes @param {{file: File, key: string, offset: number, cover?: Blob}} piece @param {(share: number) => void} progress @param {AbortSignal} [signal] */
+async function sendPiece(nodes, { file, key, offset, cover }, progress, signal) {
   const request = new XMLHttpRequest();
-  request.open('POST', `${nodes.origin}/web/uploads/${key}/${file.size}/${offset}`);
+  const end = offset + PIECE_BYTES - (cover?.size ?? 0);
+  const tail = end >= file.size && cover;
+  request.open('POST', `${nodes.origin}/web/uploads/${key}/${file.size}/${offset}${tail ? '?cover' : ''}`);
   const name = encodeURIComponent([...file.name].slice(-NAME_CHARS_MAX).join(''));
   for (const [header, value] of Object.entries({ ...nodes.headers(), 'jam-file-name': name })) {
     request.setRequestHeader(header, value);
@@ -77,12 +80,12 @@ async function sendPiece(nodes, { file, key, offset }, progress, signal) {
   request.upload.onprogress = ({ loaded }) => {
     clearTimeout(timer);
     timer = setTimeout(abort, TIMEOUT_MS[offset + loaded < file.size ? 'sending' : 'checking']);
-    progress((offset + loaded) / file.size);
+    progress(Math.min(1, (offset + loaded) / file.size));
   };
   signal?.addEventListener('abort', abort);
   await new Promise((resolve) => {
     request.onloadend = resolve;
-    request.send(file.slice(offset, offset + PIECE_BYTES));
+    request.send(tail ? new Blob([file.slice(offset), tail]) : file.slice(offset, end));
   });
   signal?.removeEventListener('abort', abort);
   clearTimeout(timer);

@@ -3,9 +3,11 @@
 const LITTER =
   /^(#recycle|#snapshot|\$recycle\.bin|@eadir|@recently-snapshot|@recycle|__macosx|desktop\.ini|lost\+found|network trash folder|system volume information|temporary items|thumbs\.db)$/i;
 /** `...And Then` and `.38 Special` are titles, and so are the last two in another letter case. */
-const HIDDEN = /^\.(?![. ].|\d[^.]* [^.]*$)|^RECYCLE[RD]$/;
+const HIDDEN = /^\.(?![. ].|\d[^.]* [^.]*$)|^RECYCLE[RD]$|\.download$/;
 const COMPANION =
   /\.(accurip|bmp|cue|db|ffp|gif|html?|ini|jpe?g|json|log|lrc|m3u8?|md5|nfo|pdf|pls|png|sfv|tiff?|toc|txt|url|webp|wvc|xml|xspf)$/i;
+const AUDIO = /^(aac|aif[cf]?|alac|ape|caf|dsf|flac|m4[ab]|mka|mp[234]|og[ag]|opus|wave?|webm|wma|wv)$/i;
+const UNFINISHED = /^(crdownload|download|part|partial|tmp)$/i;
 const DISC = /^([([]*(?:cd|disc|disk|disque|lp|диск)[ _.#-]*)(\d+|one|two|three|four|five|six)(?![\p{L}\p{N}])/iu;
 const SPELLED = ['one', 'two', 'three', 'four', 'five', 'six'];
 const DISCS_MAX = 999;
@@ -13,8 +15,14 @@ const DISCS_MAX = 999;
 /** Hidden, a recycle bin, or a system's own. @param {string} name */
 export const isLitter = (name) => HIDDEN.test(name) || LITTER.test(name);
 
-/** A picture, list or log beside the songs. @param {string} name */
-export const isCompanion = (name) => COMPANION.test(name);
+/** @param {string} word */
+export const isAudioExtension = (word) => AUDIO.test(word);
+
+/** A picture, list or log beside the songs, or an unfinished download such as `a.mp3.part`. @param {string} name */
+export function isCompanion(name) {
+  const [last = '', before = ''] = name.split('.').slice(1).reverse();
+  return COMPANION.test(name) || UNFINISHED.test(last) || (AUDIO.test(before) && !AUDIO.test(last) && /\D/.test(last));
+}
 
 /** 0 if the folder is no disc. @param {string} name */
 export function discNumber(name) {

@@ -1,23 +1,26 @@
 // Finds the songs among dropped files and folders, and puts them in album order.
 
-import { discNumber, isCompanion, isLitter, sortKey } from './file-names.js';
+import { findBeside } from './beside.js';
+import { discNumber, isAudioExtension, isCompanion, isLitter, sortKey } from './file-names.js';
 
 /** @import {Uploaded} from '../net/upload.js' */
-/** @typedef {{file: File, path: string, folder: string, disc: number}} Found `folder` is the album's. `disc` is 0 outside a disc folder. */
-
-const SONG = /\.(aac|aif[cf]?|ape|caf|dsf|flac|m4[ab]|mka|mp[234]|og[ag]|opus|wave?|webm|wma|wv)$/i;
+/** @typedef {{file: File, path: string, folder: string, disc: number, cover?: File, lyrics?: File}} Found `folder` is the album's. `disc` is 0 outside a disc folder. */
 
 /** By folder, then by name. A file chosen by itself is kept, so that the node says what is wrong with it. @param {(File | FileSystemEntry)[]} dropped */
 export async function findSongs(dropped) {
-  const all = (await Promise.all(dropped.map(walk))).flat();
-  const songs = all.filter(({ file: { name }, folder, disc }) =>
-    folder || disc ? SONG.test(name) : all.length === 1 || !(isLitter(name) || isCompanion(name)),
-  );
   const keyOf = (/** @type {string} */ path) => path.split('/').map(sortKey).join('');
-  return songs
+  const all = (await Promise.all(dropped.map(walk)))
+    .flat()
     .map((song) => ({ song, key: `${keyOf(song.folder)}\0${keyOf(song.path)}` }))
     .sort((a, b) => Number(a.key > b.key) - Number(a.key < b.key))
     .map(({ song }) => song);
+  const songs = all.filter(({ file: { name }, folder, disc }) =>
+    folder || disc
+      ? isAudioExtension(name.split('.').slice(1).pop() ?? '')
+      : all.length === 1 || !(isLitter(name) || isCompanion(name)),
+  );
+  const beside = findBeside(all);
+  return songs.map((song) => ({ ...song, ...beside.get(song.file) }));
 }
 
 /** @param {File} file @param {string} path @returns {Found[]} */

@@ -19,7 +19,7 @@ import { card, songRow } from './rows.js';
 /** @type {Record<string, Record<string, string>>} */
 const ORDERS = {
   album: { name: 'By name', added: 'Recently added', year: 'By year', random: 'Random', liked: 'Saved' },
-  artist: { name: 'By name', added: 'Recently added', liked: 'Followed' },
+  artist: { name: 'By name', added: 'Recently added', all: 'With guest artists', liked: 'Followed' },
   song: { name: 'By name', added: 'Recently added', year: 'By year', random: 'Random' },
   genre: { name: 'By name' },
   playlist: { name: 'Yours', public: 'Also public ones' },
@@ -53,6 +53,7 @@ export const shuffleLibrary = () =>
 export async function browseView({ signal, id, query }) {
   const type = types().find((type) => `${type}s` === id) ?? 'album';
   const [order, within] = [query.get('order') ?? 'name', query.get('within') ?? ''];
+  const role = query.get('role') ?? '';
   const options = {
     within: { type: 'library', id: within || 'library', title: '' },
     from: { order, order_seed: seed },
@@ -60,7 +61,7 @@ export async function browseView({ signal, id, query }) {
   const row = type === 'song' ? (/** @type {Row} */ song) => songRow(song, options) : card;
   const list = await new VirtualList({
     signal,
-    source: source(type, order, within),
+    source: source(type, order, within, role),
     row,
     isGrid: type !== 'song',
   }).start();
@@ -70,7 +71,7 @@ export async function browseView({ signal, id, query }) {
     ariaLabel: 'Order',
     hidden: orders.length < 2,
   });
-  sort.onchange = () => [setQuery({ order: sort.value, within }), reload()];
+  sort.onchange = () => [setQuery({ order: sort.value, within, role }), reload()];
   const create =
     type === 'playlist' && button('New playlist', () => newPlaylist(), { glyph: 'add', id: 'create-playlist' });
   return h(
@@ -87,10 +88,11 @@ export async function browseView({ signal, id, query }) {
   );
 }
 
-/** @param {string} type @param {string} order @param {string} within @returns {Source<Row>} */
-function source(type, order, within) {
+/** @param {string} type @param {string} order @param {string} within @param {string} role @returns {Source<Row>} */
+function source(type, order, within, role) {
   if (order === 'liked') return (offset, limit) => rpc('Playlists/Likes', { type, offset, limit });
-  if (type !== 'playlist') return listing({ type, order, within, seed });
+  if (type === 'artist') return listing({ type, within, ...(order !== 'all' && { order, role: 'main' }) });
+  if (type !== 'playlist') return listing({ type, order, within, seed, role });
   return async (offset, limit) => {
     const { playlists, total } = await rpc('Playlists/List', { public: order === 'public', offset, limit });
     return { rows: playlists.map(({ row }) => row), total };

@@ -38,7 +38,8 @@ export async function itemView({ signal, id }) {
       .filter((other) => other.id !== id)
       .slice(0, 3)
       .map((other) => link(pathOf({ type, id: other.id }), 'strong', other.name));
-  const details = [...links('artist', row.artists), row.date?.slice(0, 4), ...links('genre', row.genres)];
+  const composer = row.composer && `Composed by ${row.composer}`;
+  const details = [...links('artist', row.artists), composer, row.date?.slice(0, 4), ...links('genre', row.genres)];
   const head = hero(row, row.type, details, [
     !isGuest() && row.type !== 'genre' && likeButton(row),
     iconButton('more', 'More', (event) => openMenu(event, row)),
@@ -62,8 +63,13 @@ export async function itemView({ signal, id }) {
     row: (song, index) => songRow(song, { within: row, number: isAlbum ? numbered(song, index) : '' }),
   });
   if (!isAlbum) {
-    const [albums] = await Promise.all([albumShelf('Albums', id, id), songs.start()]);
-    return h('div', 'view', head, albums, section('Songs', null, songs.element), similar);
+    const isArtist = row.type === 'artist';
+    const [albums, appearances] = await Promise.all([
+      albumShelf('Albums', id, id, isArtist ? 'main' : ''),
+      isArtist && albumShelf('Appears on', id, id, 'guest'),
+      songs.start(),
+    ]);
+    return h('div', 'view', head, albums, appearances, section('Songs', null, songs.element), similar);
   }
   const artist = row.artists?.[0];
   return h(
@@ -71,7 +77,7 @@ export async function itemView({ signal, id }) {
     'view',
     head,
     (await songs.start()).element,
-    artist && later(() => albumShelf(`More by ${artist.name}`, artist.id, id)),
+    artist && later(() => albumShelf(`More by ${artist.name}`, artist.id, id, 'main')),
     similar,
   );
 }
@@ -82,13 +88,13 @@ async function words(id) {
   return text && section('Lyrics', null, h('p', { className: 'prose', dir: 'auto' }, text));
 }
 
-/** @param {string} title @param {string} within @param {string} except */
-async function albumShelf(title, within, except) {
-  const { rows } = await catalog('List', { type: 'album', within, order: 'year', limit: 12 });
+/** @param {string} title @param {string} within @param {string} except @param {string} role */
+async function albumShelf(title, within, except, role) {
+  const { rows } = await catalog('List', { type: 'album', within, role, order: 'year', limit: 12 });
   return shelf(
     title,
     rows.filter(({ id }) => id !== except),
-    `/library/albums?within=${encodeURIComponent(within)}`,
+    `/library/albums?within=${encodeURIComponent(within)}${role && `&role=${role}`}`,
   );
 }
 

@@ -1,5 +1,6 @@
 // Uploads with their overall progress. They go on while the user navigates.
 
+import { attachLyrics, fittedCover } from '../../net/beside.js';
 import { upload } from '../../net/upload.js';
 import { mayAdd } from '../../state/adding.js';
 import { currentPath, reload } from '../../state/address.js';
@@ -80,14 +81,19 @@ export async function uploadAll(dropped, toLibrary) {
  */
 async function send(songs, room, signal, progress) {
   const [order, titles] = [new AlbumOrder(), /** @type {string[]} */ ([])];
+  /** By track. @type {Map<string, {folder: string, path: string}>} */
+  const locations = new Map();
   let sentBytes = 0;
-  for (const [index, { file, folder, disc }] of songs.entries()) {
+  for (const [index, { file, path, folder, disc, cover, lyrics }] of songs.entries()) {
     progress(index, sentBytes);
-    const song = await upload(nodes, file, (share) => progress(index, sentBytes + share * file.size), signal).catch(
+    const moved = (/** @type {number} */ share) => progress(index, sentBytes + share * file.size);
+    const song = await upload(nodes, file, moved, signal, await fittedCover(cover)).catch(
       (failure) => void (signal.aborted || report(file.name, failure)),
     );
     if (signal.aborted) break;
     sentBytes += file.size;
+    if (song) locations.set(song.track, { folder: path.split('/').slice(0, -1).join('/'), path });
+    if (song && lyrics) await attachLyrics(nodes, song.track, lyrics).catch((failure) => report(lyrics.name, failure));
     const ready = [
       ...(song ? order.push({ ...song, disc: song.disc || disc }) : []),
       ...(songs[index + 1]?.folder === folder ? [] : order.finish()),
@@ -95,7 +101,7 @@ async function send(songs, room, signal, progress) {
     for (const { track, title } of ready) {
       try {
         if (room && room !== visit.code) throw new Error('you have left the room, so it was not queued');
-        await (room ? enqueue(asRow({ track, title })) : rpc('Library/Keep', { track, folder }));
+        await (room ? enqueue(asRow({ track, title })) : rpc('Library/Keep', { track, ...locations.get(track) }));
         titles.push(title);
       } catch (failure) {
         report(title, failure);
