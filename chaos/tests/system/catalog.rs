@@ -1,8 +1,10 @@
 //! Searching, browsing and queueing from the library, with `jam` and on its screen.
 
+mod albums;
 mod availability;
 mod collection;
 mod files;
+mod forgiving;
 mod guessing;
 mod journey;
 mod lyrics;

@@ -6,12 +6,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use jam_files::cue;
-use jam_files::lyrics::{BYTES_MAX, Line, Lyrics, LyricsError, sidecars};
+use jam_files::lyrics::{BYTES_MAX, Line, Lyrics, LyricsError, sidecars_among};
 use jam_media::SECTORS_PER_SEC;
 use jam_proto::ids::TrackId;
 use jam_proto::wire::v1::AttachLyricsRequest;
 use jam_proto::wire::v1::lyrics_client::LyricsClient;
 
+use super::locate::names_in;
 use crate::net::connection::ClusterConnection;
 use crate::print::text;
 
@@ -26,7 +27,9 @@ pub(crate) struct Sidecar {
 impl Sidecar {
     /// Blocks.
     pub fn beside(song: &Path, track: Option<&cue::Track>) -> Option<Self> {
-        let path = sidecars(song).into_iter().find(|path| path.is_file())?;
+        let path = sidecars_among(song, &names_in(song.parent()?))
+            .into_iter()
+            .find(|path| path.is_file())?;
         let text = read(&path, track).map_err(|error| error.to_string());
         Some(Self { path: text::path(&path), text })
     }

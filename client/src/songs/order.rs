@@ -11,6 +11,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use jam_files::convert::{Convertible, Ffmpeg};
+use jam_files::layout::Implied;
 use jam_files::{cue, names};
 use jam_media::{Details, Limits, Tags};
 
@@ -216,7 +217,12 @@ fn walk(folder: &Path, found: &mut Vec<PathBuf>, unread: &mut Vec<Unread>) -> io
 fn in_tag_order(songs: Vec<(PathBuf, Tags)>) -> Vec<PathBuf> {
     let position = |index: usize| {
         let (path, tags) = &songs[index];
-        let disc = tags.disc_number.or_else(|| names::disc_number(path.parent()?.file_name()?));
+        let in_name =
+            || Some(Implied::by(path.file_name()?.as_ref()).disc).filter(|disc| *disc > 0);
+        let disc = tags
+            .disc_number
+            .or_else(|| names::disc_number(path.parent()?.file_name()?))
+            .or_else(in_name);
         // A disc without a number is the only one; a track without one comes after those that have one.
         (disc.unwrap_or(1), tags.track_number.unwrap_or(u32::MAX))
     };

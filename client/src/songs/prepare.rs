@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use jam_files::convert::{Convertible, Ffmpeg, explain};
 use jam_files::location::is_web_address;
-use jam_files::{cue, names};
+use jam_files::{covers, cue, layout, names};
 use jam_media::{Details, Header, Limits, Refusal, Source};
 use jam_proto::convert::cut_tag;
 use jam_proto::error_code::ErrorCode;
@@ -82,11 +82,15 @@ impl Preparer {
                 check_offer(original, before.size(), refusal)?;
             }
         }
-        let cover = match (header.as_ref().map(|header| header.has_cover), track) {
-            (Ok(false), _) => {
-                self.cover(original.parent().unwrap_or(original), || cover_beside(original))
+        let cover = match (&header, track) {
+            (Ok(Header { has_cover: false, details, .. }), _) => {
+                own_picture(original).or_else(|| {
+                    self.cover(original.parent().unwrap_or(original), || {
+                        cover_beside(original, details)
+                    })
+                })
             }
-            (Ok(true), Some(_)) => {
+            (Ok(_), Some(_)) => {
                 self.cover(original, || fitted(jam_media::cover(&path).ok()??.bytes.into_vec()))
             }
             _ => None,
@@ -187,23 +191,34 @@ fn titled(mut details: Details, file_name: &str) -> Details {
     details
 }
 
-/// The best picture in the song's folder, or above its disc folder.
-fn cover_beside(song: &Path) -> Option<Bytes> {
-    let song = std::path::absolute(song).ok()?;
-    let folders = [song.parent()?, names::album_folder(&song)];
-    folders.into_iter().find_map(|folder| {
-        let ranked = names_in(folder)
-            .into_iter()
-            .filter_map(|name| Some((names::cover_rank(&name)?, folder.join(name))));
-        let mut pictures: Vec<_> = ranked.collect();
-        pictures.sort();
-        pictures.into_iter().find_map(|(_, path)| {
-            fs::metadata(&path)
-                .ok()
-                .filter(|file| file.is_file() && file.len() <= names::PICTURE_BYTES_MAX)?;
-            fitted(fs::read(&path).ok()?)
-        })
-    })
+/// The picture that has the song's name.
+fn own_picture(song: &Path) -> Option<Bytes> {
+    let (stem, all) = (names::stem_key(song.file_name()?), names_in(song.parent()?));
+    let own = all.iter().filter(|name| names::is_picture(name) && names::stem_key(name) == stem);
+    read_picture(song.with_file_name(own.min()?))
+}
+
+/// The cover of the song's folder.
+fn cover_beside(song: &Path, tags: &Details) -> Option<Bytes> {
+    let folder = song.parent()?.join(".").canonicalize().ok()?;
+    let is_disc = folder.file_name().and_then(names::disc_number).is_some()
+        || layout::is_within_album(&folder, &tags.album, &tags.artist);
+    // The only picture in a home folder is no cover.
+    let is_home = std::env::home_dir().is_some_and(|home| home == folder);
+    let mut list = |folder: &Path| -> covers::Listing {
+        let mut all = names_in(folder);
+        all.retain(|name| {
+            !names::is_litter(name) && (!is_home || names::cover_rank(name).is_some())
+        });
+        all.sort_by(|one, other| names::natural_order(one, other));
+        all.into_iter().partition(|name| !folder.join(name).is_dir())
+    };
+    covers::of_folder(&folder, is_disc, &mut list).into_iter().find_map(read_picture)
+}
+
+fn read_picture(path: PathBuf) -> Option<Bytes> {
+    fs::metadata(&path).ok().filter(|it| it.is_file() && it.len() <= names::PICTURE_BYTES_MAX)?;
+    fitted(fs::read(&path).ok()?)
 }
 
 /// The picture, small enough for one message.

@@ -1,5 +1,6 @@
 //! `jam search`, `songs`, `albums`, `artists` and `genres`.
 
+use jam_proto::library::{Group, GroupKind};
 use jam_proto::wire::v1::{ListRequest, Listing};
 
 use crate::cli::{ListArgs, Options, SearchArgs};
@@ -15,8 +16,13 @@ pub(super) async fn search(
 ) -> Result<(), Failure> {
     let mut catalog = Catalog::open(options).await?;
     let (words, kind) = (args.words.join(" "), args.kind.as_deref().unwrap_or_default());
-    let page = async |offset, limit| catalog.search(&words, kind, offset, limit).await;
-    show_pages(args.offset, args.limit, page, "no matches; try fewer words", output).await
+    // Scripts get the further types only if they ask.
+    let types: (&str, &[&str]) = match (kind, output.is_json()) {
+        ("all", _) | ("", false) => ("", &["genre", "podcast"]),
+        _ => (kind, &[]),
+    };
+    let page = async |offset, limit| catalog.search_widely(&words, types, offset, limit).await;
+    show_pages(args.offset, args.limit, page, "no matches; try other words", output).await
 }
 
 pub(super) async fn list(
@@ -34,9 +40,40 @@ pub(super) async fn list(
         }
     }
     let none = format!("no {kind}s; `jamd --music DIR` and `jam library add` fill the library");
-    let page =
-        async |offset, limit| catalog.list(ListRequest { offset, limit, ..request.clone() }).await;
-    show_pages(args.offset, args.limit.unwrap_or(u32::MAX), page, &none, output).await
+    let is_plain = args.role.is_none() && !output.is_json();
+    let is_paged = args.offset > 0 || args.limit.is_some();
+    let roles = match (kind, Group::parse(&request.within).map(|group| group.kind)) {
+        ("artist", None | Some(GroupKind::Genre)) if is_plain => vec!["main"],
+        ("album", Some(GroupKind::Artist)) if is_plain && !is_paged => {
+            let mut first_of = async |role: &str| {
+                let first = ListRequest { role: role.to_owned(), limit: 1, ..request.clone() };
+                catalog.list(first).await.map(|listing| listing.rows)
+            };
+            match (first_of("main").await?, first_of("guest").await?) {
+                // An older node ignores the role.
+                (main, guest) if guest.is_empty() || main == guest => vec![""],
+                (main, _) if main.is_empty() => vec!["guest"],
+                _ => vec!["main", "guest"],
+            }
+        }
+        _ => vec![args.role.as_deref().filter(|role| *role != "all").unwrap_or_default()],
+    };
+    for role in roles {
+        if is_plain && role == "guest" {
+            output.line("Appears on:".to_owned());
+        }
+        request.role = role.to_owned();
+        let none = match role {
+            "" => none.clone(),
+            "main" if is_plain => format!("{none}, and `--role all` includes guests"),
+            _ => format!("no {kind}s in this role; `--role all` lists all"),
+        };
+        let page = async |offset, limit| {
+            catalog.list(ListRequest { offset, limit, ..request.clone() }).await
+        };
+        show_pages(args.offset, args.limit.unwrap_or(u32::MAX), page, &none, output).await?;
+    }
+    Ok(())
 }
 
 /// Prints each page as it arrives.

@@ -5,8 +5,11 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use jam_files::layout::Implied;
+use jam_files::names;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::{KeepRequest, Row};
 
@@ -25,13 +28,15 @@ use crate::songs::upload::upload;
 
 /// Between attempts while a rate limit outlasts the deadline.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
+const LEVEL_PAUSE: Duration = Duration::from_millis(250);
+const LEVEL_ATTEMPTS: usize = 8;
 
 pub(super) async fn add(
     options: &Options,
     paths: &[PathBuf],
     output: Output,
 ) -> Result<(), Failure> {
-    let mut cluster = options.find().await?;
+    let mut cluster = connect(options).await?;
     cluster.allow_slow_answers();
     let plan = Plan::of(paths)?;
     tell_skipped(options, &plan, output);
@@ -41,9 +46,14 @@ pub(super) async fn add(
         let mut bar = progress.file(&plan, index);
         let kept = match send(options, &mut cluster, &mut preparer, (&plan, index), &mut bar).await
         {
-            Ok((id, sent)) => keep(options, &mut cluster, id.to_string(), folder_of(path))
-                .await
-                .map(|row| (row, sent)),
+            Ok((id, sent)) => keep(
+                options,
+                &mut cluster,
+                id.to_string(),
+                (folder_of(path), naming_path(path, paths)),
+            )
+            .await
+            .map(|row| (row, sent)),
             Err(failure) => Err(failure),
         };
         bar.end();
@@ -91,10 +101,22 @@ pub(super) async fn share(
         tracks.push(track);
     }
     for track in tracks {
-        let row = keep(options, &mut catalog.cluster, track, String::new()).await?;
+        let row = keep(options, &mut catalog.cluster, track, Default::default()).await?;
         output.show(|| rows::json(&row), || format!("{}  {}", row.id, rows::name(&row)));
     }
     Ok(())
+}
+
+/// A cluster that was just founded has not raised its feature level yet, and no cover would be sent to it.
+async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
+    for _ in 0..LEVEL_ATTEMPTS {
+        let cluster = options.find().await?;
+        if cluster.status().level > FeatureLevel::FIRST.0 {
+            return Ok(cluster);
+        }
+        tokio::time::sleep(LEVEL_PAUSE).await;
+    }
+    options.find().await
 }
 
 /// The track of a planned file, and the bytes that had to be sent.
@@ -132,9 +154,9 @@ async fn keep(
     options: &Options,
     cluster: &mut ClusterConnection,
     track: String,
-    folder: String,
+    (folder, path): (String, String),
 ) -> Result<Row, Failure> {
-    let request = KeepRequest { track, folder, user: options.user()? };
+    let request = KeepRequest { track, folder, path, user: options.user()? };
     let mut maybe_applied = false;
     loop {
         cluster.extend(options.deadline);
@@ -155,6 +177,18 @@ async fn keep(
 fn folder_of(song: &Path) -> String {
     let folder = song.parent().and_then(|folder| folder.join(".").canonicalize().ok());
     text::path(&folder.unwrap_or_default())
+}
+
+/// The end of a song's path that may name its artist and album. The folders of a single file count only if it has a track number.
+fn naming_path(song: &Path, named: &[PathBuf]) -> String {
+    let folder = song.parent().and_then(|it| it.join(".").canonicalize().ok()).unwrap_or_default();
+    let roots = [std::env::home_dir(), Some(std::env::temp_dir())];
+    let below = roots.iter().flatten().find_map(|root| folder.strip_prefix(root).ok());
+    let name = song.file_name().unwrap_or_default();
+    // Otherwise the root and a folder such as `mnt` are left out.
+    let path = below.map_or_else(|| folder.iter().skip(2).collect(), Path::to_owned).join(name);
+    let is_single = named.iter().any(|it| it == song) && Implied::by(&path).number == 0;
+    names::display(if is_single { name } else { path.as_os_str() })
 }
 
 fn show(row: &Row, bytes_sent: u64, output: Output) {

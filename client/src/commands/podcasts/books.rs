@@ -1,15 +1,17 @@
 //! `jam podcast add`: audiobooks from this machine's files.
 
+mod grouping;
+
 use std::path::{Path, PathBuf};
 
 use futures_util::FutureExt;
 use jam_files::convert::{Convertible, Ffmpeg};
 use jam_media::{Header, Limits};
-use jam_podcasts::key;
 use jam_podcasts::split::{self, PART_MS_MAX, Part};
 use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::wire::v1::NewEpisode;
 
+use self::grouping::BookFile;
 use super::index::wire_chapters;
 use super::service::{Service, blocking, failure};
 use super::transfer;
@@ -20,8 +22,6 @@ use crate::songs::order::Plan;
 use crate::songs::prepare::unsupported;
 
 const LIMITS: Limits = Limits { secs_max: 100 * 3600 };
-/// The numbers that one file's parts may take. A part lasts an hour at least.
-const PARTS_MAX: u32 = 128;
 
 pub(super) async fn add(
     service: &mut Service<'_>,
@@ -37,72 +37,46 @@ pub(super) async fn add(
     tell_skipped(service.options, &plan, service.output);
     // A cue sheet names its file once for each track.
     plan.files.dedup();
-    for (index, path) in plan.files.iter().enumerate() {
-        let file = BookFile { path, index: index as u32, is_alone: paths == [path.clone()] };
-        if let Err(failure) = file.add(service, title.as_deref()).boxed_local().await {
-            service.skip(&text::path(path), failure)?;
+    let mut files = Vec::new();
+    for path in plan.files {
+        let (named, is_alone) = (path.clone(), paths == [path.clone()]);
+        let read = move || {
+            inspect(&path).map(|(header, parts)| BookFile::new(path, header, parts, is_alone))
+        };
+        match blocking(read).await {
+            Ok(file) => files.push(file),
+            Err(failure) => service.skip(&text::path(&named), failure)?,
+        }
+    }
+    let known = service.list("").await?;
+    for (file, whole) in grouping::episodes(files, title.as_deref(), &known) {
+        if let Err(failure) = add_file(service, &file, whole).boxed_local().await {
+            service.skip(&text::path(&file.path), failure)?;
         }
     }
     service.outcome()
 }
 
-struct BookFile<'a> {
-    path: &'a Path,
-    /// Among the files of the command.
-    index: u32,
-    /// The command names just this file.
-    is_alone: bool,
-}
-
-impl BookFile<'_> {
-    async fn add(&self, service: &mut Service<'_>, title: Option<&str>) -> Result<(), Failure> {
-        let path = self.path.to_owned();
-        let (header, parts) = blocking(move || inspect(&path)).await?;
-        let (whole, count) = (self.episode(header, title), parts.len());
-        for (index, part) in parts.into_iter().enumerate() {
-            let mut new = NewEpisode { chapters: wire_chapters(&part.chapters), ..whole.clone() };
-            let mut cut = None;
-            if count > 1 {
-                new.title = format!("{}, part {} of {count}", whole.title, index + 1);
-                (new.key, new.number) =
-                    (key(&[&whole.key, &new.title]), whole.number + index as u32);
-                let (book, is_last) = (self.path.to_owned(), index + 1 == count);
-                cut = Some(
-                    blocking(move || split::cut(&book, &part, is_last).map_err(failure)).await?,
-                );
-            }
-            let path = cut.as_ref().map_or(self.path, |cut| cut.path.as_path());
-            let kept = transfer::keep(service, path, new).await?;
-            service.output.show(|| kept.json(), || text::table(&[kept.cells()]));
+async fn add_file(
+    service: &mut Service<'_>,
+    file: &BookFile,
+    whole: NewEpisode,
+) -> Result<(), Failure> {
+    let count = file.parts.len();
+    for (index, part) in file.parts.iter().cloned().enumerate() {
+        let mut new = NewEpisode { chapters: wire_chapters(&part.chapters), ..whole.clone() };
+        let mut cut = None;
+        if count > 1 {
+            (new.title, new.key) = grouping::part(&whole.title, &whole.key, index, count);
+            new.number += index as u32;
+            let (book, is_last) = (file.path.clone(), index + 1 == count);
+            cut = Some(blocking(move || split::cut(&book, &part, is_last).map_err(failure)).await?);
         }
-        Ok(())
+        let path = cut.as_ref().map_or(file.path.as_path(), |cut| cut.path.as_path());
+        let kept = transfer::keep(service, path, new).await?;
+        service.output.show(|| kept.json(), || text::table(&[kept.cells()]));
     }
-
-    fn episode(&self, header: Header, book: Option<&str>) -> NewEpisode {
-        let (tags, path) = (header.details, self.path.canonicalize().unwrap_or_default());
-        let name =
-            |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let or = |tag: String, other: String| if tag.is_empty() { other } else { tag };
-        let title = or(tags.title, jam_media::title_from_file_name(&name(self.path)));
-        let is_whole =
-            self.is_alone || path.extension().is_some_and(|it| it.eq_ignore_ascii_case("m4b"));
-        let untagged =
-            if is_whole { title.clone() } else { name(jam_files::names::album_folder(&path)) };
-        let show = book.map_or_else(|| or(tags.album, untagged), str::to_owned);
-        // The artist is left out, since it may be the narrator of one part.
-        let show_key = key(&["book", &show, if book.is_some() { "" } else { &tags.album_artist }]);
-        let order = if self.is_alone { tags.number.clamp(1, 10_000) - 1 } else { self.index };
-        NewEpisode {
-            key: key(&[&show_key, &title, &header.fingerprint.to_string()]),
-            show_key,
-            show,
-            author: or(tags.album_artist, tags.artist),
-            title,
-            book: true,
-            number: order * PARTS_MAX + 1,
-            ..NewEpisode::default()
-        }
-    }
+    Ok(())
 }
 
 /// A file's tags, and the parts in which it is uploaded. Blocks.

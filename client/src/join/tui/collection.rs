@@ -50,6 +50,8 @@ pub(super) enum Line {
     /// With a remark in place of its album.
     Noted(Row, String),
     Link(&'static str, Collection),
+    /// Leads to the albums that the artist with this id appears on, or without one to the artists who have no album.
+    Guests(String),
 }
 
 /// What a page is asked with.

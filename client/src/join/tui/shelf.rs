@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_proto::library::{Group, GroupKind};
 use jam_proto::wire::v1::catalog_client::CatalogClient;
 use jam_proto::wire::v1::{ListRequest, Row, SearchRequest};
 use tokio::sync::Mutex;
@@ -27,6 +28,8 @@ pub(super) enum Shelf {
     Search(String),
     Own(Collection),
     Recommended(Recommended),
+    /// As in [`Line::Guests`].
+    Guests(String),
     /// As in [`ListRequest`].
     List {
         kind: &'static str,
@@ -133,16 +136,46 @@ impl ShelfReader {
                 return Ok((lines.len() as u32, lines));
             }
             Shelf::Search(words) => {
+                let also = ["genre", "podcast"].map(str::to_owned).into();
+                let (r#type, close) = (String::new(), Some(true));
                 let request =
-                    SearchRequest { words, room, offset, limit, user, r#type: String::new() };
+                    SearchRequest { words, r#type, room, offset, limit, user, also, close };
                 catalog.search(request).await?.into_inner()
             }
+            Shelf::Guests(within) => {
+                let (kind, order) =
+                    if within.is_empty() { ("artist", "name") } else { ("album", "year") };
+                let [r#type, order, role] = [kind, order, "guest"].map(str::to_owned);
+                let request =
+                    ListRequest { r#type, within, order, role, room, offset, limit, seed: 0 };
+                catalog.list(request).await?.into_inner()
+            }
             Shelf::List { kind, within, order } => {
+                let is_of_artist =
+                    Group::parse(&within).is_some_and(|it| it.kind == GroupKind::Artist);
                 let (r#type, order) = (kind.to_owned(), order.to_owned());
-                let request = ListRequest { r#type, within, order, room, offset, limit, seed: 0 };
+                let page = ListRequest { room, offset, limit, ..Default::default() };
+                let request = ListRequest { r#type, within, order, ..page };
+                if kind == "artist" || kind == "album" && is_of_artist {
+                    return main_page(&node, request).await;
+                }
                 catalog.list(request).await?.into_inner()
             }
         };
         Ok((listing.total, listing.rows.into_iter().map(Line::Row).collect()))
     }
+}
+
+/// A page of album artists, or of an artist's own albums. A last line leads to the others, if there are any.
+async fn main_page(node: &NodeClient, request: ListRequest) -> Result<ShelfPage, Status> {
+    let mut catalog = node.service(CatalogClient::new);
+    let main = ListRequest { role: "main".to_owned(), ..request.clone() };
+    let all = ListRequest { limit: 1, ..request.clone() };
+    let main = catalog.list(main).await?.into_inner();
+    let has_guests = catalog.list(all).await?.into_inner().total > main.total;
+    let mut lines: Vec<_> = main.rows.into_iter().map(Line::Row).collect();
+    if has_guests && lines.len() < PAGE_ROWS {
+        lines.push(Line::Guests(request.within));
+    }
+    Ok((main.total + u32::from(has_guests), lines))
 }

@@ -220,6 +220,10 @@ fn line_item(line: Line, songs: &Picker) -> Item {
             Item { content: Content::Entry(entry, row.clone().into()), ..Item::row(row) }
         }
         Line::Noted(row, album) => Item { album, ..Item::row(row) },
+        Line::Guests(artist) if artist.is_empty() => {
+            Item::shelf(("Other artists", Shelf::Guests(artist)))
+        }
+        Line::Guests(artist) => Item::shelf(("Appears on", Shelf::Guests(artist))),
         Line::Link(name, own) => Item::shelf((name, Shelf::Own(own))),
     }
 }
