@@ -1,6 +1,7 @@
 //! What `jam` prints: text, JSON, templates and its log.
 
 pub(crate) mod colour;
+pub(crate) mod dates;
 pub(crate) mod episodes;
 pub mod fields;
 pub(crate) mod log;

@@ -7,12 +7,13 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use jam_certs::{Authority, Contents, Issued, NotMade, PemPair, certificates, day};
+use jam_certs::{Authority, Contents, Issued, NotMade, PemPair, certificates};
 use jam_proto::limits::PLACE_MAX;
 use serde_json::json;
 
 use crate::cli::CertsArgs;
 use crate::error::Failure;
+use crate::print::dates::day;
 use crate::print::output::Output;
 
 /// A file for everybody, and one for its owner alone.

@@ -5,7 +5,7 @@ mod update;
 
 use std::convert::Infallible;
 use std::fs::{File, TryLockError};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::LeaseRequest;
@@ -19,6 +19,7 @@ use crate::net::connection::ClusterConnection;
 use crate::offline::ledger::Ledger;
 use crate::offline::lists::{List, Lists};
 use crate::offline::store::Store;
+use crate::print::dates::day;
 use crate::print::text;
 pub(super) use listen::listen;
 
@@ -178,11 +179,6 @@ fn summary(store: &Store, list: &List) -> (Value, String) {
     let (title, songs, bytes) =
         (text::clean(&list.title), text::count(songs, "song"), text::bytes(bytes));
     (object, format!("{title}: {here} of {songs}, {bytes}, {quality}"))
-}
-
-fn day(unix: i64) -> String {
-    let time = UNIX_EPOCH + Duration::from_secs(unix.unsigned_abs());
-    humantime::format_rfc3339_seconds(time).to_string().chars().take(10).collect()
 }
 
 fn no_downloads() -> Failure {

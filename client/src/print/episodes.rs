@@ -1,11 +1,9 @@
 //! Episodes and chapters as text.
 
-use std::time::{Duration, UNIX_EPOCH};
-
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::{Chapter, Episode, PodcastShow};
 
-use super::text;
+use super::{dates, text};
 
 /// How far the user has heard it.
 pub(crate) fn progress(episode: &Episode) -> String {
@@ -19,8 +17,7 @@ pub(crate) fn progress(episode: &Episode) -> String {
 /// `YYYY-MM-DD`, or nothing if it is unknown.
 pub(crate) fn date(episode: &Episode) -> String {
     let Ok(unix @ 1..) = u32::try_from(episode.published_unix) else { return String::new() };
-    let time = UNIX_EPOCH + Duration::from_secs(unix.into());
-    humantime::format_rfc3339_seconds(time).to_string()[..10].to_owned()
+    dates::day(unix.into())
 }
 
 /// What a show has.

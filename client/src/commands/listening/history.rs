@@ -1,9 +1,10 @@
 //! `jam recent`, `jam stats`, `jam friends`, `jam privacy`, and the history's part of `jam me export`.
 
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{self as wire, Row};
+use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
 use crate::cli::Options;
@@ -11,7 +12,7 @@ use crate::cli::target::Target;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::print::output::Output;
-use crate::print::{speakers, text};
+use crate::print::{dates, speakers, text};
 
 pub(super) async fn recent(
     options: &Options,
@@ -45,7 +46,7 @@ pub(super) async fn recent(
                 true => play.room_name.clone(),
                 false => text::count(play.listeners as usize, "listener"),
             };
-            vec![minute(play.played_unix), title(&play.song), place]
+            vec![dates::minute(play.played_unix), title(&play.song), place]
         },
     );
     if plays.is_empty() {
@@ -59,6 +60,7 @@ pub(super) const NO_PLAYS: &str = "there are no plays; a song counts once it was
 pub(super) async fn stats(
     options: &Options,
     (from_unix, to_unix): (i64, i64),
+    zone: &TimeZone,
     limit: u32,
 ) -> Result<(), Failure> {
     let asked = wire::PlayStatsRequest { from_unix, to_unix, limit, user: options.user()? };
@@ -67,6 +69,7 @@ pub(super) async fn stats(
         .ask("the statistics", async |node, _| node.plays().stats(asked.clone()).await)
         .await?;
     let count = |plays: u64| text::count(plays as usize, "play");
+    let minute = |unix| dates::minute_in(unix, zone);
     let period = match (from_unix, to_unix) {
         (0, 0) => "All time".to_owned(),
         (from, 0) => format!("Since {}", minute(from)),
@@ -208,16 +211,6 @@ pub(super) fn remark_months(output: Output, months: &[String]) {
 pub(super) fn with_months(mut object: Value, months: &[String]) -> Value {
     object["monthly_counts"] = json!(months);
     object
-}
-
-/// `2026-12-25T18:30:00Z`
-pub(super) fn timestamp(unix: i64) -> String {
-    let since = Duration::from_secs(unix.clamp(0, u32::MAX.into()).unsigned_abs());
-    humantime::format_rfc3339_seconds(UNIX_EPOCH + since).to_string()
-}
-
-pub(super) fn minute(unix: i64) -> String {
-    timestamp(unix)[..16].replace('T', " ") + " UTC"
 }
 
 fn title(row: &Option<Row>) -> String {

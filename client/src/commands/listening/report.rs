@@ -1,12 +1,13 @@
 //! `jam report plays`: a set list or the split of a pool, as a table, JSON or CSV.
 
 use jam_proto::wire::v1::{self as wire, PlayLine, PoolShare};
+use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
-use super::history::{NO_PLAYS, connect, minute, remark_months, show_rows, timestamp, with_months};
+use super::history::{NO_PLAYS, connect, remark_months, show_rows, with_months};
 use crate::cli::{Options, ReportArgs};
 use crate::error::Failure;
-use crate::print::text;
+use crate::print::{dates, text};
 
 const LINE_COLUMNS: [&str; 11] = [
     "played",
@@ -38,6 +39,9 @@ pub(super) async fn plays(options: &Options, args: ReportArgs) -> Result<(), Fai
     };
     let wire::PlayReport { lines, shares, months } =
         cluster.ask("the report", async |node, _| node.plays().report(asked.clone()).await).await?;
+    let shown_in = args.period.shown_in();
+    let line_cells = |line| line_cells(line, args.period.time_zone.as_ref());
+    let table_cells = |line: &PlayLine| table_cells(line, &shown_in);
     match (args.csv, args.pool) {
         (true, None) => output.line(to_csv(&LINE_COLUMNS, lines.iter().map(line_cells))?),
         (true, Some(_)) => output.line(to_csv(&SHARE_COLUMNS, shares.iter().map(share_cells))?),
@@ -65,9 +69,9 @@ fn line_json(line: &PlayLine) -> Value {
     object
 }
 
-fn line_cells(line: &PlayLine) -> Vec<String> {
+fn line_cells(line: &PlayLine, zone: Option<&TimeZone>) -> Vec<String> {
     let (played, kind) = match line.month.is_empty() {
-        true => (timestamp(line.played_unix), "play"),
+        true => (dates::timestamp(line.played_unix, zone), "play"),
         false => (line.month.clone(), "monthly count"),
     };
     let texts =
@@ -77,9 +81,13 @@ fn line_cells(line: &PlayLine) -> Vec<String> {
     texts.into_iter().cloned().chain(numbers).chain([kind.to_owned()]).collect()
 }
 
-fn table_cells(line: &PlayLine) -> Vec<String> {
+fn table_cells(line: &PlayLine, zone: &TimeZone) -> Vec<String> {
     vec![
-        if line.month.is_empty() { minute(line.played_unix) } else { line.month.clone() },
+        if line.month.is_empty() {
+            dates::minute_in(line.played_unix, zone)
+        } else {
+            line.month.clone()
+        },
         line.room_name.clone(),
         text::song(&line.title, &line.artist),
         line.isrc.clone(),

@@ -6,14 +6,16 @@ use jam_proto::wire::v1::forget_request::Who;
 use jam_proto::wire::v1::{
     Device, ForgetRequest, LogOutRequest, MeReply, MeRequest, RenameRequest, SetPasswordRequest,
 };
+use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
-use super::calls::{ask, change, day, is_id, only, person_json, person_text, short, show_all};
+use super::calls::{ask, change, is_id, only, person_json, person_text, short, show_all};
 use super::invites;
 use super::prompt::{Passwords, confirm};
 use crate::cli::{DeviceArgs, Options};
 use crate::error::Failure;
 use crate::net::login::Login;
+use crate::print::dates::zoned;
 use crate::print::text;
 
 pub(super) async fn whoami(options: &Options) -> Result<(), Failure> {
@@ -147,7 +149,8 @@ pub(super) async fn devices(options: &Options) -> Result<(), Failure> {
         let seen = if device.is_this {
             "this device".to_owned()
         } else {
-            format!("last seen {}", day(device.seen_unix))
+            // The node tells only the day, in UTC.
+            format!("last seen {}", zoned(device.seen_unix, &TimeZone::UTC).date())
         };
         vec![short(&device.id), device.name.clone(), seen]
     });

@@ -6,12 +6,13 @@ use jam_proto::wire::v1::{AppPassword, AppPasswordsReply, AppPasswordsRequest};
 use serde_json::{Value, json};
 use tonic::{Response, Status};
 
-use super::calls::{day, show_all};
+use super::calls::show_all;
 use super::invites::address_for_guests;
 use crate::cli::{AppPasswordVerb, Options};
 use crate::commands::once;
 use crate::error::Failure;
 use crate::net::connection::{ClusterConnection, NodeClient};
+use crate::print::dates::day;
 use crate::print::text;
 
 pub(in crate::commands) async fn run(

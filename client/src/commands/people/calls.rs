@@ -1,7 +1,5 @@
 //! What the commands about people share: calls of the `Accounts` service, and how their answers are shown.
 
-use std::time::{Duration, UNIX_EPOCH};
-
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::Person;
 use jam_proto::wire::v1::accounts_client::AccountsClient;
@@ -12,9 +10,6 @@ use crate::cli::Options;
 use crate::error::Failure;
 use crate::net::connection::Signed;
 use crate::print::text;
-
-/// The last second that has a date of four digits.
-const UNIX_MAX: i64 = 253_402_300_799;
 
 /// A question, at any of the servers that were given: an admin token counts at one of them only.
 pub(in crate::commands) async fn ask<T>(
@@ -61,17 +56,6 @@ pub(super) fn short(id: &[u8]) -> String {
 /// Whether a word is an id, or as much of it as [`short`] shows. Less might be a name, such as `ada`.
 pub(super) fn is_id(word: &str, id: &[u8]) -> bool {
     word.starts_with(&short(id)) && hex::encode(id).starts_with(word)
-}
-
-/// `2026-12-25`
-pub(super) fn day(unix: i64) -> String {
-    minute(unix)[..10].to_owned()
-}
-
-/// `2026-12-25 18:30 UTC`
-pub(super) fn minute(unix: i64) -> String {
-    let time = UNIX_EPOCH + Duration::from_secs(unix.clamp(0, UNIX_MAX).unsigned_abs());
-    humantime::format_rfc3339_seconds(time).to_string()[..16].replace('T', " ") + " UTC"
 }
 
 pub(super) fn person_json(person: &Person) -> Value {

@@ -6,6 +6,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use jam_proto::ids::check_text;
 use jam_proto::limits::USER_NAME_BYTES_MAX;
 use jam_proto::plays::Month;
+use jiff::tz::TimeZone;
+
+use crate::print::dates::{local, zoned};
 
 const DAY_SECS: i64 = 24 * 3600;
 /// What a date leaves out is taken from this.
@@ -43,11 +46,39 @@ pub(super) fn cents(text: &str) -> Result<u64, String> {
     })
 }
 
-/// The seconds of Unix time that a date stands for.
-pub(super) fn when(text: &str) -> Result<Range<i64>, String> {
-    when_at(text, unix(SystemTime::now())).ok_or_else(|| {
+pub(super) fn time_zone(text: &str) -> Result<TimeZone, String> {
+    match text {
+        "local" => Ok(local()),
+        name => TimeZone::get(name).map_err(|_| {
+            "must be `local`, or a name from this system's tzdata, such as Europe/Berlin".into()
+        }),
+    }
+}
+
+/// Validates a date. Its meaning depends on another flag, so [`range`] reads it later.
+pub(super) fn when(text: &str) -> Result<String, String> {
+    range(text, &TimeZone::UTC).map(|_| text.to_owned()).ok_or_else(|| {
         "must be a date from 1970 on, such as 2026-12-24, 2026-12 or 2026-12-24T20:00 (UTC), or a time ago, such as 7d".into()
     })
+}
+
+/// The seconds of Unix time that a date stands for.
+pub(super) fn range(text: &str, zone: &TimeZone) -> Option<Range<i64>> {
+    when_in(text, unix(SystemTime::now()), zone)
+}
+
+fn when_in(text: &str, now: i64, zone: &TimeZone) -> Option<Range<i64>> {
+    let is_relative = text == "now" || humantime::parse_duration(text).is_ok();
+    if is_relative || text.ends_with('Z') || text.ends_with("+00:00") {
+        return when_at(text, now);
+    }
+    // Each end has its own offset, since the clocks may change in between.
+    let civil = when_at(text, now + i64::from(zoned(now, zone).offset().seconds()))?;
+    let [start, end] = [civil.start, civil.end].map(|secs| {
+        let instant = zone.to_timestamp(zoned(secs, &TimeZone::UTC).datetime());
+        instant.map_or(secs, |it| it.as_second().max(0))
+    });
+    Some(start..end.max(start + 1))
 }
 
 fn when_at(text: &str, now: i64) -> Option<Range<i64>> {
@@ -98,6 +129,26 @@ mod tests {
             ["", "2026-02-30", "2026-1", "24.12.2026", "2026-12-31T23:00:00+02:00", "２０２６"]
         {
             assert_eq!(when_at(text, new_year), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_date_in_a_zone_follows_its_clocks() {
+        let zone = TimeZone::posix("PST8PDT,M3.2.0,M11.1.0").expect("a zone");
+        let utc = |text| date(text).expect("a date").start;
+        for (text, from, secs) in [
+            ("today", "2026-12-31T08:00", DAY_SECS),
+            ("2026-03-08", "2026-03-08T08:00", 23 * 3600),
+            ("2026-11-01", "2026-11-01T07:00", 25 * 3600),
+            ("2026-07-01T20:00", "2026-07-02T03:00", 1),
+            ("2026-07-01T20:00Z", "2026-07-01T20:00", 1),
+            ("1h", "2026-12-31T23:00", 1),
+        ] {
+            assert_eq!(
+                when_in(text, utc("2027"), &zone),
+                Some(utc(from)..utc(from) + secs),
+                "{text}"
+            );
         }
     }
 
