@@ -43,7 +43,7 @@ impl Plays {
         let mut all: Vec<Named<'_>> = rooms
             .flat_map(|(code, room)| room.histories.iter().map(move |(key, it)| (code, key, &**it)))
             .collect();
-        let before_unix = Month(Month::of(now_unix).0.saturating_sub(MONTHS_KEPT)).start_unix();
+        let before_unix = kept_from_unix(now_unix);
         let is_old = |it: &&Named<'_>| it.2.plays.iter().any(|it| before_unix > it.at_unix.into());
         let mut due: Vec<_> =
             all.iter().filter(is_old).map(|it| FoldPlays { before_unix, ..fold_of(it) }).collect();
@@ -71,6 +71,13 @@ impl Plays {
         due
     }
 
+    /// Whether some play is past its age on this date.
+    pub fn has_old(&self, now_unix: i64) -> bool {
+        let (before_unix, rooms) = (kept_from_unix(now_unix), self.rooms.values());
+        let mut plays = rooms.flat_map(|room| room.histories()).flat_map(|history| &history.plays);
+        plays.any(|play| before_unix > play.at_unix.into())
+    }
+
     pub(crate) fn fold(&mut self, fold: &FoldPlays) -> Result<(), Malformed> {
         let (code, key) = (read_room(&fold.room)?, read_key(fold.listener.as_ref())?);
         self.edit(&code, &key, |history| history.fold(fold.before_unix, Month(fold.first_month)));
@@ -79,6 +86,10 @@ impl Plays {
         }
         Ok(())
     }
+}
+
+fn kept_from_unix(now_unix: i64) -> i64 {
+    Month(Month::of(now_unix).0.saturating_sub(MONTHS_KEPT)).start_unix()
 }
 
 /// The histories to trim for a cap. Those below half the size of the largest wait for a later round.

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use jam_proto::ids::RoomCode;
-use jam_proto::library::ItemId;
+use jam_proto::library::{Item, ItemId};
 use jam_proto::people::Denial;
 use jam_proto::plays::split;
 use jam_proto::rules::Role;
@@ -23,6 +23,7 @@ impl Reader {
             (period(asked.from_unix, asked.to_unix)?, self.reported(&asked.room)?);
         let all = codes.iter().flat_map(|code| self.in_room(code));
         let mut heard: Vec<_> = all.filter(|(_, play)| play.is_within(&period)).collect();
+        heard.retain(|(_, play)| !self.is_private_episode(play.item));
         let mut report = PlayReport { months: months(&heard), ..PlayReport::default() };
         if let Some(cents) = asked.pool_cents {
             report.shares = self.shares(&heard, cents);
@@ -62,6 +63,20 @@ impl Reader {
             return Err(Denial::NeedsRole(Role::Owner).into());
         }
         Ok(codes)
+    }
+
+    /// Also one that its owner has removed since. Spoken items of the shared library have no key.
+    fn is_private_episode(&self, id: ItemId) -> bool {
+        let library = self.state.library();
+        let Some(item) = library.item(id).filter(|it| it.is_hidden && it.source.is_none()) else {
+            return false;
+        };
+        let is_episode = |item: &Item| {
+            library.is_spoken(item.id) && item.details().spoken.is_some_and(|it| it.key != 0)
+        };
+        // A file that was heard before it became an episode has a second item, which gets the plays.
+        is_episode(item)
+            || item.track.is_some_and(|track| library.items_of(track).any(|it| is_episode(it)))
     }
 
     fn shares(&self, heard: &[Heard<'_>], cents: u64) -> Vec<PoolShare> {
