@@ -6,6 +6,7 @@ mod audit;
 pub mod claim;
 mod directory;
 mod files;
+pub(crate) mod hosted;
 mod housekeeping;
 mod limits;
 pub mod names;

@@ -5,10 +5,12 @@
 
 mod accounts;
 mod app_passwords;
+mod calendar;
 mod change;
 mod devices;
 mod invite_table;
 mod invites;
+mod joined_hosts;
 mod joining;
 mod person;
 pub mod rights;
@@ -43,6 +45,9 @@ pub struct People {
     keys: OrdMap<u64, PublicKey>,
     forgotten: u64,
     app_passwords: app_passwords::AppPasswords,
+    /// When each guest last got a token, in seconds since 1970.
+    guest_dates: OrdMap<PersonId, i64>,
+    joined_hosts: OrdMap<PersonId, joined_hosts::JoinedHost>,
     // The rest are indexes of `people`.
     /// The folded form and the skeletons of the name of each account.
     names: OrdMap<String, PersonId>,

@@ -51,7 +51,8 @@ pub struct RoomPlays {
     /// As of the last play, like the owner.
     pub name: String,
     pub(crate) owner: Author,
-    pub(crate) is_personal: bool,
+    /// It is a person's own room, "My music".
+    pub is_personal: bool,
     histories: OrdMap<Author, Arc<History>>,
 }
 
@@ -79,6 +80,11 @@ impl Plays {
         let own = self.by_person.range((key.clone(), None)..).take_while(|it| it.0 == key);
         let codes = own.filter_map(|(_, code)| code.as_ref());
         codes.filter_map(|code| Some((code, self.history(code, &key)?))).collect()
+    }
+
+    /// The keys of all who have plays, once for each of their rooms.
+    pub fn listeners(&self) -> impl Iterator<Item = &Author> {
+        self.by_person.iter().map(|(key, _)| key)
     }
 
     /// A person's settings.

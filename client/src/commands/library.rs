@@ -4,6 +4,7 @@ mod browse;
 mod keep;
 mod lyrics;
 mod manage;
+pub(super) mod open_sources;
 pub(super) mod regions;
 pub(super) mod room;
 pub(super) mod settings;

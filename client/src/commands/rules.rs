@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use super::View;
 use super::edit::Editor;
-use super::library::{room, settings};
+use super::library::{open_sources, room, settings};
 use crate::cli::target::Target;
 use crate::cli::{Options, RuleVerb};
 use crate::error::Failure;
@@ -34,6 +34,9 @@ pub(super) async fn run(options: &Options, verb: RuleVerb, output: Output) -> Re
         }
         RuleVerb::Room { words } => {
             let (room, name, value) = room_and_two(&words);
+            if name == open_sources::NAME {
+                return open_sources::set(options, room, value, output).await;
+            }
             if settings::NAMES.contains(&name) {
                 return settings::set(options, room, name, value, output).await;
             }
@@ -73,7 +76,9 @@ async fn show(options: &Options, room: Option<&String>, output: Output) -> Resul
     let mut target = Target::find(options, room.map(String::as_str)).await?;
     let view = View::of(&mut target).await?;
     let library = room::read(&mut target).await.ok();
-    let more = library.as_ref().map(settings::list).unwrap_or_default();
+    let sources = library.as_ref().and_then(open_sources::row);
+    let mut more = library.as_ref().map(settings::list).unwrap_or_default();
+    more.extend(sources.as_ref().map(|row| row.each_ref().map(String::as_str)));
     output.show(|| rules_json(&view, &more), || colour::lines(&rules_text(&view, &more), true));
     Ok(())
 }

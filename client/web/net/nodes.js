@@ -41,6 +41,7 @@ export class Nodes {
   token = '';
   /** Null without a login. @type {Person | null} */
   person = null;
+  isLapsed = false;
   needsLogin = true;
   /** Nodes refuse the token, and no new one has come. */
   isExpired = false;
@@ -182,8 +183,8 @@ export class Nodes {
     clearTimeout(this.#timer);
     let renewMs = RENEW_RETRY_MS;
     try {
-      const { login, needs_login: needsLogin } = await this.post('/web/session', request, origin);
-      this.needsLogin = needsLogin;
+      const { login, needs_login: needsLogin, lapsed } = await this.post('/web/session', request, origin);
+      [this.needsLogin, this.isLapsed] = [needsLogin, !!lapsed];
       if (!login) return;
       [this.token, this.person, this.isExpired] = [login.access_token, login.person, false];
       this.#renewal = login.renewal ?? '';

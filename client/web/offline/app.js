@@ -76,7 +76,8 @@ function startCheckIns() {
 /** Reports plays and resumes an update, or removes the downloads if their login has ended. */
 async function checkIn() {
   const owner = recall('downloads');
-  if (!owner) return;
+  // A guest's login returns if it was the server's date that was wrong.
+  if (!owner || nodes.isLapsed) return;
   if (owner !== NOBODY && owner !== nodes.person?.id) return forgetDownloads();
   try {
     await rpc('Offline/Lease');

@@ -100,7 +100,7 @@ impl EnrollmentService {
     fn founder_address(&self) -> Result<String, Status> {
         let founder =
             self.cluster.group.status().members.into_iter().find(|it| it.place == FOUNDER);
-        founder.map(|it| it.addresses.peers).ok_or_else(|| {
+        founder.map(|it| self.cluster.group.peer_address(&it)).ok_or_else(|| {
             invalid("the founder, which held the CA, was removed; to add machines, restore a backup and start it with `jamd --found`")
         })
     }
@@ -123,7 +123,7 @@ impl EnrollmentService {
         });
         if is_removed {
             let why = format!(
-                "node {} was removed from the cluster; to join again, use a new token and an empty data folder",
+                "node {} was removed from the cluster; to join again, pass a new token to --join",
                 node.id
             );
             return Err(ApiError::Forbidden(why).into());
@@ -145,7 +145,7 @@ impl EnrollmentService {
         let members = group.status().members.into_iter();
         let peers = members
             .filter(|it| !it.is_edge())
-            .map(|it| EnrolledPeer { node: it.place, address: it.addresses.peers })
+            .map(|it| EnrolledPeer { node: it.place, address: group.peer_address(&it) })
             .collect();
         Ok(EnrollReply { node: node.id, identity_pem, ca_pem: issuer.ca_pem.clone(), peers })
     }
@@ -212,7 +212,12 @@ async fn new_token(
     issuer
         .record(&mut ledger, |it| it.invites.extend([(hash(&token.secret), expires_unix)]))
         .await?;
-    Ok(InviteMachineReply { token: token.reveal(), expires_unix, address })
+    Ok(InviteMachineReply {
+        token: token.reveal(),
+        expires_unix,
+        address,
+        room: issuer.party().await?,
+    })
 }
 
 /// A caller that hangs up must not release the ledger's lock while its file is being written.

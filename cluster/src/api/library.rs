@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jam_proto::command::Rejection;
 use jam_proto::ids::{RoomCode, TrackId};
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Cursor, GroupKind, ItemId, Selection, Viewer};
 use jam_proto::order::RowId;
 use jam_proto::people::Denial;
@@ -16,8 +17,8 @@ use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::v1::library_server::Library;
 use jam_proto::wire::v1::{
     ChangeRoomRequest, ConfigureLibraryReply, ConfigureLibraryRequest, KeepRequest, QueueReply,
-    QueueRequest, RemoveItemsReply, RemoveItemsRequest, RoomCursor, RoomLibrary, Row,
-    ShowRoomRequest,
+    QueueRequest, RemoveItemsReply, RemoveItemsRequest, RestrictedSource, RoomCursor, RoomLibrary,
+    Row, ShowRoomRequest,
 };
 use tonic::{Request, Response, Status};
 
@@ -50,9 +51,10 @@ impl Library for LibraryService {
         request: Request<ShowRoomRequest>,
     ) -> Result<Response<RoomLibrary>, Status> {
         let code = RoomCode::parse(&request.get_ref().room).map_err(ApiError::from)?;
-        Requester::of(request.extensions()).expect_enter(&code).await?;
+        let who = Requester::of(request.extensions());
+        who.expect_enter(&code).await?;
         let state = self.changes().read().await;
-        Ok(Response::new(self.room_library(&state, &code)?))
+        Ok(Response::new(self.room_library(&state, &who, &code)?))
     }
 
     async fn change_room(
@@ -67,8 +69,20 @@ impl Library for LibraryService {
             exclude_explicit,
             stop_cursor,
             autoplay,
+            open_sources,
         } = request.into_inner();
         let (code, changes) = (RoomCode::parse(&room).map_err(ApiError::from)?, self.changes());
+        if let Some(sources) = open_sources {
+            let (needed, in_force) = (FeatureLevel::HOUSEHOLD, changes.current().await?.level());
+            if in_force < needed {
+                return Err(
+                    ApiError::LevelNeeded { command: "open-sources", needed, in_force }.into()
+                );
+            }
+            let open =
+                Kind::OpenSources(log::OpenSources { room: room.clone(), names: sources.names });
+            changes.commit(operation(Some(changes.caller(&who, &user, "")?), open)).await?;
+        }
         let change = Kind::ChangeRoom(log::ChangeRoomLibrary {
             room,
             guests_search,
@@ -77,7 +91,7 @@ impl Library for LibraryService {
             autoplay,
         });
         changes.commit(operation(Some(changes.caller(&who, &user, "")?), change)).await?;
-        Ok(Response::new(self.room_library(&changes.group.read(Shard::clone), &code)?))
+        Ok(Response::new(self.room_library(&changes.group.read(Shard::clone), &who, &code)?))
     }
 
     async fn keep(&self, request: Request<KeepRequest>) -> Result<Response<Row>, Status> {
@@ -128,7 +142,12 @@ impl LibraryService {
         &self.queueing.changes
     }
 
-    fn room_library(&self, state: &Shard, code: &RoomCode) -> Result<RoomLibrary, ApiError> {
+    fn room_library(
+        &self,
+        state: &Shard,
+        who: &Requester,
+        code: &RoomCode,
+    ) -> Result<RoomLibrary, ApiError> {
         let room = state.room(code).ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
         let library = state.library().room(code).cloned().unwrap_or_default();
         let now = self.changes().clock.now();
@@ -153,7 +172,11 @@ impl LibraryService {
             entries: radio.queued(room, now).into_iter().map(|(_, entry)| entry.0).collect(),
             ..RoomCursor::default()
         });
+        let restricted = state.restricted_sources(who.person(), code).into_iter();
         Ok(RoomLibrary {
+            restricted_sources: restricted
+                .map(|(_, source, open)| RestrictedSource { name: source.name.clone(), open })
+                .collect(),
             autoplay: radio.autoplay,
             guests_search: library.guests_search,
             exclude_explicit: library.excludes_explicit,
@@ -169,7 +192,7 @@ impl LibraryService {
     }
 
     async fn keep_upload(&self, who: &Requester, request: KeepRequest) -> Result<Row, ApiError> {
-        let (changes, KeepRequest { track, folder, user, .. }) = (self.changes(), request);
+        let (changes, KeepRequest { track, folder, user, path }) = (self.changes(), request);
         let id = TrackId::from_wire(&hex::decode(track).unwrap_or_default())?;
         let (caller, state) = (changes.caller(who, &user, "")?, changes.current().await?);
         who.expect_hear(id).await?;
@@ -177,13 +200,16 @@ impl LibraryService {
         let absent =
             || ApiError::Unavailable("this node does not have the song yet; try again".to_owned());
         let file = self.blobs.file(&id.into()).await.ok_or_else(absent)?;
-        let details =
-            Some(changes.compute(move || details::of_upload(file, &track, &folder)).await?);
+        let read = move || details::of_upload_at(file, &track, &folder, &path);
+        let details = Some(details::albums::for_log(&state, None, changes.compute(read).await?));
         let keep =
             log::KeepUpload { track: id.to_wire(), details, now_unix: changes.people.now_unix() };
         let item = ItemId(
             changes.commit(operation(Some(caller), Kind::KeepUpload(keep))).await?.value as u32,
         );
+        if let Err(error) = details::albums::regroup(changes, state.library().clone()).await {
+            tracing::debug!(%error, "leaving an upload's album to the leader");
+        }
         changes
             .group
             .read(|state| Some(rows::song(state, state.library().item(item)?)))

@@ -25,7 +25,7 @@ use crate::group::shard::Group;
 use crate::net::responses::{Message, framed};
 use crate::net::send_budget::Line;
 use crate::people::Requester;
-use crate::rooms::watch::{Next, Subscription};
+use crate::rooms::watch::{Batch, Next, Subscription};
 use crate::time::clock::NodeClock;
 
 /// How long a watcher that knows more than this node waits for it to catch up.
@@ -62,11 +62,15 @@ impl Watcher {
         self,
         hello: WatchHello,
     ) -> impl Stream<Item = Result<Message, Status>> + Send + use<> {
-        let (fresh, mut intake) = (self.cursor == 0, self.intake.clone());
+        let arrival =
+            self.group.read(|shard| shard.arrival_revision(self.who.person(), &self.room));
+        let fresh = self.cursor < arrival.map_or(1, |revision| revision.0);
+        let (has_history, mut intake) = (arrival.is_none(), self.intake.clone());
         let source = Source {
             watcher: self,
             hello: Some(hello),
             fresh,
+            has_history,
             is_closed: false,
             progress_at: Instant::now() + PROGRESS_EVERY,
             timer: Box::pin(sleep(PROGRESS_EVERY)),
@@ -85,8 +89,10 @@ impl Watcher {
 struct Source {
     watcher: Watcher,
     hello: Option<WatchHello>,
-    /// Nothing of the room was sent yet, and the watcher has nothing of it.
+    /// Nothing of the room was sent yet, and the watcher has nothing to continue from.
     fresh: bool,
+    /// False if the watcher is a guest who may lack the beginning of the history.
+    has_history: bool,
     /// The last event of the room was taken.
     is_closed: bool,
     progress_at: Instant,
@@ -128,7 +134,7 @@ impl Source {
                 ahead_since = None;
             }
             match next {
-                Next::Batch(batch) if batch.level <= self.watcher.level => {
+                Next::Batch(batch) if self.can_follow(&batch) => {
                     (self.watcher.cursor, self.is_closed) = (batch.last, batch.closes);
                     self.progress_at = Instant::now() + PROGRESS_EVERY;
                     self.watcher.subscription.deliver(&batch);
@@ -161,11 +167,15 @@ impl Source {
         }
     }
 
+    fn can_follow(&self, batch: &Batch) -> bool {
+        batch.level <= self.watcher.level && (self.has_history || !batch.goes_back)
+    }
+
     /// The room as it is: never older than what the watcher has. This future is large and seldom needed, so callers box it.
     async fn snapshot(&mut self) -> Result<Message, ApiError> {
-        let Watcher { group, encoder, line, room: code, subscription, cursor, .. } =
+        let Watcher { who, group, encoder, line, room: code, subscription, cursor, .. } =
             &mut self.watcher;
-        let find = || group.read(|shard| shard.room(code).cloned());
+        let find = || group.read(|shard| shard.room_seen_by(who.person(), code));
         let made = encoder.with_room(line, find, SNAPSHOT_FIELD, Vec::new()).await;
         let made = made.map_err(|error| ApiError::Internal(error.to_string()))?;
         let (room, message) = made.ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
@@ -173,6 +183,10 @@ impl Source {
             return Err(ApiError::Behind(*cursor));
         }
         *cursor = room.revision().0;
+        self.has_history = group.read(|shard| {
+            shard.arrival_revision(who.person(), code).is_none()
+                || shard.room(code).is_some_and(|whole| Arc::ptr_eq(whole, &room))
+        });
         #[cfg(feature = "planted")]
         if jam_proto::planted::Bug::DroppedEvent.is_planted() {
             *cursor += 1;

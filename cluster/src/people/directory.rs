@@ -15,9 +15,9 @@ use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 use jam_proto::people::{Actor, Change, Denial, Person, Request};
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::SharedTime;
-use jam_proto::wire::log::v1::NodeKey;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::people_change::Kind;
+use jam_proto::wire::log::v1::{HostingNode, NodeKey};
 use jam_world::{Disk, World};
 use prometheus::IntCounterVec;
 use tokio::sync::OnceCell;
@@ -25,6 +25,7 @@ use tokio::time::sleep;
 
 use super::audit::{Audit, Record};
 use super::files;
+use super::hosted::Hosted;
 use super::limits::Limits;
 use super::passwords::Passwords;
 use super::tokens::{Grant, Payload, SigningKey, TokenError, Verified, Verifier, renewal_audience};
@@ -226,6 +227,12 @@ impl Directory {
         {
             asked.expires_unix = self.now_unix() + i64::from(invite.lifetime_secs);
         }
+        if self.group.read(Shard::level) >= FeatureLevel::HOUSEHOLD {
+            asked.now_unix = self.now_unix();
+            if asked.admin && matches!(asked.kind, Some(Kind::Invite(_))) {
+                asked.hosting = self.hosting().await?;
+            }
+        }
         let Request { change, .. } = Request::from_wire(&asked)?;
         let op = Op::People(Box::new(asked));
         if matches!(change, Change::Refresh { .. } | Change::Uploaded(_)) && !is_theft {
@@ -243,6 +250,17 @@ impl Directory {
         let code = committed.as_ref().err().map(ApiError::code);
         self.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
         committed
+    }
+
+    /// `None` unless `jam host --join` runs this node. The founder is node 1, and owes its rights to no token.
+    async fn hosting(&self) -> Result<Option<HostingNode>, ApiError> {
+        let node = jam_proto::place::of(self.group.status().id);
+        let hosted = self.in_folder(Hosted::read).await.map_err(|error| {
+            ApiError::Unavailable(format!(
+                "can't read the file `party` in the data folder: {error}"
+            ))
+        })?;
+        Ok(hosted.filter(|_| node != 1).map(|it| HostingNode { node, host: it.person }))
     }
 
     async fn commit(&self, op: Op) -> Result<(), ApiError> {

@@ -93,7 +93,7 @@ impl Passwords {
             let mut turn = turn.lock_owned().await;
             sleep_until(*turn).await;
             *turn = Instant::now() + PACE;
-            let done = world.heavy(move || {
+            let done = world.blocking(move || {
                 // The work goes on when its caller hangs up, so the turn goes with the work.
                 let _turn = turn;
                 work(password.as_bytes())

@@ -49,6 +49,8 @@ pub struct Batch {
     pub closes: bool,
     /// What a watcher has to know to fold it.
     pub(crate) level: FeatureLevel,
+    /// Whether it takes an entry from the history.
+    pub(crate) goes_back: bool,
     /// When this node applied it.
     applied: Instant,
     traced: Option<lag::Traced>,
@@ -229,6 +231,7 @@ impl Inner {
             return;
         }
         let level = events.iter().map(|event| event.kind.watcher_level()).max().unwrap_or_default();
+        let goes_back = events.iter().any(|event| matches!(event.kind, EventKind::WentBack { .. }));
         let events = v1::Events { events: events.iter().map(Event::to_wire).collect(), index };
         let message = framed(&v1::WatchMessage { kind: Some(Kind::Events(events)) });
         let batch = Arc::new(Batch {
@@ -237,6 +240,7 @@ impl Inner {
             stamp,
             closes,
             level,
+            goes_back,
             applied: Instant::now(),
             traced,
             message,

@@ -134,7 +134,7 @@ async fn read(
 ) -> Result<Response, HttpError> {
     let (code, who) = (RoomCode::parse(room).map_err(ApiError::from)?, Requester::of(extensions));
     who.expect_enter(&code).await?;
-    let room = web.rooms.group.read(|shard| shard.room(&code).cloned());
+    let room = web.rooms.group.read(|shard| shard.room_seen_by(who.person(), &code));
     let room = room.ok_or(ApiError::RoomUnknown(code))?;
     look(web, &who, move |shard, _| read(shard, &room)).await
 }

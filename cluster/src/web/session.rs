@@ -128,6 +128,13 @@ pub async fn session(
                 Err(ended) if ErrorCode::of(&ended) == Some(ErrorCode::LoggedOut) => {
                     return Ok(answer(&web, &extensions, &headers, None));
                 }
+                // A guest was away for too long. The cookie stays, since this node's date may be wrong.
+                Err(lapsed) if ErrorCode::of(&lapsed) == Some(ErrorCode::InviteVoid) => {
+                    let needs_login = needs_login(&web, &extensions);
+                    return Ok(respond(
+                        &json!({"login": null, "needs_login": needs_login, "lapsed": true}),
+                    ));
+                }
                 login => (login?, token),
             }
         }

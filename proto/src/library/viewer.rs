@@ -17,7 +17,17 @@ pub struct Viewer {
 pub struct Scope {
     /// `None` stands for the shared uploads.
     pub(crate) sources: BTreeSet<Option<SourceId>>,
+    /// The sources whose restriction to accounts excludes the viewer. It stays with a song that has moved to another source.
+    pub(crate) barred: BTreeSet<SourceId>,
     pub(crate) limits: Limits,
+}
+
+impl Scope {
+    /// By sources alone, without regions and a room's rules.
+    pub(crate) fn includes(&self, item: &Item) -> bool {
+        self.sources.contains(&item.source)
+            && !item.restricted_by().iter().any(|id| self.barred.contains(id))
+    }
 }
 
 impl Viewer {
@@ -28,14 +38,19 @@ impl Viewer {
 
     /// Whether an item may be shown to them.
     pub fn sees(&self, item: &Item) -> bool {
-        !item.is_hidden
-            && self.has_access_to(item.source)
-            && self.scope.limits.on_item(item).is_none()
+        !item.is_hidden && self.scope.includes(item) && self.scope.limits.on_item(item).is_none()
     }
 
     /// Whether they see the items of a source; `None`: the shared uploads.
     pub fn sees_source(&self, source: Option<SourceId>) -> bool {
         self.has_access_to(source) && self.scope.limits.on_source(source).is_none()
+    }
+
+    /// Whether they meet the restrictions of these sources, which a song has left.
+    pub fn passes(&self, sources: &[SourceId]) -> bool {
+        sources.iter().all(|id| {
+            !self.scope.barred.contains(id) && self.scope.limits.on_source(Some(*id)).is_none()
+        })
     }
 
     /// Whether they see the items that are limited to these regions.
@@ -63,7 +78,7 @@ impl Viewer {
     /// The same viewer without regions and a room's rules, for managing songs rather than hearing them.
     #[must_use]
     pub fn unlimited(&self) -> Self {
-        let scope = Scope { sources: self.scope.sources.clone(), limits: Limits::default() };
+        let scope = Scope { limits: Limits::default(), ..self.scope.clone() };
         Self { person: self.person, scope }
     }
 

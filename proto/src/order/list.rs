@@ -87,6 +87,14 @@ impl List {
         ahead.filter(|slot| slot.item != GONE && !self.taken.contains(&slot.key))
     }
 
+    /// Whether no person has chosen its songs.
+    pub(crate) fn is_automatic(&self) -> bool {
+        matches!(
+            Selection::parse(&self.plan.selection),
+            Some(Selection::Library | Selection::Mix(_))
+        )
+    }
+
     /// The song with this key.
     pub fn slot(&self, key: u32) -> Option<Slot> {
         self.playable().find(|slot| slot.key == key)
@@ -300,7 +308,7 @@ impl List {
         }
     }
 
-    fn keep(&mut self, stays: impl Fn(Slot) -> bool) {
+    pub(crate) fn keep(&mut self, stays: impl Fn(Slot) -> bool) {
         self.songs.retain_mut(|slot| {
             if !stays(*slot) {
                 slot.item = GONE;

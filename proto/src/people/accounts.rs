@@ -6,6 +6,7 @@ use super::{Applying, NameChange};
 use crate::author::{Author, FORGOTTEN_NAME};
 use crate::denial::Denial;
 use crate::ids::{InviteId, PersonId};
+use crate::level::FeatureLevel;
 use crate::settings::Cap;
 
 impl Applying<'_> {
@@ -32,6 +33,7 @@ impl Applying<'_> {
         };
         // The id stays, and with it the guest's rooms, songs, invites and bans.
         self.set_name(guest, name)?;
+        self.state.guest_dates.remove(&guest);
         self.state.edit(guest, |person| {
             (person.kind, person.password) = (kind, password);
             person.devices.entry(device.id).and_modify(|own| own.name = device.name);
@@ -88,7 +90,10 @@ impl Applying<'_> {
         password: &str,
         device: NewDevice,
     ) -> Result<(), Denial> {
-        if self.state.get(id).is_none_or(|person| person.password != password) {
+        let fits = |person: &Person| person.kind != Kind::Guest && person.password == password;
+        if !self.state.get(id).is_some_and(fits)
+            || password.is_empty() && self.level < FeatureLevel::HOUSEHOLD
+        {
             return Err(Denial::WrongPassword);
         }
         self.add_device(id, device);
@@ -162,6 +167,8 @@ impl Applying<'_> {
     pub(super) fn remove(&mut self, id: PersonId) {
         let Some(person) = self.state.take(id) else { return };
         self.state.app_passwords.remove_all(id);
+        self.state.guest_dates.remove(&id);
+        self.state.joined_hosts.remove(&id);
         self.state.forgotten = self.state.forgotten.saturating_add(1);
         for track in &person.uploads {
             self.state.uploads.remove(&(*track, id));

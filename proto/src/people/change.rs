@@ -173,7 +173,12 @@ impl Change {
             },
             Kind::LogIn(admit) => Self::LogIn {
                 person: PersonId::from_wire(&admit.person)?,
-                password: password(&admit.password)?,
+                // A login ticket also works after a reset, which leaves no hash.
+                password: if admit.password.is_empty() {
+                    String::new()
+                } else {
+                    password(&admit.password)?
+                },
                 device: NewDevice::from_wire(admit)?,
             },
             Kind::Recover(admit) => Self::Recover {

@@ -21,6 +21,8 @@ pub(super) struct Terms {
     pub expires_unix: i64,
     /// Its maker had neither a login nor an admin token.
     pub by_unverified: bool,
+    /// The `--id` of the joined machine that made it; 0: none did.
+    pub node: u64,
 }
 
 impl Invite {
@@ -95,6 +97,9 @@ impl Applying<'_> {
                 self.void_invites_of(person);
                 self.end_all_devices(person);
                 self.state.edit(person, |person| person.password.clear());
+                if let Some(host) = self.state.joined_hosts.get_mut(&person) {
+                    host.password.clear();
+                }
             }
             Purpose::Room(..) | Purpose::Account | Purpose::Operator => {}
         }
@@ -102,7 +107,8 @@ impl Applying<'_> {
         self.state.invites.insert(id, invite);
         if self.level >= FeatureLevel::GUESTS {
             let by_unverified = self.actor == Actor::Anonymous;
-            self.state.set_terms(id, Terms { expires_unix: self.expires_unix, by_unverified });
+            self.state
+                .set_terms(id, Terms { expires_unix: self.expires_unix, by_unverified, node: 0 });
         }
         Ok(())
     }

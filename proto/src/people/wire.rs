@@ -5,6 +5,7 @@ use super::app_passwords::AppPasswords;
 use super::change::Purpose;
 use super::invite_table::Invite;
 use super::invites::Terms;
+use super::joined_hosts::JoinedHost;
 use super::person::{Device, Kind, Membership, Name, Person};
 use crate::convert::{Malformed, instant};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, TokenHash, TrackId};
@@ -22,9 +23,21 @@ impl People {
             by: invite.by.map(PersonId::to_wire).unwrap_or_default(),
             expires_unix: self.terms(*id).expires_unix,
             by_unverified: self.terms(*id).by_unverified,
+            node: self.terms(*id).node,
         });
         let keys = self.keys.iter().map(|(&node, key)| log::NodeKey { node, key: key.to_wire() });
+        let dates = self
+            .guest_dates
+            .iter()
+            .map(|(id, &seen_unix)| log::GuestDate { guest: id.to_wire(), seen_unix });
+        let hosts = self.joined_hosts.iter().map(|(id, host)| log::JoinedHost {
+            person: id.to_wire(),
+            node: host.node,
+            password: host.password.clone(),
+        });
         log::People {
+            guest_dates: dates.collect(),
+            joined_hosts: hosts.collect(),
             people: self.iter().map(Person::to_wire).collect(),
             invites: invites.collect(),
             keys: keys.collect(),
@@ -55,12 +68,20 @@ impl People {
                 by: PersonId::optional(&invite.by)?,
             };
             let id = InviteId::from_wire(&invite.id)?;
-            let log::Invite { expires_unix, by_unverified, .. } = *invite;
+            let log::Invite { expires_unix, by_unverified, node, .. } = *invite;
             people.invites.insert(id, read);
-            people.set_terms(id, Terms { expires_unix, by_unverified });
+            people.set_terms(id, Terms { expires_unix, by_unverified, node });
         }
         for log::NodeKey { node, key } in &wire.keys {
             people.keys.insert(*node, PublicKey::from_wire(key)?);
+        }
+        for log::GuestDate { guest, seen_unix } in &wire.guest_dates {
+            people.guest_dates.insert(PersonId::from_wire(guest)?, *seen_unix);
+        }
+        for log::JoinedHost { person, node, password } in wire.joined_hosts.iter().cloned() {
+            people
+                .joined_hosts
+                .insert(PersonId::from_wire(&person)?, JoinedHost { node, password });
         }
         Ok(people)
     }

@@ -6,6 +6,7 @@ use super::{LastAction, Room, Sounding, Spans};
 use crate::author::Author;
 use crate::event::{Entry, Repeat};
 use crate::ids::{EntryId, Revision, RoomCode};
+use crate::limits::PIECE_KEPT_SECS;
 use crate::time::{Flicks, SharedTime};
 
 impl Room {
@@ -123,6 +124,23 @@ impl Room {
     /// What was played, oldest first, as of `time`.
     pub fn history_at(&self, time: SharedTime) -> Vec<Entry> {
         self.played_on(time).history().cloned().collect()
+    }
+
+    /// A copy without the hidden entries of its history, and without its timeline before `time`. `None`: it has nothing to hide.
+    pub(crate) fn without_past(
+        &self,
+        time: SharedTime,
+        is_hidden: impl Fn(EntryId) -> bool,
+    ) -> Option<Self> {
+        let room = self.played_on(time);
+        let is_earlier = self.timeline.pieces().nth(1).is_some_and(|next| next.from <= time);
+        let has_removed = is_earlier && room.leaving().next().is_some();
+        (has_removed || room.history().any(|entry| is_hidden(entry.id))).then(|| {
+            let mut room = room.into_owned();
+            room.history.retain(|played| !is_hidden(played.entry.id));
+            room.timeline.prune(time + Flicks::from_secs(PIECE_KEPT_SECS));
+            room
+        })
     }
 
     /// What it plays again, once all events are in effect.

@@ -1,7 +1,7 @@
 //! Where people meet rooms, sessions and tracks.
 
 use super::sessions::Admission;
-use super::{Applied, Outcome, Shard, Times, weight};
+use super::{Applied, Outcome, Shard, Times, VACANT, weight};
 use crate::author::Author;
 use crate::command::{Rejection, RoomCommand};
 use crate::convert::Malformed;
@@ -9,7 +9,7 @@ use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode};
 use crate::level::FeatureLevel;
 use crate::people::{Change, Context, Denial, Kind, NameChange, People, Person, Purpose, Request};
-use crate::rules::{MemberChange, Role};
+use crate::rules::{Access, MemberChange, Role};
 use crate::settings::Cap;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
@@ -46,8 +46,13 @@ impl Shard {
 
     /// Whether a node whose wall clock reads `now_unix` should propose a request.
     ///
-    /// Unlike `apply`, this refuses an invite after its wall-clock end. It accepts a guest for whom the leader may make space.
+    /// Unlike `apply`, this refuses an invite after its wall-clock end, and a guest who was away for too long. It accepts a guest
+    /// for whom the leader may make space.
     pub fn check_proposal(mut self, request: Request, now_unix: i64) -> Result<(), Denial> {
+        if self.people.is_for_lapsed_guest(&request.change, now_unix) {
+            // After `LoggedOut`, a client would delete its login and its downloads.
+            return Err(Denial::InviteVoid);
+        }
         if let Some(invite) = request.change.used_invite()
             && !self.is_invite_open(invite, self.last_stamp, now_unix)
         {
@@ -100,9 +105,26 @@ impl Shard {
         times: Times,
     ) -> Result<Applied, Malformed> {
         let request = Request::from_wire(change)?;
+        let hosting = change.hosting.as_ref().filter(|_| change.admin);
+        if hosting.is_some_and(|it| self.replacement(it.node) == Some(VACANT)) {
+            return Ok(Applied::only(Outcome::People(Err(Denial::NeedsOperator))));
+        }
         let idle = change.idle_guests.iter().map(|id| PersonId::from_wire(id));
         let mut events = self.evict_for(&request, &idle.collect::<Result<Vec<_>, _>>()?, times);
-        let mut applied = self.apply_request(request, change.expires_unix, times);
+        let mut applied = self.apply_request(request.clone(), change.expires_unix, times);
+        if applied.outcome == Outcome::People(Ok(())) {
+            if let (Some(hosting), Change::Invite { id, .. }) = (hosting, &request.change) {
+                self.people.record_invite_of(
+                    hosting.node,
+                    *id,
+                    PersonId::from_wire(&hosting.host).ok(),
+                );
+            }
+            self.people.record_registration(&request.change);
+            if change.now_unix != 0 {
+                self.people.record_date(&request.change, times.aged, change.now_unix);
+            }
+        }
         events.append(&mut applied.events);
         Ok(Applied { events, ..applied })
     }
@@ -177,13 +199,17 @@ impl Shard {
             }
             let owned =
                 self.room(&code).filter(|room| now.is_forgotten() && room.owner() == Some(&was));
+            let was_owner = owned.is_some();
             let heir = owned.and_then(|room| room.heir().cloned());
             let kind = EventKind::AuthorChanged { was: was.clone(), now: now.clone() };
             let mut events = vec![self.append(&code, kind, &cluster, times)];
             events.extend(
                 heir.map(|heir| self.give_role(&code, &heir, Role::Owner, &cluster, times)),
             );
-            told.push((code, events));
+            told.push((code.clone(), events));
+            if was_owner && self.has_parties() {
+                told.extend(self.close_if_abandoned(&code, times));
+            }
         }
         self.rename_in_library(&was, &now);
         if now.is_forgotten() {
@@ -196,6 +222,41 @@ impl Shard {
             Some(_) => {}
         }
         told
+    }
+
+    /// A private room without an owner would otherwise open to the operators.
+    pub(super) fn close_if_abandoned(
+        &mut self,
+        code: &RoomCode,
+        times: Times,
+    ) -> Option<(RoomCode, Vec<Event>)> {
+        let room = self.room(code).filter(|room| room.settings().access == Access::Private)?;
+        let is_abandoned = room.owner().is_none() && room.heir().is_none();
+        is_abandoned.then(|| {
+            (code.clone(), vec![self.append(code, EventKind::Closed, &Author::default(), times)])
+        })
+    }
+
+    /// If this node was removed, ends what `jam host --join` gave it, including its host's role as a DJ.
+    pub(super) fn end_rights_of_node(&mut self, node: u64, times: Times, applied: &mut Applied) {
+        if !self.has_parties() || node == 0 || self.replacement(node) != Some(VACANT) {
+            return;
+        }
+        for id in self.people.end_rights_of(node, times.aged) {
+            let Some(Person { author, rooms, .. }) = self.people.get(id).cloned() else { continue };
+            for (code, _) in rooms.into_iter().filter(|(_, came)| came.role == Role::Dj) {
+                if self.room(&code).is_some_and(|room| room.member_role(&author) == Some(Role::Dj))
+                {
+                    let kick = EventKind::MemberChanged {
+                        person: author.clone(),
+                        change: MemberChange::Kick,
+                    };
+                    let event = self.append(&code, kick, &Author::default(), times.without_lead());
+                    applied.events.push((code, vec![event]));
+                }
+            }
+        }
+        self.settle_all_picks(applied, times);
     }
 
     /// Reads all queues only if the rooms that name the person otherwise don't hold all of their entries.

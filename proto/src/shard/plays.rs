@@ -156,6 +156,9 @@ impl Shard {
         claim: &wire::HeardSpan,
         now_unix: i64,
     ) -> Option<ItemId> {
+        if self.is_before_arrival(key.id(), room.code(), EntryId(claim.entry)) {
+            return None;
+        }
         let history = self.plays.history(room.code(), key);
         if let Some(item) = history.and_then(|history| history.item_of(claim.entry)) {
             return Some(item);

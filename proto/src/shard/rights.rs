@@ -101,7 +101,11 @@ impl Shard {
             self.library.items_of(*track).any(|item| self.may_use(&viewer, item))
         };
         person.uploads.contains(track)
-            || person.rooms.keys().filter(|code| self.uses.is_in(*track, code)).any(may_enter)
+            || person
+                .rooms
+                .keys()
+                .filter(|code| self.shows_track(person.id, code, *track))
+                .any(may_enter)
             || person.kind != Kind::Guest
                 && (self.uses.rooms_with(*track).any(may_enter) || is_in_library())
     }

@@ -49,8 +49,8 @@ impl Uses {
             .map_while(move |((track, room), _)| room.as_ref().filter(|_| *track == id))
     }
 
-    pub fn is_in(&self, id: TrackId, room: &RoomCode) -> bool {
-        self.entries.contains_key(&(id, Some(room.clone())))
+    pub fn entries_in(&self, id: TrackId, room: &RoomCode) -> usize {
+        self.entries.get(&(id, Some(room.clone()))).copied().unwrap_or(0)
     }
 
     /// Entries of a room came and went.

@@ -33,7 +33,7 @@ pub enum RuleVerb {
     /// Show a room's settings and members, or change a setting
     #[command(
         override_usage = "jam room [OPTIONS] [ROOM] [SETTING VALUE]",
-        after_help = "Examples:\n  jam room\n  jam room fair-turns on\n  jam room waiting 3\n  jam room explicit off\n  jam room \"Friday night\" access listed"
+        after_help = "Examples:\n  jam room\n  jam room fair-turns on\n  jam room waiting 3\n  jam room explicit off\n  jam room open-sources Vinyl,Tapes     or none\n  jam room \"Friday night\" access listed"
     )]
     Room {
         /// A setting and its new value. A room may come before them

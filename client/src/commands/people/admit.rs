@@ -75,12 +75,15 @@ pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options,
     let other = "this link is not a room invite; it is for `jam register --invite LINK` or `jam passwd --reset LINK`";
     *room = RoomArg::named(link.room.as_ref().ok_or(Failure::Usage(other.to_owned()))?.to_string());
     let (options, invite) = (typed.following(&link).logged_in(), link.secret.0.to_vec());
-    if options.login.is_some() {
+    if let Some(login) = &options.login {
         let request = AcceptRequest { invite: invite.clone() };
         match change(&options, "the invite", async |mut node| node.accept(request.clone()).await)
             .await
         {
             Err(failure) if failure.code() == ErrorCode::LoggedOut => {}
+            // A guest who was away for too long enters anew. If it is the link that has ended, that fails too.
+            Err(failure)
+                if failure.code() == ErrorCode::InviteVoid && login.saved().reach.as_guest => {}
             accepted => return accepted.map(|_| options),
         }
     }

@@ -63,6 +63,18 @@ const group = (title, ...settings) => section(title, null, h('div', 'group', ...
 const libraryFlag = (library, name, id, label) =>
   toggle(label, id, library[name], (isOn) => attempt(() => changeRoom({ [name]: isOn })));
 
+/** @param {RoomLibrary} library */
+const sourceFlags = ({ restricted_sources: sources }) =>
+  sources.map((source, index) =>
+    toggle(`Use the restricted source “${source.name}”`, `open-source-${index}`, source.open, (isOn) => {
+      const names = sources.filter((it) => (it === source ? isOn : it.open)).map(({ name }) => name);
+      return attempt(async () => {
+        await changeRoom({ open_sources: { names } });
+        source.open = isOn;
+      });
+    }),
+  );
+
 /** Only operators set it. @param {string} name */
 function region(name) {
   const edit = () => editRegions({ type: 'room', id: visit.code, title: visit.state?.name ?? '', regions: [name] });
@@ -92,6 +104,7 @@ function rules(library) {
     group(
       'Guests may',
       libraryFlag(library, 'guests_search', 'guests-search', 'Search the library'),
+      sourceFlags(library),
       Object.entries(GUESTS_MAY).map(([name, label]) => flag(name, label)),
     ),
     group(

@@ -15,6 +15,7 @@ use tokio::sync::Mutex;
 use crate::config::managed::cluster_name;
 use crate::config::node_file::{CA, CA_KEY, FOUNDER, load, save, save_json};
 use crate::error::api_error::ApiError;
+use crate::people::hosted::Hosted;
 
 /// Only the founder's certificates have this name, so no other node can collect join tokens.
 pub const FOUNDER_NAME: &str = "founder.jam.invalid";
@@ -23,6 +24,8 @@ pub const PROTOCOL: &[u8] = b"jam-enroll/1";
 /// Of a node's certificate.
 pub const LIFETIME: Duration = Duration::from_secs(365 * 24 * 3600);
 const LEDGER: &str = "cluster/enrolled.json";
+/// Expired tokens stay until there are so many, since the date may be wrong.
+const TOKENS_KEPT: usize = 256;
 
 /// Issues the certificates of a managed cluster.
 pub struct Issuer {
@@ -98,6 +101,14 @@ impl Issuer {
         Ok(config)
     }
 
+    /// The code of the room that `jam host` plays on this machine; empty for a plain `jamd`.
+    pub(super) async fn party(&self) -> Result<String, ApiError> {
+        let (disk, data) = (self.world.disk.clone(), self.data.clone());
+        let hosted = self.world.try_blocking(move || Hosted::read(disk.as_ref(), &data)).await;
+        let hosted = hosted.map_err(|error| ApiError::Unavailable(error.to_string()))?;
+        Ok(hosted.map(|it| it.room).unwrap_or_default())
+    }
+
     pub(super) fn now_unix(&self) -> i64 {
         self.world.clock.unix_secs()
     }
@@ -110,7 +121,9 @@ impl Issuer {
     ) -> Result<(), ApiError> {
         let (mut next, disk, path) =
             (ledger.clone(), self.world.disk.clone(), self.data.join(LEDGER));
-        next.invites.retain(|_, expires_unix| *expires_unix > self.now_unix());
+        if next.invites.len() >= TOKENS_KEPT {
+            next.invites.retain(|_, expires_unix| *expires_unix > self.now_unix());
+        }
         change(&mut next);
         let saved =
             self.world.try_blocking(move || save_json(disk.as_ref(), &path, &next).map(|()| next));

@@ -9,7 +9,6 @@ use jam_proto::library::ItemId;
 use jam_proto::limits::{HISTORY_ENTRIES_MAX, OPERATION_BYTES_MAX};
 use jam_proto::order::Row;
 use jam_proto::playlists::BATCH_MAX;
-use jam_proto::plays::{History, Play};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::SongList;
 
@@ -32,7 +31,10 @@ pub(super) fn of(
 ) -> Result<SongList, ApiError> {
     let code = RoomCode::parse(room)?;
     reader.state.may_enter(reader.user.id(), &code)?;
-    let room = reader.state.room(&code).ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
+    let room = reader
+        .state
+        .room_seen_by(reader.user.id(), &code)
+        .ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
     let now = now.max(room.last_effective());
     let mut songs = SongList { room: code.to_string(), ..SongList::default() };
     if is_evening {
@@ -40,9 +42,8 @@ pub(super) fn of(
         let begun = sounding.entry.filter(|_| sounding.playing || sounding.position > Flicks::ZERO);
         songs.entries =
             room.history_at(now).into_iter().chain(begun).map(|entry| entry.id.0).collect();
-        let histories =
-            reader.state.plays().room(&code).into_iter().flat_map(|room| room.histories());
-        let plays = Play::merged(histories.flat_map(History::iter).filter(|play| play.entry != 0));
+        let mut plays = reader.state.plays_seen_by(reader.user.id(), &code);
+        plays.retain(|play| play.entry != 0);
         let older = fit_to_evening(
             &mut songs.entries,
             plays.iter().map(|it| (it.at_unix, it.entry, it.item)).collect(),

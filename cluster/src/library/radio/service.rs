@@ -118,7 +118,9 @@ fn first_pick(
 ) -> Result<Criteria, ApiError> {
     let code = RoomCode::parse(&asked.room)?;
     state.may_enter(person.id(), &code)?;
-    let room = state.room(&code).ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
+    let room = &state
+        .room_seen_by(person.id(), &code)
+        .ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
     let (viewer, at) =
         (state.viewer(person.id(), false, Some(&code)), now.max(room.last_effective()));
     let mut heard = room.at(at).entry.map(|entry| entry.track);
@@ -142,7 +144,8 @@ fn first_pick(
         _ => (Taste::of(items.iter().map(|item| item.id.0)), Basis::Seed),
     };
     items.retain(|item| seed != Selection::Library && (heard.is_none() || item.track != heard));
-    let mut criteria = Criteria::new(state, room, now, viewer, taste);
+    let mut criteria =
+        Criteria::new(state, room, now, state.automatic_viewer(person.id(), &code), taste);
     criteria.openers = items.iter().map(|item| item.id.0).collect();
     criteria.start = Some(StartStation { seed: seed.to_string(), title, now: asked.now });
     Ok(criteria)

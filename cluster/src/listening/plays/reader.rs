@@ -8,7 +8,7 @@ use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::library::{ItemId, ItemState, Viewer};
 use jam_proto::people::Denial;
-use jam_proto::plays::{History, Month, Play};
+use jam_proto::plays::{Month, Play};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::{self as wire, Row};
@@ -69,8 +69,7 @@ impl Reader {
 
     /// The plays of a room, summed over its listeners.
     pub fn in_room<'a>(&self, code: &'a RoomCode) -> impl Iterator<Item = Heard<'a>> + use<'a> {
-        let histories = self.state.plays().room(code).into_iter().flat_map(|it| it.histories());
-        Play::merged(histories.flat_map(History::iter)).into_iter().map(move |play| (code, play))
+        self.state.plays_seen_by(self.user.id(), code).into_iter().map(move |play| (code, play))
     }
 
     pub fn room_name(&self, code: &RoomCode) -> String {
@@ -106,7 +105,12 @@ impl Reader {
         let entry = sounding.entry.filter(|_| sounding.playing)?;
         let song = match state.library().items_of(entry.track).max_by_key(|it| self.viewer.sees(it))
         {
-            Some(item) if self.viewer.sees_source(item.source) => self.song(item.id),
+            Some(item)
+                if self.viewer.sees_source(item.source)
+                    && self.viewer.passes(item.restricted_by()) =>
+            {
+                self.song(item.id)
+            }
             Some(_) => return None,
             None => Row {
                 r#type: "song".into(),

@@ -6,14 +6,15 @@ use std::sync::Arc;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
-use crate::library::{Item, ItemId, ItemState, Member, Scope, Selection, Source, SourceId, Viewer};
+use crate::library::{Item, ItemId, ItemState, Member, Scope, Selection, Source, Viewer};
 use crate::people::Kind;
 use crate::shard::Shard;
 
 impl Shard {
     /// What a caller may see. `person` is `None` without a login; then `operates` says whether they may operate the cluster.
     ///
-    /// A guest sees what the owner of `room` sees, if the owner allows that. Without a room, each of the guest's rooms counts.
+    /// If the owner of `room` allows it, a guest sees the owner's sources, except those that are dropped, or restricted and not
+    /// opened to the room. Without a room, each of the guest's rooms counts.
     /// The room's region and its rule on explicit songs apply to everybody.
     pub fn viewer(
         &self,
@@ -24,35 +25,41 @@ impl Shard {
         let limits = self.limits(person, operates, room);
         let guest = person.and_then(|id| self.people.get(id)).filter(|it| it.kind == Kind::Guest);
         let Some(guest) = guest else {
-            return Viewer {
-                person,
-                scope: Scope { sources: self.own_sources(person, operates), limits },
-            };
+            return Viewer { person, scope: Scope { limits, ..self.own_scope(person, operates) } };
         };
         let is_open = |code: &&RoomCode| {
             room.is_none_or(|room| room == *code)
                 && self.library.room(code).is_some_and(|room| room.guests_search)
                 && self.may_enter(person, code).is_ok()
         };
-        let owners = guest.rooms.keys().filter(is_open).filter_map(|code| self.room(code)?.owner());
-        let sources = owners.flat_map(|owner| self.own_sources(owner.id(), false)).collect();
-        Viewer { person, scope: Scope { sources, limits } }
+        let mut scope = Scope { limits, ..self.own_scope(person, false) };
+        for code in guest.rooms.keys().filter(is_open) {
+            if let Some(owner) = self.room(code).and_then(|room| room.owner()) {
+                let offered = self.for_guests(self.own_scope(owner.id(), false), code);
+                scope.sources.extend(offered.sources);
+                scope.barred.retain(|id| offered.barred.contains(id));
+            }
+        }
+        Viewer { person, scope }
     }
 
-    fn own_sources(&self, person: Option<PersonId>, operates: bool) -> BTreeSet<Option<SourceId>> {
-        let operates = match person.map(|id| self.people.get(id).map(|person| person.kind)) {
-            None => operates,
-            Some(None | Some(Kind::Guest)) => return BTreeSet::new(),
-            Some(Some(kind)) => kind == Kind::Operator,
+    /// What a person has by their account, without limits. A guest has nothing.
+    pub(in crate::shard) fn own_scope(&self, person: Option<PersonId>, operates: bool) -> Scope {
+        let kind = person.map(|id| self.people.get(id).map_or(Kind::Guest, |person| person.kind));
+        let operates = kind.map_or(operates, |kind| kind == Kind::Operator);
+        let bars = |source: &Source| {
+            let is_listed = |all: &BTreeSet<PersonId>| person.is_some_and(|id| all.contains(&id));
+            !operates && !source.accounts.as_ref().is_none_or(is_listed)
         };
-        let allows = |source: &Source| {
-            source
-                .accounts
-                .as_ref()
-                .is_none_or(|all| operates || person.is_some_and(|id| all.contains(&id)))
-        };
-        let sources = self.library.sources().filter(|(_, source)| allows(source));
-        sources.map(|(id, _)| Some(id)).chain([None]).collect()
+        let mut scope = Scope::default();
+        scope
+            .barred
+            .extend(self.library.all_sources().filter(|(_, it)| bars(it)).map(|(id, _)| id));
+        if kind != Some(Kind::Guest) {
+            let sources = self.library.sources().filter(|(_, source)| !bars(source));
+            scope.sources.extend(sources.map(|(id, _)| Some(id)).chain([None]));
+        }
+        scope
     }
 
     /// Whether a viewer may look at an item and queue it: they see it, or it is an unshared upload of theirs or in their lists.
@@ -70,7 +77,7 @@ impl Shard {
                 || item.is_episode_for(viewer.person)
         };
         let is_shared = || self.is_shared_by_playlist(viewer, item.id);
-        !item.is_hidden && viewer.has_access_to(item.source)
+        !item.is_hidden && viewer.scope.includes(item)
             || item.source.is_none() && (holds() || uploaded() || is_shared())
     }
 
@@ -105,10 +112,12 @@ impl Shard {
             }
         };
         items.retain(|item| self.state_of(item) != ItemState::Missing);
+        self.keep_best_encodings(&mut items);
         if is_ordered {
             sort_by_album(&mut items);
         }
-        items.into_iter().map(|item| Member { key: item.id.0.into(), item }).collect()
+        let key = |item: &Item| self.library.song_key(item.id).into();
+        items.into_iter().map(|item| Member { key: key(item), item }).collect()
     }
 }
 

@@ -1,8 +1,11 @@
 //! The catalog: identity, access, copies and uploads. Each song lasts ten minutes.
 
+mod albums;
 mod availability;
 mod cursors;
 mod episodes;
+mod moves;
+mod parties;
 mod radio;
 
 use jam_proto::command::Command;

@@ -24,7 +24,7 @@ impl Shard {
             Some(station) => &station.by,
             None => self.room(code)?.owner()?,
         };
-        Some(self.viewer(person.id(), false, Some(code)))
+        Some(self.automatic_viewer(person.id(), code))
     }
 
     /// Answers with the room's revision and the new entry.
@@ -81,7 +81,7 @@ impl Shard {
                 let message = "this room repeats its queue; run `jam repeat off` first";
                 return Err(Rejection::other(ErrorCode::Invalid, message));
             }
-            return Ok(self.viewer(by.id(), false, Some(code)));
+            return Ok(self.automatic_viewer(by.id(), code));
         }
         let both = self.library.radio.room(code).zip(self.room(code));
         let (radio, room) = both.ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;

@@ -1,0 +1,37 @@
+//! The room that a join token names. Its code follows the token's secret, after a dot.
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::RoomCode;
+use jam_proto::wire::v1::InviteMachineRequest;
+
+use crate::cli::Options;
+use crate::error::Failure;
+
+pub(super) fn append(token: &str, room: &RoomCode) -> String {
+    format!("{token}.{room}")
+}
+
+/// The room that a joined machine plays: that of its token, or else the founder's party, if there is one.
+pub(in crate::commands) async fn find(
+    admin: &Options,
+    token: Option<&str>,
+) -> Result<Option<RoomCode>, Failure> {
+    if let Some(room) = token.and_then(named_in) {
+        return Ok(Some(room));
+    }
+    // The token of this reply expires unused.
+    let (mut cluster, request) =
+        (admin.find_for_operator().await?, InviteMachineRequest { lifetime_secs: 1 });
+    match cluster
+        .ask("the founder's room", async |node, _| node.machines().invite(request).await)
+        .await
+    {
+        // The founder was removed.
+        Err(failure) if failure.code() == ErrorCode::Invalid => Ok(None),
+        reply => Ok(RoomCode::parse(&reply?.room).ok()),
+    }
+}
+
+fn named_in(token: &str) -> Option<RoomCode> {
+    RoomCode::parse(token.trim().rsplit_once('_')?.1.split_once('.')?.1).ok()
+}

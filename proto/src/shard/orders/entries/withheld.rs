@@ -1,0 +1,51 @@
+//! Takes the automatic songs that are not meant for guests out of an order and its queue.
+
+use super::Update;
+use crate::author::Author;
+use crate::event::{Entry, EventKind};
+use crate::library::ItemId;
+use crate::order::Row;
+use crate::wire::log::v1::Placement;
+
+impl Update<'_> {
+    /// Runs in every update, since an undone clear or an excerpt that was on its way can bring such songs back.
+    pub(super) fn drop_withheld(&mut self) {
+        let Some(scope) = self.shard.party_scope(self.act.code) else { return };
+        let (queue, shard, order) = (self.queue(), &*self.shard, &mut self.order);
+        let is_outside = |id: ItemId| shard.library.item(id).is_some_and(|it| !scope.includes(it));
+        let is_automatic = order.list.as_ref().is_some_and(|list| list.is_automatic());
+        let is_withheld = |row: &Row| match row.id.key() {
+            Some(_) => is_automatic && row.item.is_some_and(is_outside),
+            None => {
+                row.placement == Placement::Pick
+                    && row.track.is_some_and(|track| shard.is_track_outside(&scope, track))
+            }
+        };
+        let has_withheld_row = |entry: &&Entry| {
+            shard.library.items_of(entry.track).any(|item| !scope.includes(item))
+                && order
+                    .row_of(entry.id)
+                    .and_then(|id| order.row(id))
+                    .is_some_and(|row| is_withheld(&row))
+        };
+        let mut removed: Vec<&Entry> = queue.iter().skip(1).filter(has_withheld_row).collect();
+        let is_heard =
+            order.current.take_if(|row| is_withheld(row)).is_some() && !order.is_switching();
+        // The current one goes last, so that none of the others begins.
+        removed.extend(queue.first().filter(|_| is_heard));
+        order.picks.retain(|row| !is_withheld(row));
+        order.history.retain(|row| !is_withheld(row));
+        if let Some(list) = order.list.as_mut().filter(|_| is_automatic) {
+            list.keep(|slot| !is_outside(slot.item));
+        }
+        for entry in removed {
+            self.append(EventKind::Removed { entry: entry.id }, &Author::upkeep());
+        }
+        if is_heard && let Some(next) = self.queue().first().and_then(|it| self.order.row_of(it.id))
+        {
+            // The room has gone on to it by itself.
+            self.order.begin(next);
+            self.order.switch = None;
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! What a room keeps from its guests: what it played before they came, and the sources that are not meant for them.
+
+mod history;
+mod sources;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use imbl::OrdMap;
+
+use super::{Applied, Shard, Times};
+use crate::convert::{Malformed, instant};
+use crate::event::{Event, EventKind};
+use crate::ids::{EntryId, PersonId, Revision, RoomCode};
+use crate::level::FeatureLevel;
+use crate::library::SourceId;
+use crate::people::Kind;
+use crate::room::Room;
+use crate::rules::MemberChange;
+use crate::time::SharedTime;
+use crate::wire::log::v1 as log;
+
+/// Empty below [`FeatureLevel::HOUSEHOLD`].
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Parties(OrdMap<RoomCode, Party>);
+
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Party {
+    /// The restricted sources that the owner has opened.
+    open: BTreeSet<SourceId>,
+    /// The members who came as guests. Some may have registered since.
+    arrivals: OrdMap<PersonId, Arrival>,
+    /// The history as of the last arrival. Each entry has the revision of the first arrival that found it there, because entry
+    /// ids are not in play order.
+    played: BTreeMap<EntryId, Revision>,
+}
+
+/// Where a room was when a guest became a member.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Arrival {
+    revision: Revision,
+    next_entry: EntryId,
+    at: SharedTime,
+}
+
+impl Shard {
+    pub(super) fn has_parties(&self) -> bool {
+        self.level >= FeatureLevel::HOUSEHOLD
+    }
+
+    pub(super) fn is_guest(&self, id: PersonId) -> bool {
+        self.people.get(id).is_some_and(|person| person.kind == Kind::Guest)
+    }
+
+    /// When the level rises. It is not known when earlier guests came, so they count as arriving now.
+    pub(super) fn begin_parties(&mut self, times: Times, applied: &mut Applied) {
+        for (code, room) in self.rooms.clone() {
+            for id in room.members().into_iter().filter_map(|(member, _)| member.id()) {
+                self.record_arrival(&code, id, times.without_lead().effective_in(&room));
+            }
+            // Earlier levels gave such a room to the operators, and one of them may be using it.
+            if room.owner().is_none() && !self.is_used_by_operator(&room) {
+                applied.events.extend(self.close_if_abandoned(&code, times.without_lead()));
+            }
+        }
+        self.settle_parties(true, times, applied);
+    }
+
+    fn is_used_by_operator(&self, room: &Room) -> bool {
+        let mut operators = self.people.iter().filter(|person| person.kind == Kind::Operator);
+        operators.any(|operator| {
+            room.mentions(&operator.author) && room.banned().all(|it| *it != operator.author)
+        })
+    }
+
+    /// Follows an event that the room has just applied.
+    pub(super) fn follow_party(&mut self, code: &RoomCode, event: &Event) {
+        let left = match &event.kind {
+            _ if !self.has_parties() => None,
+            EventKind::MemberChanged { person, change: MemberChange::Role(_) } => {
+                if let Some(id) = person.id() {
+                    self.record_arrival(code, id, event.effective_at);
+                }
+                None
+            }
+            EventKind::MemberChanged { person, .. } => person.id(),
+            EventKind::AuthorChanged { was, now } => was.id().filter(|_| now.is_forgotten()),
+            EventKind::WentBack { entry } => {
+                self.parties.edit(code, |party| party.played.remove(entry));
+                None
+            }
+            EventKind::Closed => {
+                self.parties.0.remove(code);
+                None
+            }
+            _ => None,
+        };
+        if let Some(id) = left {
+            self.parties.edit(code, |party| party.arrivals.remove(&id));
+        }
+    }
+
+    fn record_arrival(&mut self, code: &RoomCode, id: PersonId, at: SharedTime) {
+        if !self.is_guest(id) || self.arrival(Some(id), code).is_some() {
+            return;
+        }
+        let room = &self.rooms[code];
+        let (revision, next_entry) = (room.revision(), room.next_entry_at(at));
+        self.parties.edit(code, |party| {
+            let since = |entry| (entry, party.played.get(&entry).copied().unwrap_or(revision));
+            party.played = room.history_at(at).iter().map(|entry| since(entry.id)).collect();
+            party.arrivals.insert(id, Arrival { revision, next_entry, at })
+        });
+    }
+
+    /// `None`: this person is not a guest of the room.
+    fn arrival(&self, person: Option<PersonId>, code: &RoomCode) -> Option<(&Party, Arrival)> {
+        let (id, party) = (person?, self.parties.0.get(code)?);
+        Some((party, *party.arrivals.get(&id).filter(|_| self.is_guest(id))?))
+    }
+}
+
+impl Parties {
+    fn edit<T>(&mut self, code: &RoomCode, edit: impl FnOnce(&mut Party) -> T) {
+        let mut party = self.0.remove(code).unwrap_or_default();
+        edit(&mut party);
+        if !party.open.is_empty() || !party.arrivals.is_empty() {
+            self.0.insert(code.clone(), party);
+        }
+    }
+
+    pub fn to_wire(&self) -> Vec<log::StoredParty> {
+        let arrival = |(guest, it): (&PersonId, &Arrival)| log::StoredArrival {
+            guest: guest.to_wire(),
+            revision: it.revision.0,
+            next_entry: it.next_entry.0,
+            at: it.at.0,
+        };
+        let played = |(entry, revision): (&EntryId, &Revision)| log::PlayedBefore {
+            entry: entry.0,
+            revision: revision.0,
+        };
+        let parties = self.0.iter().map(|(code, party)| log::StoredParty {
+            room: code.to_string(),
+            open_sources: party.open.iter().map(|id| id.0).collect(),
+            arrivals: party.arrivals.iter().map(arrival).collect(),
+            played: party.played.iter().map(played).collect(),
+        });
+        parties.collect()
+    }
+
+    pub fn from_wire(wire: &[log::StoredParty]) -> Result<Self, Malformed> {
+        let mut parties = Self::default();
+        for stored in wire {
+            let mut party = Party::default();
+            party.open.extend(stored.open_sources.iter().copied().map(SourceId));
+            party
+                .played
+                .extend(stored.played.iter().map(|it| (EntryId(it.entry), Revision(it.revision))));
+            for it in &stored.arrivals {
+                let (revision, next_entry) = (Revision(it.revision), EntryId(it.next_entry));
+                let arrival =
+                    Arrival { revision, next_entry, at: instant("a guest's arrival", it.at)? };
+                party.arrivals.insert(PersonId::from_wire(&it.guest)?, arrival);
+            }
+            parties.0.insert(RoomCode::parse(&stored.room)?, party);
+        }
+        Ok(parties)
+    }
+}
