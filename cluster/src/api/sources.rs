@@ -8,19 +8,23 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use http::{Extensions, HeaderMap, StatusCode, Uri, header};
 use jam_proto::command::Rejection;
+use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::people::Denial;
 use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::folder_change::Kind;
 use jam_proto::wire::peer::v1::ScanReportRequest;
 use jam_proto::wire::v1::{
-    CoverReply, CoverRequest, LibraryStatus, LibraryStatusRequest, ScanRequest, sources_server,
+    ClearDroppedReply, ClearDroppedRequest, CoverReply, CoverRequest, LibraryStatus,
+    LibraryStatusRequest, MovedSongs, ScanRequest, UnrestrictMovedRequest, sources_server,
 };
 use tonic::{Request, Response, Status};
 
 use crate::error::api_error::ApiError;
 use crate::error::http_error::HttpError;
 use crate::library::changes::{Changes, browsing_viewer, viewer};
-use crate::library::sources::{Sources, summarize};
+use crate::library::sources::{Sources, folder_change, summarize};
 use crate::people::Requester;
 use crate::task::on_runtime::in_own_task;
 
@@ -46,6 +50,22 @@ impl SourcesService {
         let state = self.changes.read().await;
         let viewer = viewer(&state, who, "")?;
         self.changes.compute(move || summarize(&state, &viewer, operates, &reports)).await
+    }
+
+    async fn state_for_operator(&self, who: &Requester) -> Result<Shard, ApiError> {
+        let state = self.changes.current().await?;
+        if who.operates(&state) { Ok(state) } else { Err(Denial::NeedsOperator.into()) }
+    }
+
+    /// Commits an operator's change, and writes it to the audit log.
+    async fn change(&self, who: &Requester, kind: Kind) -> Result<u64, ApiError> {
+        let changes = &self.changes;
+        let change = folder_change(Some(changes.caller(who, "", "")?), kind);
+        let record = changes.people.record(who.actor(), "configure library");
+        let committed = changes.commit(change).await;
+        let code = committed.as_ref().err().map(ApiError::code);
+        changes.people.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
+        Ok(committed?.value)
     }
 
     async fn read_cover(
@@ -85,17 +105,53 @@ impl sources_server::Sources for SourcesService {
         if !who.operates(&state) {
             return Err(ApiError::from(Denial::NeedsOperator).into());
         }
-        if !asked.is_empty() && state.library().source_named(asked).is_none() {
-            let message = "there is no source of this name; `jam library status` lists them";
-            return Err(ApiError::Invalid(message.to_owned()).into());
+        if !asked.is_empty() && state.library().sources().all(|(_, it)| it.name != *asked) {
+            return Err(unknown_source().into());
         }
         Ok(Response::new(self.report(&who, vec![asked.clone()]).await?))
+    }
+
+    async fn unrestrict_moved(
+        &self,
+        request: Request<UnrestrictMovedRequest>,
+    ) -> Result<Response<MovedSongs>, Status> {
+        let (who, source) = (Requester::of(request.extensions()), request.into_inner().source);
+        let state = self.state_for_operator(&who).await?;
+        let (id, _) = state.library().source_named(&source).ok_or_else(unknown_source)?;
+        let mut songs = 0;
+        // Below this level, no song keeps a restriction.
+        if state.level() >= FeatureLevel::HOUSEHOLD {
+            songs = self.change(&who, Kind::UnrestrictMoved(id.0)).await? as u32;
+        }
+        Ok(Response::new(MovedSongs { source, songs }))
+    }
+
+    async fn clear_dropped(
+        &self,
+        request: Request<ClearDroppedRequest>,
+    ) -> Result<Response<ClearDroppedReply>, Status> {
+        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
+        let may_find =
+            self.sources.may_find_dropped(&self.state_for_operator(&who).await?, asked.hurry);
+        self.sources.drop_unconfigured().await?;
+        let now = self.changes.clock.now();
+        let is_due = self.changes.group.read(Shard::clone).has_dropped_songs(&code, now);
+        let reply = ClearDroppedReply { waiting: is_due && may_find, cleared: is_due && !may_find };
+        if reply.cleared {
+            self.change(&who, Kind::ClearDropped(code.to_string())).await?;
+        }
+        Ok(Response::new(reply))
     }
 
     async fn cover(&self, request: Request<CoverRequest>) -> Result<Response<CoverReply>, Status> {
         let who = Requester::of(request.extensions());
         Ok(Response::new(self.read_cover(&who, request.into_inner()).await?))
     }
+}
+
+fn unknown_source() -> ApiError {
+    ApiError::Invalid("there is no source of this name; `jam library status` lists them".to_owned())
 }
 
 async fn cover(

@@ -54,6 +54,7 @@ fn is_candidate(state: &Shard, viewer: &Viewer, id: u32) -> bool {
     state.library().item(ItemId(id)).is_some_and(|item| {
         viewer.sees(item)
             && state.state_of(item).is_playable()
+            && !state.library().is_dropped(item)
             && !state.library().is_spoken(item.id)
     })
 }

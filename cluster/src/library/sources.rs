@@ -3,12 +3,17 @@
 //! The log names the one node that reads each source. That node probes the folder (`monitor`), lists it (`walk`), reads the headers of
 //! changed files (`headers`), matches them to items (`identity`) and commits the result (`scan`). Other nodes reach it through `peers`.
 //! Every access to a folder goes through `root`, so a hung mount holds only a few threads of its own.
+//! Songs follow their files out of a `dropped` source (`arrivals`, `doubles`), and `compare` checks the copies of changed files.
 //! A source may also be a Subsonic server (`remote`).
 
+mod arrivals;
 mod batch;
 mod claim;
+mod compare;
 mod copy;
 mod covers;
+mod doubles;
+mod dropped;
 mod folder;
 mod headers;
 mod identity;
@@ -27,16 +32,19 @@ mod status;
 mod walk;
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use futures_util::future::join_all;
 use jam_link::ChannelPool;
 use jam_proto::library::SourceId;
+use tokio::time::Instant;
 
+pub(crate) use self::batch::folder_change;
 use self::folder::Folder;
 pub(crate) use self::folder::MusicFolder;
 pub(crate) use self::lyrics::to_wire as lyrics_to_wire;
 pub(crate) use self::monitor::MarkSourcesOffline;
+pub(crate) use self::relay::Sound;
 pub(crate) use self::status::summarize;
 use super::changes::Changes;
 use crate::songs::blobs::Blobs;
@@ -51,6 +59,7 @@ pub(crate) struct Sources {
     copies: copy::Running,
     sounds: relay::OpenSounds,
     thumbnails: covers::Thumbnails,
+    upgrade_deadline: OnceLock<Instant>,
 }
 
 impl Sources {
@@ -68,6 +77,7 @@ impl Sources {
             copies: copy::Running::default(),
             sounds: relay::OpenSounds::default(),
             thumbnails: covers::Thumbnails::default(),
+            upgrade_deadline: OnceLock::new(),
             changes,
             blobs,
         })
@@ -76,14 +86,19 @@ impl Sources {
     /// Keeps the catalog true to this node's folders, for as long as it is polled.
     pub async fn run(self: Arc<Self>) {
         let folders = join_all(self.folders.iter().map(|folder| self.run_folder(folder)));
-        tokio::join!(folders, self.release_unconfigured());
+        tokio::join!(folders, self.watch_unconfigured());
     }
 
-    async fn run_folder(&self, folder: &Folder) {
+    async fn run_folder(self: &Arc<Self>, folder: &Folder) {
         if let Some(server) = &folder.server {
             return Box::pin(self.run_remote(folder, server)).await;
         }
-        tokio::join!(self.monitor(folder), scan::run(&self.changes, folder), folder.schedule());
+        tokio::join!(
+            self.monitor(folder),
+            scan::run(self, folder),
+            Box::pin(self.compare_copies(folder)),
+            folder.schedule()
+        );
     }
 
     /// The folder of a source, while it is online and this node reads it.

@@ -202,7 +202,10 @@ fn title_of(group: Group, song: ItemDetails) -> String {
 
 fn version(item: &Item) -> String {
     match item.details().file {
-        Some(file) => format!("{:016x}-{}-{}", file.fingerprint, file.cue_start, file.cue_end),
+        Some(file) => {
+            let sound = file.fingerprint ^ item.edition();
+            format!("{sound:016x}-{}-{}", file.cue_start, file.cue_end)
+        }
         None => item.track.map(|track| track.to_string()).unwrap_or_default(),
     }
 }

@@ -60,6 +60,26 @@ impl Positions {
         items.into_iter().for_each(|item| self.remove(person, item));
     }
 
+    /// The items that have a position. Some come twice.
+    pub(crate) fn items(&self) -> impl Iterator<Item = ItemId> {
+        self.all.keys().map(|(_, item)| *item)
+    }
+
+    /// Two items have become one. Of a person's two positions, the later one stays.
+    pub(crate) fn merge(&mut self, keep: ItemId, drop: ItemId) {
+        let mut next = self.all.get_min().map(|((person, _), _)| person.clone());
+        while let Some(person) = next {
+            if let Some(moved) = self.get(&person, drop).cloned() {
+                self.remove(&person, drop);
+                if self.get(&person, keep).is_none_or(|kept| kept.changed < moved.changed) {
+                    self.insert(person.clone(), StoredPosition { item: keep.0, ..moved });
+                }
+            }
+            let mut people = self.all.range((person.clone(), ItemId::MAX)..).map(|(key, _)| &key.0);
+            next = people.find(|other| **other != person).cloned();
+        }
+    }
+
     pub(super) fn to_wire(&self) -> Vec<StoredPosition> {
         self.all.values().cloned().collect()
     }

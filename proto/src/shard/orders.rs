@@ -6,6 +6,7 @@
 mod adopt;
 mod changes;
 mod commands;
+mod dropped;
 mod entries;
 mod requests;
 mod songs;

@@ -17,7 +17,7 @@ impl Shard {
     pub fn refounded(mut self) -> Result<Self, Malformed> {
         self.forget_guests();
         let mut wire = self.to_wire();
-        (wire.sessions, wire.replacements, wire.next_node) = Default::default();
+        (wire.sessions, wire.replacements, wire.next_node, wire.machines) = Default::default();
         // Terms begin anew, and a leader takes an epoch of its own term for its own.
         let epoch = self.epoch.epoch;
         wire.epoch = Some(log::ClockEpoch { epoch, ..Default::default() });
@@ -26,11 +26,12 @@ impl Shard {
             (rules.voters, rules.votes_needed) = Default::default();
         }
         for source in wire.library.iter_mut().flat_map(|library| &mut library.sources) {
-            source.online = false;
+            (source.online, source.restored) = (false, true);
         }
         wire.speakers.iter_mut().for_each(|speakers| speakers.accounts.clear());
         if let Some(people) = &mut wire.people {
             (people.invites, people.keys, people.app_passwords) = Default::default();
+            people.joined_hosts.retain(|host| host.node == 0);
             people.people.iter_mut().for_each(|person| person.devices.clear());
         }
         Self::from_wire(&wire)

@@ -19,8 +19,10 @@ pub(crate) enum CatalogVerb {
     /// List the albums of the library
     #[command(after_help = "Examples:\n  jam albums\n  jam albums --artist bjork --order year")]
     Albums(ListArgs),
-    /// List the artists of the library
-    #[command(after_help = "Examples:\n  jam artists\n  jam artists --genre jazz")]
+    /// List the album artists of the library
+    #[command(
+        after_help = "Examples:\n  jam artists\n  jam artists --genre jazz\n  jam artists --role all"
+    )]
     Artists(ListArgs),
     /// List the genres of the library
     #[command(after_help = "Example:\n  jam genres")]
@@ -58,11 +60,11 @@ pub(crate) struct RegionArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct SearchArgs {
-    /// Words of a title, an artist or an album
+    /// Words of a title, an artist, an album or a composer, a genre, or a decade such as 80s
     #[arg(required = true)]
     pub words: Vec<String>,
-    /// Find only this type
-    #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist", "genre", "playlist"])]
+    /// Find only this type [default: all, but no genres and podcasts with --json]
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist", "genre", "playlist", "podcast", "all"])]
     pub kind: Option<String>,
     /// List at most this number of matches
     #[arg(long, value_name = "N", default_value = "20")]
@@ -80,6 +82,9 @@ pub(crate) struct ListArgs {
     /// Only those of this artist: an id, or words
     #[arg(long, value_name = "ID", conflicts_with = "genre")]
     pub artist: Option<String>,
+    /// Album artists or an artist's own albums (main), the others (guest), or both [default for artists: main, with --json all]
+    #[arg(long, value_parser = ["main", "guest", "all"])]
+    pub role: Option<String>,
     /// Only those of this genre: its id, or words
     #[arg(long, value_name = "ID")]
     pub genre: Option<String>,
@@ -172,12 +177,18 @@ pub(crate) struct SourceArgs {
     /// Show it to all accounts
     #[arg(long)]
     pub unrestrict: bool,
+    /// Lift the restrictions that its songs have kept from the sources that they were moved from
+    #[arg(long, conflicts_with = "forget")]
+    pub unrestrict_moved: bool,
     /// Bring back the songs that `jam library remove` took out
     #[arg(long)]
     pub restore: bool,
-    /// Delete an offline source and its songs from the catalog
+    /// Delete an offline source and the copies of its songs. Playlists and likes keep their entries
     #[arg(long)]
     pub forget: bool,
+    /// Forget it without asking
+    #[arg(long)]
+    pub yes: bool,
 }
 
 impl CatalogVerb {
@@ -199,6 +210,7 @@ impl SourceArgs {
         self.copy.is_some()
             || self.restrict.is_some()
             || self.unrestrict
+            || self.unrestrict_moved
             || self.restore
             || self.forget
     }

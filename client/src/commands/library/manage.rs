@@ -1,17 +1,23 @@
 //! `jam library remove`, `source` and `budget`.
 
+use std::io::{IsTerminal, stdout};
+
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::library_client::LibraryClient;
-use jam_proto::wire::v1::{ConfigureLibraryRequest, RemoveItemsRequest};
+use jam_proto::wire::v1::sources_client::SourcesClient;
+use jam_proto::wire::v1::{
+    ConfigureLibraryRequest, RemoveItemsRequest, SourceStatus, UnrestrictMovedRequest,
+};
 use serde_json::json;
 
 use super::status;
 use crate::cli::{Options, SourceArgs};
 use crate::commands::catalog::{Catalog, is_id};
 use crate::commands::once;
+use crate::commands::people::prompt::confirm;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
-use crate::print::output::Output;
+use crate::print::output::{Capture, Output};
 use crate::print::text;
 
 pub(super) async fn remove(
@@ -51,6 +57,14 @@ pub(super) async fn source(
     let mut cluster = options.find_for_operator().await?;
     let name = text::clean(&args.name);
     if args.changes_something() {
+        let mut result = json!({"name": args.name});
+        if args.forget {
+            let sources = status::read(options, &mut cluster).await?.sources;
+            if let Some(source) = sources.iter().find(|it| it.name == args.name && !it.online) {
+                confirm_forgetting(source, args.yes, output)?;
+                result["forgot"] = json!(source);
+            }
+        }
         let request = ConfigureLibraryRequest {
             source: args.name.clone(),
             copy_all: args.copy.map(|which| which == "all"),
@@ -61,8 +75,16 @@ pub(super) async fn source(
             copy_budget_bytes: None,
         };
         configure(options, &mut cluster, request).await?;
+        if args.unrestrict_moved {
+            let request = UnrestrictMovedRequest { source: args.name.clone() };
+            let sending =
+                once::send(options, &mut cluster, "the change of the library", async |node| {
+                    node.service(SourcesClient::new).unrestrict_moved(request.clone()).await
+                });
+            sending.await?;
+        }
         let done = if args.forget { "forgot" } else { "changed" };
-        output.show(|| json!({"name": args.name}), || format!("{done} the source {name}"));
+        output.show(|| result, || format!("{done} the source {name}"));
         return Ok(());
     }
     let sources = status::read(options, &mut cluster).await?.sources;
@@ -72,6 +94,42 @@ pub(super) async fn source(
     })?;
     output.show(|| json!(source), || status::source_text(source));
     Ok(())
+}
+
+/// Says what it affects. Only a person at a terminal is asked.
+fn confirm_forgetting(source: &SourceStatus, is_sure: bool, output: Output) -> Result<(), Failure> {
+    if output.is_json() {
+        return Ok(());
+    }
+    let count = |number: u32, what| text::count(number as usize, what);
+    let (name, songs) = (text::clean(&source.name), count(source.items + source.missing, "song"));
+    let mut lines = vec![format!("Forgetting {name} takes {songs} out of the library.")];
+    lines.extend(source.used_by.filter(|used| used.entries + used.likes > 0).map(|used| {
+        format!(
+            "This affects {} in {}, and {}. They keep their titles, and play again when the files return.",
+            count(used.entries, "song"),
+            count(used.playlists, "playlist"),
+            count(used.likes, "like"),
+        )
+    }));
+    if source.used_by.is_none() {
+        lines.push(
+            "Until the cluster is upgraded, playlists and likes lose them for good.".to_owned(),
+        );
+    }
+    let copies = source.copied + source.set_aside;
+    lines.extend((copies > 0).then(|| {
+        format!(
+            "It deletes Jam's copies of {}; only the files can bring those back.",
+            count(copies, "song")
+        )
+    }));
+    let effects = lines.join("\n");
+    if Capture::current().is_some() && !is_sure {
+        return Err(Failure::Usage(format!("{effects}\nAdd --yes to forget it.")));
+    }
+    output.show(|| json!(source), || effects);
+    confirm("Forget it?", is_sure || !stdout().is_terminal())
 }
 
 pub(super) async fn budget(

@@ -100,6 +100,7 @@ pub(super) fn source_text(source: &SourceStatus) -> String {
     let state = match (source.scanning, source.online) {
         (true, _) => format!("scanning, {} seen", text::count(source.files_seen as usize, "file")),
         (false, true) => "online".to_owned(),
+        (false, false) if source.dropped => "dropped".to_owned(),
         (false, false) => "offline".to_owned(),
     };
     let mut lines = vec![format!("{} on node {}: {state}", text::clean(&source.name), source.node)];
@@ -109,6 +110,16 @@ pub(super) fn source_text(source: &SourceStatus) -> String {
     lines.extend(source.restricted.then(|| match source.accounts.join(", ").as_str() {
         "" => "restricted".to_owned(),
         names => format!("restricted to operators and {}", text::clean(names)),
+    }));
+    for moved in &source.moved {
+        let (songs, from) = (text::count(moved.songs as usize, "song"), text::clean(&moved.source));
+        lines.push(format!(
+            "{songs} from {from}, still restricted as there (see --unrestrict-moved)"
+        ));
+    }
+    lines.extend((source.set_aside > 0).then(|| {
+        let versions = text::count(source.set_aside as usize, "earlier version");
+        format!("{versions} of moved songs set aside (see --restore)")
     }));
     for file in &source.skipped_files {
         lines.push(format!("skipped {}: {}", text::clean(&file.path), text::clean(&file.reason)));

@@ -127,8 +127,7 @@ impl Reader {
             Some(item) if self.state.may_use(&self.viewer.unlimited(), item) => {
                 placeholder("Not available in your region", "restricted")
             }
-            // It was removed from a source that the caller sees.
-            Some(item) if item.source.is_some() && self.viewer.sees_source(item.source) => Row {
+            Some(item) if self.saw(item) => Row {
                 state: missing.to_owned(),
                 cover: String::new(),
                 ..rows::song(&self.state, item)
@@ -136,6 +135,16 @@ impl Reader {
             Some(_) => placeholder("Unavailable song", "restricted"),
             None => placeholder("Deleted song", missing),
         }
+    }
+
+    /// Whether the caller would see a song, had it not been removed or its source forgotten.
+    fn saw(&self, item: &Item) -> bool {
+        let Some(source) = self.state.library().source_of(item) else { return false };
+        let saw_source = match source.is_forgotten {
+            true => !self.is_guest() && self.viewer.passes(item.source.as_slice()),
+            false => self.viewer.sees_source(item.source),
+        };
+        saw_source && self.viewer.passes(item.restricted_by()) && self.viewer.is_in(&item.regions)
     }
 
     pub(super) fn usable(&self, id: ItemId) -> Option<&Arc<Item>> {

@@ -5,12 +5,16 @@ use std::time::Duration;
 use jam_proto::library::{ItemId, SourceId};
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::wire::log::v1::library_change::Kind;
-use jam_proto::wire::log::v1::{IndexFiles, IndexedFile, ItemDetails, MergeItems};
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{
+    Caller, FolderChange, IndexFiles, IndexedFile, ItemDetails, MergeItems, folder_change,
+};
 use prost::Message;
 use tokio::time::Instant;
 
 use crate::error::api_error::ApiError;
 use crate::library::changes::{Changes, operation};
+use crate::library::details::albums;
 
 const BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
 /// Marking or merging an item takes few bytes but as long to apply as a file, so it counts as much as a small one.
@@ -47,7 +51,7 @@ impl Batch {
     ) -> Result<(), ApiError> {
         let file = |(id, details): (Option<ItemId>, _)| IndexedFile {
             item: id.map_or(0, |id| id.0),
-            details: Some(details),
+            details: Some(self.changes.group.read(|state| albums::for_log(state, id, details))),
         };
         let mut files: Vec<_> = songs.into_iter().map(file).collect();
         let size = |file: &IndexedFile| file.encoded_len() + 4;
@@ -88,6 +92,23 @@ impl Batch {
         Ok(())
     }
 
+    /// As [`Self::merge`], for an item of an absent source whose copy was compared with the file.
+    pub async fn merge_double(&mut self, merge: MergeItems) -> Result<(), ApiError> {
+        self.reserve(ID_BYTES).await?;
+        self.open.doubles.push(merge);
+        Ok(())
+    }
+
+    /// The songs that are added from now on get the restrictions of these sources.
+    pub async fn restrict_by(&mut self, sources: &[SourceId]) -> Result<(), ApiError> {
+        let sources: Vec<_> = sources.iter().map(|id| id.0).collect();
+        if sources != self.open.restricted_by {
+            self.commit().await?;
+            self.open.restricted_by = sources;
+        }
+        Ok(())
+    }
+
     /// The first songs are committed at once, so that there is something to play.
     pub async fn commit_if_due(&mut self) -> Result<(), ApiError> {
         let is_due = self.committed_at.is_none_or(|at| at.elapsed() >= AGE_MAX);
@@ -111,9 +132,15 @@ impl Batch {
     async fn propose(&mut self) -> Result<u32, ApiError> {
         let mut batch = std::mem::take(&mut self.open);
         (self.open.source, self.open.batches) = (batch.source, batch.batches + 1);
+        self.open.restricted_by.clone_from(&batch.restricted_by);
         batch.now_unix = self.changes.world.clock.unix_secs();
         let answer = self.changes.propose(operation(None, Kind::IndexFiles(batch))).await?;
         (self.bytes, self.committed_at) = (0, Some(Instant::now()));
         Ok(answer.value as u32)
     }
+}
+
+/// Needs the feature level `HOUSEHOLD`.
+pub(crate) fn folder_change(caller: Option<Caller>, kind: folder_change::Kind) -> Op {
+    operation(caller, Kind::Folder(FolderChange { kind: Some(kind) }))
 }

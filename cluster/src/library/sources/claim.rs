@@ -6,21 +6,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Library, Source, SourceId};
-use jam_proto::wire::log::v1::SetSource;
+use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{ClaimSource, SetSource, folder_change};
 use jam_proto::wire::peer::v1::ScanReportRequest;
 
 use super::Sources;
+use super::batch::folder_change;
 use super::folder::Folder;
-use super::overlap::{Overlap, measure};
+use super::overlap::{Overlap, measure, predecessor};
 use super::root::Lane;
 use crate::error::api_error::ApiError;
 use crate::library::changes::operation;
 
 /// A mirror may lag a little.
 const SAME_PERCENT: usize = 90;
+const MOVED_PERCENT: usize = 51;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
@@ -58,13 +62,21 @@ impl Claim {
         is_readable: bool,
     ) -> Result<Role, ApiError> {
         let (changes, node) = (&sources.changes, sources.changes.group.place());
-        let role = changes
-            .group
-            .read(|state| settled(self.known(state.library(), folder, node)?, node, is_readable));
+        let settled = |state: &Shard, found: (SourceId, &Source)| {
+            let is_claimed = found.1.node != node
+                || state.level() < FeatureLevel::HOUSEHOLD
+                || found.1.location == folder.location && !found.1.is_dropped;
+            settled(found, node, is_readable).filter(|_| is_claimed)
+        };
+        let role =
+            changes.group.read(|state| settled(state, self.known(state.library(), folder, node)?));
         if let Some(role) = role {
             return Ok(role);
         }
-        let library = changes.current().await?.library().clone();
+        changes.current().await?;
+        sources.drop_unconfigured().await?;
+        let state = changes.group.read(Shard::clone);
+        let library = state.library().clone();
         let mut found = self.known(&library, folder, node);
         if found.is_none() && !is_readable {
             // Nothing is known of its contents, so it takes no name from a folder that has some.
@@ -83,14 +95,24 @@ impl Claim {
                 Verdict::Wait(role) => return Ok(role),
             }
         }
-        if let Some(role) = found.and_then(|found| settled(found, node, is_readable)) {
+        if let Some(role) = found.and_then(|found| settled(&state, found)) {
             return Ok(role);
         }
         let (name, reader) = match found {
             Some((_, source)) => (source.name.clone(), source.node),
             None => (free_name(&library, &folder.settings.name), 0),
         };
-        let answer = changes.propose(set_source(&name, reader, node, is_readable)).await?;
+        let mut claim = set_source(&name, reader, node, is_readable);
+        if state.level() >= FeatureLevel::HOUSEHOLD {
+            let predecessor = match found {
+                Some(_) => 0,
+                None => find_predecessor(sources, folder, &state).await?.map_or(0, |id| id.0),
+            };
+            let set = Some(SetSource { name, node, online: is_readable, if_node: Some(reader) });
+            let source = ClaimSource { set, location: folder.location, predecessor };
+            claim = folder_change(None, folder_change::Kind::Claim(source));
+        }
+        let answer = changes.propose(claim).await?;
         Ok(Role::Reader(SourceId(answer.value as u32)))
     }
 
@@ -100,10 +122,12 @@ impl Claim {
         folder: &Folder,
         node: u64,
     ) -> Option<(SourceId, &'a Source)> {
-        let own = library.sources().find(|(_, it)| it.node == node && folder.is_named(&it.name));
+        let own = library.sources().find(|(_, it)| it.node == node && folder.reads(it));
         let named =
             library.source_named(&folder.settings.name).filter(|_| folder.settings.has_chosen_name);
-        own.or(named).or_else(|| self.same.zip(library.source(self.same?)))
+        own.or(named)
+            .or_else(|| self.same.zip(library.source(self.same?)))
+            .filter(|(_, it)| !it.is_forgotten)
     }
 
     async fn compare(
@@ -134,6 +158,14 @@ impl Claim {
         match overlap.source_percent {
             None if !source.is_online => return Ok(Verdict::Vacant),
             Some(SAME_PERCENT..) if has_no_more => return Ok(Verdict::Same),
+            // This node's own folder, at a new path.
+            Some(MOVED_PERCENT..)
+                if source.is_dropped
+                    && source.node == sources.changes.group.place()
+                    && overlap.folder_percent >= MOVED_PERCENT =>
+            {
+                return Ok(Verdict::Same);
+            }
             Some(0) if overlap.folder_percent == 0 => return Ok(Verdict::Different),
             _ if self.mismatches.get(&id) == Some(&overlap) => return Ok(Verdict::Different),
             _ => {}
@@ -145,6 +177,23 @@ impl Claim {
         self.mismatches.insert(id, overlap);
         Ok(Verdict::Wait(Role::Undecided))
     }
+}
+
+/// The absent source that a new folder was, if any.
+async fn find_predecessor(
+    sources: &Sources,
+    folder: &Folder,
+    state: &Shard,
+) -> Result<Option<SourceId>, ApiError> {
+    let (library, absent) = (state.library().clone(), sources.absent_sources(state));
+    if absent.is_empty() || folder.server.is_some() {
+        return Ok(None);
+    }
+    let found =
+        folder.root.clone().run(Lane::Scan, move |root| predecessor(root, &library, &absent));
+    found
+        .await?
+        .map_err(|error| ApiError::Unavailable(format!("the folder can't be read: {error}")))
 }
 
 /// This node's role, unless the source must be changed.
@@ -164,7 +213,7 @@ pub(super) fn set_source(name: &str, reader: u64, node: u64, online: bool) -> Op
 /// Two nodes that need one at once pick the same, so one of them is refused and compares its folder with the other's.
 fn free_name(library: &Library, name: &str) -> String {
     let (mut free, mut number) = (name.to_owned(), 1);
-    while library.source_named(&free).is_some() {
+    while library.source_named(&free).is_some_and(|(_, source)| !source.is_forgotten) {
         number += 1;
         free = format!("{name}@{number}");
     }

@@ -12,15 +12,17 @@ use jam_proto::command::Rejection;
 use jam_proto::convert::cut_tag;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, SourceId};
 use jam_proto::limits::CHUNK_BYTES_MAX;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
-use jam_proto::wire::log::v1::{ItemDetails, SetCopy};
+use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
 use jam_proto::wire::peer::v1::{SourceItem, SourceItems};
 use tokio::time::timeout;
 use tonic::Status;
 
+use super::batch::folder_change;
 use super::folder::Folder;
 use super::peers::answer;
 use super::prepare::{Failure, Prepared, prepare};
@@ -28,7 +30,7 @@ use super::root::{Lane, not_responding};
 use super::{Sources, lock, stamp, walk};
 use crate::error::api_error::ApiError;
 use crate::library::changes::operation;
-use crate::songs::blobs::{Received, SongError};
+use crate::songs::blobs::{Purpose, Received, SongError};
 
 /// A caller waits this long. The copy goes on, and the next call joins it.
 const WAIT: Duration = Duration::from_secs(20);
@@ -48,6 +50,13 @@ impl Sources {
         if let Some(track) = state.library().item(item).and_then(|item| state.copy_of(item)) {
             return Ok(track);
         }
+        let known = state.library().item(item).and_then(|item| item.current_track());
+        if let Some(track) = known.filter(|track| state.is_deferred(track)) {
+            match timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| spreading())? {
+                Ok(()) => return Ok(track),
+                Err(error) => tracing::debug!(song = %item, %error, "asking the song's source"),
+            }
+        }
         let (_, node, _) = locate(&state, item)?;
         if node == self.changes.group.place() {
             return self.copy_here(item).await;
@@ -59,6 +68,18 @@ impl Sources {
     }
 
     pub(super) async fn copy_here(self: &Arc<Self>, item: ItemId) -> Result<TrackId, ApiError> {
+        // This may join a copy that was begun ahead, and ends as a deferred one.
+        let track = self.copy_for(item, Purpose::Wanted).await?;
+        let confirmed = timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| spreading())?;
+        confirmed.map(|()| track).map_err(unavailable)
+    }
+
+    /// Copies an item of this node's own sources, even if the catalog lists a copy. The copy may be deferred.
+    pub async fn copy_for(
+        self: &Arc<Self>,
+        item: ItemId,
+        purpose: Purpose,
+    ) -> Result<TrackId, ApiError> {
         let copy = {
             let mut running = lock(&self.copies);
             if running.len() >= RUNNING_MAX && !running.contains_key(&item) {
@@ -66,7 +87,7 @@ impl Sources {
             }
             let this = self.clone();
             let work = async move {
-                let copied = timeout(COPY_TIMEOUT, this.make_copy(item)).await;
+                let copied = timeout(COPY_TIMEOUT, this.make_copy(item, purpose)).await;
                 lock(&this.copies).remove(&item);
                 copied.map_err(|_| not_responding())?
             };
@@ -79,14 +100,19 @@ impl Sources {
     }
 
     /// A file that was retagged or moved since the last scan is found by another scan.
-    async fn make_copy(&self, item: ItemId) -> Result<TrackId, ApiError> {
+    async fn make_copy(&self, item: ItemId, purpose: Purpose) -> Result<TrackId, ApiError> {
         for _ in 0..2 {
             let state = self.changes.current().await.map_err(unavailable)?;
             let (folder, song) = self.locate_here(&state, item)?;
+            let is_versioned = state.level() >= FeatureLevel::HOUSEHOLD;
+            let known =
+                state.library().item(item).filter(|it| is_versioned && it.needs_comparison());
+            let known = known.and_then(|item| item.track).filter(|track| !state.is_lost(track));
+            let known = known.filter(|track| !self.blobs.lost().contains(&(*track).into()));
             drop(state);
             let copied = tokio::select! {
                 biased;
-                copied = self.ingest(folder, song.clone()) => copied,
+                copied = self.ingest(purpose, folder, known, song.clone()) => copied,
                 () = folder.until(|state| state.active.is_none()) => return Err(not_responding()),
             };
             match copied {
@@ -96,7 +122,13 @@ impl Sources {
                         track: track.to_wire(),
                         fingerprint: song.fingerprint(),
                     };
-                    let copy = operation(None, Kind::SetCopy(copy));
+                    let copy = if is_versioned {
+                        let copy =
+                            VerifiedCopy { copy: Some(copy), file_version: song.file_version() };
+                        folder_change(None, folder_change::Kind::VerifyCopy(copy))
+                    } else {
+                        operation(None, Kind::SetCopy(copy))
+                    };
                     self.changes.propose(copy).await.map_err(unavailable)?;
                     // Lyrics must not cost the song. The next request for them copies them.
                     if let Err(error) = self.lyrics_here(item).await {
@@ -112,7 +144,11 @@ impl Sources {
         Err(unavailable("the song's file is being changed; try again in a moment"))
     }
 
-    async fn prepare_copy(&self, folder: &Folder, song: ItemDetails) -> Result<Prepared, Failure> {
+    pub(super) async fn prepare_copy(
+        &self,
+        folder: &Folder,
+        song: ItemDetails,
+    ) -> Result<Prepared, Failure> {
         if let Some(server) = &folder.server {
             let mut prepared = Box::pin(self.download(folder, server, &song)).await?;
             prepared.cover = self.remote_cover(server, &song.file.unwrap_or_default()).await;
@@ -124,11 +160,23 @@ impl Sources {
         prepared.await.map_err(|error| Failure::Temporary(error.to_string()))?
     }
 
-    async fn ingest(&self, folder: &Folder, song: ItemDetails) -> Result<TrackId, Failure> {
+    /// A `known` copy stays if it has the sound of the file.
+    async fn ingest(
+        &self,
+        purpose: Purpose,
+        folder: &Folder,
+        known: Option<TrackId>,
+        song: ItemDetails,
+    ) -> Result<TrackId, Failure> {
         let path = song.file.as_ref().map_or(&[][..], |file| &file.path);
         let file_name = cut_tag(names::display(walk::name(stamp::path(path))));
-        let Prepared { file, bytes, id, cover, scratch: _scratch } =
-            self.prepare_copy(folder, song).await?;
+        let prepared = self.prepare_copy(folder, song).await?;
+        if let Some(copy) = known
+            && self.sounds_like(&prepared, copy).await
+        {
+            return Ok(copy);
+        }
+        let Prepared { file, bytes, id, cover, scratch: _scratch } = prepared;
         let root = folder.root.clone();
         let chunks = stream::iter((0..bytes).step_by(CHUNK_BYTES_MAX)).then(move |at| {
             let file = file.clone();
@@ -139,7 +187,7 @@ impl Sources {
             async move { Ok::<_, Status>(read.await?.map_err(unavailable)?) }
         });
         let start = Received { id, bytes, offset: 0, file_name, origin: None };
-        match self.blobs.upload_with_cover(start, chunks.boxed(), cover).await {
+        match self.blobs.upload_for(purpose, start, chunks.boxed(), cover).await {
             Ok(_) => Ok(id),
             Err(SongError::HashMismatch) => Err(Failure::Changed),
             Err(SongError::Unsupported(refusal)) => Err(refusal.into()),
@@ -214,6 +262,10 @@ pub(super) fn locate(state: &Shard, id: ItemId) -> Result<(SourceId, u64, ItemDe
     let (song, source) = (item.details(), item.source.filter(|_| !item.is_missing));
     match source.and_then(|id| Some((id, state.library().source(id)?))) {
         Some((id, source)) if source.is_online => Ok((id, source.node, song)),
+        Some((_, source)) if source.is_dropped => Err(unavailable(format!(
+            "'{}' has no copy, and is in the dropped folder '{}'; start with that folder again",
+            song.title, source.name
+        ))),
         Some((_, source)) => Err(unavailable(format!(
             "the source '{}' is offline, and '{}' has no copy; try again when it is back",
             source.name, song.title
@@ -224,6 +276,10 @@ pub(super) fn locate(state: &Shard, id: ItemId) -> Result<(SourceId, u64, ItemDe
 
 fn unavailable(reason: impl ToString) -> ApiError {
     ApiError::Unavailable(reason.to_string())
+}
+
+fn spreading() -> ApiError {
+    unavailable("the song is still being copied to the nodes; try again in a moment")
 }
 
 fn unplayable(song: &ItemDetails, reason: &str) -> ApiError {

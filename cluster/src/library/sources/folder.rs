@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_files::names;
-use jam_proto::library::SourceId;
+use jam_proto::library::{Source, SourceId};
 use jam_proto::wire::v1::{SkippedFile, SourceStatus};
 use jam_subsonic::client::{Account, Client};
 use jam_world::World;
@@ -15,6 +15,7 @@ use tokio::time::timeout;
 
 use super::notifications::Notifications;
 use super::root::Root;
+use crate::library::details::hash;
 
 /// A status lists this many skipped files of a source, and counts the rest.
 const SKIPPED_LISTED_MAX: usize = 1000;
@@ -35,6 +36,8 @@ pub(crate) struct MusicFolder {
 
 pub(super) struct Folder {
     pub settings: MusicFolder,
+    /// As [`Source::location`].
+    pub location: u64,
     pub root: Arc<Root>,
     /// With one, `root` has no files.
     pub server: Option<Client>,
@@ -68,7 +71,9 @@ pub(super) struct Unindexed {
 
 impl Folder {
     pub fn new(world: &World, settings: &MusicFolder, data: &Path) -> Self {
+        let path: PathBuf = settings.path.components().collect();
         Self {
+            location: hash(&[path.as_os_str().as_encoded_bytes()]),
             settings: settings.clone(),
             root: Arc::new(Root::new(world, &settings.path, data)),
             server: settings.server.clone().map(|account| Client::new(account, rand::random())),
@@ -81,6 +86,12 @@ impl Folder {
     /// Whether a source has this folder's name, with or without `@` and a number.
     pub fn is_named(&self, source: &str) -> bool {
         source.split('@').next() == Some(&self.settings.name)
+    }
+
+    /// Whether a source of this node is this folder. A default name does not prove that: it may have been another `Music`.
+    pub fn reads(&self, source: &Source) -> bool {
+        let is_chosen = self.settings.has_chosen_name && source.name == self.settings.name;
+        is_chosen || self.is_named(&source.name) && [0, self.location].contains(&source.location)
     }
 
     pub fn request_scan(&self) {

@@ -4,6 +4,7 @@
 //! leaves a choice decides nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use jam_proto::library::{Item, ItemId, Library, SourceId};
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile, MergeItems};
@@ -13,11 +14,15 @@ use super::stamp;
 use super::walk::name;
 use crate::library::details::hash;
 
-const RULES: usize = 8;
+const RULES: usize = 9;
 /// The first rules compare so much that their candidates are interchangeable, and are paired in order.
 const EXACT_RULES: usize = 2;
-/// The last rules also need about the same length.
-const FIRST_LENGTH_RULE: usize = 6;
+/// The rules that need the same sound, at any path.
+const SOUND_RULES: Range<usize> = 1..4;
+/// The rules that also need about the same length.
+const LENGTH_RULES: Range<usize> = 6..8;
+/// A file whose tags are at its end has none until it is complete.
+const COMPLETED_RULE: usize = 8;
 const LENGTH_TOLERANCE_MS: u32 = 2000;
 
 /// What a song is recognized by.
@@ -26,6 +31,9 @@ pub(super) struct Keys {
     /// A hash for each rule; 0 where the song lacks the tags for it.
     by_rule: [u64; RULES],
     length_ms: u32,
+    bytes: u64,
+    /// Its title may come from the name of its file.
+    may_be_untagged: bool,
 }
 
 impl Keys {
@@ -51,11 +59,27 @@ impl Keys {
             hash(&[b"sound", &sound]),
             if mbid.is_empty() { 0 } else { hash(&[b"mbid", mbid]) },
             // A file that was indexed while it was still being written.
-            if owner.is_empty() { 0 } else { hash(&[b"grown", tags, &source, &file.path]) },
+            hash(&[b"grown", tags, &source, &file.path]),
             if owner.is_empty() { 0 } else { hash(&[b"album", tags]) },
             hash(&[b"stem", &source, stem.as_os_str().as_encoded_bytes()]),
+            hash(&[b"completed", &source, &file.path]),
         ];
-        Self { by_rule, length_ms: song.length_ms }
+        let may_be_untagged = fold(&name(&stem).to_string_lossy()).contains(&fold(&song.title));
+        Self { by_rule, length_ms: song.length_ms, bytes: file.bytes, may_be_untagged }
+    }
+
+    /// For a song whose file may still exist, so that another encoding is no replacement.
+    pub fn by_sound(self) -> Self {
+        let key = |rule| if SOUND_RULES.contains(&rule) { self.by_rule[rule] } else { 0 };
+        Self { by_rule: std::array::from_fn(key), ..self }
+    }
+
+    /// By sound, and first by being the very same file.
+    pub fn of_double(song: &ItemDetails) -> Self {
+        let mut keys = Self::new(SourceId(0), song).by_sound();
+        let [sound, version] = [song.fingerprint(), song.file_version()].map(u64::to_le_bytes);
+        keys.by_rule[0] = hash(&[b"file", &sound, &version]);
+        keys
     }
 
     fn of(item: &Item) -> Option<Self> {
@@ -72,9 +96,11 @@ pub(super) struct Candidates {
 
 impl Candidates {
     pub fn among(library: &Library, is_candidate: impl Fn(&Item) -> bool) -> Self {
-        let items = library.items().filter(|item| is_candidate(item));
-        let items: BTreeMap<_, _> =
-            items.filter_map(|item| Some((item.id, Keys::of(item)?))).collect();
+        let items = library.items().filter(|item| is_candidate(item) && !item.is_set_aside());
+        Self::new(items.filter_map(|item| Some((item.id, Keys::of(item)?))).collect())
+    }
+
+    pub fn new(items: BTreeMap<ItemId, Keys>) -> Self {
         let keys = items.iter().flat_map(|(id, keys)| keys.by_rule.map(|key| (key, *id)));
         Self { by_key: keys.filter(|(key, _)| *key != 0).collect(), items }
     }
@@ -101,7 +127,12 @@ impl Candidates {
     }
 
     pub fn may_match(&self, file: &Keys) -> bool {
-        (0..RULES).any(|rule| self.matching(file, rule).next().is_some())
+        self.all_matching(file).next().is_some()
+    }
+
+    /// By any rule. Some come twice.
+    pub fn all_matching(&self, file: &Keys) -> impl Iterator<Item = ItemId> {
+        (0..RULES).flat_map(move |rule| self.matching(file, rule))
     }
 
     /// Takes the item of each file, if it has one.
@@ -133,8 +164,12 @@ impl Candidates {
         let key = file.by_rule[rule];
         let ids = self.by_key.range((key, ItemId(0))..=(key, ItemId(u32::MAX))).map(|(_, id)| *id);
         ids.filter(move |id| {
-            rule < FIRST_LENGTH_RULE
-                || self.items[id].length_ms.abs_diff(file.length_ms) <= LENGTH_TOLERANCE_MS
+            let item = &self.items[id];
+            if rule == COMPLETED_RULE {
+                return item.may_be_untagged && item.bytes < file.bytes;
+            }
+            !LENGTH_RULES.contains(&rule)
+                || item.length_ms.abs_diff(file.length_ms) <= LENGTH_TOLERANCE_MS
         })
     }
 }
@@ -145,7 +180,9 @@ impl Candidates {
 pub(super) fn merges(library: &Library) -> Vec<MergeItems> {
     let mut missing = Candidates::among(library, |item| item.is_missing && !item.is_hidden);
     let Some(oldest) = missing.remaining().next() else { return Vec::new() };
-    let newer = library.items().filter(|it| it.id > oldest && !it.is_missing && !it.is_hidden);
+    let newer = library
+        .items()
+        .filter(|it| it.id > oldest && !it.is_missing && !it.is_hidden && !library.is_dropped(it));
     let newer = newer.filter_map(|item| Some((item.id, Keys::of(item)?)));
     let (ids, keys): (Vec<_>, Vec<_>) = newer.filter(|(_, keys)| missing.may_match(keys)).unzip();
     let pairs = missing.assign(&keys).into_iter().zip(ids);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use jam_proto::library::Source;
 use jam_proto::wire::log::v1::log_entry::Op;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::Sources;
 use super::claim::{Claim, Role, set_source};
@@ -49,22 +49,6 @@ impl Sources {
             }
             let _ = timeout(pause, folder.probe_now.notified()).await;
             pause = (pause * 5 / 4).min(INTERVAL);
-        }
-    }
-
-    /// Marks the sources offline that this node read before it was restarted without their flags.
-    pub(super) async fn release_unconfigured(&self) {
-        let (group, node) = (&self.changes.group, self.changes.group.place());
-        loop {
-            sleep(INTERVAL).await;
-            for source in online(group) {
-                if source.node == node
-                    && !self.folders.iter().any(|folder| folder.is_named(&source.name))
-                    && let Err(error) = self.changes.propose(set_offline(&source)).await
-                {
-                    tracing::debug!(source = source.name, %error, "could not mark a source offline");
-                }
-            }
         }
     }
 }

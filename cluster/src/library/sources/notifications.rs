@@ -110,7 +110,7 @@ fn watch_tree(root: &Path, has_changed: Arc<AtomicBool>) -> notify::Result<Recom
 
 /// A log file that grows beside the songs must not cause one scan after another.
 fn matters(name: &OsStr) -> bool {
-    let is_used = names::is_cue_sheet(name) || names::cover_rank(name).is_some();
+    let is_used = names::is_cue_sheet(name) || names::is_picture(name);
     !names::is_litter(name) && (is_used || !names::is_companion(name))
 }
 

@@ -1,6 +1,6 @@
 //! Estimates how many songs a folder and a source have in common, by their sound.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
 
@@ -37,8 +37,6 @@ pub(super) fn measure(
     // One for each file: of a cue sheet, the last track.
     let indexed: Vec<ItemFile> =
         items.filter_map(|item| item.details().file).filter(|file| file.cue_end == 0).collect();
-    // The catalog has no fingerprint of a whole cue image, so its size stands in.
-    let mark = |file: &ItemFile| if file.cue_start == 0 { file.fingerprint } else { file.bytes };
     let marks: BTreeSet<u64> = indexed.iter().map(mark).collect();
     let (mut read, mut songs, mut known) = (0_usize, 0_usize, 0_usize);
     for (path, bytes) in sample(&files) {
@@ -67,6 +65,46 @@ pub(super) fn measure(
         source_percent: by_path.max(by_sound),
         listing,
     }))
+}
+
+/// The one of the `absent` sources that the folder was, or was a part of. A folder that unites several has none. Blocks.
+pub(super) fn predecessor(
+    root: &Root,
+    library: &Library,
+    absent: &BTreeSet<SourceId>,
+) -> io::Result<Option<SourceId>> {
+    let (files, _) = list(root)?;
+    let (mut sampled, mut songs) = (BTreeMap::new(), 0);
+    for (path, bytes) in sample(&files) {
+        if let Ok(header) = headers::header(root, path) {
+            songs += usize::from(!sampled.contains_key(&header.fingerprint));
+            sampled.extend([(header.fingerprint, path), (*bytes, path)]);
+        }
+    }
+    // Of each source: its files, the sampled ones that it has, and how many of those lie as they did.
+    let mut counts = BTreeMap::<SourceId, (usize, BTreeSet<&PathBuf>, usize)>::new();
+    for item in library.items() {
+        let Some(source) = item.source.filter(|id| absent.contains(id)) else { continue };
+        let Some(file) = item.details().file.filter(|file| file.cue_end == 0) else { continue };
+        let (all, known, in_place) = counts.entry(source).or_default();
+        *all += 1;
+        if let Some(path) = sampled.get(&mark(&file)) {
+            known.insert(*path);
+            *in_place += usize::from(stamp::path(&file.path).ends_with(path));
+        }
+    }
+    let known_to_any = counts.values().flat_map(|it| &it.1).collect::<BTreeSet<_>>().len();
+    let fitting = counts.iter().filter(|(_, (all, known, in_place))| {
+        let has_most_of_source = in_place * files.len() * 2 > all * sample(&files).count();
+        known.len() == known_to_any && (in_place * 2 > songs || has_most_of_source)
+    });
+    let is_limited = |id: &SourceId| library.source(*id).is_some_and(|it| it.is_limited());
+    Ok(fitting.map(|(id, _)| *id).max_by_key(is_limited))
+}
+
+/// The catalog has no fingerprint of a whole cue image, so its size stands in.
+fn mark(file: &ItemFile) -> u64 {
+    if file.cue_start == 0 { file.fingerprint } else { file.bytes }
 }
 
 fn sample<T>(all: &[T]) -> impl Iterator<Item = &T> {

@@ -11,10 +11,13 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
-use jam_proto::library::{ItemId, Library, SourceId};
+use jam_proto::library::{ITEMS_MAX, Item, ItemId, Library, SourceId};
+use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use tokio::time::{Instant, sleep};
 
+use super::Sources;
+use super::arrivals::{Arrivals, Subfolders};
 use super::batch::Batch;
 use super::folder::{Folder, Unindexed};
 use super::headers;
@@ -23,6 +26,7 @@ use super::root::{Lane, Root, not_responding};
 use super::walk::{Changed, Walk};
 use crate::error::api_error::ApiError;
 use crate::library::changes::Changes;
+use crate::library::details::albums;
 
 /// Steps start small, so that the first songs appear at once, and grow to spread the cost of a thread and a commit.
 const STEP_MIN: usize = 8;
@@ -32,7 +36,7 @@ const READERS: usize = 4;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// Scans a folder whenever that is requested while this node reads its source.
-pub(super) async fn run(changes: &Changes, folder: &Folder) {
+pub(super) async fn run(sources: &Sources, folder: &Folder) {
     let mut merged_at = None;
     loop {
         folder.until(|state| state.active.is_some() && state.answered < state.requested).await;
@@ -45,7 +49,7 @@ pub(super) async fn run(changes: &Changes, folder: &Folder) {
             biased;
             () = folder.until(|state| state.active != active) => continue,
             () = until_hung(&folder.root) => Err(not_responding()),
-            scanned = scan(changes, folder, source, &mut merged_at) => scanned,
+            scanned = Box::pin(scan(sources, folder, source, &mut merged_at)) => scanned,
         };
         match scanned {
             Ok(()) => {
@@ -69,15 +73,16 @@ async fn until_hung(root: &Root) {
     }
 }
 
-/// `merged_at` is the source's count of batches at the last search for merges.
+/// `merged_at` is the source's count of batches, and the absent sources, at the last search for merges.
 async fn scan(
-    changes: &Changes,
+    sources: &Sources,
     folder: &Folder,
     source: SourceId,
-    merged_at: &mut Option<u64>,
+    merged_at: &mut Option<(u64, BTreeSet<SourceId>)>,
 ) -> Result<(), ApiError> {
     let began = Instant::now();
-    let mut scan = Scan::new(changes, folder, source).await?;
+    let changes = &sources.changes;
+    let mut scan = Scan::new(sources, folder, source).await?;
     // A new file may be any known one that has moved, so known sources are listed completely before a file is read.
     while !scan.walk.is_done() && scan.walk.unseen().next().is_some() {
         scan.list().await?;
@@ -90,19 +95,31 @@ async fn scan(
     }
     scan.match_deferred().await?;
     scan.mark_missing().await?;
-    if *merged_at != Some(scan.batch.number()) {
+    if scan.has_arrivals {
+        // Another folder may have a duplicate, and have matched it to the same item.
+        let others = sources
+            .folders
+            .iter()
+            .filter(|it| it.server.is_none() && it.location != folder.location);
+        others.for_each(Folder::request_scan);
+    }
+    let absent = sources.absent_sources(&changes.group.read(Shard::clone));
+    if *merged_at != Some((scan.batch.number(), absent.clone())) {
         let library = changes.group.read(|state| state.library().clone());
         for merge in changes.compute(move || identity::merges(&library)).await? {
             scan.batch.merge(merge).await?;
         }
         scan.batch.commit().await?;
-        *merged_at = Some(scan.batch.number());
+        sources.merge_doubles((folder, source), &absent, &mut scan.batch).await?;
+        *merged_at = Some((scan.batch.number(), absent));
     }
+    albums::regroup(changes, scan.library.clone()).await?;
     scan.publish(began.elapsed());
     Ok(())
 }
 
 struct Scan<'a> {
+    sources: &'a Sources,
     changes: &'a Changes,
     folder: &'a Folder,
     source: SourceId,
@@ -111,6 +128,8 @@ struct Scan<'a> {
     walk: Walk,
     batch: Batch,
     candidates: Candidates,
+    arrivals: Arrivals,
+    has_arrivals: bool,
     /// The songs of files that may belong to a candidate, which only all files together can tell.
     deferred: Vec<Vec<(Keys, ItemDetails)>>,
     entries_per_step: usize,
@@ -122,21 +141,28 @@ struct Scan<'a> {
 
 impl<'a> Scan<'a> {
     async fn new(
-        changes: &'a Changes,
+        sources: &'a Sources,
         folder: &'a Folder,
         source: SourceId,
     ) -> Result<Self, ApiError> {
+        let changes = &sources.changes;
+        sources.drop_unconfigured().await?;
         let library = changes.current().await?.library().clone();
         let (known, notifications) = (library.clone(), folder.notifications.clone());
         let unindexed = folder.state.borrow().unindexed.clone();
+        let level = changes.group.read(Shard::level);
         let walk = folder.root.clone().run(Lane::Scan, move |root| {
-            Walk::new(root).map(|walk| walk.for_scan((&known, source), unindexed, notifications))
+            let walk = Walk::new(root).map(|walk| walk.at_level(level));
+            walk.map(|walk| walk.for_scan((&known, source), unindexed, notifications))
         });
         Ok(Self {
             walk: walk.await?.map_err(unlistable)?,
             batch: Batch::new(changes, source, library.source(source).map_or(0, |it| it.batches)),
-            space: folder.settings.items_max.saturating_sub(library.item_count()),
+            space: 0,
             candidates: Candidates::default(),
+            arrivals: Arrivals::default(),
+            has_arrivals: false,
+            sources,
             deferred: Vec::new(),
             entries_per_step: STEP_MIN,
             files_read: 0,
@@ -164,6 +190,19 @@ impl<'a> Scan<'a> {
         let library = self.library.clone();
         let find = move || Candidates::among(&library, |it| it.is_missing || ids.contains(&it.id));
         self.candidates = self.changes.compute(find).await?;
+        // Forgetting a source frees its share of the limit, although some of its entries stay.
+        let missing = self.candidates.remaining().filter_map(|id| self.library.item(id));
+        let is_forgotten =
+            |item: &Item| self.library.source_of(item).is_some_and(|it| it.is_forgotten);
+        let (all, forgotten) =
+            (self.library.item_count(), missing.filter(|it| is_forgotten(it)).count());
+        self.space =
+            (self.folder.settings.items_max + forgotten).min(ITEMS_MAX).saturating_sub(all);
+        if !self.walk.is_done() || !self.walk.changed.is_empty() {
+            let state = self.changes.group.read(Shard::clone);
+            self.arrivals =
+                Arrivals::find(self.sources, &state, self.library.clone(), self.source).await?;
+        }
         Ok(())
     }
 
@@ -172,7 +211,7 @@ impl<'a> Scan<'a> {
         let mut readers = FuturesOrdered::new();
         loop {
             // In a full library, a file matters only if it may belong to an item.
-            let is_useful = !self.is_full || !self.candidates.is_empty();
+            let is_useful = !self.is_full || self.has_candidates();
             while is_useful && readers.len() < READERS && files.len() > 0 {
                 let count = self.files_read.clamp(STEP_MIN, FILES_PER_STEP_MAX);
                 let step: Vec<_> = files.by_ref().take(count).collect();
@@ -204,14 +243,22 @@ impl<'a> Scan<'a> {
         self.walk.unindexed.insert(file.path, unindexed);
     }
 
+    fn has_candidates(&self) -> bool {
+        !self.candidates.is_empty() || !self.arrivals.candidates.is_empty()
+    }
+
     async fn identify(&mut self, songs: Vec<ItemDetails>) -> Result<(), ApiError> {
         let mut item = None;
-        if !self.candidates.is_empty() {
+        let must_wait = songs.iter().any(|song| self.arrivals.may_be_restricted(song));
+        if must_wait || self.has_candidates() {
+            let (own, arrivals) = (&mut self.candidates, &mut self.arrivals.candidates);
             let keys: Vec<_> = songs.iter().map(|song| Keys::new(self.source, song)).collect();
             if let [only] = &keys[..] {
-                item = self.candidates.take_unmoved(only);
+                let arrived = || arrivals.take_unmoved(only).inspect(|_| self.has_arrivals = true);
+                item = own.take_unmoved(only).or_else(arrived);
             }
-            if item.is_none() && keys.iter().any(|keys| self.candidates.may_match(keys)) {
+            let may_match = |keys: &Keys| own.may_match(keys) || arrivals.may_match(keys);
+            if item.is_none() && (must_wait || keys.iter().any(may_match)) {
                 self.deferred.push(keys.into_iter().zip(songs).collect());
                 return Ok(());
             }
@@ -221,16 +268,45 @@ impl<'a> Scan<'a> {
 
     async fn match_deferred(&mut self) -> Result<(), ApiError> {
         let keys: Vec<_> = self.deferred.iter().flatten().map(|(keys, _)| *keys).collect();
-        let mut candidates = take(&mut self.candidates);
-        let (items, candidates) =
-            self.changes.compute(move || (candidates.assign(&keys), candidates)).await?;
-        self.candidates = candidates;
-        let mut items = items.into_iter();
+        let (mut own, files) = (take(&mut self.candidates), keys.clone());
+        let (items, own) = self.changes.compute(move || (own.assign(&files), own)).await?;
+        self.candidates = own;
+        let unmatched = keys.into_iter().zip(&items).filter(|(_, item)| item.is_none());
+        let files: Vec<_> = unmatched.map(|(keys, _)| keys).collect();
+        self.arrivals.exclude_present(self.sources, &self.library, &files).await;
+        let mut others = take(&mut self.arrivals.candidates);
+        let arrived = self.changes.compute(move || others.assign(&files)).await?;
+        self.has_arrivals |= arrived.iter().any(Option::is_some);
+        let (mut items, mut arrived, mut new) =
+            (items.into_iter(), arrived.into_iter(), Vec::new());
         for file in take(&mut self.deferred) {
-            let songs = file.into_iter().map(|(_, song)| (items.next().flatten(), song)).collect();
+            let mut next = || items.next()?.or_else(|| arrived.next()?);
+            let songs: Vec<_> = file.into_iter().map(|(_, song)| (next(), song)).collect();
+            match songs.iter().any(|(item, _)| item.is_some()) {
+                true => self.index(songs).await?,
+                false => new.push(songs),
+            }
+        }
+        self.index_new(new).await
+    }
+
+    /// Comes after the moved songs, which may have made a subfolder a restricted one.
+    async fn index_new(
+        &mut self,
+        files: Vec<Vec<(Option<ItemId>, ItemDetails)>>,
+    ) -> Result<(), ApiError> {
+        if files.is_empty() {
+            return Ok(());
+        }
+        self.batch.commit().await?;
+        let (library, source) = (self.changes.group.read(|it| it.library().clone()), self.source);
+        let subfolders = self.changes.compute(move || Subfolders::of(&library, source)).await?;
+        for songs in files {
+            let Some((_, first)) = songs.first() else { continue };
+            self.batch.restrict_by(subfolders.restricting(first)).await?;
             self.index(songs).await?;
         }
-        Ok(())
+        self.batch.restrict_by(&[]).await
     }
 
     async fn index(&mut self, songs: Vec<(Option<ItemId>, ItemDetails)>) -> Result<(), ApiError> {
@@ -262,7 +338,7 @@ impl<'a> Scan<'a> {
         let mut problem = String::new();
         if self.is_full {
             problem = format!(
-                "the scan stopped: the library is at its limit of {limit} songs (--index-max); index a smaller folder, or forget a source"
+                "the scan stopped: the library is at its limit of {limit} songs (--index-max); raise it, or index a smaller folder"
             );
             tracing::warn!(source, "{problem}");
         }

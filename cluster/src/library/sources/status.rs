@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use jam_proto::library::{Source, Viewer};
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::{Source, SourceId, Viewer};
 use jam_proto::shard::Shard;
 use jam_proto::wire::peer::v1::ScanReportRequest;
-use jam_proto::wire::v1::{LibraryStatus, SourceStatus};
+use jam_proto::wire::v1::{LibraryStatus, MovedSongs, SourceStatus};
 
 use super::Sources;
 use super::peers::answer;
@@ -59,8 +60,7 @@ impl Sources {
             if request.scan.iter().any(|name| name.is_empty() || folder.is_named(name)) {
                 folder.request_scan();
             }
-            let own =
-                library.sources().find(|(_, it)| it.node == node && folder.is_named(&it.name));
+            let own = library.sources().find(|(_, it)| it.node == node && folder.reads(it));
             let name = own.map_or(&folder.settings.name, |(_, source)| &source.name).clone();
             SourceStatus { name, node, ..folder.report(request.skipped_files) }
         });
@@ -90,10 +90,15 @@ pub(crate) fn summarize(
         counts.copied += u32::from(copy.is_some());
         copies.extend(copy.filter(|_| item.source.is_some()));
     }
+    if operates && state.level() >= FeatureLevel::HOUSEHOLD {
+        count_moved(state, &mut sources);
+        count_uses(state, &mut sources);
+    }
     // Folders that are about to become a source, or can't.
     let pending = reports.values().flatten().flatten().filter(|report| {
-        let is_source =
-            library.source_named(&report.name).is_some_and(|(_, it)| it.node == report.node);
+        let is_source = library
+            .source_named(&report.name)
+            .is_some_and(|(_, it)| it.node == report.node && !it.is_dropped);
         operates && !is_source && (report.scanning || !report.problem.is_empty())
     });
     let sources: Vec<_> = sources.into_values().chain(pending.cloned()).collect();
@@ -112,13 +117,53 @@ pub(crate) fn summarize(
     }
 }
 
+/// Adds what songs have kept from their earlier sources.
+fn count_moved(state: &Shard, sources: &mut BTreeMap<SourceId, SourceStatus>) {
+    let library = state.library();
+    for item in library.items().filter(|it| it.is_hidden || !it.restricted_by().is_empty()) {
+        let Some(status) = item.source.and_then(|id| sources.get_mut(&id)) else { continue };
+        status.set_aside +=
+            u32::from(item.is_hidden && item.is_set_aside() && item.track.is_some());
+        let earlier = item.restricted_by().iter().filter_map(|id| library.source(*id));
+        for source in earlier.filter(|source| source.is_limited() && !item.is_hidden) {
+            match status.moved.iter_mut().find(|moved| moved.source == source.name) {
+                Some(moved) => moved.songs += 1,
+                None => status.moved.push(MovedSongs { source: source.name.clone(), songs: 1 }),
+            }
+        }
+    }
+}
+
+/// Adds the playlists and likes that name songs of the sources which can be forgotten.
+fn count_uses(state: &Shard, sources: &mut BTreeMap<SourceId, SourceStatus>) {
+    let offline = sources.iter_mut().filter(|(_, status)| !status.online);
+    let mut uses: BTreeMap<_, _> =
+        offline.map(|(id, status)| (*id, status.used_by.get_or_insert_default())).collect();
+    if uses.is_empty() {
+        return;
+    }
+    for list in state.playlists().iter() {
+        let mut seen = BTreeSet::new();
+        for id in list.entries.iter().filter_map(|it| state.library().item(it.item)?.source) {
+            let Some(used) = uses.get_mut(&id) else { continue };
+            if list.is_likes {
+                used.likes += 1;
+            } else {
+                used.entries += 1;
+                used.playlists += u32::from(seen.insert(id));
+            }
+        }
+    }
+}
+
 fn describe(state: &Shard, source: &Source, operates: bool, reports: &Reports) -> SourceStatus {
     let node = source.node;
     let report = match reports.get(&node) {
-        Some(Ok(all)) => all.iter().find(|it| it.name == source.name).cloned().ok_or_else(|| {
-            format!("node {node} runs without its --music flag or --subsonic URL; add it, or forget the source")
+        Some(Ok(all)) => all.iter().find(|it| it.name == source.name && !source.is_dropped).cloned().ok_or_else(|| {
+            format!("node {node} runs without its --music flag or --subsonic URL; its songs keep their places in playlists, and return with the folder under any name")
         }),
         Some(Err(error)) => Err(error.to_string()),
+        None if node == 0 => Err("its machine is not part of the recovered cluster".to_owned()),
         None => Err(format!("node {node} is not a member of the cluster")),
     };
     let accounts = source.accounts.iter().flatten().filter(|_| operates);
@@ -128,6 +173,7 @@ fn describe(state: &Shard, source: &Source, operates: bool, reports: &Reports) -
         name: source.name.clone(),
         node,
         online: source.is_online,
+        dropped: source.is_dropped,
         copy_all: source.copies_all,
         restricted: source.accounts.is_some(),
         accounts: accounts.collect(),

@@ -60,7 +60,7 @@ impl Shard {
 
     fn room_limits(&self, room: Option<&RoomCode>) -> Limits {
         let room = room.and_then(|code| self.library.room(code));
-        let limited = self.library.sources().filter(|(_, source)| !source.regions.is_empty());
+        let limited = self.library.all_sources().filter(|(_, source)| !source.regions.is_empty());
         Limits {
             sources: limited.map(|(id, source)| (id, source.regions.clone())).collect(),
             room: room.map(|room| room.region.clone()).unwrap_or_default(),

@@ -9,17 +9,26 @@ use crate::ids::TrackId;
 use crate::library::{Item, ItemId, ItemState};
 use crate::shard::answers::Answer;
 use crate::shard::{Applied, Shard, Times};
-use crate::wire::log::v1 as log;
+use crate::wire::log::v1::{self as log, CopyState};
 
 impl Shard {
-    /// The track that plays an item, if the cluster has one.
+    /// The track that plays an item, if a majority of the voters has one.
     pub fn copy_of(&self, item: &Item) -> Option<TrackId> {
-        item.track.filter(|track| !self.is_lost(track))
+        item.current_track().filter(|track| !self.is_lost(track) && !self.is_deferred(track))
     }
 
     /// Whether an item can be played.
     pub fn state_of(&self, item: &Item) -> ItemState {
-        if self.copy_of(item).is_some() { ItemState::Copied } else { self.state_of_file(item) }
+        if self.copy_of(item).is_some() {
+            return ItemState::Copied;
+        }
+        match self.state_of_file(item) {
+            // It can be copied from the node that has it.
+            ItemState::Missing if item.track.is_some_and(|it| self.is_deferred(&it)) => {
+                ItemState::Indexed
+            }
+            state => state,
+        }
     }
 
     fn state_of_file(&self, item: &Item) -> ItemState {
@@ -51,6 +60,7 @@ impl Shard {
     /// Whether an item's copy can be made again from its file, and no room needs it.
     pub fn is_evictable(&self, item: &Item) -> bool {
         self.state_of_file(item) == ItemState::Indexed
+            && item.copy_state != CopyState::Moved
             && item.track.is_some_and(|track| self.uses.rooms_with(track).next().is_none())
     }
 
@@ -65,11 +75,41 @@ impl Shard {
         if item.ok_or_else(|| Rejection::item_unknown(&id))?.details().fingerprint()
             != copy.fingerprint
         {
-            let message = "the file changed while it was copied; try again";
-            return Err(Rejection::other(ErrorCode::Unavailable, message));
+            return Err(file_changed());
         }
         self.track(&track).ok_or(Rejection::TrackGone(track))?;
         self.edit_item(id, |item| (item.track, item.used) = (Some(track), times.aged));
+        Ok(Answer::default())
+    }
+
+    /// As [`Self::set_copy`], for a track that has the whole sound of one version of the file.
+    pub(super) fn verify_copy(
+        &mut self,
+        verified: &log::VerifiedCopy,
+        times: Times,
+    ) -> Result<Answer, Rejection> {
+        let copy = verified.copy.as_ref().ok_or(Malformed::Missing("the copy"))?;
+        let id = ItemId(copy.item);
+        let old = self.library.item(id).cloned().ok_or_else(|| Rejection::item_unknown(&id))?;
+        if old.details().file_version() != verified.file_version {
+            return Err(file_changed());
+        }
+        self.set_copy(copy, times)?;
+        let is_same = self.library.item(id).is_some_and(|item| item.track == old.track);
+        if !is_same && old.copy_state == CopyState::Moved {
+            self.set_aside(&old, &old);
+        }
+        self.edit_item(id, |item| {
+            item.copy_state = CopyState::Verified;
+            if is_same {
+                item.used = old.used;
+            } else if old.track.is_some() || old.copy_state.is_suspect() {
+                item.edition = verified.file_version;
+            }
+        });
+        if !is_same && old.track.is_some() {
+            self.library.radio.features.remove(&old.id);
+        }
         Ok(Answer::default())
     }
 
@@ -100,4 +140,8 @@ impl Shard {
             self.edit_item(id, |item| item.track = None);
         }
     }
+}
+
+fn file_changed() -> Rejection {
+    Rejection::other(ErrorCode::Unavailable, "the file changed while it was copied; try again")
 }

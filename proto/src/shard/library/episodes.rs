@@ -34,6 +34,9 @@ impl Shard {
         is_shuffled: bool,
     ) -> Vec<Member<'_>> {
         let mut members = self.members(viewer, selection, !is_shuffled);
+        if selection == Selection::Library {
+            members.retain(|member| !self.library.is_dropped(member.item));
+        }
         if is_shuffled || selection == Selection::Library {
             members.retain(|member| !self.library.is_spoken(member.item.id));
         } else if let Selection::Group(show) = selection {

@@ -277,7 +277,7 @@ impl Shard {
         id: ItemId,
     ) -> Result<Arc<Song>, Rejection> {
         let item = self.item_for(viewer, id)?;
-        let song = item.track.and_then(|track| self.song(&track, ""));
+        let song = item.current_track().and_then(|track| self.song(&track, ""));
         let not_copied = || {
             Rejection::other(
                 ErrorCode::NotCopied,

@@ -1,10 +1,14 @@
 //! Sources, their settings, and the batches of their scans.
 
+mod files;
+mod folders;
+
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, check_text};
+use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, SOURCE_NAME_BYTES_MAX, SOURCES_MAX, Source, SourceId};
 use crate::shard::Shard;
 use crate::shard::answers::{Answer, Sender};
@@ -20,10 +24,11 @@ impl Shard {
             return Err(Rejection::Stale { number: expected, last: reader });
         }
         let (id, source) = match self.library.source_named(&set.name) {
-            Some((id, source)) => (id, source.clone()),
-            None if self.library.sources.len() >= SOURCES_MAX => {
+            Some((id, source)) if !source.is_forgotten => (id, source.clone()),
+            _ if self.library.sources().count() >= SOURCES_MAX => {
                 return Err(Denial::Full("sources", SOURCES_MAX).into());
             }
+            Some((id, source)) => (id, Source { is_forgotten: false, ..source.clone() }),
             None => {
                 // A folder that was not recognised as `NAME` becomes `NAME@2`, and may hold the same songs.
                 let namesake =
@@ -37,6 +42,8 @@ impl Shard {
                 )
             }
         };
+        let is_dropped = source.is_dropped && !set.online;
+        let source = Source { is_dropped, is_restored: false, ..source };
         self.put_source(id, Source { node: set.node, is_online: set.online, ..source });
         Ok(Answer::of(id.0))
     }
@@ -61,20 +68,34 @@ impl Shard {
                 self.edit_item(missing, |item| item.is_missing = true);
             }
         }
+        let follows_folders = self.level >= FeatureLevel::HOUSEHOLD;
         for (item, details) in files {
-            let found = Item { source: Some(id), ..Item::new(item, details, batch.now_unix) };
+            let mut found = Item { source: Some(id), ..Item::new(item, details, batch.now_unix) };
+            if follows_folders {
+                found.restricted_by = batch.restricted_by.iter().copied().map(SourceId).collect();
+            }
             if item.0 == 0 {
                 let id = self.next_item_id();
                 self.put_item(Item { id, ..found });
+            } else if follows_folders {
+                self.follow_file(item, &found);
             } else {
                 self.take_over_file(item, &found);
             }
         }
-        batch.merges.iter().for_each(|merge| self.merge(ItemId(merge.keep), ItemId(merge.drop)));
+        for merge in &batch.merges {
+            match follows_folders {
+                true => self.merge_items(ItemId(merge.keep), ItemId(merge.drop), false),
+                false => self.merge(ItemId(merge.keep), ItemId(merge.drop)),
+            }
+        }
+        for merge in batch.doubles.iter().filter(|_| follows_folders) {
+            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), true);
+        }
         Ok(answer)
     }
 
-    /// The item keeps its id, its date and, unless the sound is another one, its copy.
+    /// Below [`FeatureLevel::HOUSEHOLD`], the item keeps its copy unless the fingerprint differs.
     fn take_over_file(&mut self, id: ItemId, found: &Item) {
         if self.library.item(id).is_none_or(|item| item.source.is_none()) {
             return;
@@ -126,12 +147,22 @@ impl Shard {
             let message = "this source is online; restart its node without its --music or --subsonic flag first";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
+        let limits = |item: &Item| item.source == Some(id) || item.restricted_by().contains(&id);
+        if source.is_forgotten && !change.forget && !self.library.items().any(|it| limits(it)) {
+            let message =
+                "this source was renamed or forgotten; `jam library status` lists the sources";
+            return Err(Rejection::other(ErrorCode::Invalid, message));
+        }
         if let Some(is_restricted) = change.restricted {
             let accounts = change.accounts.iter().map(|id| PersonId::from_wire(id));
             let accounts = accounts.collect::<Result<_, _>>().map_err(Malformed::from)?;
             source.accounts = is_restricted.then_some(accounts);
         }
         source.copies_all = change.copy_all.unwrap_or(source.copies_all);
+        if change.forget && self.level >= FeatureLevel::HOUSEHOLD {
+            self.forget_source(id, source);
+            return Ok(());
+        }
         self.put_source(id, source);
         let before = self.library.clone();
         let items = before.items().filter(|item| item.source == Some(id));

@@ -62,6 +62,7 @@ impl Plan {
                 return;
             }
             let entry = queued.get_mut(&row.id).and_then(Vec::pop);
+            let entry = entry.filter(|entry| !is_outdated(shard, &row, entry));
             let readiness = match entry {
                 Some(entry) => Readiness::Ready(entry.song.clone()),
                 None if is_near || row.track.is_some() => shard.readiness(&row, room),
@@ -106,6 +107,14 @@ impl Plan {
         }
         self.unused = spare.iter().map(|entry| entry.id).collect();
     }
+}
+
+/// Whether the file of a song that was queued ahead has changed since.
+fn is_outdated(shard: &Shard, row: &Row, entry: &Entry) -> bool {
+    let item = row.item.filter(|_| row.track.is_none()).and_then(|id| shard.library.item(id));
+    item.is_some_and(|it| {
+        it.current_track() != Some(entry.track) && !it.is_missing && it.edition() != 0
+    })
 }
 
 /// Each entry to move, and the one that it goes before. A longest increasing subsequence stays where it is.

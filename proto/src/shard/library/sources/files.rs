@@ -1,0 +1,111 @@
+//! An item follows its file, and keeps its restrictions and any copy that can't be made again.
+
+use std::collections::BTreeSet;
+
+use crate::library::{Item, ItemId, Regions, SourceId};
+use crate::shard::Shard;
+use crate::wire::log::v1::CopyState;
+
+impl Shard {
+    /// A scan has matched a file to an item.
+    pub(super) fn follow_file(&mut self, id: ItemId, found: &Item) {
+        let Some(old) = self.library.item(id).filter(|it| it.source.is_some()).cloned() else {
+            return;
+        };
+        let new = self.with_file(&old, found, old.source != found.source);
+        if new.track.is_none() && new.copy_state == CopyState::Moved {
+            self.set_aside(&old, &new);
+        }
+        self.put_item(new);
+    }
+
+    /// Makes one item, with the older id, of one that has lost its file and the one that has it now. `is_compared`: the file has the
+    /// sound of the first one's copy.
+    pub(super) fn merge_items(&mut self, absent: ItemId, present: ItemId, is_compared: bool) {
+        let item = |id| self.library.item(id).filter(|it| it.source.is_some()).cloned();
+        let (Some(absent), Some(present)) = (item(absent), item(present)) else { return };
+        let is_offline = self.library.source_of(&absent).is_some_and(|it| !it.is_online);
+        let may_merge = absent.id != present.id && (absent.is_missing || is_compared && is_offline);
+        let Some(regions) = common(&absent.regions, &present.regions).filter(|_| may_merge) else {
+            return;
+        };
+        let mut new = Item { regions, ..self.with_file(&absent, &present, true) };
+        if is_compared && new.track.is_some() && new.track != present.track {
+            new.copy_state = CopyState::Unchecked;
+        } else if present.track.is_some() {
+            (new.track, new.copy_state) = (present.track, present.copy_state);
+            new.edition = present.details().file_version();
+        }
+        if new.track != absent.track && !is_compared {
+            self.set_aside(&absent, &new);
+        }
+        (new.added_unix, new.used) =
+            (absent.added_unix.min(present.added_unix), absent.used.max(present.used));
+        let (keep, drop) = (absent.id.min(present.id), absent.id.max(present.id));
+        // Both get the new details first, so that the id of the old album leads to the new one.
+        self.put_item(Item { id: present.id, ..new.clone() });
+        self.put_item(new);
+        self.delete_item(drop);
+        self.library.item_aliases.insert(drop, keep);
+        self.library.positions.merge(keep, drop);
+        self.merge_likes(keep, drop);
+    }
+
+    fn with_file(&self, old: &Item, found: &Item, has_moved: bool) -> Item {
+        let (was, is) = (old.details(), found.details());
+        let copy_state = match old.copy_state {
+            state if (was.file_version(), was.sound()) == (is.file_version(), is.sound()) => state,
+            state if has_moved || state == CopyState::Moved => CopyState::Moved,
+            _ => CopyState::Changed,
+        };
+        let left = old.source.filter(|from| self.outlasts_move(*from, found.source));
+        let earlier = old.restricted_by().iter().chain(found.restricted_by()).chain(&left);
+        let earlier: BTreeSet<_> = earlier.filter(|id| Some(**id) != found.source).collect();
+        Item {
+            source: found.source,
+            details: found.details.clone(),
+            is_missing: found.is_missing,
+            is_explicit: found.is_explicit,
+            track: old.track.filter(|_| was.sound() == is.sound()),
+            copy_state,
+            restricted_by: earlier.into_iter().copied().collect(),
+            ..old.clone()
+        }
+    }
+
+    /// A source that was renamed has passed its restriction on as a whole, so its songs need not carry it.
+    fn outlasts_move(&self, from: SourceId, to: Option<SourceId>) -> bool {
+        let Some(old) = self.library.source(from).filter(|it| it.is_limited()) else {
+            return false;
+        };
+        !to.and_then(|id| self.library.source(id)).is_some_and(|new| {
+            new.predecessor == Some(from)
+                && (&new.accounts, &new.regions) == (&old.accounts, &old.regions)
+        })
+    }
+
+    /// Keeps the copy of `old` as a removed song beside `new`, unless the catalog is full.
+    pub(in crate::shard::library) fn set_aside(&mut self, old: &Item, new: &Item) {
+        if old.track.is_none_or(|it| self.is_lost(&it)) || self.expect_space_for(1).is_err() {
+            return;
+        }
+        let id = self.next_item_id();
+        self.put_item(Item {
+            id,
+            track: old.track,
+            is_hidden: true,
+            is_missing: true,
+            copy_state: CopyState::SetAside,
+            ..new.clone()
+        });
+    }
+}
+
+/// Where both are available; `None`: nowhere.
+fn common(one: &Regions, other: &Regions) -> Option<Regions> {
+    if one.is_empty() || other.is_empty() {
+        return Some(one.max(other).clone());
+    }
+    let both: Vec<_> = one.names().filter(|name| other.names().any(|it| it == *name)).collect();
+    (!both.is_empty()).then(|| Regions::from_wire(&both.join(",")))
+}

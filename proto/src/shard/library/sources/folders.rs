@@ -1,0 +1,106 @@
+//! Sources whose folders are dropped, renamed or forgotten.
+
+use std::collections::BTreeSet;
+
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::ids::RoomCode;
+use crate::library::{ItemId, Source, SourceId};
+use crate::playlists::Subject;
+use crate::shard::answers::{Answer, Sender};
+use crate::shard::{Applied, Shard, Times};
+use crate::wire::log::v1 as log;
+use log::folder_change::Kind;
+
+impl Shard {
+    pub(in crate::shard::library) fn change_folder(
+        &mut self,
+        change: &log::FolderChange,
+        sender: &Sender,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<Answer, Rejection> {
+        match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
+            Kind::Claim(claim) => self.claim_source(claim),
+            Kind::Drop(set) => {
+                let (id, source) = self.set_and_read_source(set)?;
+                self.put_source(id, Source { is_dropped: true, ..source });
+                Ok(Answer::of(id.0))
+            }
+            Kind::Retire(source) => {
+                let (id, source) = self.expect_source(*source)?;
+                if self.library.is_vacated(id) {
+                    self.forget_source(id, source);
+                }
+                Ok(Answer::default())
+            }
+            Kind::VerifyCopy(verified) => self.verify_copy(verified, times),
+            _ if !sender.operates => Err(Denial::NeedsOperator.into()),
+            Kind::UnrestrictMoved(source) => Ok(self.unrestrict_moved(SourceId(*source))),
+            Kind::ClearDropped(room) => {
+                let code = RoomCode::parse(room).map_err(Malformed::from)?;
+                self.clear_dropped(&code, times, applied).map(|()| Answer::default())
+            }
+        }
+    }
+
+    fn set_and_read_source(
+        &mut self,
+        set: &log::SetSource,
+    ) -> Result<(SourceId, Source), Rejection> {
+        let id = self.set_source(set)?.value;
+        self.expect_source(id as u32)
+    }
+
+    fn claim_source(&mut self, claim: &log::ClaimSource) -> Result<Answer, Rejection> {
+        let set = claim.set.as_ref().ok_or(Malformed::Missing("the source"))?;
+        let (id, mut source) = self.set_and_read_source(set)?;
+        (source.location, source.is_dropped) = (claim.location, false);
+        let predecessor = SourceId(claim.predecessor);
+        if let Some(old) = self.library.source(predecessor).filter(|_| predecessor != id) {
+            (source.predecessor, source.copies_all) = (Some(predecessor), old.copies_all);
+            if !source.is_limited() {
+                (source.accounts, source.regions) = (old.accounts.clone(), old.regions.clone());
+                self.open_like(id, predecessor);
+            }
+        }
+        self.put_source(id, source);
+        Ok(Answer::of(id.0))
+    }
+
+    /// Answers with the number of songs.
+    fn unrestrict_moved(&mut self, source: SourceId) -> Answer {
+        let items = self.library.items().filter(|item| item.source == Some(source));
+        let moved: Vec<_> =
+            items.filter(|it| !it.restricted_by().is_empty()).map(|it| it.id).collect();
+        moved.iter().for_each(|id| self.edit_item(*id, |it| it.restricted_by = Box::default()));
+        Answer::of(moved.len() as u64)
+    }
+
+    /// Its restriction stays, and so do the entries of the songs that are limited or that somebody refers to. Those are missing until
+    /// a scan finds them again.
+    pub(super) fn forget_source(&mut self, id: SourceId, source: Source) {
+        self.drop_mirrors(id);
+        let (before, referenced) = (self.library.clone(), self.referenced_items());
+        for item in before.items().filter(|item| item.source == Some(id)) {
+            if referenced.contains(&item.id) || before.is_limited(item) || !item.regions.is_empty()
+            {
+                self.edit_item(item.id, |item| (item.is_missing, item.track) = (true, None));
+            } else {
+                self.delete_item(item.id);
+            }
+        }
+        self.put_source(id, Source { is_forgotten: true, is_dropped: true, node: 0, ..source });
+    }
+
+    fn referenced_items(&self) -> BTreeSet<ItemId> {
+        let histories = self.plays.rooms().flat_map(|(_, room)| room.histories());
+        let played = histories.flat_map(|history| history.iter().map(|play| play.item));
+        let rated = self.playlists.collections.values().flat_map(|own| own.ratings.subjects());
+        let rated = rated.filter_map(|it| if let Subject::Song(id) = it { Some(id) } else { None });
+        let ids = played.chain(rated).chain(self.library.positions.items());
+        let items = ids.filter_map(|id| self.library.item(id)).chain(self.library.held());
+        items.map(|item| item.id).collect()
+    }
+}

@@ -1,0 +1,94 @@
+//! Takes the songs of dropped folders out of a room.
+
+use super::Act;
+use super::entries::Cause;
+use crate::author::Author;
+use crate::command::Rejection;
+use crate::event::EventKind;
+use crate::ids::{RoomCode, TrackId};
+use crate::library::ItemId;
+use crate::order::{Order, Row};
+use crate::shard::{Applied, Shard, Times};
+use crate::time::SharedTime;
+
+impl Shard {
+    /// Whether a room plays, or is going to play, a song of a dropped folder.
+    pub fn has_dropped_songs(&self, code: &RoomCode, time: SharedTime) -> bool {
+        let Some((order, room)) = self.order_at(code, time).zip(self.room(code)) else {
+            return false;
+        };
+        let mut rows = order.current.iter().chain(&order.requests).chain(&order.picks);
+        rows.any(|row| self.is_dropped_row(row))
+            || self.lists_dropped_songs(&order)
+            || room.queue_at(time).iter().any(|entry| self.is_dropped_track(entry.track))
+    }
+
+    /// The whole library plays on without them. Any other list that has one ends.
+    pub(in crate::shard) fn clear_dropped(
+        &mut self,
+        code: &RoomCode,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<(), Rejection> {
+        // A player that joins next must not hear the rest of a lead.
+        let times = times.without_lead();
+        let act = Act { code, by: &Author::upkeep(), times };
+        let mut order = self.order_for(act)?;
+        let room = &self.rooms[code];
+        let mut entries = room.queue_at(times.effective_in(room));
+        entries.retain(|entry| {
+            let id = order.row_of(entry.id);
+            let current = order.current.clone().filter(|row| Some(row.id) == id);
+            match current.or_else(|| order.row(id?)) {
+                Some(row) => self.is_dropped_row(&row),
+                None => self.is_dropped_track(entry.track),
+            }
+        });
+        if order.current.take_if(|row| self.is_dropped_row(row)).is_some() {
+            order.switch = None;
+        }
+        order.requests.retain(|row| !self.is_dropped_row(row));
+        order.picks.retain(|row| !self.is_dropped_row(row));
+        order.history.retain(|row| !self.is_dropped_row(row));
+        order.version += 1;
+        self.renew_excerpt(code, &mut order);
+        if self.lists_dropped_songs(&order) {
+            order.end_list();
+        }
+        self.orders.remove(code);
+        self.cleared.remove(code);
+        // The room would start its next entry by itself, so the order queues all of them anew.
+        let queue = self.rooms[code].queue_at(times.effective_in(&self.rooms[code]));
+        if entries.first().map(|it| it.id) == queue.first().map(|it| it.id) {
+            entries = queue;
+        }
+        let mut events = Vec::new();
+        for entry in entries.iter().rev() {
+            order.entries.remove(&entry.id);
+            events.push(self.append(code, EventKind::Removed { entry: entry.id }, act.by, times));
+        }
+        events.extend(self.store_order(order, Cause::Edit(None), act));
+        applied.events.push((code.clone(), events));
+        Ok(())
+    }
+
+    fn lists_dropped_songs(&self, order: &Order) -> bool {
+        order.list().is_some_and(|list| list.playable().any(|it| self.is_dropped_item(it.item)))
+    }
+
+    fn is_dropped_row(&self, row: &Row) -> bool {
+        match row.item {
+            Some(item) => self.is_dropped_item(item),
+            None => row.track.is_some_and(|track| self.is_dropped_track(track)),
+        }
+    }
+
+    fn is_dropped_item(&self, id: ItemId) -> bool {
+        self.library.item(id).is_some_and(|item| self.library.is_dropped(item))
+    }
+
+    fn is_dropped_track(&self, track: TrackId) -> bool {
+        let mut items = self.library.items_of(track).peekable();
+        items.peek().is_some() && items.all(|item| self.library.is_dropped(item))
+    }
+}
