@@ -22,8 +22,10 @@
 //! only.
 
 mod backups;
+mod census;
 pub mod clock;
 pub mod command;
+mod departures;
 mod director;
 pub mod disk;
 pub mod entropy;

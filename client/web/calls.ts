@@ -22,7 +22,11 @@ export type OneOf<Given, Variants> = Exact<Given, Matching<Given, Variants>>;
 type Matching<Given, Variant> = Variant extends unknown ? (Given extends Variant ? Variant : never) : never;
 
 type NodeStatus = { id: number; address: string; role: string; alive: boolean; is_drained: boolean };
-type Services = Methods & { 'Cluster/Status': Call<Empty, { nodes: NodeStatus[] }> };
+type MachineStatus = { node: number; name: string; is_away: boolean; survives_loss: boolean; waits_for: string };
+type Services = Methods & {
+  'Cluster/Status': Call<Empty, { nodes: NodeStatus[] }>;
+  'Failover/Show': Call<Empty, { machines: MachineStatus[]; overview: string[] }>;
+};
 export type Method = keyof Services;
 export type Request<Name extends Method> = Services[Name]['request'];
 export type Reply<Name extends Method> = Services[Name]['reply'];
@@ -71,7 +75,7 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
     { room: string; words: string; offset?: number },
     { songs: { track: string; title: string; artist: string; length_ms: number }[]; more: boolean }
   >;
-  '/web/session': Call<SessionRequest, { login: Login | null; needs_login: boolean }>;
+  '/web/session': Call<SessionRequest, { login: Login | null; needs_login: boolean; lapsed?: boolean }>;
   '/web/wall': Call<{ room: string; key: string; create?: boolean }, { secret: string | null }>;
 };
 

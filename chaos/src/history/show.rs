@@ -282,6 +282,7 @@ fn op_text(op: Option<&Op>) -> String {
         Some(Op::PauseUnheard(pause)) => format!("{} pauses, nobody listens", pause.room),
         Some(Op::ReplaceNode(replace)) => format!("node id {} gets a new node", replace.node),
         Some(Op::SetSetting(set)) => format!("the setting {} becomes {}", set.name, set.value),
+        Some(Op::SetMachine(machine)) => format!("{machine:?}"),
         Some(Op::HoldLevel(hold)) => format!("the feature level is held: {}", hold.is_held),
         Some(Op::AddNode(add)) => format!("node id {} is added", add.place),
         Some(Op::RemoveNode(remove)) => format!("node id {} is removed", remove.place),

@@ -45,6 +45,12 @@ pub struct Sim {
     #[arg(long, value_name = "N", default_value_t = 0, conflicts_with_all = ["plan", "change"])]
     #[arg(value_parser = clap::value_parser!(u64).range(..=EDGES_MAX))]
     edges: u64,
+    /// Instead, cut the power at each write while machines hand back their votes; 15 seeds cover all cases
+    #[arg(long, conflicts_with_all = ["plan", "change", "edges", "twice", "shrink", "planted"])]
+    departures: bool,
+    /// Instead, queue songs while two machines join a founder that has copied its library
+    #[arg(long, conflicts_with_all = ["plan", "change", "edges", "twice", "shrink", "planted", "departures"])]
+    growth: bool,
     /// How many seeds run at the same time
     #[arg(long, value_name = "N", default_value_t = std::thread::available_parallelism().map_or(1, usize::from))]
     jobs: usize,
@@ -99,6 +105,9 @@ fn simulated(text: &str) -> Result<Duration, String> {
 impl Sim {
     /// Runs it. The exit code after Jepsen's: 0 all held, 1 broken, 2 it can't be told.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
+        if self.departures || self.growth {
+            return super::departures::run(&self.seeds.0, self.growth, output);
+        }
         if let (Some(path), Some(out)) = (&self.plan, &self.inside) {
             return inside(&read_plan(path)?, out).map(|()| 0);
         }

@@ -94,7 +94,13 @@ async fn dial(address: String, mut give: oneshot::Sender<io::Result<DuplexStream
 async fn listen(at: SocketAddr, give: oneshot::Sender<io::Result<mpsc::Receiver<Accepted>>>) {
     // turmoil binds to all addresses or to loopback; a machine has one address beside that.
     let ip = if at.ip().is_loopback() { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED };
-    let listener = match TcpListener::bind((ip, at.port())).await {
+    let mut bound = TcpListener::bind((ip, at.port())).await;
+    if bound.is_err() {
+        // A listener that the process has just dropped closes within this step.
+        tokio::time::sleep(super::time::STEP).await;
+        bound = TcpListener::bind((ip, at.port())).await;
+    }
+    let listener = match bound {
         Ok(listener) => listener,
         Err(error) => return drop(give.send(Err(error))),
     };

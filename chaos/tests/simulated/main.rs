@@ -2,6 +2,7 @@
 
 mod changes;
 mod cut_off;
+mod departures;
 mod distant;
 mod earlier_history;
 mod paced;

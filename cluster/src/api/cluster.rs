@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::stream::BoxStream;
 use jam_proto::place;
-use jam_proto::shard::{Outcome, VACANT};
+use jam_proto::shard::{Outcome, Shard, VACANT};
 use jam_proto::wire::log::v1::ReplaceNode;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
@@ -22,6 +22,7 @@ use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 use tracing::field::display;
 
+use super::failover::Rebalancer;
 use super::replace;
 use crate::api::report::Reporter;
 use crate::error::api_error::ApiError;
@@ -54,6 +55,13 @@ pub struct ClusterService {
     pub reporter: Arc<Reporter>,
     /// This cluster's id.
     pub cluster_id: Vec<u8>,
+}
+
+impl ClusterService {
+    pub(crate) fn rebalancer(&self) -> Rebalancer {
+        let Self { group, forwarder, blobs, reporter, .. } = self.clone();
+        Rebalancer { world: reporter.world.clone(), group, forwarder, blobs }
+    }
 }
 
 #[tonic::async_trait]
@@ -192,9 +200,19 @@ impl Cluster for ClusterService {
         &self,
         request: Request<RemoveRequest>,
     ) -> Result<Response<RemoveReply>, Status> {
-        let here = |asked| self.remove_here(asked);
-        self.at_leader(request, here, |mut leader, asked| async move { leader.remove(asked).await })
-            .await
+        let (here, is_relayed) = (|asked| self.remove_here(asked), is_forwarded(&request));
+        let mut reply = self
+            .at_leader(request, here, |mut leader, asked| async move { leader.remove(asked).await })
+            .await?;
+        // If this fails, the leader catches up on it.
+        if self.group.read(Shard::grows_by_tokens)
+            && !is_relayed
+            && let Ok(now) = self.rebalancer().rebalance_at_leader().await
+        {
+            reply.get_mut().voters = now.voters.into_iter().map(place::of).collect();
+            reply.get_mut().voters.sort_unstable();
+        }
+        Ok(reply)
     }
 
     async fn drain(&self, request: Request<DrainRequest>) -> Result<Response<DrainReply>, Status> {

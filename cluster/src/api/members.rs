@@ -143,6 +143,15 @@ impl ClusterService {
         reports.retain(|report| report.stall.is_none());
         // The log rejects a removal that relies on a replaced node.
         self.group.read(|shard| reports.retain(|report| !shard.is_superseded(report.id)));
+        // If one of them has every file, the others need only what a vote needs.
+        if reports.iter().any(|report| report.songs_missing == 0) {
+            for report in reports.iter_mut().filter(|report| report.songs_missing > 0) {
+                let Some(voter) = voters.iter().find(|it| it.id == report.id) else { continue };
+                let essential = self.rebalancer().report_of(voter, committed).await;
+                report.songs_missing =
+                    essential.map_or(report.songs_missing, |it| it.songs_missing);
+            }
+        }
         judge_staying(request, &voters, &reports, committed, |tracks| self.titles(tracks))?;
         Ok(reports)
     }

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jam_proto::shard::VACANT;
-use jam_proto::wire::v1::{NodeReport, PromoteReply, PromoteRequest};
+use jam_proto::wire::peer::v1::ReadinessReply;
+use jam_proto::wire::v1::{PromoteReply, PromoteRequest};
 use tokio::time::timeout;
 
 use super::cluster::ClusterService;
@@ -41,7 +42,7 @@ impl ClusterService {
             )));
         };
         if !member.voter {
-            let report = self.report_of(member).await.ok().flatten();
+            let report = self.rebalancer().report_of(member, 0).await;
             judge_learner(place, report.as_ref(), status.applied)?;
         }
         let votes = |now: &GroupStatus| now.members.iter().any(|it| it.id == id && it.voter);
@@ -58,7 +59,11 @@ impl ClusterService {
 }
 
 /// Whether the learner at a place lacks nothing, by its report.
-fn judge_learner(place: u64, report: Option<&NodeReport>, applied: u64) -> Result<(), ApiError> {
+fn judge_learner(
+    place: u64,
+    report: Option<&ReadinessReply>,
+    applied: u64,
+) -> Result<(), ApiError> {
     let Some(report) = report else {
         return Err(ApiError::NodeSilent(format!("node {place} does not answer; start it")));
     };

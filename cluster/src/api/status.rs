@@ -15,7 +15,7 @@ impl ClusterService {
     /// says which of them are alive.
     pub(super) async fn merged_status(&self) -> ClusterStatusReply {
         let mut members = self.group.status().members;
-        members.retain(|member| !member.is_edge());
+        members.retain(|member| !member.is_edge() && !self.group.is_known_absent(member));
         self.status_from(&members).await
     }
 

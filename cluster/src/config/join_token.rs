@@ -1,10 +1,12 @@
 //! Join tokens: `jam1_HOST:PORT_HEX`, with the founder's peer address, its CA's fingerprint and a single-use secret.
+//! A room code for `jam host` may follow after a dot.
 
 use std::fmt;
 use std::str::FromStr;
 
 use jam_certs::Fingerprint;
 use jam_link::Address;
+use jam_proto::ids::RoomCode;
 
 const PREFIX: &str = "jam1_";
 const FINGERPRINT_DIGITS: usize = 64;
@@ -25,6 +27,10 @@ impl JoinToken {
 
     fn parse(text: &str) -> Option<Self> {
         let (founder, digits) = text.trim().strip_prefix(PREFIX)?.rsplit_once('_')?;
+        let digits = match digits.split_once('.') {
+            Some((digits, room)) => RoomCode::parse(room).ok().and(Some(digits))?,
+            None => digits,
+        };
         let (ca, secret) = digits.split_at_checked(FINGERPRINT_DIGITS)?;
         let secret = hex::FromHex::from_hex(secret).ok()?;
         Some(Self { founder: Address::parse(founder).ok()?, ca: ca.parse().ok()?, secret })

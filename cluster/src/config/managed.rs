@@ -7,6 +7,7 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 use jam_certs::ClusterName;
 use jam_link::Address;
+use jam_proto::wire::log::v1::Machine;
 use jam_world::{Disk, exists};
 
 use super::join_token::JoinToken;
@@ -34,6 +35,12 @@ pub(crate) struct ManagedFlags {
     /// Join as an edge, which serves listeners and never votes; it holds all state, so trust it like any node
     #[arg(long, conflicts_with = "found", help_heading = "Cluster options")]
     pub edge: bool,
+    /// With --found or --join: what status calls this machine [default: its host name]
+    #[arg(long, value_name = "NAME", value_parser = machine_name, help_heading = "Cluster options")]
+    pub machine_name: Option<String>,
+    /// With --join: this machine comes and goes, so it hands back its vote when it stops, and may lose it to keep the number of voters odd
+    #[arg(long, help_heading = "Cluster options")]
+    pub personal: bool,
 }
 
 /// The settings of a managed node that its `Config` has no field for.
@@ -41,6 +48,9 @@ pub(crate) struct ManagedFlags {
 pub(crate) struct Managed {
     pub token: Option<JoinToken>,
     pub is_edge: bool,
+    /// Empty if it has none.
+    pub name: String,
+    pub is_personal: bool,
     /// Clients are served without TLS, and no flag asked for that.
     pub assumes_plaintext: bool,
     /// No flag set the peer port, so another one is used if it is busy.
@@ -78,7 +88,14 @@ pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>,
         vec![format!("--id={FOUNDER}"), format!("--peers={FOUNDER}=127.0.0.1:{USUAL_PEER_PORT}")];
     flags.extend(founds.then(|| "--found".to_owned()));
     if !has("listen") {
-        flags.push(format!("--listen=0.0.0.0:{}", if has("domain") { 443 } else { 7701 }));
+        // A name may have only an AAAA record. With this setting, an IPv6 socket also takes IPv4.
+        let v6_only = disk.read(Path::new("/proc/sys/net/ipv6/bindv6only"));
+        let listen = match has("domain") {
+            true if v6_only.is_ok_and(|it| it.starts_with(b"0")) => "[::]:443",
+            true => "0.0.0.0:443",
+            false => "0.0.0.0:7701",
+        };
+        flags.push(format!("--listen={listen}"));
     }
     if data.is_none() {
         let variable = |name| std::env::var(name).ok().filter(|path| path.starts_with('/'));
@@ -109,6 +126,10 @@ impl ManagedFlags {
     ) -> Result<Option<Managed>, ConfigError> {
         let path = args.data.join(NODE);
         if !self.found && self.join.is_none() && disk.look(&path).is_err() {
+            if self.personal || self.machine_name.is_some() {
+                let why = "--personal and --machine-name need --found or --join; leave them out";
+                return Err(ConfigError::Usage(why.to_owned()));
+            }
             return Ok(None);
         }
         let token = self.join.as_deref().map(str::parse::<JoinToken>).transpose();
@@ -133,6 +154,8 @@ impl ManagedFlags {
         let managed = Managed {
             token,
             is_edge: self.edge,
+            name: self.machine_name.or_else(|| host_name(disk)).unwrap_or_default(),
+            is_personal: self.personal,
             assumes_plaintext: !is_founder && !is_decided,
             chooses_peer_port: args.peer_listen.is_none(),
             advertise: args.advertise.clone(),
@@ -196,6 +219,14 @@ impl Managed {
         self.advertise.clone().or_else(|| reachable(listen))
     }
 
+    /// The peer address to announce by mDNS. `None`: a flag fixes the address, or the node is on no network.
+    pub fn lan_address(&self, listen: SocketAddr) -> Option<SocketAddr> {
+        if self.advertise.is_some() || self.peer_advertise.is_some() {
+            return None;
+        }
+        reachable(listen)?.parse().ok().filter(|it: &SocketAddr| !it.ip().is_loopback())
+    }
+
     /// What to advertise to other nodes now.
     pub fn peer_address(&self, listen: SocketAddr) -> Option<String> {
         let beside_clients = || {
@@ -205,6 +236,17 @@ impl Managed {
         };
         self.peer_advertise.clone().or_else(beside_clients).or_else(|| reachable(listen))
     }
+}
+
+fn machine_name(name: &str) -> Result<String, &'static str> {
+    Some(name.trim().to_owned())
+        .filter(|name| !name.is_empty() && Machine::is_valid_name(name))
+        .ok_or("must be 1 to 64 characters, without control characters")
+}
+
+fn host_name(disk: &dyn Disk) -> Option<String> {
+    let name = disk.read(Path::new("/proc/sys/kernel/hostname")).ok()?;
+    machine_name(str::from_utf8(&name).ok()?).ok()
 }
 
 fn reachable(listen: SocketAddr) -> Option<String> {

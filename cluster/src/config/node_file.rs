@@ -29,6 +29,8 @@ pub struct NodeFile {
     pub credential: [u8; 32],
     /// The address in the last join token. A token with another address overrides the one in `peers`.
     pub invited_at: Option<String>,
+    /// The hash of the secret of the token that this node joined with.
+    pub joined_with: Option<String>,
     pub peer_port: Option<u16>,
     /// The last known peer addresses.
     pub peers: BTreeMap<u64, String>,

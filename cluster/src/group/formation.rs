@@ -206,7 +206,7 @@ impl Local {
         tokio::spawn(raise_when_allowed(group.clone()));
         tokio::spawn(finish_changes(Arc::downgrade(&handle)));
         tokio::spawn(asker.keep_asking_with(Arc::downgrade(&handle)));
-        moved::follow(&self.config, &own, &self.links, &handle, self.advertised.subscribe());
+        moved::follow(self, &own, &handle);
         if own.node != Some(own.place) {
             let (config, links, group) = (self.config.clone(), self.links.clone(), group.clone());
             let joining = join::join(config, own, links, group, holds_songs, self.is_managed);

@@ -9,6 +9,7 @@ mod raise;
 mod reads;
 mod stall;
 mod transfer;
+mod voters;
 mod whole_log;
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -61,6 +62,10 @@ pub trait Stamper: Send + Sync {
     fn now(&self) -> SharedTime;
     /// How far ahead a command for `room` is announced; `foreseen`: listeners have what it brings.
     fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks;
+    /// Whether the clock epoch that this node is opening starts from a clock that never stopped.
+    fn opens_running_clock(&self) -> bool {
+        false
+    }
     /// How many people listen to `room`; `None`: that is not known yet.
     fn people(&self, room: &RoomCode) -> Option<usize>;
     /// How many of `people` do not listen to `room`.

@@ -227,6 +227,7 @@ impl Asker {
         let stays_over = unique.lock().evidence.stays_over();
         HelloRequest {
             place: self.own.place,
+            address: String::new(),
             node: self.own.node.unwrap_or(0),
             incarnation: self.own.incarnation.0.to_vec().into(),
             process: Some(wire::Process {

@@ -81,6 +81,7 @@ impl About {
             Op::SetDerived(_) => alone("set derived"),
             Op::RaiseLevel(_) => alone("raise level"),
             Op::SetSetting(_) => alone("change setting"),
+            Op::SetMachine(_) => alone("set machine"),
             Op::HoldLevel(_) => alone("hold level"),
             Op::TimeMark(_) => alone("time mark"),
             Op::Library(_) => alone("change library"),

@@ -1,6 +1,9 @@
 //! A node started with `--found` or `--join`: it gets its id and certificate before it opens its ports, and then keeps its
 //! certificate and its addresses current.
 
+mod neighbors;
+mod rejoin;
+
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -8,10 +11,13 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use jam_certs::Pair;
+use jam_proto::limits::PLACE_MAX;
+use jam_proto::wire::log::v1::Machine;
 use jam_world::{World, make_lasting_folder};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
+use self::neighbors::Neighbors;
 use super::enroll::enroll;
 use crate::api::enrollment::Setup;
 use crate::api::enrollment::issuer::{Issuer, LIFETIME};
@@ -21,6 +27,7 @@ use crate::config::managed::{Managed, loopback};
 use crate::config::node_file::{CA, FOUNDER, IDENTITY, NODE, NodeFile, load, save};
 use crate::disk::identity::{FolderError, LOCK};
 use crate::group::shard::Group;
+use crate::group::unique::evidence::Unfit;
 use crate::raft::addresses::Addresses;
 
 /// Renewing early leaves a cluster eleven months after it last saw its founder.
@@ -60,6 +67,7 @@ impl ManagedNode {
             peer_listen = free_port(world, peer_listen).await?;
         }
         let saved: Option<NodeFile> = load(disk, &data.join(NODE))?;
+        let saved = rejoin::unless_removed(world, &data, &settings, saved).await?;
         let (mut file, setup) = identify(world, &data, &settings, saved.clone())?;
         file.peer_port = Some(peer_listen.port());
         let mut node =
@@ -84,6 +92,12 @@ impl ManagedNode {
         Ok(node)
     }
 
+    /// What this node says about itself in the log.
+    pub fn machine(&self) -> Machine {
+        let Managed { name, is_personal, .. } = self.settings.clone();
+        Machine { name, is_personal, ..Machine::default() }
+    }
+
     /// Has the founder's peer port accept nodes that have no certificate yet.
     pub fn accept_enrollments(&self, certificates: &Certificates) -> anyhow::Result<()> {
         if let (Setup::Founder(issuer), Some(acceptor)) = (&self.setup, certificates.for_nodes()) {
@@ -99,14 +113,16 @@ impl ManagedNode {
         certificates: Arc<Certificates>,
         advertised: watch::Sender<Addresses>,
     ) {
-        let mut next_check = Instant::now();
+        let (mut next_check, mut neighbors) = (Instant::now(), Neighbors::default());
         loop {
             // A machine that is offline for a moment keeps its last addresses.
             if let Some(clients) = self.settings.client_address(self.listen)
                 && let Some(peers) = self.settings.peer_address(self.peer_listen)
             {
+                group.whereabouts().lock().own = Some(peers.clone());
                 advertised.send_replace(Addresses { clients, peers });
             }
+            self.collect_hints(&group, &mut neighbors);
             self.remember_peers(&group).await;
             if Instant::now() >= next_check {
                 if let Err(error) = self.renew(&certificates).await {
@@ -119,6 +135,14 @@ impl ManagedNode {
             }
             sleep(CHECK_ADDRESSES_EVERY).await;
         }
+    }
+
+    fn collect_hints(&self, group: &Group, neighbors: &mut Neighbors) {
+        let (ca, has_leader) = (&self.file.ca_fingerprint, group.contact().is_live());
+        let own = self.settings.lan_address(self.peer_listen);
+        let found = own.map(|own| neighbors.poll(ca, own, has_leader)).unwrap_or_default();
+        let founder = self.settings.token.iter().map(|token| token.founder.to_string());
+        group.whereabouts().lock().hints = founder.chain(found).collect();
     }
 
     async fn remember_peers(&mut self, group: &Group) {
@@ -189,6 +213,20 @@ impl ManagedNode {
     }
 }
 
+/// Replaces the advice to a removed node, which is meant for clusters with `--peers`.
+pub(super) fn advise(error: anyhow::Error) -> anyhow::Error {
+    // Raft keeps only the text of the reason for which it stopped.
+    let said = error.to_string();
+    let Some(place) = (1..=PLACE_MAX).find(|&place| Unfit::Removed { place }.to_string() == said)
+    else {
+        return error;
+    };
+    anyhow::anyhow!(
+        "node {place} was removed from its cluster, and its data must never be used again. To join again, get a new token with \
+         `jam cluster invite` and pass it to --join; the old data is then kept aside"
+    )
+}
+
 /// Decides what this node is, and creates the CA of a new cluster. The flags were validated against `saved`. Blocks.
 fn identify(
     world: &World,
@@ -201,6 +239,7 @@ fn identify(
         ca_fingerprint,
         credential: rand::random(),
         invited_at: None,
+        joined_with: None,
         peer_port: None,
         peers: Default::default(),
     };
@@ -211,6 +250,9 @@ fn identify(
                 saved.filter(|it| it.ca_fingerprint == ca).unwrap_or_else(|| new(None, ca));
             if file.invited_at.replace(founder.clone()).as_ref() != Some(&founder) {
                 file.peers.insert(FOUNDER, founder);
+            }
+            if file.id.is_none() {
+                file.joined_with = Some(rejoin::token_hash(token));
             }
             (file, Setup::Joined)
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::song_fence::SongFence;
 use crate::disk::identity::Id;
 
 /// A standby reports every second.
@@ -14,15 +15,19 @@ const READY_FOR: Duration = Duration::from_secs(2);
 /// The admissions that this node, as the leader, has begun. They are in memory only: a leader that was started again, or
 /// is elected again, begins them anew, which asks the new node for more and never for less.
 #[derive(Debug, Default)]
-pub struct Admissions(Mutex<BTreeMap<u64, Admission>>);
+pub struct Admissions {
+    begun: Mutex<BTreeMap<u64, Admission>>,
+    pub(crate) song_fence: SongFence,
+    pub(crate) rebalancing: tokio::sync::Mutex<()>,
+}
 
 #[derive(Clone, Copy, Debug)]
 struct Admission {
     incarnation: Id,
     term: u64,
     index: u64,
-    /// When its last report showed that it has caught up.
-    ready_at: Option<Instant>,
+    /// When its last report showed that it has caught up, and at which log index it held the songs.
+    ready_at: Option<(Instant, u64)>,
 }
 
 impl Admissions {
@@ -30,7 +35,7 @@ impl Admissions {
     /// first asked in this term. What was acknowledged before is at or below it. What is acknowledged later is on a majority
     /// of the voters of that time, none of which is the node that is replaced.
     pub fn required(&self, node: u64, incarnation: Id, term: u64, last_index: u64) -> u64 {
-        let mut begun = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut begun = self.begun.lock().unwrap_or_else(PoisonError::into_inner);
         begun.retain(|_, admission| admission.term == term);
         let fresh = Admission { incarnation, term, index: last_index, ready_at: None };
         let admission = begun.entry(node).or_insert(fresh);
@@ -42,12 +47,14 @@ impl Admissions {
     }
 
     /// Notes that `node` has caught up, and returns the other nodes that have just reported the same.
-    pub(crate) fn ready_besides(&self, node: u64) -> Vec<u64> {
-        let mut begun = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        begun.entry(node).and_modify(|admission| admission.ready_at = Some(Instant::now()));
-        let ready =
-            begun.iter().filter(|(_, it)| it.ready_at.is_some_and(|at| at.elapsed() < READY_FOR));
-        ready.map(|(id, _)| *id).filter(|id| *id != node).collect()
+    pub(crate) fn ready_besides(&self, node: u64, holds_at: u64) -> BTreeMap<u64, u64> {
+        let mut begun = self.begun.lock().unwrap_or_else(PoisonError::into_inner);
+        begun.entry(node).and_modify(|it| it.ready_at = Some((Instant::now(), holds_at)));
+        let ready = begun.iter().filter_map(|(id, admission)| {
+            let (at, holds_at) = admission.ready_at?;
+            (*id != node && at.elapsed() < READY_FOR).then_some((*id, holds_at))
+        });
+        ready.collect()
     }
 }
 

@@ -25,6 +25,7 @@ use super::store::Store;
 use super::transfers::Transfers;
 use super::type_config::{PacedTypes, TypeConfig};
 use super::types::{PeerNode, Types};
+use super::whereabouts::Whereabouts;
 use crate::disk::identity::Identity;
 
 /// Replication to a node that is not there is tried again after these pauses.
@@ -145,6 +146,7 @@ pub struct Handle<C: TypeConfig = Types> {
     pub(super) stood_down_in: AtomicU64,
     /// What was not passed to Raft.
     pub refusals: Refusals,
+    pub(crate) whereabouts: Whereabouts,
 }
 
 /// A node's Raft, whose timeouts follow the measured round trips.
@@ -248,6 +250,7 @@ impl<C: TypeConfig> Handle<C> {
             drained: watch::Sender::default(),
             stood_down_in: AtomicU64::default(),
             refusals: Refusals::default(),
+            whereabouts: Whereabouts::default(),
         })
     }
 
@@ -288,6 +291,18 @@ impl<C: TypeConfig> Handle<C> {
     pub fn node(&self, id: u64) -> Option<PeerNode> {
         let metrics = self.raft.metrics();
         metrics.borrow_watched().membership_config.membership().get_node(&id).cloned()
+    }
+
+    /// The members by the latest membership, which may not be committed.
+    pub(crate) fn latest_members(&self) -> Vec<(u64, PeerNode)> {
+        let membership = self.raft.metrics().borrow_watched().membership_config.clone();
+        membership.nodes().map(|(id, node)| (*id, node.clone())).collect()
+    }
+
+    /// Where the member `id` is called, which the membership has at `known`.
+    pub(crate) fn peer_address(&self, id: u64, known: &str) -> String {
+        let own = self.whereabouts.lock().own.clone().filter(|_| self.own.node == Some(id));
+        own.unwrap_or_else(|| self.links.address_of(id, known))
     }
 
     /// Whether a member holds a place.

@@ -81,19 +81,24 @@ pub fn decide(
 }
 
 impl<C: TypeConfig> Handle<C> {
-    /// What each member says of the feature levels, this node included. Edges have no say.
+    /// What each member says of the feature levels, this node included. Edges have no say, nor have personal machines that are away.
     pub async fn member_levels(&self) -> Vec<MemberLevel> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
         let counted = membership.nodes().filter(|(id, _)| !jam_proto::place::is_edge(**id));
         let counted: Vec<_> = counted.collect();
+        let membership = &membership;
         let asking = counted.into_iter().map(|(&id, node)| async move {
             let allowed = match self.own.node == Some(id) {
                 true => Some(self.levels.allowed),
                 false => self.ask_level(node).await.ok(),
             };
-            MemberLevel { place: node.place, allowed }
+            let votes = membership.voter_ids().any(|it| it == id);
+            let record = self.state.read().shard.machine(id).cloned();
+            let may_be_away = record.is_some_and(|it| it.is_personal && (it.is_away || !votes));
+            (allowed.is_some() || !may_be_away)
+                .then_some(MemberLevel { place: node.place, allowed })
         });
-        join_all(asking).await
+        join_all(asking).await.into_iter().flatten().collect()
     }
 
     /// A node that answers from another data folder is not the member: it says nothing of it.

@@ -81,6 +81,10 @@ impl RaftChannels {
 
     /// Notes where members are reached.
     pub fn know(&self, members: BTreeMap<u64, String>) {
+        // A member may return to an earlier address.
+        let mut elsewhere = self.elsewhere.lock().unwrap_or_else(PoisonError::into_inner);
+        elsewhere.retain(|node, (known, _)| members.get(node) == Some(&*known));
+        drop(elsewhere);
         *self.members.lock().unwrap_or_else(PoisonError::into_inner) = members;
     }
 
@@ -249,6 +253,8 @@ mod tests {
         assert_eq!(links.address_of(2, "x:1"), "b:1");
         links.know(BTreeMap::from([(2, "c:1".to_owned())]));
         assert_eq!(links.address_of(2, "x:1"), "c:1");
+        links.know(BTreeMap::from([(2, "a:1".to_owned())]));
+        assert_eq!(links.address_of(2, "x:1"), "a:1", "it has moved back");
     }
 
     #[test]

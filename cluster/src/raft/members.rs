@@ -24,8 +24,6 @@ use crate::error::api_error::ApiError;
 pub const LAG_ENTRIES_MAX: u64 = 64;
 /// Not heard of for this long: not alive.
 const ALIVE_WITHIN: Duration = Duration::from_secs(1);
-/// For one change of the membership. The node that joins asks again.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Where the group stands.
 pub fn status(metrics: &RaftMetrics<impl TypeConfig>, lease: Duration) -> GroupStatus {
@@ -240,32 +238,41 @@ impl<C: TypeConfig> Handle<C> {
         if let Some(missing) = missing(&metrics, request, required) {
             return Ok(answer(&missing));
         }
-        if !request.keeps_voters_odd || membership.voter_ids().count().is_multiple_of(2) {
-            self.swap_vote(request, &membership).await?;
-        } else if !self.promote_pair(request.node, &metrics).await? {
-            return Ok(JoinReply {
-                is_standby: true,
-                ..answer("one more machine, so that the number of voters stays odd")
-            });
-        }
-        Ok(JoinReply { voter: true, ..answer("") })
+        let is_promoted =
+            if !request.keeps_voters_odd || membership.voter_ids().count().is_multiple_of(2) {
+                self.swap_vote(request, &membership).await?
+            } else if let Some(partner) = self.partner_for(request, &metrics) {
+                self.promote_pair([(request.node, request.holds_at), partner], &membership).await?
+            } else {
+                let waiting = answer("one more machine, so that the number of voters stays odd");
+                return Ok(JoinReply { is_standby: true, ..waiting });
+            };
+        Ok(if is_promoted { JoinReply { voter: true, ..answer("") } } else { answer("songs") })
     }
 
-    /// Promotes `node` together with another learner that has caught up. False: there is none.
+    /// Another learner that has caught up, and the log index at which it held the songs.
+    fn partner_for(&self, request: &JoinRequest, metrics: &RaftMetrics<C>) -> Option<(u64, u64)> {
+        let ready = self.admissions.ready_besides(request.node, request.holds_at);
+        self.status(metrics).members.into_iter().find_map(|it| {
+            let state = self.state.read();
+            let has_left = state.shard.is_superseded(it.id) || state.shard.is_off_duty(it.id);
+            (!it.voter && it.alive == Some(true) && !has_left)
+                .then_some((it.id, *ready.get(&it.id)?))
+        })
+    }
+
     async fn promote_pair(
         self: &Arc<Self>,
-        node: u64,
-        metrics: &RaftMetrics<C>,
+        pair: [(u64, u64); 2],
+        membership: &StoredMembership,
     ) -> Result<bool, Status> {
-        let ready = self.admissions.ready_besides(node);
-        let partner = self.status(metrics).members.into_iter().find(|it| {
-            let is_removed = self.state.read().shard.is_superseded(it.id);
-            ready.contains(&it.id) && !it.voter && it.alive == Some(true) && !is_removed
-        });
-        let Some(partner) = partner else { return Ok(false) };
-        self.change(ChangeMembers::AddVoterIds(BTreeSet::from([node, partner.id]))).await?;
-        tracing::info!(raft_ids = ?[node, partner.id], "two new nodes became voters");
-        Ok(true)
+        let raft_ids = pair.map(|(id, _)| id);
+        let change = ChangeMembers::AddVoterIds(raft_ids.into());
+        let is_promoted = self.change_voters(membership, change, &pair).await?;
+        if is_promoted {
+            tracing::info!(?raft_ids, "two new nodes became voters");
+        }
+        Ok(is_promoted)
     }
 
     /// Whether the place is waiting for this very node, or has it: a node that `votes` is needed until a later one does.
@@ -315,12 +322,12 @@ impl<C: TypeConfig> Handle<C> {
         self.change(ChangeMembers::AddNodes(BTreeMap::from([(request.node, node)]))).await
     }
 
-    /// The new node votes from here on, and the one that it replaces, if any, does not.
+    /// The new node votes from here on, and the one that it replaces, if any, does not. False: it has to ask again.
     async fn swap_vote(
         self: &Arc<Self>,
         request: &JoinRequest,
         membership: &StoredMembership,
-    ) -> Result<(), Status> {
+    ) -> Result<bool, Status> {
         let others =
             membership.nodes().filter(|(_, node)| node.place != request.place).map(|(&id, _)| id);
         let others: BTreeSet<u64> = others.collect();
@@ -334,29 +341,11 @@ impl<C: TypeConfig> Handle<C> {
                 ChangeMembers::ReplaceAllVoters(voters)
             }
         };
-        self.change(change).await?;
-        tracing::info!(node = request.place, raft_id = request.node, "a new node became a voter");
-        Ok(())
-    }
-
-    pub(super) async fn change(
-        self: &Arc<Self>,
-        change: ChangeMembers<u64, PeerNode>,
-    ) -> Result<(), Status> {
-        let this = self.clone();
-        // A caller that hangs up must not stop a change between its two steps.
-        let changing =
-            tokio::spawn(async move { this.raft.change_membership(change, false).await });
-        match tokio::time::timeout(CHANGE_TIMEOUT, changing).await {
-            Ok(Ok(Ok(_))) => Ok(()),
-            Ok(Ok(Err(error))) => {
-                Err(Status::unavailable(format!("the members were not changed: {error}")))
-            }
-            Ok(Err(error)) => Err(Status::unavailable(error.to_string())),
-            Err(_) => Err(Status::unavailable(
-                "the members were not changed in time; it may still happen",
-            )),
+        if !self.change_voters(membership, change, &[(request.node, request.holds_at)]).await? {
+            return Ok(false);
         }
+        tracing::info!(node = request.place, raft_id = request.node, "a new node became a voter");
+        Ok(true)
     }
 }
 

@@ -26,14 +26,24 @@ impl<C: TypeConfig> Handle<C> {
     pub async fn finish_removals(self: &Arc<Self>) -> Result<(), Status> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
         let is_vacant = |place| self.state.read().shard.replacement(place) == Some(VACANT);
-        let leaving = membership.nodes().filter(|(_, node)| is_vacant(node.place));
+        // Where voters are demoted to learners, so is one that was replaced.
+        let retains = self.state.read().shard.grows_by_tokens();
+        let is_replaced = |id: u64, place| {
+            retains && self.voter_at(place) > Some(id) && membership.voter_ids().all(|it| it != id)
+        };
+        let leaving = membership
+            .nodes()
+            .filter(|(id, it)| is_vacant(it.place) || is_replaced(**id, it.place));
         let (voters, learners): (BTreeSet<u64>, BTreeSet<u64>) =
             leaving.map(|(id, _)| *id).partition(|id| membership.voter_ids().any(|it| it == *id));
         if !learners.is_empty() {
             self.change(ChangeMembers::RemoveNodes(learners)).await?;
         }
         if !voters.is_empty() {
-            self.change(ChangeMembers::RemoveVoters(voters)).await?;
+            self.change(ChangeMembers::RemoveVoters(voters.clone())).await?;
+            if retains {
+                self.change(ChangeMembers::RemoveNodes(voters)).await?;
+            }
         }
         Ok(())
     }

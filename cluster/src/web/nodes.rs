@@ -1,4 +1,4 @@
-//! `Cluster.Status` in JSON, for the operator's view.
+//! `Cluster.Status` and `Failover.Show` in JSON, for the operator's view.
 
 use axum::Router;
 use axum::extract::State;
@@ -14,7 +14,18 @@ use crate::api::cluster::ClusterService;
 use crate::error::http_error::HttpError;
 
 pub(crate) fn router(cluster: ClusterService) -> Router {
-    Router::new().route("/web/api/Cluster/Status", post(status)).with_state(cluster)
+    Router::new()
+        .route("/web/api/Cluster/Status", post(status))
+        .route("/web/api/Failover/Show", post(failover))
+        .with_state(cluster)
+}
+
+async fn failover(State(cluster): State<ClusterService>) -> Response {
+    let reply = cluster.rebalancer().survival().await;
+    let machines = reply.machines.iter().map(|it| {
+        json!({"node": it.node, "name": it.name, "is_away": it.is_away, "survives_loss": it.survives_loss, "waits_for": it.waits_for})
+    });
+    respond(&json!({"machines": Value::from_iter(machines), "overview": reply.overview}))
 }
 
 async fn status(

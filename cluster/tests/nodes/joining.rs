@@ -1,5 +1,7 @@
 //! Growing a cluster by join tokens.
 
+mod departures;
+
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use jam_world::World;
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -96,6 +97,13 @@ impl Machine {
 
     pub fn kill(&mut self) {
         self.node = None;
+    }
+
+    /// Sends SIGTERM, and waits for the exit.
+    pub async fn terminate(&mut self) {
+        let node = std::cell::RefCell::new(self.node.take().expect("a running node"));
+        kill_process(Pid::from_child(&node.borrow().0), Signal::TERM).expect("it runs");
+        wait("the exit", async || node.borrow_mut().0.try_wait().expect("a child")).await;
     }
 
     /// Checks that `jamd` exits with this error.

@@ -45,7 +45,7 @@ pub enum ClusterVerb {
         #[arg(long)]
         undo: bool,
     },
-    /// Add a node; it joins when it starts with an empty folder, and votes once it has the log and all songs
+    /// Add a node; it joins when it starts with an empty folder, and votes once it has the log and the essential songs
     #[command(after_help = "Examples:\n  jam cluster add 4=host4:7801\n  jam cluster add 4")]
     Add {
         /// The --id of the new node. With its address for --peers, the output includes the flags to start it with
@@ -54,7 +54,7 @@ pub enum ClusterVerb {
     },
     /// Check that a new node has become a voter, or show what it still lacks
     ///
-    /// The leader promotes a node automatically as soon as it has the log and all songs, and never sooner.
+    /// The leader promotes a node automatically as soon as it has the log and the essential songs, and never sooner.
     #[command(after_help = "Example:\n  until jam cluster promote 4; do sleep 5; done")]
     Promote {
         /// The --id of the new node

@@ -264,6 +264,12 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
             "is running, but refuses calls from the node that was asked.",
             "Give all nodes the same --peer-token-file.",
         ),
+        None if member.is_away() && !member.votes() => {}
+        None if !member.node.alive && member.machine.is_some_and(|it| it.is_personal) => found.add(
+            Kind::NodeDown,
+            format!("has a vote, and does not answer at {}.", text::clean(&member.node.address)),
+            format!("Start `jam host` there. If it will not return, run `jam cluster remove {place}`."),
+        ),
         None if !member.node.alive => found.add(
             Kind::NodeDown,
             format!("does not answer at {}.", text::clean(&member.node.address)),
@@ -301,14 +307,14 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
         _ if !member.votes() && !member.is_edge() => found.add(
             Kind::NodeLearns,
             "does not vote yet.",
-            "Wait: it votes once it has the log and all songs. Machines that joined by a token start voting in pairs.",
+            "Wait: it votes once it has the log and the essential songs. Machines that joined by a token start voting in pairs.",
         ),
         _ => {}
     }
 }
 
 fn judge_storage(report: &NodeReport, found: &mut Findings) {
-    let advice = "Free some space there, or move its --data to a larger disk.";
+    let advice = "Free some space there, keep fewer copies with `jam library budget`, or move its --data to a larger disk.";
     match report.disk {
         None => found.add(
             Kind::DiskSilent,

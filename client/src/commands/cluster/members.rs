@@ -5,6 +5,8 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{AddRequest, DrainRequest, MoveRequest, PromoteRequest, RemoveRequest};
 use serde_json::json;
 
+use super::survey::Survey;
+use crate::cli::Options;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::print::output::Output;
@@ -32,7 +34,7 @@ pub(super) async fn add(
     }
     let (role, then) = match is_edge {
         true => (" --edge", "serves clients once it has the log"),
-        false => ("", "votes once it has the log and all songs"),
+        false => ("", "votes once it has the log and the essential songs"),
     };
     let peers = Some(clean(&reply.peers)).filter(|peers| !peers.is_empty());
     let flags =
@@ -82,12 +84,44 @@ pub(super) async fn move_to(
     Ok(())
 }
 
+/// Removes the machine with this id or name.
+pub(crate) async fn remove_machine(
+    options: &Options,
+    machine: &str,
+    force: bool,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut cluster = options.find_for_operator().await?;
+    let node = resolve(&mut cluster, machine).await?;
+    remove(&mut cluster, RemoveRequest { node, force }, output).await
+}
+
+async fn resolve(cluster: &mut ClusterConnection, machine: &str) -> Result<u64, Failure> {
+    if let Ok(node) = machine.parse() {
+        return Ok(node);
+    }
+    let Some(all) = Survey::failover(cluster).await?.map(|it| it.machines) else {
+        let why = "only operators of an upgraded cluster can name a machine; give its node id";
+        return Err(Failure::refused(ErrorCode::Forbidden, why));
+    };
+    let mut named = all.iter().filter(|it| it.name.to_lowercase() == machine.to_lowercase());
+    let (code, problem) = match (named.next(), named.next()) {
+        (Some(only), None) => return Ok(only.node),
+        (None, _) => (ErrorCode::NodeUnknown, "no machine is"),
+        _ => (ErrorCode::Invalid, "several machines are"),
+    };
+    let ids: Vec<String> = all.iter().map(|it| format!("{} ({})", it.node, it.name)).collect();
+    let why = format!("{problem} called \"{machine}\"; give one of the ids {}", ids.join(", "));
+    Err(Failure::refused(code, clean(&why)))
+}
+
 pub(super) async fn remove(
     cluster: &mut ClusterConnection,
     request: RemoveRequest,
     output: Output,
 ) -> Result<(), Failure> {
     let mut maybe_applied = false;
+    cluster.allow_slow_answers();
     let asked = cluster.edit("the removal", &mut maybe_applied, async |door, _| {
         door.cluster().remove(request).await
     });
@@ -98,6 +132,9 @@ pub(super) async fn remove(
     );
     if reply.voters.len() % 2 == 0 {
         said += ". An even number of voters tolerates no more failures than one voter fewer";
+    }
+    if node != 1 && cluster.status().level >= jam_proto::level::FeatureLevel::HOUSEHOLD.0 {
+        said += ". If it came by `jam host --join`, its links end and its account is locked";
     }
     if reply.lacking > 0 {
         said +=

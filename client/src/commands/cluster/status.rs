@@ -37,7 +37,10 @@ pub(super) async fn status(cluster: &mut ClusterConnection, output: Output) -> R
         }
         Err(failure) => return Err(failure),
     };
-    output.show(|| status_json(&survey), || format!("{}\n{}", headline(&survey), table(&survey)));
+    let mut lines = vec![headline(&survey), table(&survey)];
+    let failover = survey.failover.iter().filter(|_| survey.has_names());
+    lines.extend(failover.flat_map(|it| &it.overview).map(|line| text::clean(line)));
+    output.show(|| status_json(&survey), || lines.join("\n"));
     Ok(())
 }
 
@@ -80,7 +83,9 @@ fn headline(survey: &Survey) -> String {
 
 fn table(survey: &Survey) -> String {
     let columns = if survey.reports.is_empty() { &[][..] } else { &COLUMNS };
-    let headings = ["NODE", "ADDRESS", "ROLE", "STATE"].into_iter();
+    let has_names = survey.has_names();
+    let headings = ["NODE", "NAME", "ADDRESS", "ROLE", "STATE"].into_iter();
+    let headings = headings.filter(|heading| has_names || *heading != "NAME");
     let headings = headings.chain(columns.iter().map(|(heading, _)| *heading));
     let mut rows = vec![headings.map(str::to_owned).collect::<Vec<_>>()];
     for member in survey.members() {
@@ -93,6 +98,9 @@ fn table(survey: &Survey) -> String {
             text::clean(role(node)),
             state,
         ];
+        if has_names {
+            row.insert(1, text::clean(member.machine.map_or(UNKNOWN, |it| &it.name)));
+        }
         row.extend(columns.iter().map(|(_, cell)| {
             let cell = member.report.and_then(|report| cell(report, &member));
             cell.unwrap_or_else(|| UNKNOWN.to_owned())
@@ -139,6 +147,10 @@ fn member_json(member: &Member) -> Value {
     let (mut json, report) = (node_json(member.node), member.report);
     let disk = report.and_then(|report| report.disk);
     for (name, value) in [
+        ("name", json!(member.machine.map(|it| &it.name))),
+        ("away", json!(member.machine.map(|_| member.is_away()))),
+        ("survives_loss", json!(member.machine.map(|it| it.survives_loss))),
+        ("waits_for", json!(member.machine.filter(|it| !it.survives_loss).map(|it| &it.waits_for))),
         ("ready", json!(report.map(|_| member.fault().is_none()))),
         ("version", json!(report.map(|report| &report.version))),
         ("node_term", json!(report.map(|report| report.term))),

@@ -3,7 +3,8 @@
 use jam_proto::error_code::ErrorCode;
 use jam_proto::place;
 use jam_proto::wire::v1::{
-    ClusterStatusReply, InspectReply, InspectRequest, NodeReport, NodeStatus,
+    ClusterStatusReply, InspectReply, InspectRequest, MachineStatus, NodeReport, NodeStatus,
+    ShowFailoverReply, ShowFailoverRequest,
 };
 
 use crate::error::{Failure, malformed};
@@ -18,12 +19,15 @@ pub(super) struct Survey {
     pub refusing: Vec<u64>,
     /// Places that wait for a new node to start.
     pub waiting: Vec<u64>,
+    /// `None`: the node is too old to say, or the user may not know.
+    pub failover: Option<ShowFailoverReply>,
 }
 
 /// One member.
 #[derive(Clone, Copy)]
 pub(super) struct Member<'a> {
     pub node: &'a NodeStatus,
+    pub machine: Option<&'a MachineStatus>,
     /// A node that is down gives none, nor does an older build.
     pub report: Option<&'a NodeReport>,
     /// Committed entries that it has not applied.
@@ -46,7 +50,32 @@ impl Survey {
                 "the node has not heard from its cluster yet; try again, or ask another one";
             return Err(Failure::refused(ErrorCode::NoLeader, message));
         }
-        Ok(Self { status, reports, refusing, waiting })
+        // The reports are needed most when calls fail.
+        let failover = Self::failover(cluster).await.unwrap_or_default();
+        Ok(Self { status, reports, refusing, waiting, failover })
+    }
+
+    /// The names of the machines, and which of them the music depends on.
+    pub async fn failover(
+        cluster: &mut ClusterConnection,
+    ) -> Result<Option<ShowFailoverReply>, Failure> {
+        cluster.allow_slow_answers();
+        let asked = cluster.ask("the machines", async |node, _| {
+            node.failover().show(ShowFailoverRequest {}).await
+        });
+        match asked.await {
+            Err(failure) if Self::is_withheld(&failure) => Ok(None),
+            asked => asked.map(Some),
+        }
+    }
+
+    /// Whether any machine has a name of its own.
+    pub fn has_names(&self) -> bool {
+        self.machines().any(|it| it.name != format!("node {}", it.node))
+    }
+
+    fn machines(&self) -> impl Iterator<Item = &MachineStatus> {
+        self.failover.iter().flat_map(|it| &it.machines)
     }
 
     /// What every listener may know: the members, without their reports.
@@ -67,7 +96,15 @@ impl Survey {
             let lag = report.map(|report| committed.saturating_sub(report.applied));
             let is_superseded = self.waiting.contains(&node.place)
                 || self.status.nodes.iter().any(|it| it.place == node.place && it.id > node.id);
-            Member { node, report, lag, refuses: self.refusing.contains(&node.id), is_superseded }
+            let machine = self.machines().find(|it| it.node == node.place);
+            Member {
+                node,
+                machine,
+                report,
+                lag,
+                refuses: self.refusing.contains(&node.id),
+                is_superseded,
+            }
         });
         let mut members: Vec<_> = members.collect();
         members.sort_by_key(|member| (member.node.place, member.node.id));
@@ -99,6 +136,11 @@ impl Member<'_> {
         place::is_edge(self.node.id)
     }
 
+    /// A personal machine that was switched off, which is no failure.
+    pub fn is_away(&self) -> bool {
+        !self.answers() && self.machine.is_some_and(|it| it.is_away)
+    }
+
     pub fn answers(&self) -> bool {
         self.node.alive || self.report.is_some()
     }
@@ -110,6 +152,7 @@ impl Member<'_> {
             Some(_) if self.is_superseded => Some("superseded"),
             Some(report) if report.is_outdated => Some("outdated"),
             _ if self.node.is_drained => Some("drained"),
+            None if self.is_away() => Some("away"),
             None => (!self.node.alive).then_some("not answering"),
             Some(report) if report.stall.is_some() => Some("can't write its log"),
             Some(report) if !report.hears_leader => Some("hears no leader"),

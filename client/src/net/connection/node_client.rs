@@ -12,6 +12,7 @@ use jam_proto::wire::v1::accounts_client::AccountsClient;
 use jam_proto::wire::v1::auth_client::AuthClient;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::cluster_settings_client::ClusterSettingsClient;
+use jam_proto::wire::v1::failover_client::FailoverClient;
 use jam_proto::wire::v1::listeners_client::ListenersClient;
 use jam_proto::wire::v1::machines_client::MachinesClient;
 use jam_proto::wire::v1::plays_client::PlaysClient;
@@ -91,6 +92,10 @@ impl NodeClient {
     /// For join tokens.
     pub(crate) fn machines(&self) -> MachinesClient<Signed> {
         MachinesClient::new(self.0.clone())
+    }
+
+    pub(crate) fn failover(&self) -> FailoverClient<Signed> {
+        FailoverClient::new(self.0.clone())
     }
 
     pub(crate) fn settings(&self) -> ClusterSettingsClient<Signed> {

@@ -27,7 +27,7 @@ import { accountLink } from './account.js';
 import { editRegions, regionRules } from './regions.js';
 
 /** @import {Account} from '../../types.js' */
-/** @import {Method, Reply, Request} from '../../calls.js' */
+/** @import {Reply, Request} from '../../calls.js' */
 /** @import {SourceStatus} from '../../wire.js' */
 
 const POLL_MS = 2_000;
@@ -49,19 +49,19 @@ export async function serverView({ signal, id }) {
   const content = () => {
     if (id === 'people') return people();
     if (id === 'regions') return regionRules();
-    return id === 'nodes' ? polled(signal, 'Cluster/Status', cluster) : polled(signal, 'Sources/Status', library);
+    return id === 'nodes' ? polled(signal, machines, cluster) : polled(signal, () => rpc('Sources/Status'), library);
   };
   return h('div', 'view narrow', heading('Server'), tabs, await content());
 }
 
-/** @template {Method} Name @param {AbortSignal} signal @param {Name} method @param {(status: Reply<Name>) => HTMLElement[]} build */
-async function polled(signal, method, build) {
-  let status = await rpc(method);
+/** @template Status @param {AbortSignal} signal @param {() => Promise<Status>} load @param {(status: Status) => HTMLElement[]} build */
+async function polled(signal, load, build) {
+  let status = await load();
   const problem = h('p', { className: 'problem', role: 'status' });
   const poll = async () => {
     if (signal.aborted) return;
     try {
-      if (!document.hidden) status = await rpc(method);
+      if (!document.hidden) status = await load();
       write(problem, '');
     } catch (failure) {
       write(problem, `This may be out of date. ${explain(failure)}`);
@@ -87,32 +87,23 @@ function health(text, isWell) {
   return element;
 }
 
-/** @param {Reply<'Cluster/Status'>} status */
-function cluster({ nodes: all }) {
+async function machines() {
+  // A node with a separate port for administration answers only the first call here.
+  const [status, failover] = await Promise.all([rpc('Cluster/Status'), rpc('Failover/Show').catch(() => undefined)]);
+  return { all: status.nodes, failover };
+}
+
+/** @param {Awaited<ReturnType<typeof machines>>} status */
+function cluster({ all, failover }) {
   const voters = all.filter(({ role }) => role !== 'learner');
-  const spare = voters.filter(({ alive }) => alive).length - Math.floor(voters.length / 2) - 1;
-  const summary =
-    spare < 0
-      ? 'Too few nodes are up, so nothing can be changed.'
-      : spare === 0
-        ? 'There is no spare: if a voting node fails, nothing can be changed.'
-        : `${counted(spare, 'node')} may fail without stopping the music.`;
-  return [
-    h('p', 'quiet', summary),
-    h(
-      'ul',
-      { id: 'nodes' },
-      all.map((node) =>
-        h(
-          'li',
-          'row',
-          icon('server'),
-          lines(`Node ${node.id}`, capital(node.role), node.address),
-          health(node.alive ? (node.is_drained ? 'Drained' : 'Up') : 'Down', node.alive),
-        ),
-      ),
-    ),
-  ];
+  const count = `Voters that are up: ${voters.filter(({ alive }) => alive).length} of ${voters.length}.`;
+  const rows = all.map(({ id, role, address, alive, is_drained }) => {
+    const machine = failover?.machines.find(({ node }) => node === id);
+    const title = machine && machine.name !== `node ${id}` ? `${machine.name} (node ${id})` : `Node ${id}`;
+    const state = alive ? (is_drained ? 'Drained' : 'Up') : machine?.is_away ? 'Away' : 'Down';
+    return h('li', 'row', icon('server'), lines(title, capital(role), address), health(state, alive));
+  });
+  return [h('p', { id: 'survival' }, failover?.overview.join(' ') ?? count), h('ul', { id: 'nodes' }, rows)];
 }
 
 /** @param {Reply<'Sources/Status'>} status */

@@ -99,7 +99,12 @@ pub(super) async fn join(
         }
         if votes(&group.status()) {
             tracing::info!(node = own.place, "joined: this node votes");
-            return None;
+            if !keeps_voters_odd {
+                return None;
+            }
+            // It may lose its vote when another machine leaves.
+            group.status_changes().wait_for(|_| !votes(&group.status())).await.ok()?;
+            told.clear();
         }
         if group.is_edge() && group.is_member() {
             tracing::info!(node = own.place, "joined: this node is an edge");

@@ -8,8 +8,8 @@ use jam_proto::wire::peer::v1::{ReaddressReply, ReaddressRequest};
 use tokio::sync::watch;
 use tonic::Status;
 
-use super::GroupConfig;
 use super::seek::Seeker;
+use super::{GroupConfig, Local};
 use crate::disk::identity::Identity;
 use crate::raft::addresses::Addresses;
 use crate::raft::handle::PacedHandle;
@@ -21,15 +21,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const ASK_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Has moved nodes found, this one and others, for as long as Raft runs.
-pub(super) fn follow(
-    config: &GroupConfig,
-    own: &Identity,
-    links: &RaftChannels,
-    raft: &Arc<PacedHandle>,
-    advertised: watch::Receiver<Addresses>,
-) {
-    let (config, own, links) = (config.clone(), own.clone(), links.clone());
-    let seeker = Seeker { config: config.clone(), own: own.clone(), links: links.clone() };
+pub(super) fn follow(local: &Local, own: &Identity, raft: &Arc<PacedHandle>) {
+    let (config, own, links) = (local.config.clone(), own.clone(), local.links.clone());
+    let (advertised, greets) = (local.advertised.subscribe(), local.is_managed);
+    raft.whereabouts.lock().own = Some(config.addresses.peers.clone());
+    let seeker = Seeker { config: config.clone(), own: own.clone(), links: links.clone(), greets };
     tokio::spawn(seeker.run(Arc::downgrade(raft)));
     tokio::spawn(Teller { config, own, links }.run(Arc::downgrade(raft), advertised));
 }
@@ -70,7 +66,9 @@ impl Teller {
         let own = &self.config.addresses.peers;
         let peers = self.config.peers.iter().filter(|(place, _)| **place != self.own.place);
         let mut addresses: Vec<String> = peers.map(|(_, address)| address.clone()).collect();
-        addresses.extend(handle.addresses());
+        addresses.extend(handle.whereabouts.lock().hints.clone());
+        let members = handle.members().into_iter();
+        addresses.extend(members.map(|(id, it)| handle.peer_address(id, &it.addresses.peers)));
         let mut asked = BTreeSet::from([own.clone()]);
         loop {
             match answer {

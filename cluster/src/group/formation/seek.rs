@@ -3,14 +3,21 @@
 //! A member that has moved tells the leader ([`super::moved`]), and the leader commits its new address. But electing a leader
 //! takes a majority that finds each other: nodes that have all moved would never get there by the membership alone. So a
 //! node that hears no majority tries the flags. Whoever answers there counts as the member only if it has its data folder.
+//!
+//! Nodes that joined by token have no `--peers`. Without a leader, each says where it is at every address that it knows of. The
+//! receiver believes that only of a caller with the member's certificate.
 
+use std::collections::BTreeSet;
 use std::sync::Weak;
 use std::time::Duration;
 
-use jam_proto::wire::peer::v1::HelloRequest;
+use futures_util::future::join_all;
+use jam_proto::wire::peer::v1::{HelloReply, HelloRequest};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::GroupConfig;
 use crate::disk::identity::Identity;
+use crate::raft::contact;
 use crate::raft::handle::PacedHandle;
 use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::types::PeerNode;
@@ -25,51 +32,92 @@ pub(super) struct Seeker {
     pub(super) config: GroupConfig,
     pub(super) own: Identity,
     pub(super) links: RaftChannels,
+    /// It tells the others where it is while it hears no leader.
+    pub(super) greets: bool,
 }
 
 impl Seeker {
     pub(super) async fn run(self, raft: Weak<PacedHandle>) {
         while let Some(handle) = raft.upgrade() {
-            let members = if handle.lacks_majority() { handle.members() } else { Vec::new() };
+            let (sightings, greeted) = (self.sightings(&handle), self.to_greet(&handle));
+            let own = handle.whereabouts.lock().own.clone().filter(|_| self.greets);
+            let own = own.unwrap_or_default();
             drop(handle);
-            for (id, member) in members {
-                self.seek(id, &member).await;
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
+            tokio::join!(
+                join_all(sightings.iter().map(|it| self.seek(it, &own))),
+                join_all(greeted.iter().map(|address| self.hello(address, &own))),
+            );
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Has a member called where `--peers` says, if it answers there alone.
-    async fn seek(&self, id: u64, member: &PeerNode) {
-        let known = &member.addresses.peers;
-        let Some(told) = self.config.peers.get(&member.place) else { return };
-        if self.own.node == Some(id) || told == known {
-            return;
-        }
-        if !self.answers(known, member).await && self.answers(told, member).await {
-            let is_news = self.links.call_instead(id, known, told);
-            if is_news {
-                tracing::info!(
-                    node = member.place,
-                    known,
-                    told,
-                    "a member answers at its address in --peers; using that address until the leader records it"
-                );
-            }
-        }
+    fn sightings(&self, handle: &PacedHandle) -> Vec<Sighting> {
+        let claims = std::mem::take(&mut handle.whereabouts.lock().claims);
+        let lacks_majority = handle.lacks_majority();
+        let sightings = handle.latest_members().into_iter().filter_map(|(id, member)| {
+            let flag = self.config.peers.get(&member.place).filter(|_| lacks_majority);
+            let told = claims.get(&member.place).or(flag)?.clone();
+            let called = handle.peer_address(id, &member.addresses.peers);
+            (self.own.node != Some(id) && told != called).then_some(Sighting {
+                id,
+                member,
+                called,
+                told,
+            })
+        });
+        sightings.collect()
     }
 
-    /// Whether the member answers at an address, and no other node.
-    async fn answers(&self, address: &str, member: &PeerNode) -> bool {
-        let incarnation = self.own.incarnation.0.to_vec().into();
-        let hello = HelloRequest { place: self.own.place, incarnation, ..HelloRequest::default() };
-        let asked = async {
-            let mut client = self.links.client(address, Traffic::Quick)?;
-            client.hello(self.links.request(hello, ASK_TIMEOUT)).await
+    fn to_greet(&self, handle: &PacedHandle) -> BTreeSet<String> {
+        let contact =
+            contact::judge(handle.heard.silent_for(Instant::now()), handle.election_max());
+        if !self.greets || contact.is_live() {
+            return BTreeSet::new();
+        }
+        let hints = handle.whereabouts.lock().hints.clone();
+        let others =
+            handle.latest_members().into_iter().filter(|(id, _)| self.own.node != Some(*id));
+        others.map(|(id, it)| handle.peer_address(id, &it.addresses.peers)).chain(hints).collect()
+    }
+
+    /// Has a member called at its other address, if it answers there alone.
+    async fn seek(&self, Sighting { id, member, called, told }: &Sighting, own: &str) {
+        let is_member = |it: Option<HelloReply>| {
+            it.is_some_and(|it| it.incarnation[..] == member.incarnation[..])
         };
-        let answer = tokio::time::timeout(ASK_TIMEOUT, asked).await;
-        answer.is_ok_and(|answer| {
-            answer.is_ok_and(|answer| answer.get_ref().incarnation[..] == member.incarnation[..])
-        })
+        let known = &member.addresses.peers;
+        if !is_member(self.hello(called, "").await)
+            && is_member(self.hello(told, own).await)
+            && self.links.call_instead(*id, known, told)
+        {
+            let found = if self.greets { "a new address" } else { "its address in --peers" };
+            tracing::info!(
+                node = member.place,
+                known,
+                told,
+                "a member answers at {found}; using that address until the leader records it"
+            );
+        }
     }
+
+    /// Asks who is at an address, and says that this node is at `own`, unless that is empty.
+    async fn hello(&self, address: &str, own: &str) -> Option<HelloReply> {
+        let hello = HelloRequest {
+            place: self.own.place,
+            incarnation: self.own.incarnation.0.to_vec().into(),
+            address: own.to_owned(),
+            ..HelloRequest::default()
+        };
+        let mut client = self.links.client(address, Traffic::Quick).ok()?;
+        let asked = timeout(ASK_TIMEOUT, client.hello(self.links.request(hello, ASK_TIMEOUT)));
+        Some(asked.await.ok()?.ok()?.into_inner())
+    }
+}
+
+/// A member that is `called` at one address, and said to be at another.
+struct Sighting {
+    id: u64,
+    member: PeerNode,
+    called: String,
+    told: String,
 }

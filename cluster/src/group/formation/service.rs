@@ -16,7 +16,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use crate::disk::identity::{Folder, Id, Stage, Step};
 use crate::group::unique::Unique;
-use crate::net::credential::LogLimit;
+use crate::net::credential::{CERTIFIED_PLACE_KEY, LogLimit};
 use crate::raft::addresses::Addresses;
 use crate::raft::handle::PacedHandle;
 use crate::raft::incoming_snapshot::Part;
@@ -68,6 +68,8 @@ impl PeerService {
 #[tonic::async_trait]
 impl Peer for PeerService {
     async fn hello(&self, request: Request<HelloRequest>) -> Result<Response<HelloReply>, Status> {
+        let certified = request.metadata().get(CERTIFIED_PLACE_KEY);
+        let certified = certified.and_then(|it| it.to_str().ok()?.parse::<u64>().ok());
         let asks = request.into_inner();
         let own = self.folder.identity();
         let mut reply = HelloReply {
@@ -86,6 +88,9 @@ impl Peer for PeerService {
             Stage::Member => WireStage::Member,
         });
         if let Some(handle) = self.running.get() {
+            if certified == Some(asks.place) && !asks.address.is_empty() {
+                handle.whereabouts.lock().claims.insert(asks.place, asks.address.clone());
+            }
             let replacement = handle.state.read().shard.replacement(asks.place);
             // An id that is in the membership already waits for nobody but its own folder.
             let open = |id: &u64| {

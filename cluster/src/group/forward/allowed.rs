@@ -42,6 +42,7 @@ fn leaders_own(op: &Op) -> Option<&'static str> {
         | Op::Speakers(_)
         | Op::Plays(_)
         | Op::SetSetting(_)
+        | Op::SetMachine(_)
         | Op::People(_) => None,
         Op::ForgetTrack(_) => Some("ForgetTrack"),
         Op::ClockEpoch(_) => Some("ClockEpoch"),

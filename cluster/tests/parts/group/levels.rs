@@ -8,7 +8,7 @@ use jam_cluster::raft::levels::Held;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::log::v1::{AddNode, ShardSnapshot};
+use jam_proto::wire::log::v1::{AddNode, Machine, ShardSnapshot};
 
 use crate::group::cluster::{CALL_TIMEOUT, Cluster, Options, start, start_with, wait};
 
@@ -151,4 +151,27 @@ fn the_level_rises_without_an_old_edge_which_then_stops() {
     wait("the next level", || cluster.level(1) == next);
     let edge = &cluster.nodes[&2].group;
     wait("an edge that stops", || edge.failure().is_some_and(|why| why.contains("newer build")));
+}
+
+#[test]
+fn a_personal_machine_that_is_away_blocks_no_upgrade() {
+    let mut cluster = Cluster::new(3);
+    cluster.start([1, 2, 3]).expect("they form");
+    wait("this build's level", || (1..=3).all(|it| cluster.level(it) == FeatureLevel::CURRENT));
+    cluster.kill(3);
+    let next = FeatureLevel(FeatureLevel::CURRENT.0 + 1);
+    for place in [1, 2] {
+        cluster.kill(place);
+        let options =
+            Options { levels: Levels { known: next, allowed: next }, ..Options::default() };
+        let node = start_with(options, place, cluster.peers.clone(), &cluster.data(place));
+        cluster.nodes.insert(place, node.expect("it resumes"));
+    }
+    wait("a refusal", || cluster.raise(false) == Err(Held::Silent(vec![3]).into()));
+    let away = Machine { node: 3, is_personal: true, is_away: true, ..Machine::default() };
+    wait("its record", || {
+        let leader = &cluster.nodes[&cluster.leader()];
+        leader.block_on(leader.group.propose(Op::SetMachine(away.clone()), CALL_TIMEOUT)).is_ok()
+    });
+    wait("the next level", || cluster.level(1) == next);
 }

@@ -1,0 +1,34 @@
+//! Keeps mDNS running on this machine's current address.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::net::discovery::Discovery;
+
+/// The pauses between mDNS queries double up to an hour, so a node without a leader starts over.
+const RESTART_EVERY: Duration = Duration::from_secs(20);
+
+#[derive(Default)]
+pub(super) struct Neighbors {
+    started: Option<(SocketAddr, Instant)>,
+    discovery: Option<Discovery>,
+}
+
+impl Neighbors {
+    /// Where other members may be.
+    pub fn poll(&mut self, ca_fingerprint: &str, own: SocketAddr, has_leader: bool) -> Vec<String> {
+        let has_moved = self.started.is_none_or(|(address, _)| address != own);
+        let is_old = self.started.is_some_and(|(_, at)| at.elapsed() > RESTART_EVERY);
+        if has_moved || (is_old && !has_leader) {
+            self.started = Some((own, Instant::now()));
+            let started = Discovery::start(ca_fingerprint, own);
+            if let (Err(error), true) = (&started, has_moved) {
+                tracing::warn!(%error, "can't use mDNS; if all addresses change, machines need a new join token");
+            }
+            self.discovery = started.ok();
+        }
+        self.discovery.as_mut().map(Discovery::found).unwrap_or_default()
+    }
+}

@@ -1,0 +1,63 @@
+//! A removed node that is given a new join token starts over, and keeps its old data aside.
+
+use std::io;
+use std::path::Path;
+
+use anyhow::Context;
+use jam_world::{Disk, World, exists, make_lasting_folder};
+
+use crate::config::JoinToken;
+use crate::config::managed::Managed;
+use crate::config::node_file::{FOUNDER, NodeFile};
+use crate::disk::identity::{FILE, RAFT};
+use crate::node::enroll::enroll;
+use crate::songs::blobs::SONGS;
+
+/// What belongs to one node id. `cluster` moves last, so that the same command continues after a crash.
+const MOVED: [&str; 7] =
+    [RAFT, FILE, SONGS, "signing-key", "clock.json", "clock.synced.json", "cluster"];
+
+pub(super) fn token_hash(token: &JoinToken) -> String {
+    blake3::hash(&token.secret).to_string()
+}
+
+/// Returns `saved`, unless the founder says that this node was removed.
+pub(super) async fn unless_removed(
+    world: &World,
+    data: &Path,
+    settings: &Managed,
+    saved: Option<NodeFile>,
+) -> anyhow::Result<Option<NodeFile>> {
+    let (Some(mut file), Some(token)) = (saved.clone(), &settings.token) else { return Ok(saved) };
+    let Some(id) = file.id.filter(|_| file.joined_with != Some(token_hash(token))) else {
+        return Ok(saved);
+    };
+    file.peers.insert(FOUNDER, token.founder.to_string());
+    // Founders of all releases use these words.
+    let refusal = format!("node {id} was removed");
+    if !enroll(world, &file, settings).await.is_err_and(|it| it.to_string().contains(&refusal)) {
+        return Ok(saved);
+    }
+    let aside = data.join(format!("removed-{id}"));
+    move_aside(world.disk.as_ref(), data, &aside).with_context(|| {
+        format!(
+            "{refusal}, and its data can't be moved to {}; use an empty --data",
+            aside.display()
+        )
+    })?;
+    tracing::warn!(kept = %aside.display(), "{refusal}, so this machine joins as a new node");
+    Ok(None)
+}
+
+/// Blocks.
+fn move_aside(disk: &dyn Disk, data: &Path, aside: &Path) -> io::Result<()> {
+    make_lasting_folder(disk, aside)?;
+    for name in MOVED {
+        if exists(disk, &data.join(name))? {
+            disk.rename(&data.join(name), &aside.join(name))?;
+            disk.sync_folder(aside)?;
+            disk.sync_folder(data)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,60 @@
+//! Commits a change of the membership.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::ChangeMembers;
+use openraft::async_runtime::WatchReceiver;
+use tonic::Status;
+
+use super::handle::Handle;
+use super::type_config::TypeConfig;
+use super::types::{PeerNode, StoredMembership};
+
+/// For one change of the membership. The node that joins asks again.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
+
+impl<C: TypeConfig> Handle<C> {
+    /// Makes a change that was chosen for the membership `before`, and relies on `holders`: Raft ids, each with the log index at
+    /// which it held all essential songs. False: the choice is outdated, and nothing was changed.
+    pub(crate) async fn change_voters(
+        self: &Arc<Self>,
+        before: &StoredMembership,
+        change: ChangeMembers<u64, PeerNode>,
+        holders: &[(u64, u64)],
+    ) -> Result<bool, Status> {
+        let Some(_fence) = self.admissions.song_fence.close(holders).await else {
+            return Ok(false);
+        };
+        let latest = *self.raft.metrics().borrow_watched().membership_config.log_id();
+        let has_left = holders.iter().any(|(id, _)| {
+            let state = self.state.read();
+            state.shard.is_off_duty(*id) || state.shard.is_superseded(*id)
+        });
+        if has_left || latest != *before.log_id() {
+            return Ok(false);
+        }
+        self.change(change).await.map(|()| true)
+    }
+
+    pub(super) async fn change(
+        self: &Arc<Self>,
+        change: ChangeMembers<u64, PeerNode>,
+    ) -> Result<(), Status> {
+        // Any change may complete an unfinished demotion, whose nodes must stay as learners.
+        let (this, retain) = (self.clone(), self.state.read().shard.grows_by_tokens());
+        // A caller that hangs up must not stop a change between its two steps.
+        let changing =
+            tokio::spawn(async move { this.raft.change_membership(change, retain).await });
+        match tokio::time::timeout(CHANGE_TIMEOUT, changing).await {
+            Ok(Ok(Ok(_))) => Ok(()),
+            Ok(Ok(Err(error))) => {
+                Err(Status::unavailable(format!("the members were not changed: {error}")))
+            }
+            Ok(Err(error)) => Err(Status::unavailable(error.to_string())),
+            Err(_) => Err(Status::unavailable(
+                "the members were not changed in time; it may still happen",
+            )),
+        }
+    }
+}
