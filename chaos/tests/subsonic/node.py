@@ -63,12 +63,13 @@ class Recorder(BaseHTTPRequestHandler):
 
 
 class Node:
-    def __init__(self, on_exit):
+    def __init__(self, on_exit, env=None):
         """`on_exit` registers a function that cleans up."""
         folder = tempfile.TemporaryDirectory()
         on_exit(folder.cleanup)
         self.home = Path(folder.name)
         self.music = self.home / "Music"
+        self.env = env or {}
         self.answers = []
         write_music(self.music)
         self.start(on_exit)
@@ -91,7 +92,7 @@ class Node:
         (self.home / "peers").write_text("a-token-that-only-nodes-know")
         log = self.home / "log"
         with log.open("w") as file:
-            node = subprocess.Popen([BIN / "jamd", *flags], cwd=self.home, env={}, stdout=file, stderr=file)
+            node = subprocess.Popen([BIN / "jamd", *flags], cwd=self.home, env=self.env, stdout=file, stderr=file)
         on_exit(node.wait)
         on_exit(node.kill)
         wait("the setup code", lambda: (self.home / "data/claim").exists() or node.poll() is not None)

@@ -254,15 +254,14 @@ class Misbehaving(Case):
     def test_a_missing_disk_is_an_outage_and_a_missing_file_is_not(self):
         self.start()
         room = self.jam("create", "Party")[0]["room"]
+        self.server.faults = dict.fromkeys(["download", "stream"], lambda _: failed(0))
+        self.assertIn("offline", self.refusal("add", room, "--all", "--shuffle"))
+        self.assertIn("music disk", self.scan()["problem"])
+        self.assertNotIn("skipping a song", (self.home / "log").read_text())
         self.server.faults = dict.fromkeys(["download", "stream"], lambda query: query["id"] == "2" and failed(0))
+        wait("the disk", lambda: self.jam("library", "status")[0]["sources"][0]["online"])
         self.assertIn("can't be played", self.refusal("add", room, "--item", self.songs()["Song 2"]))
         self.assertTrue(self.scan()["online"])
-        self.server.faults = dict.fromkeys(["download", "stream"], lambda _: failed(0))
-        self.jam("add", room, "--all", "--shuffle")
-        wait("the outage", lambda: "music disk" in self.scan()["problem"])
-        self.server.faults = {}
-        wait("the shuffle", lambda: self.scan()["copied"])
-        self.assertNotIn("skipping a song", (self.home / "log").read_text())
 
     def test_mistakes_are_explained_without_the_password(self):
         for program in (*self.jamd, "--check-config"), (BIN / "jam", "host", f"--listen={self.address}"):

@@ -13,19 +13,22 @@ use http::{Method, StatusCode, header};
 use jam_proto::command::Rejection;
 use jam_proto::library::{ItemId, Selection};
 use jam_proto::limits::CHUNK_BYTES_MAX;
+use jam_proto::wire::log::v1::ItemDetails;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::http::{Range, parse_range};
 use crate::error::api_error::ApiError;
 use crate::error::http_error::HttpError;
 use crate::library::changes::{Changes, viewer};
-use crate::library::sources::Sources;
+use crate::library::sources::{Sound, Sources};
 use crate::net::prefix::RemoteAddress;
 use crate::net::send_budget::Lines;
 use crate::people::Requester;
 
 /// For Opus without a cap.
 const DEFAULT_KBPS: u32 = 128;
+/// The highest bitrate of both lossy encoders.
+const BEST_KBPS: u32 = 320;
 /// Tags and a cover make a file a little larger than its nominal bitrate says.
 const CAP_TOLERANCE_PERCENT: u64 = 5;
 const FILE_NAME_CHARS_MAX: usize = 60;
@@ -39,13 +42,24 @@ pub(crate) struct RelayService {
 /// The form in which a client wants a song. The default is the original.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Wanted {
-    /// An original above this is sent as Opus. 0: no cap.
+    /// An original above this is encoded again. 0: no cap.
     pub max_kbps: u32,
-    pub force_opus: bool,
-    /// Only Opus can start later.
+    pub format: Format,
+    /// The original can't start later.
     pub start_secs: u32,
     /// Browsers save it under the song's title.
     pub is_attachment: bool,
+}
+
+/// What a client can play.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) enum Format {
+    #[default]
+    Any,
+    Opus,
+    Mp3,
+    /// It asked for a codec that Jam does not encode, and may not play Opus.
+    OriginalOrMp3,
 }
 
 impl Wanted {
@@ -55,7 +69,7 @@ impl Wanted {
         for pair in query.split('&').filter_map(|pair| pair.split_once('=')) {
             match (pair, pair.1.parse::<u32>()) {
                 (("kbps", _), Ok(kbps)) => wanted.max_kbps = kbps,
-                (("format", "opus"), _) => wanted.force_opus = true,
+                (("format", "opus"), _) => wanted.format = Format::Opus,
                 (("kbps" | "format", _), _) => return Err(ApiError::Invalid(usage.to_owned())),
                 _ => {}
             }
@@ -63,14 +77,8 @@ impl Wanted {
         Ok(wanted)
     }
 
-    /// The bitrate to encode at; `None`: the original will do.
-    fn opus_kbps(self, bytes: u64, length_ms: u32) -> Option<u32> {
-        if self.max_kbps == 0 {
-            return self.force_opus.then_some(DEFAULT_KBPS);
-        }
-        let allowed_kbps = u64::from(self.max_kbps) * (100 + CAP_TOLERANCE_PERCENT) / 100;
-        let is_over = bytes * 8 / u64::from(length_ms.max(1)) > allowed_kbps;
-        (self.force_opus || is_over).then_some(self.max_kbps)
+    fn allows(self, kbps: u64) -> bool {
+        self.max_kbps == 0 || kbps <= u64::from(self.max_kbps) * (100 + CAP_TOLERANCE_PERCENT) / 100
     }
 }
 
@@ -89,10 +97,8 @@ impl RelayService {
     ) -> Result<Response, ApiError> {
         let state = self.changes.read().await;
         let item = state.item_for(&viewer(&state, who, "")?, item)?.clone();
-        let (song, mut sound) = (item.details(), self.sources.open_sound(&state, &item).await?);
-        if let Some(kbps) = wanted.opus_kbps(sound.info.total, song.length_ms) {
-            sound = sound.into_opus(kbps, wanted.start_secs).await?;
-        }
+        let (song, original) = (item.details(), self.sources.open_sound(&state, &item).await?);
+        let sound = encode(original, &song, wanted).await?;
         let (total, tag) = (sound.info.total, format!("\"{:016x}\"", sound.info.tag));
         let mut response = http::Response::builder()
             .header(header::CONTENT_TYPE, &sound.info.media_type)
@@ -125,6 +131,42 @@ impl RelayService {
             Body::from_stream(line.sound(CHUNK_BYTES_MAX, chunks))
         };
         response.body(body).map_err(|error| ApiError::Unavailable(error.to_string()))
+    }
+}
+
+/// The form of a song that comes closest to what is wanted.
+async fn encode(original: Sound, song: &ItemDetails, wanted: Wanted) -> Result<Sound, ApiError> {
+    let Wanted { max_kbps, format, start_secs, .. } = wanted;
+    let kbps = original.info.total * 8 / u64::from(song.length_ms.max(1));
+    let cap_or = |default| if max_kbps == 0 { default } else { max_kbps };
+    match format {
+        Format::Opus => original.as_opus(cap_or(DEFAULT_KBPS), start_secs).await,
+        _ if wanted.allows(kbps)
+            && start_secs == 0
+            && (format != Format::Mp3 || song.codec == "mp3") =>
+        {
+            Ok(original)
+        }
+        Format::Mp3 | Format::OriginalOrMp3 => {
+            // MP3 needs about twice the bits of newer codecs.
+            let enough = (2 * kbps).clamp(DEFAULT_KBPS.into(), BEST_KBPS.into()) as u32;
+            let mp3 = original.as_mp3(cap_or(enough), start_secs).await;
+            Ok(mp3.unwrap_or_else(|error| {
+                tracing::warn!(%error, "an app asked for MP3, and gets the original");
+                original
+            }))
+        }
+        Format::Any => {
+            let rest_ms = u64::from(song.length_ms).saturating_sub(u64::from(start_secs) * 1000);
+            // Hours of sound do not fit into a WAV file.
+            if wanted.allows(kbps)
+                && let Ok(wav) = original.as_wav(start_secs).await
+                && wanted.allows(wav.info.total * 8 / rest_ms.max(1))
+            {
+                return Ok(wav);
+            }
+            original.as_opus(cap_or(BEST_KBPS), start_secs).await
+        }
     }
 }
 

@@ -7,8 +7,9 @@ use jam_subsonic::Element;
 use super::elements::{self, Style};
 use super::failure::{Answer, Failure};
 use super::index::folders::Folder;
-use super::index::tags::{Credited, album_id};
+use super::index::tags::{Credited, album_id, artist_id};
 use super::view::View;
+use crate::library::catalog::IGNORED_ARTICLES;
 
 pub(super) fn music_folders(view: &View) -> Answer {
     let all = view.music_folders();
@@ -70,7 +71,9 @@ pub(super) fn genres(view: &View) -> Answer {
 }
 
 pub(super) fn artists(view: &View) -> Answer {
-    let all = view.tags().artists_by_name.iter().map(|key| &view.tags().artists[key]);
+    let tags = view.tags();
+    let all = tags.artists_by_name.iter().filter(|key| tags.album_artists.contains(*key));
+    let all = all.map(|key| &tags.artists[key]);
     let all = all.map(|it| (it.sorted_as.as_str(), elements::artist(view, it, Style::Tags)));
     Ok(by_initial(all.collect()).named("artists"))
 }
@@ -109,14 +112,17 @@ fn subfolder(view: &View, id: &str, folder: &Folder) -> Element {
         .flag("isDir", true)
         .text("title", &folder.name)
         .text_if_any("coverArt", elements::cover_id(folder.cover))
+        .number_if_any("userRating", folder.album.map_or(0, |key| view.rating(album_id(key))))
         .time("starred", folder.album.and_then(|key| view.stars().get(&album_id(key)).copied()))
 }
 
+/// Their own albums, and then those that they appear on. Apps tell the two apart by each album's artists.
 fn albums_of(view: &View, artist: &Credited, style: Style) -> Vec<Element> {
     let mut keys: Vec<u64> = artist.albums.iter().copied().collect();
+    let id = artist_id(artist.credit.key).to_string();
     keys.sort_by_key(|key| {
         let row = &view.tags().albums[key].row;
-        (row.date.is_empty(), &row.date, &row.title)
+        (row.artists.iter().all(|it| it.id != id), row.date.is_empty(), &row.date, &row.title)
     });
     elements::albums(view, &keys, style)
 }
@@ -131,5 +137,5 @@ fn by_initial(artists: Vec<(&str, Element)>) -> Element {
     let indexes = indexes
         .into_iter()
         .map(|(name, all)| Element::new().text("name", name).list("artist", all));
-    Element::new().text("ignoredArticles", "").list("index", indexes.collect())
+    Element::new().text("ignoredArticles", IGNORED_ARTICLES).list("index", indexes.collect())
 }

@@ -7,7 +7,7 @@ use http::header;
 use jam_proto::library::ItemId;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::Caller;
-use jam_proto::wire::v1::{playlists_server, sources_server};
+use jam_proto::wire::v1::sources_server;
 use jam_subsonic::{Element, Error, Format, Parameters};
 use tokio::sync::Semaphore;
 
@@ -21,6 +21,7 @@ use crate::api::rooms::RoomsService;
 use crate::error::api_error::ApiError;
 use crate::library::catalog::CatalogService;
 use crate::library::changes::Changes;
+use crate::library::playlists::PlaylistService;
 use crate::library::queueing::Queueing;
 use crate::library::radio::Recommender;
 use crate::people::Requester;
@@ -35,7 +36,7 @@ pub(super) type Reply = Result<Response, Failure>;
 pub(crate) struct Services {
     pub app_passwords: Arc<AppPasswords>,
     pub catalog: Arc<CatalogService>,
-    pub playlists: Arc<dyn playlists_server::Playlists>,
+    pub playlists: Arc<PlaylistService>,
     pub sources: Arc<dyn sources_server::Sources>,
     pub queueing: Queueing,
     pub recommender: Recommender,

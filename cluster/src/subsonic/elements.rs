@@ -2,8 +2,9 @@
 
 use jam_proto::event::Entry;
 use jam_proto::library::{GroupKind, Item, ItemId, Selection};
-use jam_proto::wire::log::v1::ItemDetails;
-use jam_proto::wire::v1::Link;
+use jam_proto::playlists::Subject;
+use jam_proto::wire::log::v1::{ItemDetails, ReplayGain};
+use jam_proto::wire::v1::{Link, Loudness};
 use jam_subsonic::Element;
 
 use super::index::folders::{folder_id, path_of, split};
@@ -12,6 +13,12 @@ use super::index::tags::{
 };
 use super::view::View;
 use crate::library::rows;
+
+/// The loudness that ReplayGain 2.0 levels songs to.
+const REFERENCE_CENTI_LUFS: i32 = -1800;
+const CD_BYTES_PER_SEC: u64 = 176_400;
+/// The codecs that are sent as FLAC. Songs of another server have their suffix as codec.
+const CONVERTED: [&str; 7] = ["wma", "ape", "wavpack", "wv", "dsd", "dsf", "he-aac"];
 
 /// The protocol has most methods twice: the older form for browsing by folder, and one for browsing by tags.
 #[derive(Clone, Copy, PartialEq)]
@@ -44,6 +51,7 @@ pub(super) fn song(view: &View, item: &Item) -> Element {
         .text("displayArtist", &details.artist)
         .text("artist", or(details.artist, NO_ARTIST))
         .text("displayAlbumArtist", details.album_artist)
+        .text("displayComposer", details.composer)
         .number_if_any("track", details.number)
         .number_if_any("discNumber", details.disc)
         .number_if_any("year", year(&details.date))
@@ -51,6 +59,7 @@ pub(super) fn song(view: &View, item: &Item) -> Element {
         .text_if_any("coverArt", if details.has_cover { id } else { String::new() })
         .number("duration", seconds(details.length_ms.into()))
         .time("created", Some(item.added_unix))
+        .number_if_any("userRating", view.ratings().rating(Subject::Song(item.id)))
         .time("starred", view.state.playlists().liked_unix(&view.user, item.id))
         .number_if_any("playCount", played.count)
         .time("played", played.last_unix)
@@ -72,12 +81,17 @@ fn with_file(song: Element, view: &View, item: &Item, details: &ItemDetails) -> 
     let (folder, name) = split(&path);
     let name = String::from_utf8_lossy(name).to_ascii_lowercase();
     let suffix = name.rsplit_once('.').map_or("", |(_, suffix)| suffix);
-    let bytes = match &details.file {
-        Some(file) if file.cue_start == 0 && file.cue_end == 0 => file.bytes,
-        // The size of a cue sheet's track is known only once it is cut out.
-        _ => item.track.and_then(|id| view.state.track(&id)).map_or(0, |track| track.bytes),
+    let copy = view.state.copy_of(item).and_then(|id| view.state.track(&id));
+    let whole = details.file.as_ref().filter(|file| (file.cue_start, file.cue_end) == (0, 0));
+    // The size of a cue sheet's track is known only once it is cut out, and apps hide songs of size 0.
+    let bytes = whole.map(|file| file.bytes).filter(|bytes| *bytes > 0).or(copy.map(|it| it.bytes));
+    let bytes = bytes.unwrap_or(u64::from(details.length_ms) * CD_BYTES_PER_SEC / 1000);
+    let song = match whole.is_some() && CONVERTED.contains(&details.codec.as_str()) {
+        true => song.text("transcodedSuffix", "flac").text("transcodedContentType", "audio/flac"),
+        false => song,
     };
-    song.text("parent", folder_id(item.source, folder))
+    song.child("replayGain", replay_gain(details, copy.and_then(|track| track.loudness)))
+        .text("parent", folder_id(item.source, folder))
         .text("path", String::from_utf8_lossy(&path))
         .text("suffix", suffix)
         .text("contentType", media_type(suffix))
@@ -86,6 +100,26 @@ fn with_file(song: Element, view: &View, item: &Item, details: &ItemDetails) -> 
             "bitRate",
             bytes.saturating_mul(8).checked_div(details.length_ms.into()).unwrap_or(0),
         )
+}
+
+/// The tags, or else what was measured. The protocol wants the element also when it is empty.
+fn replay_gain(details: &ItemDetails, measured: Option<Loudness>) -> Element {
+    let measured = measured.map(|it| ReplayGain {
+        track_gain: Some(REFERENCE_CENTI_LUFS.saturating_sub(it.integrated)),
+        track_peak: Some((10_f64.powf(f64::from(it.true_peak) / 2000.0) * 1e6) as i32),
+        ..ReplayGain::default()
+    });
+    let gain = details.replay_gain.or(measured).unwrap_or_default();
+    let fields = [
+        ("trackGain", gain.track_gain, 100.0),
+        ("trackPeak", gain.track_peak, 1e6),
+        ("albumGain", gain.album_gain, 100.0),
+        ("albumPeak", gain.album_peak, 1e6),
+    ];
+    fields.into_iter().fold(Element::new(), |element, (name, value, scale)| match value {
+        Some(value) => element.decimal(name, f64::from(value) / scale),
+        None => element,
+    })
 }
 
 fn media_type(suffix: &str) -> &'static str {
@@ -97,6 +131,13 @@ fn media_type(suffix: &str) -> &'static str {
         "aac" => "audio/aac",
         "wav" => "audio/wav",
         "aif" | "aiff" => "audio/aiff",
+        "mka" => "audio/x-matroska",
+        "webm" => "audio/webm",
+        "caf" => "audio/x-caf",
+        "wma" => "audio/x-ms-wma",
+        "ape" => "audio/x-ape",
+        "wv" => "audio/x-wavpack",
+        "dsf" => "audio/x-dsf",
         _ => "application/octet-stream",
     }
 }
@@ -140,6 +181,7 @@ pub(super) fn album(view: &View, album: &Album, style: Style) -> Element {
         .number_if_any("year", year(&row.date))
         .text_if_any("genre", row.genres.first().map_or("", |it| it.name.as_str()))
         .time("created", Some(row.added_unix))
+        .number_if_any("userRating", view.rating(album_id(album.key)))
         .time("starred", view.stars().get(&album_id(album.key)).copied())
         .number_if_any("playCount", played.count)
         .time("played", played.last_unix)
@@ -176,6 +218,7 @@ pub(super) fn artist(view: &View, artist: &Credited, style: Style) -> Element {
     let common = Element::new()
         .text("id", id.to_string())
         .text("name", &artist.credit.name)
+        .number_if_any("userRating", view.rating(id))
         .time("starred", view.stars().get(&id).copied());
     match style {
         Style::Folders => common,

@@ -39,7 +39,11 @@ impl Indexes {
     pub fn of(&self, library: &Library, scope: &Scope) -> Arc<Index> {
         let cached = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if library.revision() != cached.library.revision() {
-            if library.changed_since(&cached.library).any(|(old, new)| changes_lists(old, new)) {
+            // Which encoding of a song is the best depends on what is online.
+            let online = |it: &Library| it.sources().map(|it| it.1.is_online).collect::<Vec<_>>();
+            if online(library) != online(&cached.library)
+                || library.changed_since(&cached.library).any(|(old, new)| changes_lists(old, new))
+            {
                 cached.by_scope.clear();
             }
             cached.library = library.clone();

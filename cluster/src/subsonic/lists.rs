@@ -21,8 +21,13 @@ pub(super) fn albums(view: &View, style: Style) -> Answer {
         "alphabeticalByArtist" => tags.albums_by_artist.clone(),
         "newest" => tags.albums_by_age.iter().rev().copied().collect(),
         "random" => shuffled(tags.albums_by_age.clone()).collect(),
-        // Jam has no ratings besides stars.
-        "starred" | "highest" => ranked(view, &|it| view.stars().get(&album_id(it.key)).copied()),
+        // Albums that only have a star follow the rated ones.
+        "highest" => ranked(view, &|it| {
+            let (rating, is_starred) =
+                (view.rating(album_id(it.key)), view.stars().contains_key(&album_id(it.key)));
+            (rating > 0 || is_starred).then_some(rating.into())
+        }),
+        "starred" => ranked(view, &|it| view.stars().get(&album_id(it.key)).copied()),
         "recent" => ranked(view, &|it| view.played(&it.songs()).last_unix),
         "frequent" => ranked(view, &|it| {
             Some(view.played(&it.songs()).count as i64).filter(|count| *count > 0)

@@ -13,7 +13,7 @@ use super::elements::cover_id;
 use super::failure::Failure;
 use super::search::find;
 use super::view::View;
-use crate::api::relay::Wanted;
+use crate::api::relay::{Format, Wanted};
 use crate::library::rows;
 
 /// Versions of a song that are tried for lyrics.
@@ -21,17 +21,20 @@ const LYRICS_CANDIDATES: usize = 10;
 
 pub(super) async fn stream(call: &Call, head: &Parts) -> Reply {
     let (item, asked) = (call.item()?, &call.parameters);
-    let wanted = match asked.get("format") {
-        Some("raw") => Wanted::default(),
-        format => {
-            let start_secs = asked.decimal("timeOffset")?.unwrap_or(0.0) as u32;
-            Wanted {
-                max_kbps: asked.number("maxBitRate")?.unwrap_or(0),
-                force_opus: format == Some("opus") || start_secs > 0,
-                start_secs,
-                ..Wanted::default()
-            }
-        }
+    let format = asked.get("format").unwrap_or_default().to_ascii_lowercase();
+    let wanted = match format.as_str() {
+        "raw" => Wanted::default(),
+        format => Wanted {
+            max_kbps: asked.number("maxBitRate")?.unwrap_or(0),
+            format: match format {
+                "opus" => Format::Opus,
+                "mp3" => Format::Mp3,
+                "aac" | "m4a" => Format::OriginalOrMp3,
+                _ => Format::Any,
+            },
+            start_secs: asked.decimal("timeOffset")?.unwrap_or(0.0) as u32,
+            is_attachment: false,
+        },
     };
     Ok(call.services().relay.respond(&call.who, item, wanted, head).await?)
 }

@@ -1,4 +1,4 @@
-//! What apps store about a person: stars, plays, the saved queue and bookmarks.
+//! What apps store about a person: stars, ratings, plays, the saved queue and bookmarks.
 
 use jam_proto::command::Rejection;
 use jam_proto::ids::device_label;
@@ -6,7 +6,9 @@ use jam_proto::library::{ItemId, Selection};
 use jam_proto::playlists::BATCH_MAX;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{PlaylistChange, SetPosition, library_change, playlist_change};
-use jam_proto::wire::v1::{LikeRequest, ReportedPlay, SavedPlayQueue};
+use jam_proto::wire::v1::playlists_server::Playlists;
+use jam_proto::wire::v1::ratings_server::Ratings;
+use jam_proto::wire::v1::{LikeRequest, RateRequest, ReportedPlay, SavedPlayQueue};
 use jam_subsonic::{Code, Element, Error};
 
 use super::call::{Call, Reply};
@@ -28,12 +30,24 @@ fn starred_ids(view: &View) -> Result<Vec<String>, Failure> {
     if ids.is_empty() {
         return Err(Error::missing("id").into());
     }
-    let ids = ids.into_iter().map(|id| view.library_id(id));
-    ids.map(|id| match Selection::parse(&id) {
+    ids.into_iter().map(|id| subject_id(view, id)).collect()
+}
+
+fn subject_id(view: &View, id: &str) -> Result<String, Failure> {
+    let id = view.library_id(id);
+    match Selection::parse(&id) {
         Some(Selection::Song(_) | Selection::Track(_) | Selection::Group(_)) => Ok(id),
         _ => Err(Failure::not_found("song, album or artist")),
-    })
-    .collect()
+    }
+}
+
+pub(super) async fn rate(call: &Call) -> Reply {
+    let rating = call.parameters.number("rating")?.ok_or_else(|| Error::missing("rating"))?;
+    let rated = |view: &View| subject_id(view, view.parameters.required("id")?);
+    let rate =
+        RateRequest { id: call.compute(Box::new(rated)).await?, rating, ..RateRequest::default() };
+    call.services().playlists.rate(call.request(rate)).await?;
+    call.done()
 }
 
 pub(super) async fn scrobble(call: &Call) -> Reply {

@@ -123,6 +123,7 @@ fn start<'a>(name: &str, call: &'a Call, head: &'a Parts) -> Option<BoxFuture<'a
         "deletePlaylist" => playlists::delete(call).boxed(),
         "jukeboxControl" => jukebox::control(call).boxed(),
         "star" | "unstar" => personal::star(call, name == "unstar").boxed(),
+        "setRating" => personal::rate(call).boxed(),
         "scrobble" => personal::scrobble(call).boxed(),
         "savePlayQueue" => personal::save_queue(call, false).boxed(),
         "savePlayQueueByIndex" => personal::save_queue(call, true).boxed(),
@@ -161,6 +162,14 @@ fn reader(name: &str) -> Option<fn(&View) -> Answer> {
         "getPlayQueue" => |view| personal::queue(view, false),
         "getPlayQueueByIndex" => |view| personal::queue(view, true),
         "getBookmarks" => personal::bookmarks,
+        // Apps show an error in place of a tab whose list is refused.
+        "getInternetRadioStations" => {
+            |_| system::none("internetRadioStations", "internetRadioStation")
+        }
+        "getPodcasts" => |_| system::none("podcasts", "channel"),
+        "getNewestPodcasts" => |_| system::none("newestPodcasts", "episode"),
+        "getShares" => |_| system::none("shares", "share"),
+        "getNowPlaying" => |_| system::none("nowPlaying", "entry"),
         _ => return None,
     };
     Some(reader)

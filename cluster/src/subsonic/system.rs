@@ -10,13 +10,19 @@ use crate::people::names;
 
 const EXTENSIONS: [&str; 5] =
     ["apiKeyAuthentication", "formPost", "indexBasedQueue", "songLyrics", "transcodeOffset"];
-const GRANTED: [&str; 5] =
-    ["scrobblingEnabled", "downloadRole", "playlistRole", "streamRole", "jukeboxRole"];
-const NOT_OFFERED: [&str; 7] = [
+/// `commentRole` includes ratings.
+const GRANTED: [&str; 6] = [
+    "scrobblingEnabled",
+    "downloadRole",
+    "playlistRole",
+    "streamRole",
+    "jukeboxRole",
+    "commentRole",
+];
+const NOT_OFFERED: [&str; 6] = [
     "settingsRole",
     "uploadRole",
     "coverArtRole",
-    "commentRole",
     "podcastRole",
     "shareRole",
     "videoConversionRole",
@@ -29,6 +35,11 @@ pub(super) fn extensions() -> Element {
 
 pub(super) fn ping(_: &View) -> Answer {
     Ok(Element::new())
+}
+
+/// The list of something that Jam does not offer to apps.
+pub(super) fn none(list: &'static str, member: &'static str) -> Answer {
+    Ok(Element::new().list(member, Vec::new()).named(list))
 }
 
 /// Jam needs no license, but apps refuse a server that reports none.

@@ -7,7 +7,7 @@ use jam_proto::author::Author;
 use jam_proto::command::Rejection;
 use jam_proto::ids::TrackId;
 use jam_proto::library::{Group, GroupKind, Item, ItemId, Selection, SourceId, Viewer};
-use jam_proto::playlists::{Mark, User};
+use jam_proto::playlists::{Mark, Ratings, Subject, User};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_subsonic::Parameters;
@@ -30,10 +30,11 @@ pub(super) struct View {
     indexes: Arc<Indexes>,
     index: OnceLock<Arc<Index>>,
     stars: OnceLock<BTreeMap<Group, i64>>,
+    ratings: OnceLock<Ratings>,
     plays: OnceLock<BTreeMap<ItemId, Played>>,
 }
 
-/// The caller's own plays of some songs.
+/// The caller's own plays of some songs, including imported ones.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Played {
     pub count: u64,
@@ -56,7 +57,7 @@ impl View {
     ) -> Self {
         let (user, operates) = (User::new(who.person(), ""), who.operates(&state));
         let viewer = state.viewer(who.person(), operates, None);
-        let (index, stars, plays) = Default::default();
+        let (index, stars, ratings, plays) = Default::default();
         Self {
             state,
             user,
@@ -68,6 +69,7 @@ impl View {
             indexes,
             index,
             stars,
+            ratings,
             plays,
         }
     }
@@ -105,11 +107,13 @@ impl View {
         all
     }
 
-    /// This, [`Self::tags`] and [`Self::folders`] may look at every item.
+    /// Each in its best encoding. This, [`Self::tags`] and [`Self::folders`] may look at every item.
     pub fn all_songs(&self) -> &[ItemId] {
-        let listed =
-            self.state.library().items().filter(|it| self.viewer.sees(it) && is_listed(it));
-        self.index().songs.get_or_init(|| listed.map(|item| item.id).collect()).as_slice()
+        self.index().songs.get_or_init(|| {
+            let mut items: Vec<_> = self.listed_items().collect();
+            self.state.keep_best_encodings(&mut items);
+            items.iter().map(|item| item.id).collect()
+        })
     }
 
     pub fn tags(&self) -> &Tags {
@@ -117,7 +121,8 @@ impl View {
     }
 
     pub fn folders(&self) -> &Folders {
-        self.index().folders.get_or_init(|| folders::build(&self.state, self.all_songs()))
+        let files = || self.listed_items().map(|item| item.id).collect::<Vec<_>>();
+        self.index().folders.get_or_init(|| folders::build(&self.state, &files()))
     }
 
     pub fn item(&self, id: &str) -> Result<&Arc<Item>, Failure> {
@@ -152,7 +157,9 @@ impl View {
             true => self.folders().get(id)?.album?,
             false => self.key(id, GroupKind::Album)?,
         };
-        self.tags().albums.get(&key)
+        // The songs without an album have the key of their artist, who may have been renamed.
+        let albums = &self.tags().albums;
+        albums.get(&key).or_else(|| albums.get(&self.state.library().resolve(artist_id(key)).key))
     }
 
     /// Also by the id of a folder that has the artist's name.
@@ -187,6 +194,15 @@ impl View {
         })
     }
 
+    pub fn ratings(&self) -> &Ratings {
+        self.ratings.get_or_init(|| self.state.ratings_of(&self.user))
+    }
+
+    /// The caller's rating of an album or an artist; 0: none.
+    pub fn rating(&self, group: Group) -> u32 {
+        self.ratings().rating(Subject::Group(group))
+    }
+
     pub fn played(&self, songs: &[ItemId]) -> Played {
         let plays = self.plays.get_or_init(|| {
             let mut all = BTreeMap::<ItemId, Played>::new();
@@ -202,7 +218,20 @@ impl View {
             }
             all
         });
-        songs.iter().filter_map(|id| plays.get(id).copied()).fold(Played::default(), Played::with)
+        let imported = songs.iter().filter_map(|id| self.ratings().imported(Subject::Song(*id)));
+        let imported = imported.map(|it| Played {
+            count: it.plays.into(),
+            last_unix: (it.played_unix != 0).then_some(it.played_unix.into()),
+        });
+        songs
+            .iter()
+            .filter_map(|id| plays.get(id).copied())
+            .chain(imported)
+            .fold(Played::default(), Played::with)
+    }
+
+    fn listed_items(&self) -> impl Iterator<Item = &Arc<Item>> {
+        self.state.library().items().filter(|it| self.viewer.sees(it) && is_listed(it))
     }
 
     fn key(&self, id: &str, kind: GroupKind) -> Option<u64> {

@@ -81,7 +81,8 @@ impl Element {
     /// Adds a Unix time, if there is one, as a date and time in UTC.
     pub fn time(self, name: &'static str, unix: Option<i64>) -> Self {
         match unix.and_then(|unix| DateTime::from_timestamp(unix.clamp(0, UNIX_MAX), 0)) {
-            Some(time) => self.text(name, time.to_rfc3339_opts(SecondsFormat::Secs, true)),
+            // Amperfy parses no time without a fraction.
+            Some(time) => self.text(name, time.to_rfc3339_opts(SecondsFormat::Millis, true)),
             None => self,
         }
     }

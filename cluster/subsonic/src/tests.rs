@@ -25,9 +25,9 @@ fn both_formats_say_the_same() {
         .text_if_any("empty", "")
         .time("created", Some(86_400))
         .named("all");
-    let xml = r#"<all created="1970-01-02T00:00:00Z"><genre songCount="2">R&amp;B</genre><versions>1</versions><versions>2</versions></all></subsonic-response>"#;
+    let xml = r#"<all created="1970-01-02T00:00:00.000Z"><genre songCount="2">R&amp;B</genre><versions>1</versions><versions>2</versions></all></subsonic-response>"#;
     assert!(Format::Xml.write(Ok(answer.clone())).ends_with(xml));
-    let json = json!({"genre": [{"value": "R&B", "songCount": 2}], "versions": [1, 2], "none": [], "created": "1970-01-02T00:00:00Z"});
+    let json = json!({"genre": [{"value": "R&B", "songCount": 2}], "versions": [1, 2], "none": [], "created": "1970-01-02T00:00:00.000Z"});
     assert_eq!(as_json(Ok(answer))["all"], json);
     let failed = as_json(Err(Error::missing("id")));
     assert_eq!((&failed["status"], &failed["error"]["code"]), (&json!("failed"), &json!(10)));

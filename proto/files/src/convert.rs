@@ -3,6 +3,8 @@
 //! The demuxer is fixed by what Jam found in the file, and only the `file` protocol is allowed, so a file can't make ffmpeg
 //! open another file or a connection. Never pass uploaded bytes.
 
+mod mp3;
+
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Read};

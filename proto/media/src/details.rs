@@ -65,11 +65,26 @@ pub struct Details {
 pub struct MoreDetails {
     /// The composers, separated by semicolons.
     pub composer: String,
+    /// ReplayGain as it is tagged: track gain, track peak, album gain and album peak. Each may be empty.
+    pub replay_gain: [String; 4],
 }
 
 impl MoreDetails {
     pub(crate) fn of(fields: &[Fields]) -> Self {
-        Self { composer: values(fields, &[ItemKey::Composer]).join("; ") }
+        let first = |key| values(fields, &[key]).into_iter().next();
+        // In 1/256 dB, for a level 5 dB below ReplayGain's (RFC 7845, 5.2.1).
+        let r128 =
+            |key| Some((f32::from(first(key)?.parse::<i16>().ok()?) / 256.0 + 5.0).to_string());
+        let replay_gain = [
+            first(ItemKey::ReplayGainTrackGain).or_else(|| r128(ItemKey::R128TrackGain)),
+            first(ItemKey::ReplayGainTrackPeak),
+            first(ItemKey::ReplayGainAlbumGain).or_else(|| r128(ItemKey::R128AlbumGain)),
+            first(ItemKey::ReplayGainAlbumPeak),
+        ];
+        Self {
+            composer: values(fields, &[ItemKey::Composer]).join("; "),
+            replay_gain: replay_gain.map(Option::unwrap_or_default),
+        }
     }
 }
 

@@ -1,10 +1,13 @@
 //! Cuts one track out of a disc image, to the sample.
 
+mod wav;
+
 use std::io::Write;
 
 use symphonia::core::codecs::audio::well_known::CODEC_ID_ALAC;
 use symphonia::core::formats::well_known::{FORMAT_ID_AIFF, FORMAT_ID_FLAC, FORMAT_ID_WAVE};
 
+pub use self::wav::Wav;
 use crate::demux::Demux;
 use crate::header::guarded;
 use crate::refusal::unreadable;
@@ -131,7 +134,7 @@ fn chunk(name: &[u8; 4], body: &[u8]) -> Vec<u8> {
 }
 
 /// An ID3v2.4 tag. It is written here because its bytes are part of the track's id, which must not change with a library.
-fn id3_tag(details: &Details) -> Vec<u8> {
+pub(crate) fn id3_tag(details: &Details) -> Vec<u8> {
     let size = |bytes: usize| [21, 14, 7, 0].map(|shift| (bytes >> shift & 0x7f) as u8);
     let fields = [
         (b"TIT2", &details.title),

@@ -78,7 +78,7 @@ pub use cover::{COVER_BYTES_MAX, Cover};
 pub use decoder::Decoder;
 pub use details::{Artist, Details, MoreDetails};
 pub use early::inspect_early;
-pub use excerpt::{SECTORS_PER_SEC, write_excerpt};
+pub use excerpt::{SECTORS_PER_SEC, Wav, write_excerpt};
 pub use filter::Filter;
 pub use foreign::Convertible;
 pub use header::{Header, hash_sound, read_cover, read_header, read_header_and_more};
@@ -88,7 +88,7 @@ pub use loudness::Loudness;
 pub use lyrics::read_lyrics;
 pub use picture::{square_pixels, thumbnail};
 pub use refusal::Refusal;
-pub use render::{LADDER_KBPS, OggOpus, RENDITION_RATE, render, rendition_frames};
+pub use render::{LADDER_KBPS, Mp3, OggOpus, RENDITION_RATE, render, rendition_frames};
 pub use segments::{
     Manifest, ManifestError, SEGMENT_BYTES_MAX, SEGMENT_SECS_MAX, SEGMENTER, SegmentDecoder,
     SegmentError, SegmentInfo, cut,

@@ -11,6 +11,7 @@
 //!   twice to be compared.
 
 mod at_48k;
+mod mp3;
 mod ogg_layout;
 mod ogg_opus;
 mod rendition_encoder;
@@ -18,6 +19,7 @@ mod rendition_encoder;
 use crate::segments::RATE_MAX;
 use crate::{Decoder, Manifest, Refusal, SegmentInfo, Source};
 use at_48k::At48k;
+pub use mp3::Mp3;
 pub use ogg_opus::OggOpus;
 use rendition_encoder::{PACKET_FRAMES, RenditionEncoder};
 

@@ -1,8 +1,9 @@
 //! Reads an item's sound at any node without replicating it.
 //!
-//! The node that has the bytes, in a copy or in a source, answers reads of one chunk each (`serve`), and does any encoding (`opened`).
+//! The node that has the bytes, in a copy or in a source, answers reads of one chunk each (`serve`), and does any encoding (`encoder`).
 //! A client that stops reading therefore holds no thread and causes no work.
 
+mod encoder;
 mod opened;
 mod serve;
 
@@ -91,10 +92,27 @@ fn is_retagged(state: &Shard, item: &Item) -> bool {
 
 impl Sound {
     /// The same song as Opus in Ogg.
-    pub async fn into_opus(mut self, kbps: u32, start_secs: u32) -> Result<Self, ApiError> {
-        (self.request.kbps, self.request.start_secs) = (kbps, start_secs);
-        self.info = self.sources.read_sound_at(self.node, self.request.clone()).await?;
-        Ok(self)
+    pub async fn as_opus(&self, kbps: u32, start_secs: u32) -> Result<Self, ApiError> {
+        self.encoded(SoundRequest { kbps, start_secs, ..self.request.clone() }).await
+    }
+
+    /// The same song as MP3, if its node has ffmpeg.
+    pub async fn as_mp3(&self, mp3_kbps: u32, start_secs: u32) -> Result<Self, ApiError> {
+        self.encoded(SoundRequest { mp3_kbps, start_secs, ..self.request.clone() }).await
+    }
+
+    /// The same song from a later start, without any loss.
+    pub async fn as_wav(&self, start_secs: u32) -> Result<Self, ApiError> {
+        self.encoded(SoundRequest { lossless: true, start_secs, ..self.request.clone() }).await
+    }
+
+    async fn encoded(&self, request: SoundRequest) -> Result<Self, ApiError> {
+        let info = self.sources.read_sound_at(self.node, request.clone()).await?;
+        if info.tag == self.info.tag {
+            let old = format!("node {} can't encode this format; upgrade it", self.node);
+            return Err(ApiError::Unavailable(old));
+        }
+        Ok(Self { sources: self.sources.clone(), node: self.node, request, info })
     }
 
     /// Reads each chunk when it is taken. The stream ends with an error if the song's file changes.

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use jam_proto::library::{Item, ItemId, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
-use jam_search::fold;
 
 use super::tags::{NO_ALBUM, NO_ARTIST, album_key};
+use crate::library::catalog::sort_key;
 
 /// By id.
 pub(crate) type Folders = BTreeMap<String, Folder>;
@@ -51,7 +51,7 @@ fn add_with_parents(all: &mut Folders, source: Option<SourceId>, mut path: &[u8]
     while !path.is_empty() && all.get(&id).is_none_or(|known| known.parent.is_empty()) {
         let (above, name) = split(path);
         let (parent, name) = (folder_id(source, above), String::from_utf8_lossy(name).into_owned());
-        all.entry(parent.clone()).or_default().folders.insert((fold(&name), id.clone()));
+        all.entry(parent.clone()).or_default().folders.insert((sort_key(&name, ""), id.clone()));
         let folder = all.entry(id).or_default();
         (folder.name, folder.parent) = (name, parent.clone());
         (id, path) = (parent, above);

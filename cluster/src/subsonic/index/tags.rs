@@ -11,7 +11,7 @@ use jam_proto::wire::log::v1::{Credit, ItemDetails};
 use jam_proto::wire::v1::{Link, Row};
 use jam_search::fold;
 
-use crate::library::catalog::group_row;
+use crate::library::catalog::{group_row, main_artists, sort_key};
 
 pub(crate) const NO_ALBUM: &str = "[No album]";
 pub(crate) const NO_ARTIST: &str = "[Unknown artist]";
@@ -30,6 +30,8 @@ pub(crate) struct Tags {
     pub albums_by_name: Vec<u64>,
     pub albums_by_artist: Vec<u64>,
     pub artists_by_name: Vec<u64>,
+    /// Without those who only appear on the albums of others.
+    pub album_artists: BTreeSet<u64>,
 }
 
 pub(crate) struct Album {
@@ -43,7 +45,7 @@ pub(crate) struct Album {
 #[derive(Default)]
 pub(crate) struct Credited {
     pub credit: Credit,
-    /// Its sort name or its name, folded.
+    /// Its sort name or its name, folded and without an article.
     pub sorted_as: String,
     pub cover: Option<ItemId>,
     pub albums: BTreeSet<u64>,
@@ -58,7 +60,7 @@ impl Album {
 
 impl Tags {
     pub fn new(state: &Shard, viewer: &Viewer, songs: &[ItemId]) -> Self {
-        let mut tags = Self::default();
+        let mut tags = Self { album_artists: main_artists(state, viewer), ..Self::default() };
         for item in songs.iter().filter_map(|id| state.library().item(*id)) {
             tags.add(item, &item.details());
         }
@@ -77,12 +79,17 @@ impl Tags {
                 credited(&mut tags.artists, &credit).albums.insert(album.key);
                 (album.row.artists, album.row.artist) = (vec![link(&credit)], credit.name);
             }
+            let own = album.row.artists.iter().filter_map(|artist| Group::parse(&artist.id));
+            tags.album_artists.extend(own.map(|artist| artist.key));
         }
         let row = |key: &u64| &tags.albums[key].row;
         let mut albums = tags.albums_by_age.clone();
-        albums.sort_by_cached_key(|key| sorted_as(&row(key).title, &row(key).sort_name));
+        albums.sort_by_cached_key(|key| sort_key(&row(key).title, &row(key).sort_name));
         let mut albums_by_artist = albums.clone();
-        albums_by_artist.sort_by_cached_key(|key| fold(&row(key).artist));
+        albums_by_artist.sort_by_cached_key(|key| {
+            let first = row(key).artists.first().and_then(|artist| Group::parse(&artist.id));
+            first.and_then(|artist| tags.artists.get(&artist.key)).map(|it| it.sorted_as.clone())
+        });
         let mut artists_by_name: Vec<u64> = tags.artists.keys().copied().collect();
         artists_by_name.sort_by_cached_key(|key| tags.artists[key].sorted_as.clone());
         Self { albums_by_name: albums, albums_by_artist, artists_by_name, ..tags }
@@ -150,13 +157,9 @@ pub(crate) fn artist_id(key: u64) -> Group {
 fn credited<'a>(all: &'a mut BTreeMap<u64, Credited>, credit: &Credit) -> &'a mut Credited {
     all.entry(credit.key).or_insert_with(|| Credited {
         credit: credit.clone(),
-        sorted_as: sorted_as(&credit.name, &credit.sort_name),
+        sorted_as: sort_key(&credit.name, &credit.sort_name),
         ..Credited::default()
     })
-}
-
-fn sorted_as(name: &str, sort_name: &str) -> String {
-    fold(if sort_name.is_empty() { name } else { sort_name })
 }
 
 fn no_artist() -> Credit {

@@ -54,7 +54,7 @@ impl Home {
         self.app(self.site.invite("Bob", Purpose::Account).await)
     }
 
-    fn app(&self, token: String) -> App<'_> {
+    pub fn app(&self, token: String) -> App<'_> {
         let app = App { site: &self.site, node: 1, token, key: String::new() };
         let made = app.native("AppPasswords/Manage", json!({"create": "phone", "request": "one"}));
         App { key: text(&made["password"]), ..app }

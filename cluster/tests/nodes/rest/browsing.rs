@@ -89,6 +89,11 @@ fn lists_and_searches(app: &App) {
     assert_eq!(names(&app.ok(&format!("getMusicDirectory?id={album}"))["child"]), "A B");
     for (request, field, expected) in [
         ("getMusicFolders", "musicFolder", "Music"),
+        ("getInternetRadioStations", "internetRadioStation", ""),
+        ("getPodcasts", "channel", ""),
+        ("getNewestPodcasts", "episode", ""),
+        ("getShares", "share", ""),
+        ("getNowPlaying", "entry", ""),
         ("getAlbumList2?type=alphabeticalByName&offset=1&size=2", "album", "Mix Night"),
         ("getAlbumList?type=alphabeticalByArtist&size=1", "album", "Night"),
         ("getAlbumList2?type=byYear&fromYear=1980&toYear=2010", "album", "Night Côte"),
@@ -154,4 +159,25 @@ fn loses_a_restricted_source(olga: &App, bob: &App) {
         assert!(!bob.ok(request).to_string().contains("Zoë"), "{request}");
     }
     assert_eq!(olga.ok("getSong?id={A}"), song);
+}
+
+#[tokio::test]
+async fn album_artists_are_listed_without_their_article_and_guests_are_not() {
+    let home = Home::start(1).await;
+    let app = home.olga().await;
+    let tags = "TIT2=H|TPE1=The Larks feat. Bo; Owls|TPE2=The Larks|TALB=Dawn|TDRC=1970";
+    home.music.write("The Larks/Dawn/1.wav", &crate::sources::folder::song(8, 90, tags));
+    app.ok("startScan");
+    app.scanned(8).await;
+    for method in ["getArtists", "getIndexes"] {
+        let all = app.ok(method);
+        let first = json!([all["index"][0]["name"], names(&all["index"][0]["artist"])]);
+        assert_eq!(first, json!(["L", "The Larks"]), "{method}");
+        assert!(text(&all["ignoredArticles"]).contains("The"));
+    }
+    let artists = list(&app.ok("getSong?id={H}")["artists"]);
+    let albums = artists
+        .iter()
+        .map(|it| names(&app.ok(&format!("getArtist?id={}", text(&it["id"])))["album"]));
+    assert_eq!(albums.collect::<Vec<_>>(), ["Dawn", "Dawn", "Night Dawn Mix"]);
 }

@@ -4,7 +4,7 @@ use jam_proto::wire::v1::MeRequest;
 use jam_proto::wire::v1::accounts_client::AccountsClient;
 use serde_json::json;
 
-use super::app::{App, Home, names, text};
+use super::app::{App, Home, list, names, text};
 
 #[tokio::test]
 async fn what_an_app_stores_belongs_to_the_account() {
@@ -12,6 +12,7 @@ async fn what_an_app_stores_belongs_to_the_account() {
     let (olga, bob) = (home.olga().await, home.bob().await);
     edits_playlists(&olga, &bob);
     stars_and_scrobbles(&olga, &bob);
+    rates_and_imports(&olga, &bob);
 
     olga.ok("createBookmark?id={C}&position=12000&comment=here");
     let mark = olga.ok("getBookmarks")["bookmark"][0].take();
@@ -86,4 +87,48 @@ fn stars_and_scrobbles(olga: &App, bob: &App) {
     assert_eq!(names(&olga.ok("getAlbumList2?type=frequent")["album"]), "Night");
     assert_eq!(names(&olga.ok("getTopSongs?artist=Owls")["song"]), "C");
     assert_eq!(names(&bob.ok("getAlbumList2?type=recent")["album"]), "");
+}
+
+/// Olga has played C once.
+fn rates_and_imports(olga: &App, bob: &App) {
+    let song = olga.ok("getSong?id={A}");
+    for (method, id) in [("getSong", "id"), ("getAlbum", "albumId"), ("getArtist", "artistId")] {
+        let id = text(&song[id]);
+        let rating = |app: &App| app.ok(&format!("{method}?id={id}"))["userRating"].as_u64();
+        for stars in [5, 0, 3] {
+            olga.ok(&format!("setRating?id={id}&rating={stars}"));
+            assert_eq!([olga, bob].map(rating), [(stars > 0).then_some(stars), None]);
+        }
+    }
+    assert_eq!(names(&olga.ok("getAlbumList2?type=highest")["album"]), "Côte");
+    for (query, code) in [("id={A}", 10), ("id={A}&rating=6", 0), ("id=song-999&rating=1", 70)] {
+        assert_eq!(olga.error(&format!("setRating?{query}")), code, "{query}");
+    }
+
+    olga.ok("star?id={E}");
+    for run in [1, 2] {
+        for (batch, (id, unix)) in [("{C}", 60), ("{D}", 120)].into_iter().enumerate() {
+            let record = json!({"id": olga.with_ids(id), "starred": true, "starred_unix": unix, "plays": 40});
+            let import =
+                json!({"run": run, "batch": batch, "last": batch == 1, "records": [record]});
+            assert_eq!(olga.native("Ratings/Import", import), json!({"unknown": 0}));
+        }
+    }
+    let starred = olga.ok("getStarred2")["song"].take();
+    assert_eq!(
+        json!([names(&starred), starred[2]["playCount"], starred[2]["starred"]]),
+        json!(["E D C", 41, "1970-01-01T00:01:00.000Z"])
+    );
+    assert_eq!(olga.native("Plays/Stats", json!({}))["plays"], 1);
+    let (mut export, mut cursor) = (String::new(), String::new());
+    while export.is_empty() || !cursor.is_empty() {
+        let part = olga.native("DataExport/Read", json!({"cursor": cursor}));
+        export += &text(&part["text"]);
+        cursor = text(&part["next"]);
+    }
+    let export: serde_json::Value = serde_json::from_str(&export).expect("JSON");
+    let mut rows = list(&export["ratings"]);
+    rows.sort_by_key(|row| text(&row["title"]));
+    assert_eq!(names(&json!(rows)), "A C Côte D Zoë");
+    assert_eq!(json!([rows[0]["rating"], rows[1]["imported"]["plays"]]), json!([3, 40]));
 }

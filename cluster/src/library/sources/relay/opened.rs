@@ -3,14 +3,13 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use bytes::Bytes;
-use jam_media::{HEAD_BYTES, OggOpus, song_type};
+use jam_media::{HEAD_BYTES, song_type};
 use jam_proto::limits::CHUNK_BYTES_MAX;
 use jam_proto::wire::peer::v1::{SoundChunk, SoundRequest};
 use jam_world::{Cursor, File};
 
+use super::encoder::{Encoder, Form};
 use crate::disk::temp_file::TempFile;
-use crate::library::details::LIMITS;
 use crate::library::sources::prepare::Failure;
 
 const ENCODERS_MAX: usize = 3;
@@ -19,8 +18,8 @@ pub(super) struct Opened {
     file: Arc<dyn File>,
     bytes: u64,
     media_type: &'static str,
-    /// With their bitrate and start; the last used is at the back.
-    encoders: VecDeque<((u32, u32), OggOpus)>,
+    /// The last used is at the back.
+    encoders: VecDeque<(Form, Encoder)>,
     /// Must outlive `file`.
     _scratch: Option<TempFile>,
 }
@@ -43,8 +42,8 @@ impl Opened {
     /// The answer to a request, without its tag.
     pub fn read(&mut self, request: &SoundRequest) -> Result<SoundChunk, Failure> {
         let length = CHUNK_BYTES_MAX.min(request.length as usize);
-        if request.kbps != 0 {
-            return self.encode(request, length);
+        if let Some(form) = Form::of(request) {
+            return self.encode(form, request.offset, length);
         }
         let left = self.bytes.saturating_sub(request.offset);
         let mut data = vec![0; left.min(length as u64) as usize];
@@ -53,23 +52,17 @@ impl Opened {
         Ok(SoundChunk { data: data.into(), total: self.bytes, media_type, tag: 0 })
     }
 
-    fn encode(&mut self, request: &SoundRequest, length: usize) -> Result<SoundChunk, Failure> {
-        let form = (request.kbps, request.start_secs);
+    fn encode(&mut self, form: Form, offset: u64, length: usize) -> Result<SoundChunk, Failure> {
         let known = self.encoders.iter().position(|it| it.0 == form);
-        let mut opus = match known.and_then(|at| self.encoders.remove(at)) {
-            Some((_, opus)) => opus,
-            None => {
-                let source = jam_media::source(Cursor::new(self.file.clone()), self.bytes);
-                OggOpus::open(source, LIMITS, request.kbps, request.start_secs)?
-            }
+        let mut encoder = match known.and_then(|at| self.encoders.remove(at)) {
+            Some((_, encoder)) => encoder,
+            None => form.open(jam_media::source(Cursor::new(self.file.clone()), self.bytes))?,
         };
-        let block: &[u8] = if length == 0 { &[] } else { opus.read_at(request.offset)? };
-        let data = Bytes::copy_from_slice(&block[..length.min(block.len())]);
-        let total = opus.bytes();
+        let chunk = encoder.read(offset, length)?;
         if self.encoders.len() >= ENCODERS_MAX {
             self.encoders.pop_front();
         }
-        self.encoders.push_back((form, opus));
-        Ok(SoundChunk { data, total, media_type: "audio/ogg".to_owned(), tag: 0 })
+        self.encoders.push_back((form, encoder));
+        Ok(chunk)
     }
 }

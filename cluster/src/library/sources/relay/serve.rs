@@ -15,6 +15,7 @@ use prost::Message;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::encoder::Form;
 use super::opened::Opened;
 use crate::error::api_error::ApiError;
 use crate::library::details::hash;
@@ -163,7 +164,8 @@ impl Sources {
                 self.open_file(origin).await?
             }
         };
-        let _encoding = if request.kbps == 0 { None } else { limits.encoding.acquire().await.ok() };
+        let _encoding =
+            if Form::of(request).is_none() { None } else { limits.encoding.acquire().await.ok() };
         let (opened, chunk) = self.read_opened(origin, opened, request.clone()).await?;
         *slot = Some(opened);
         let is_at_end = chunk.total.saturating_sub(request.offset) <= chunk.data.len() as u64;
@@ -221,11 +223,9 @@ impl Sources {
 
     /// Another processor or release may encode the same song to other bytes.
     fn sound_tag(&self, key: u64, request: &SoundRequest) -> u64 {
-        if request.kbps == 0 {
-            return key;
-        }
+        let Some(form) = Form::of(request) else { return key };
         let (node, version) = (self.changes.group.place(), env!("CARGO_PKG_VERSION"));
-        let form = format!("{key} {} {} {node} {version}", request.kbps, request.start_secs);
+        let form = format!("{key} {form:?} {node} {version}");
         hash(&[form.as_bytes()])
     }
 }
