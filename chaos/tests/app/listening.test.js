@@ -73,6 +73,29 @@ test('autoplay says why, and a guest’s song goes first', async () => {
   await sam.says('#queue li:nth-child(2) .who', 'you');
 });
 
+test('the owner opens a restricted source to the guests, and closes it again', async () => {
+  const room = await party();
+  const guestFinds = (expected) =>
+    sam.waitFor(
+      `the guest's search to find songs: ${expected}`,
+      async (room, expected) => {
+        const { rpc } = await import('/web/app/state/app.js');
+        const { rows } = await rpc('Catalog/Search', { room, words: 'Velvet Gardens', type: 'song' });
+        return rows.some(({ id }) => id.startsWith('song-')) === expected;
+      },
+      room,
+      expected,
+    );
+  await ann.rpc('Library/Configure', { source: 'Music', restricted: true });
+  await guestFinds(false);
+  await ann.go(`/j/${room}/settings`);
+  for (const isOpen of [true, false]) {
+    await ann.tap('#open-source-0');
+    await guestFinds(isOpen);
+  }
+  await ann.rpc('Library/Configure', { source: 'Music', restricted: false });
+});
+
 test('explicit songs and other regions are refused with the reason', async () => {
   const room = await party();
   await ann.go(`/j/${room}/settings`);
