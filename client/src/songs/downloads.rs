@@ -135,7 +135,9 @@ impl<'a> Downloads<'a> {
     fn forget_unwanted(&mut self, wishes: &[WantedTrack]) {
         self.asked_at.retain(|track, _| is_wanted(wishes, *track));
         self.reported.retain(|track| is_wanted(wishes, *track));
-        self.later.retain(|job| is_wanted(wishes, job.track()));
+        let tracks: Vec<_> = wishes.iter().map(|wish| wish.track).collect();
+        let due = self.cache.fetcher.set_wanted(&tracks);
+        self.later.retain(|job| is_wanted(wishes, job.track()) && !due.contains(&job.track()));
     }
 
     fn report_ready(&mut self, wishes: &[WantedTrack]) {

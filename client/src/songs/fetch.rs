@@ -1,9 +1,11 @@
 //! Fetches manifests and segments from whichever node gives them. Segments come from the CDN if there is one.
 //!
-//! The listener's home node is asked first. If nothing comes from it for [`HEDGE_AFTER`], another one is asked as
+//! A node on this machine is asked first, or else the listener's home node.
+//! If nothing comes from it for [`HEDGE_AFTER`], another one is asked as
 //! well, and whoever is done first has given it.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -34,6 +36,10 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
 const ASKED_AT_ONCE: usize = 2;
 /// A node that failed to give sound, or was outrun, is asked last for this long.
 const AVOID_FOR: Duration = Duration::from_secs(20);
+/// The same for a node on this machine, which soon has a song that it lacked.
+const AVOID_LOCAL_FOR: Duration = Duration::from_secs(1);
+/// A song that is not due soon waits so long for a node on this machine, so that it crosses the network once.
+const AWAIT_LOCAL_FOR: Duration = Duration::from_secs(90);
 
 type Client = SegmentsClient<Signed>;
 
@@ -41,6 +47,8 @@ type Client = SegmentsClient<Signed>;
 pub struct Fetcher {
     nodes: Arc<NodeDirectory>,
     avoided: Mutex<BTreeMap<Address, Instant>>,
+    /// The songs that are not due soon, and since when they are wanted.
+    later: Mutex<BTreeMap<TrackId, Instant>>,
     received: AtomicU64,
     /// What came with the last segment.
     receipt: Mutex<Bytes>,
@@ -64,6 +72,7 @@ impl Fetcher {
         Self {
             nodes,
             avoided: Mutex::default(),
+            later: Mutex::default(),
             received: AtomicU64::new(0),
             receipt: Mutex::default(),
             cdn: Cdn::default(),
@@ -89,6 +98,9 @@ impl Fetcher {
         track: TrackId,
         quality: Quality,
     ) -> Result<Vec<wire::Rendition>, FetchError> {
+        if let Some(local) = self.awaited_node(track) {
+            return self.manifests_of(&local, track, quality).await;
+        }
         let order = &self.order();
         let asked = (0..order.len()).map(|turn| async move {
             let given = self.manifests_of(&order[turn], track, quality).await;
@@ -99,6 +111,24 @@ impl Fetcher {
             .map_err(|mut errors| errors.pop().unwrap_or(FetchError::Passing))?;
         order[..turn].iter().for_each(|outrun| self.avoid(outrun));
         Ok(renditions)
+    }
+
+    /// Takes the wanted songs in their order. Returns those that waited for a local node, and are now current or next.
+    pub(super) fn set_wanted(&self, tracks: &[TrackId]) -> Vec<TrackId> {
+        let (soon, rest) = tracks.split_at(tracks.len().min(2));
+        let due = soon.iter().copied().filter(|it| self.awaited_node(*it).is_some()).collect();
+        let mut later = self.later.lock().unwrap_or_else(PoisonError::into_inner);
+        let since = |it: &TrackId| (*it, later.get(it).copied().unwrap_or_else(Instant::now));
+        *later = rest.iter().filter(|it| !soon.contains(it)).map(since).collect();
+        due
+    }
+
+    /// The node on this machine, if no other one is to be asked for a song yet.
+    fn awaited_node(&self, track: TrackId) -> Option<Address> {
+        let since = *self.later.lock().unwrap_or_else(PoisonError::into_inner).get(&track)?;
+        let all = self.nodes.all();
+        let waits = since.elapsed() < AWAIT_LOCAL_FOR && !all.iter().all(is_loopback);
+        all.iter().find(|address| waits && is_loopback(address)).cloned()
     }
 
     async fn manifests_of(
@@ -234,9 +264,13 @@ impl Fetcher {
     /// The nodes, in the order in which they are asked.
     fn order(&self) -> Vec<Address> {
         let mut order = self.nodes.best_first();
+        let has_remote = !order.iter().all(is_loopback);
         let mut avoided = self.avoided.lock().unwrap_or_else(PoisonError::into_inner);
-        avoided.retain(|_, since| since.elapsed() < AVOID_FOR);
-        order.sort_by_key(|address| avoided.get(address).copied());
+        let is_local = |address: &Address| has_remote && is_loopback(address);
+        avoided.retain(|address, since| {
+            since.elapsed() < if is_local(address) { AVOID_LOCAL_FOR } else { AVOID_FOR }
+        });
+        order.sort_by_key(|address| (avoided.get(address).copied(), !is_local(address)));
         order
     }
 
@@ -273,5 +307,42 @@ impl Fetcher {
         // The next time it is dialled anew.
         self.nodes.close_sound(address);
         FetchError::Passing
+    }
+}
+
+fn is_loopback(address: &Address) -> bool {
+    let host = address.host().trim_matches(['[', ']']);
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_link::{Addresses, Bearer};
+    use jam_world::World;
+
+    use super::*;
+    use crate::net::connection::Dialer;
+
+    #[test]
+    fn a_node_on_this_machine_is_asked_first_and_soon_again() {
+        for local in ["127.0.0.1:1", "[::1]:1", "localhost:1"] {
+            let all = format!("{local} a:1 b:1 c:1").parse::<Addresses>().expect("addresses").0;
+            let dialer = Dialer::new(World::real(), Bearer::default());
+            let fetcher = Fetcher::new(NodeDirectory::new(dialer, all.clone()));
+            assert_eq!(fetcher.order()[0], all[0]);
+            let failed = all[..2].iter().map(|it| (it.clone(), Instant::now() - AVOID_LOCAL_FOR));
+            fetcher.avoided.lock().expect("a lock").extend(failed);
+            let order = fetcher.order();
+            assert_eq!((&order[0], &order[3]), (&all[0], &all[1]));
+
+            let tracks = [1, 2, 3].map(|number| TrackId([number; 32]));
+            assert!(fetcher.set_wanted(&tracks).is_empty());
+            assert_eq!(
+                tracks.map(|it| fetcher.awaited_node(it)),
+                [None, None, Some(all[0].clone())]
+            );
+            assert_eq!(fetcher.set_wanted(&tracks[1..]), [tracks[2]]);
+            assert_eq!(fetcher.awaited_node(tracks[2]), None);
+        }
     }
 }
