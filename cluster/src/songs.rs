@@ -5,7 +5,7 @@ pub(crate) mod context;
 pub(crate) mod ingest;
 pub(crate) mod lost;
 pub mod packs;
-mod queued;
+pub(crate) mod queued;
 pub(crate) mod receipts;
 pub(crate) mod retention;
 pub mod segments;

@@ -144,7 +144,7 @@ pub(crate) async fn upload(
 fn no_space(full: &BTreeSet<u64>, elsewhere: &str) -> Failure {
     let nodes: Vec<String> = full.iter().map(|id| format!("node {}", place::of(*id))).collect();
     let message = format!(
-        "there is no space for the song on the disk of {}, and {elsewhere}; free some space (`jam cluster check` lists full disks)",
+        "there is no space for the song on the disk of {}, and {elsewhere}; free some space (`jam cluster check` lists full disks), or keep fewer copies with `jam library budget`",
         nodes.join(", ")
     );
     Failure::refused(ErrorCode::DiskFull, message)

@@ -56,6 +56,12 @@ impl DiskRoom {
         self.promise_above(FLOOR_BYTES, bytes)
     }
 
+    /// What songs could still be promised; negative below the floor. Blocks.
+    pub(crate) fn spare_bytes(&self) -> io::Result<i64> {
+        let free = i64::try_from(self.disk.free_bytes(&self.folder)?).unwrap_or(i64::MAX);
+        Ok(free.saturating_sub_unsigned(*lock(&self.promised) + FLOOR_BYTES))
+    }
+
     /// As [`DiskRoom::promise`], for what may leave less free than songs do.
     pub fn promise_above(&self, floor: u64, bytes: u64) -> Result<Promise, RoomError> {
         let mut promised = lock(&self.promised);

@@ -8,10 +8,11 @@
 
 pub(crate) mod allowed;
 pub mod answer;
+mod deferred;
 mod queue;
 mod replacing;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use jam_proto::command::Rejection;
@@ -56,6 +57,7 @@ pub struct Forwarder {
     metrics: Arc<Metrics>,
     queues: Arc<ForwardQueues>,
     cluster_id: Vec<u8>,
+    confirm: Arc<OnceLock<deferred::Confirm>>,
 }
 
 /// What an attempt that was lost may have done.
@@ -93,7 +95,7 @@ impl Forwarder {
     ) -> Self {
         links.adapt_to(group.distance().clone());
         let queues = Arc::new(ForwardQueues::new(links.clone(), cluster_id.clone()));
-        Self { group, links, metrics, queues, cluster_id }
+        Self { group, links, metrics, queues, cluster_id, confirm: Arc::default() }
     }
 
     /// Channels to the other nodes.
@@ -106,6 +108,9 @@ impl Forwarder {
     pub async fn propose(&self, op: Op, timeout: Duration) -> Result<Outcome, ApiError> {
         let (began, about) = (Instant::now(), About::op(&op));
         let deadline = began + timeout;
+        if let Some(track) = self.group.read(|state| deferred::queued_by(&op, state)) {
+            self.confirm(track, deadline).await?;
+        }
         let _pending = self.metrics.proposing();
         let mut lost = false;
         let outcome = self

@@ -3,6 +3,7 @@
 mod several;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use jam_proto::command::Rejection;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
@@ -16,6 +17,7 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{Caller, CursorPlan, QueueItem};
 use jam_proto::wire::v1::{QueueReply, QueueRequest};
+use tokio::time::Instant;
 
 use super::changes::{Changes, operation, viewer};
 use super::members::Members;
@@ -26,6 +28,8 @@ use crate::people::Requester;
 
 /// So many damaged files at the start of a selection are passed over before the request is refused.
 const ATTEMPTS_MAX: usize = 8;
+/// For a deferred song that is named by its hash.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Puts songs of the library into queues. Cheap to clone.
 #[derive(Clone)]
@@ -65,6 +69,11 @@ impl Queueing {
             let likes = state.playlists().likes_of(&User::new(who.person(), &request.user));
             request.id =
                 likes.ok_or_else(|| Rejection::item_unknown(&"liked songs"))?.id.to_string();
+        }
+        if let Some(Selection::Track(track)) = Selection::parse(&request.id)
+            && who.person().is_none_or(|person| state.may_hear(person, &track))
+        {
+            self.changes.forwarder.confirm(track, Instant::now() + CONFIRM_TIMEOUT).await?;
         }
         let (planner, members, now) =
             (viewer.clone(), self.members.clone(), self.changes.clock.now());

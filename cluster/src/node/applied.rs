@@ -72,13 +72,13 @@ impl Applied {
         self.speakers.send_if_modified(|known| std::mem::replace(known, revision) != revision);
     }
 
-    /// The log index of the state here, if every song that it needs is here: only then may this node vote.
+    /// The log index of the state here, if all its essential songs are here: only then may this node vote.
     pub fn holds_songs(self: &Arc<Self>) -> BoxFuture<'static, Option<u64>> {
         let applied = Arc::clone(self);
         Box::pin(async move {
             let (group, blobs) = applied.songs.get()?;
             let (index, state) = group.read_at(|index, shard| (index, shard.clone()));
-            blobs.holds_every(&Blobs::required(&state)).then_some(index)
+            (blobs.lacking_essential(&state).files == 0).then_some(index)
         })
     }
 }

@@ -6,30 +6,38 @@
 //! they count, so it never matters which node they came from. They are checked again for as long as they are kept, and
 //! repaired from another node.
 //!
+//! Copies of library songs that no room has queued may be deferred: on fewer nodes, until the others have fetched them in the
+//! background (`essential.rs`, `throttle.rs`).
+//!
 //! On an edge, and while the song store is the home of songs (`home.rs`), the disk is a cache instead (`cache.rs`).
 
 mod ahead;
 mod arriving;
 mod backlog;
 mod cache;
+mod commit;
 mod copy;
 mod demand;
 mod derived;
 mod error;
+mod essential;
 mod fetch;
 mod gc;
 mod gone;
 mod home;
+mod inventory;
 mod judge;
 mod lifecycle;
 mod lock;
 mod metrics;
 mod mirror;
 mod peers;
+mod reserve;
 mod scrub;
 mod serve;
 mod slots;
 mod store;
+mod throttle;
 mod unfinished;
 mod unnamed;
 mod upload;
@@ -37,12 +45,14 @@ mod upload;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use jam_proto::ids::{ContentHash, TrackId};
+use jam_proto::shard::{Outcome, Shard};
+use jam_proto::wire::log::v1::SetDeferred;
 use jam_proto::wire::v1::Track;
 use jam_world::{File, World};
-use tokio::sync::{Notify, Semaphore, watch};
+use tokio::sync::{Notify, Semaphore, mpsc, watch};
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
@@ -53,6 +63,8 @@ pub use mirror::{
 pub use scrub::Pace;
 
 pub(crate) use home::home_service;
+pub(crate) use inventory::{Inventory, inventory_service};
+pub(crate) use reserve::Space;
 pub use serve::peer_service;
 pub use slots::Origin;
 pub(crate) use store::SONGS;
@@ -79,6 +91,15 @@ pub struct Neighbour {
     pub voter: bool,
     /// Its place was given to another node: nobody waits for this one any more.
     pub is_replaced: bool,
+}
+
+/// Why a song is copied from its source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// A person or a room waits for it, so it goes to a majority at once.
+    Wanted,
+    /// Nobody waits, so the other nodes may fetch it in the background.
+    Ahead,
 }
 
 /// What songs need from the rest of the node.
@@ -112,6 +133,14 @@ pub trait NodeContext: Send + Sync + 'static {
     /// The bytes that rooms need, the soonest first. May take long.
     fn queued(&self) -> Vec<ContentHash> {
         Vec::new()
+    }
+    /// The applied state. Without one, no copy is deferred.
+    fn state(&self) -> Option<Shard> {
+        None
+    }
+    /// Commits a change of the deferred tracks.
+    async fn set_deferred(&self, _set: SetDeferred) -> Result<Outcome, Status> {
+        Err(Status::unimplemented("this node defers no copies"))
     }
     /// The term in which this node leads and has a live lease, if it does.
     fn leads_in(&self) -> Option<u64>;
@@ -150,6 +179,12 @@ pub struct Blobs {
     /// Songs that the log has forgotten, and whose bytes may be here.
     forgotten: Mutex<BTreeSet<ContentHash>>,
     wake_gc: Notify,
+    /// Forgotten songs that are still here.
+    released: Mutex<BTreeSet<ContentHash>>,
+    evictor: OnceLock<mpsc::Sender<reserve::Shortage>>,
+    throttle: throttle::Throttle,
+    /// Tells this process from earlier ones, which numbered their copies differently.
+    process: u64,
     /// Wakes whoever waits for a track to be applied here.
     applied: Notify,
     /// Uploads that are judged here, and that the others copy meanwhile.
@@ -199,6 +234,10 @@ impl Blobs {
             wake_doubt: Notify::new(),
             forgotten: Mutex::default(),
             wake_gc: Notify::new(),
+            released: Mutex::default(),
+            evictor: OnceLock::new(),
+            throttle: throttle::Throttle::default(),
+            process: rand::random(),
             applied: Notify::new(),
             unjudged: Mutex::default(),
             ahead: Mutex::default(),
@@ -213,6 +252,7 @@ impl Blobs {
         let derived = track.derived.iter().map(|one| (&one.id, one.bytes));
         for (id, bytes) in std::iter::once((&track.id, track.bytes)).chain(derived) {
             let Ok(id) = ContentHash::from_wire(id) else { continue };
+            self.store.note_committed(&id);
             self.want(&id, bytes);
             if let Some(mirror) = &self.mirror {
                 mirror.owe(id);
@@ -245,7 +285,7 @@ impl Blobs {
         self.wanted().keys().copied().collect()
     }
 
-    /// Whether all these are here, whole and durable: what a node must show before it votes.
+    /// Whether all these are here, whole and durable.
     pub fn holds_every<'a>(&self, tracks: impl IntoIterator<Item = &'a ContentHash>) -> bool {
         tracks.into_iter().all(|id| self.store.held(id).is_some())
     }
@@ -258,7 +298,7 @@ impl Blobs {
         self.world.blocking(work).await.map_err(SongError::Disk)?
     }
 
-    /// As [`Blobs::blocking`], for what takes the processor for long.
+    /// As [`Blobs::blocking`], at background priority: for long work that nobody waits for.
     async fn heavy<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, SongError> + Send + 'static,

@@ -1,12 +1,14 @@
 //! What songs need from the rest of the node.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard};
-use jam_proto::wire::log::v1::RegisterTrack;
+use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{LibraryChange, RegisterTrack, SetDeferred};
 use jam_proto::wire::v1::Track;
 use tonic::Status;
 use tonic::metadata::MetadataMap;
@@ -27,6 +29,19 @@ pub struct SongCluster {
     pub group: Group,
     /// The way to the leader.
     pub forwarder: Forwarder,
+}
+
+/// Lets the forwarder have deferred songs copied for the commands that queue them.
+pub(crate) fn confirm_for_commands(forwarder: &Forwarder, blobs: &Arc<Blobs>) {
+    // The songs hold the forwarder.
+    let blobs = Arc::downgrade(blobs);
+    forwarder.confirm_with(Box::new(move |track| {
+        let blobs = blobs.upgrade();
+        Box::pin(async move {
+            let blobs = blobs.ok_or_else(|| "this node is stopping".to_owned())?;
+            blobs.confirm(track).await.map_err(|error| error.to_string())
+        })
+    }));
 }
 
 #[tonic::async_trait]
@@ -69,6 +84,15 @@ impl NodeContext for SongCluster {
         let ids = tracks
             .flat_map(|it| std::iter::once(&it.id).chain(it.derived.iter().map(|made| &made.id)));
         ids.filter_map(|id| ContentHash::from_wire(id).ok()).collect()
+    }
+
+    fn state(&self) -> Option<Shard> {
+        Some(self.group.read(Shard::clone))
+    }
+
+    async fn set_deferred(&self, set: SetDeferred) -> Result<Outcome, Status> {
+        let change = LibraryChange { caller: None, kind: Some(Kind::SetDeferred(set)) };
+        Ok(self.forwarder.propose(Op::Library(Box::new(change)), REGISTER_TIMEOUT).await?)
     }
 
     fn leads_in(&self) -> Option<u64> {

@@ -38,7 +38,10 @@ impl Job for MarkLostSongs {
         let blobs = &self.0;
         release_store(group, blobs).await;
         let lost = blobs.surely_lost();
-        let is_new = |shard: &Shard, id: &TrackId| shard.track(id).is_some() && !shard.is_lost(id);
+        // The node with its file copies a replaceable song again.
+        let is_new = |shard: &Shard, id: &TrackId| {
+            shard.track(id).is_some() && !shard.is_lost(id) && !shard.is_replaceable(*id)
+        };
         let lost: Vec<_> = group.read(|shard| {
             lost.into_iter().map(ContentHash::track).filter(|id| is_new(shard, id)).collect()
         });
@@ -113,8 +116,10 @@ pub fn list(group: &Group, blobs: &Blobs) -> Vec<LostSong> {
                 "the leader does not have it yet"
             }
         };
-        let mut ids: Vec<TrackId> =
-            shard.lost().chain(missing.iter().map(|hash| hash.track())).collect();
+        let mut ids: Vec<TrackId> = shard
+            .lost()
+            .chain(missing.iter().map(|hash| hash.track()).filter(|id| shard.is_essential(*id)))
+            .collect();
         ids.sort_unstable();
         ids.dedup();
         let tracks = ids.iter().filter_map(|id| shard.track(id).map(|track| (id, track)));

@@ -27,7 +27,7 @@ pub(super) fn queued_files(state: &Shard) -> BTreeSet<ContentHash> {
 }
 
 /// The tracks of all rooms, by the time until they play. A track may come twice. Looks at every room.
-pub(super) fn soonest_first(state: &Shard) -> Vec<TrackId> {
+pub(crate) fn soonest_first(state: &Shard) -> Vec<TrackId> {
     let (mut queued, mut played) = (Vec::new(), Vec::new());
     for (_, room) in state.rooms() {
         // While a room plays, the log gets a stamp every few seconds.

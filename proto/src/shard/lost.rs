@@ -47,7 +47,7 @@ impl Shard {
         self.lost.iter().copied()
     }
 
-    /// The bytes that a node must hold before it may vote: those of all tracks that are not lost, and what was made of
+    /// The bytes that every voter holds in the end: those of all tracks that are not lost, and what was made of
     /// these. Some come twice.
     pub fn needed(&self) -> impl Iterator<Item = ContentHash> {
         let kept = self.tracks.iter().filter(|(id, _)| !self.is_lost(id));

@@ -35,6 +35,7 @@ impl Shard {
         }
         // Who registers it has its bytes.
         self.lost.remove(&id);
+        self.deferred.remove(&id);
         let committed = self.tracks.get(&id).expect("it is there by now");
         Ok(Outcome::Track(Track::clone(committed)))
     }
@@ -51,6 +52,7 @@ impl Shard {
         }
         self.forget_copy(id);
         self.lost.remove(&id);
+        self.deferred.remove(&id);
         self.songs.remove(&id);
         self.people.forget_track(id);
         let track = self.tracks.remove(&id);
@@ -77,7 +79,8 @@ impl Shard {
 
     /// The song of a track that can be queued, under the title that is given with it, if one is.
     pub(super) fn song(&self, track: &TrackId, title: &str) -> Option<Arc<Song>> {
-        let song = self.songs.get(track).filter(|_| !self.lost.contains(track))?;
+        let is_on_majority = !self.is_lost(track) && !self.is_deferred(track);
+        let song = self.songs.get(track).filter(|_| is_on_majority)?;
         let is_other = !title.is_empty() && title != song.title;
         Some(if is_other { Arc::new(song.with_title(title)) } else { Arc::clone(song) })
     }

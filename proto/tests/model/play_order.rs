@@ -3,6 +3,7 @@
 //! A failure prints its shrunk controls. `JAM_SEEDS=A..B` runs other seeds.
 
 mod controls;
+mod deferred;
 mod edits;
 mod faults;
 mod jam;
@@ -12,6 +13,7 @@ mod people;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use jam_proto::command::Command;
+use jam_proto::level::FeatureLevel;
 use jam_reference::{Control, DJS, Person, Player, Random, Row, Song};
 
 use self::jam::{ANN, Jam, length_secs};
@@ -58,7 +60,9 @@ fn run(seed: u64, steps: &[u64]) -> Result<(), Vec<String>> {
     let mut story = Vec::new();
     let outcome = catch_unwind(AssertUnwindSafe(|| {
         let mut random = Random::new(seed);
-        let jam = Jam::new(LIBRARIES[random.below(LIBRARIES.len())]);
+        let level =
+            if seed.is_multiple_of(2) { FeatureLevel::LISTS } else { FeatureLevel::HOUSEHOLD };
+        let jam = Jam::at_level(level, LIBRARIES[random.below(LIBRARIES.len())]);
         let (start, diligence) = (random.start(&jam.albums), random.below(4));
         let mut opening = [Control::FairTurns(random.one_in(2)), start].into_iter();
         let mut run = Run { jam, player: Player::default(), ready: 0 };
@@ -122,6 +126,7 @@ impl Run {
             1 => self.jam.evict_copies(),
             2 => self.jam.send(ANN, Command::Pause { entry: None }).expect("a DJ may pause"),
             3 => self.jam.bump_epoch(),
+            4 if self.jam.shard.defers_copies() => self.jam.defer_copies(),
             _ if random.below(4) < diligence => {
                 for _ in 0..random.below(12) {
                     self.jam.work();

@@ -92,6 +92,19 @@ impl World {
             .map_err(|_| io::Error::other("heavy work panicked, or there was no thread for it"))
     }
 
+    /// As [`World::heavy`], at normal priority: for what a person waits for.
+    ///
+    /// # Errors
+    /// If it panicked, or if the process is ending.
+    pub async fn awaited<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> io::Result<T> {
+        let (tell, told) = oneshot::channel();
+        self.work.awaited(Box::new(move || drop(tell.send(work())))).await;
+        told.await.map_err(|_| io::Error::other("the work panicked, or the process is ending"))
+    }
+
     /// Starts a thread of its own for `task`, which may block.
     ///
     /// # Errors

@@ -20,6 +20,10 @@ pub trait Work: Debug + Send + Sync {
     fn heavy(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
         self.blocking(work)
     }
+    /// As [`Work::heavy`], for what a person waits for. Real threads do it at normal priority.
+    fn awaited(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
+        self.heavy(work)
+    }
     /// Whether work that blocks may wait for what other tasks do. Not where all of it is done on one thread.
     fn may_wait(&self) -> bool {
         true
@@ -95,6 +99,10 @@ impl Work for Threads {
             // Then what was to be done is gone, and whoever waits finds that there is no result.
             Err(_) => futures_util::future::ready(()).boxed(),
         }
+    }
+
+    fn awaited(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
+        self.blocking(work)
     }
 
     fn worker(&self, name: &str, task: BoxFuture<'static, ()>) -> io::Result<()> {

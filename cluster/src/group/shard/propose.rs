@@ -34,6 +34,7 @@ use crate::metrics::labels::About;
 use crate::raft::handle::PacedHandle;
 use crate::raft::link::MESSAGE_BYTES_MAX;
 use crate::raft::members::heard_within;
+use crate::raft::song_fence::Passage;
 use crate::raft::type_config::PacedTypes;
 use crate::raft::types::{LogId, Proposal};
 use crate::task::batches::{BatchSink, Limits, run_batches};
@@ -81,10 +82,10 @@ impl Leading {
         Ok(metrics.current_term)
     }
 
-    /// Whether a majority of the voters holds a song that is to be registered. A voter whose place was given away will lose
+    /// Whether a majority of the voters holds a song that is registered or confirmed. A voter whose place was given away will lose
     /// its vote, so its copy does not count. A cluster below the feature level does not say who holds it.
     fn check_holders(&self, op: &Op) -> Result<(), ProposeError> {
-        let Op::RegisterTrack(register) = op else { return Ok(()) };
+        let Some(claimed) = holders::claimed_by(op) else { return Ok(()) };
         let metrics = self.handle.raft.metrics();
         let membership = metrics.borrow_watched().membership_config.clone();
         let state = self.handle.state.read();
@@ -95,7 +96,7 @@ impl Leading {
             let latest = |place| state.shard.replacement(place).unwrap_or(*id);
             membership.get_node(id).is_some_and(|node| latest(node.place) != *id)
         };
-        let holders = register.holders.iter().copied().filter(|id| !is_replaced(id)).collect();
+        let holders = claimed.iter().copied().filter(|id| !is_replaced(id)).collect();
         Ok(holders::check(&holders, membership.membership().get_joint_config())?)
     }
 
@@ -125,6 +126,7 @@ struct Waiting {
     /// Set by the first one of those who take it and those who withdraw it.
     claimed: Arc<AtomicBool>,
     answer: Answer,
+    passage: Option<Passage>,
 }
 
 /// The queue's entrance.
@@ -159,12 +161,18 @@ impl Proposals {
         if let Some(stall) = self.leading.handle.store.stall() {
             return Err(ProposeError::Stalled(stall));
         }
+        let mut passage = None;
+        if let Some(holders) = holders::claimed_by(&op) {
+            let fence = &self.leading.handle.admissions.song_fence;
+            let passed = timeout_at(deadline, fence.pass(holders.iter().copied().collect())).await;
+            passage = Some(passed.map_err(|_| ProposeError::NoQuorum)?);
+        }
         let claimed = Arc::<AtomicBool>::default();
         let (answer, mut answered) = oneshot::channel();
         let ended = || ProposeError::Stopped("shutdown was requested".to_owned());
         let sender = Sender::of(&op, &self.leading.handle.state.read().shard);
         let request = request::current();
-        let waiting = Waiting { op, request, opening, claimed: claimed.clone(), answer };
+        let waiting = Waiting { op, request, opening, claimed: claimed.clone(), answer, passage };
         self.queue.send((sender, waiting)).map_err(|_| ended())?;
         let mut look_at = Instant::now() + POLL_INTERVAL;
         let withdrawn = loop {
@@ -215,8 +223,8 @@ impl BatchSink for Proposer {
         let mut entries = Vec::with_capacity(batch.len());
         let mut answers: Vec<Answer> = Vec::with_capacity(batch.len());
         let mut requests = Vec::with_capacity(batch.len());
-        let mut leads_in = None;
-        for Waiting { op, request, opening, claimed, answer } in batch {
+        let (mut leads_in, mut passages) = (None, Vec::new());
+        for Waiting { op, request, opening, claimed, answer, passage } in batch {
             if claimed.swap(true, Ordering::AcqRel) {
                 continue;
             }
@@ -228,6 +236,7 @@ impl BatchSink for Proposer {
                     requests.push((request, About::op(&op)));
                     entries.push(self.stamp(op));
                     answers.push(answer);
+                    passages.extend(passage);
                 }
                 // Whoever asked may have gone.
                 Ok(_) => drop(answer.send(Err(ProposeError::NotLeader { leader: None }))),
@@ -250,6 +259,7 @@ impl BatchSink for Proposer {
             match written.await {
                 Ok(Ok(written)) => {
                     log_applied(&requests, written.log_id);
+                    passages.into_iter().for_each(|it| it.committed_at(written.log_id.index));
                     for (answer, outcome) in answers.into_iter().zip(written.data.0) {
                         let _ = answer.send(Ok(outcome));
                     }
@@ -311,7 +321,13 @@ impl Proposer {
         }
         let now = self.stamper.now();
         let foreseen = self.is_foreseen(&op, room.as_ref(), now);
-        let effective = now + self.stamper.lead(room.as_ref(), foreseen);
+        let (now, effective) = match &op {
+            // Rooms stand still from a new epoch's floor until it takes effect. Listeners who played on would go back by that much.
+            Op::ClockEpoch(epoch) if self.stamper.opens_running_clock() => {
+                (SharedTime(epoch.floor), SharedTime(epoch.floor))
+            }
+            _ => (now, now + self.stamper.lead(room.as_ref(), foreseen)),
+        };
         LogEntry {
             proposed_stamp: now.0,
             proposed_effective: effective.0,

@@ -19,10 +19,10 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tonic::Status;
 
-use super::fetch::STALL_TIMEOUT;
 use super::lock::{BlobLock, LockKind, Writer};
-use super::peers::signed;
+use super::peers::{STALL_TIMEOUT, signed};
 use super::serve::ChunkStream;
+use super::throttle::Urgency;
 use super::{Blobs, Neighbour, SongError};
 use crate::task::request;
 
@@ -173,6 +173,7 @@ impl Blobs {
         (mut held, bytes): (u64, u64),
         writer: &Writer,
     ) -> Result<(), SongError> {
+        let _transfer = self.throttle.begin(id, Urgency::Now);
         let request = FetchRequest { id: id.to_wire(), offset: held, length: 0 };
         let mut chunks = self.read_from(from, request).await?;
         while held < bytes {

@@ -7,6 +7,9 @@ use jam_proto::ids::ContentHash;
 
 #[derive(Default)]
 pub(super) struct Backlog {
+    /// Essential files.
+    pub first: VecDeque<ContentHash>,
+    /// Other files of queued songs.
     pub urgent: VecDeque<ContentHash>,
     /// Being fetched.
     pub busy: BTreeSet<ContentHash>,
@@ -28,10 +31,24 @@ impl Backlog {
     pub fn next<T>(&mut self, wanted: &BTreeMap<ContentHash, T>) -> Option<ContentHash> {
         loop {
             let id = self.urgent.pop_front().or_else(|| self.sweep(wanted))?;
-            if wanted.contains_key(&id) && !self.later.contains(&id) && self.busy.insert(id) {
+            if self.take(id, wanted) {
                 return Some(id);
             }
         }
+    }
+
+    /// As [`Backlog::next`], of the essential files.
+    pub fn next_first<T>(&mut self, wanted: &BTreeMap<ContentHash, T>) -> Option<ContentHash> {
+        loop {
+            let id = self.first.pop_front()?;
+            if self.take(id, wanted) {
+                return Some(id);
+            }
+        }
+    }
+
+    fn take<T>(&mut self, id: ContentHash, wanted: &BTreeMap<ContentHash, T>) -> bool {
+        wanted.contains_key(&id) && !self.later.contains(&id) && self.busy.insert(id)
     }
 
     fn sweep<T>(&mut self, wanted: &BTreeMap<ContentHash, T>) -> Option<ContentHash> {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_proto::error_code::never_sent;
+use jam_proto::error_code::{ErrorCode, never_sent};
 use jam_proto::ids::ContentHash;
 use jam_proto::place;
 use jam_proto::wire::peer::v1::HoldRequest;
@@ -12,7 +12,8 @@ use tokio::time::timeout;
 use tonic::Status;
 use tonic::metadata::MetadataValue;
 
-use super::peers::{TO_STORE_HEADER, signed};
+use super::peers::{BACKGROUND_HEADER, TO_STORE_HEADER, signed};
+use super::throttle::Urgency;
 use super::{Blobs, Neighbour, SongError};
 use crate::task::request;
 
@@ -25,9 +26,10 @@ impl Blobs {
         self: &Arc<Self>,
         id: ContentHash,
         bytes: u64,
+        urgency: Urgency,
     ) -> Result<Vec<u64>, SongError> {
         let _lease = self.lease(id);
-        let holders = self.copy_to_majority(id, bytes).await?;
+        let holders = self.copy_to_majority(id, bytes, urgency).await?;
         if !self.home().is_store {
             return Ok(holders);
         }
@@ -38,7 +40,7 @@ impl Blobs {
         let mut failure = SongError::Unreachable(id);
         for node in self.others() {
             if holders.contains(&node.id) {
-                match self.hold_at(&node, id, bytes, true).await {
+                match self.hold_at(&node, id, bytes, Some(TO_STORE_HEADER)).await {
                     Ok(()) => return Ok(holders),
                     Err(status) => failure = SongError::Relayed(status),
                 }
@@ -53,6 +55,7 @@ impl Blobs {
         self: &Arc<Self>,
         id: ContentHash,
         bytes: u64,
+        urgency: Urgency,
     ) -> Result<Vec<u64>, SongError> {
         let members = self.cluster.members();
         let own = self.cluster.own_id();
@@ -60,11 +63,12 @@ impl Blobs {
         let needed = voters / 2 + 1;
         let mut copies = members.iter().filter(|node| node.voter && node.id == own).count();
         let mut holders = vec![own];
-        let mut under_way = JoinSet::new();
+        let header = (urgency == Urgency::Later).then_some(BACKGROUND_HEADER);
+        let (mut full, mut under_way) = (None, JoinSet::new());
         for node in members.into_iter().filter(|node| node.id != own && !place::is_edge(node.id)) {
             let blobs = self.clone();
             under_way.spawn(request::scope(request::current(), async move {
-                let held = blobs.hold_at(&node, id, bytes, false).await;
+                let held = blobs.hold_at(&node, id, bytes, header).await;
                 (node, held)
             }));
         }
@@ -76,9 +80,12 @@ impl Blobs {
                 }
                 Some(Ok((node, Err(status)))) => {
                     tracing::warn!(node = place::of(node.id), song = %id, %status, "a node did not accept a copy");
+                    if node.voter && ErrorCode::of(&status) == Some(ErrorCode::DiskFull) {
+                        full = Some(place::of(node.id));
+                    }
                 }
                 Some(Err(error)) => tracing::error!(song = %id, %error, "copying to a node failed"),
-                None => return Err(SongError::NoQuorum { copies, needed }),
+                None => return Err(too_few(copies, needed, full)),
             }
         }
         under_way.detach_all();
@@ -90,15 +97,15 @@ impl Blobs {
         node: &Neighbour,
         id: ContentHash,
         bytes: u64,
-        to_store: bool,
+        header: Option<&'static str>,
     ) -> Result<(), Status> {
         let stalled = |_| Status::deadline_exceeded("the node stopped copying");
         let ask = async || {
             let from = self.cluster.own_id();
             let message = HoldRequest { id: id.to_wire().into(), bytes, from };
             let mut request = signed(&*self.cluster, node.id, message)?;
-            if to_store {
-                request.metadata_mut().insert(TO_STORE_HEADER, MetadataValue::from_static("1"));
+            if let Some(header) = header {
+                request.metadata_mut().insert(header, MetadataValue::from_static("1"));
             }
             timeout(STALL_TIMEOUT, self.peers.to(node)?.hold(request)).await.map_err(stalled)?
         };
@@ -117,4 +124,13 @@ impl Blobs {
         }
         Err(Status::aborted("the node ended the transfer without storing the song"))
     }
+}
+
+/// `full`: a voter that had no space for the song.
+fn too_few(copies: usize, needed: usize, full: Option<u64>) -> SongError {
+    let Some(node) = full else { return SongError::NoQuorum { copies, needed } };
+    SongError::Relayed(ErrorCode::NoQuorum.status(format!(
+        "only {copies} of the {needed} nodes that are needed have the song, and the disk of node {node} is full; free some space \
+         there, or keep fewer copies with `jam library budget`"
+    )))
 }

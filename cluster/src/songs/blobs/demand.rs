@@ -6,6 +6,7 @@ use jam_proto::ids::ContentHash;
 use tokio::sync::watch;
 
 use super::store::lock;
+use super::throttle::Urgency;
 use super::{Blobs, SongError, Want};
 
 impl Blobs {
@@ -51,9 +52,11 @@ impl Blobs {
 
     async fn fetch_demanded(&self, id: ContentHash, bytes: u64) {
         let _permit = self.cache.fetching.acquire().await;
-        self.cache.count_miss();
+        if self.fetches_on_demand() {
+            self.cache.count_miss();
+        }
         self.wanted().entry(id).or_insert(Want::new(bytes, false));
-        if !self.fetch(id).await {
+        if !self.fetch(id, Urgency::Now).await {
             self.wake.notify_one();
         }
     }

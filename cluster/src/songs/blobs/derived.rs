@@ -9,11 +9,12 @@ use jam_proto::quality::Quality;
 use jam_proto::wire::v1::{Derived, Track};
 
 use super::lock::LockKind;
+use super::throttle::Urgency;
 use super::{Blobs, SongError};
 use crate::disk::space::Promise;
 use crate::disk::temp_file::TempFile;
 use crate::songs::ingest::{self, Found};
-use crate::songs::packs::Rendition;
+use crate::songs::packs::{Rendition, is_rendition};
 
 impl Blobs {
     /// Begins to write something that is made here. Blocks.
@@ -66,7 +67,8 @@ impl Blobs {
     pub(crate) async fn spread(self: &Arc<Self>, derived: &[Derived]) -> Result<(), SongError> {
         let copies = derived.iter().map(|one| async move {
             let id = ContentHash::from_wire(&one.id)?;
-            self.make_durable(id, one.bytes).await.map(drop)
+            let urgency = if is_rendition(one) { Urgency::Later } else { Urgency::Now };
+            self.make_durable(id, one.bytes, urgency).await.map(drop)
         });
         try_join_all(copies).await.map(drop)
     }

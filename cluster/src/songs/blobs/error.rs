@@ -24,7 +24,7 @@ pub enum SongError {
     NameTooLong,
     /// The disk has no room for it.
     #[error(
-        "this node's disk has no space for {needed} more bytes; free some space there, or try another node"
+        "this node's disk has no space for {needed} more bytes; free some space there, keep fewer copies with `jam library budget`, or try another node"
     )]
     DiskFull {
         /// Bytes that it needs.

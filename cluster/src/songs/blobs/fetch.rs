@@ -1,11 +1,11 @@
 //! Gets the bytes of songs from other nodes.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures_util::stream::{self, BoxStream, FuturesUnordered};
+use futures_util::stream::{self, FuturesUnordered};
 use futures_util::{StreamExt, TryStreamExt};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::ContentHash;
@@ -17,11 +17,9 @@ use tonic::metadata::MetadataValue;
 
 use super::backlog::Backlog;
 use super::mirror::Restored;
-use super::peers::{FETCH_HEADER, signed};
+use super::peers::{Chunks, FETCH_HEADER, STALL_TIMEOUT, signed};
+use super::throttle::Urgency;
 use super::{Blobs, LockKind, Neighbour, SongError, Want};
-
-/// A song's bytes on their way in.
-type Chunks = BoxStream<'static, Result<Bytes, SongError>>;
 
 /// Songs that are fetched at once.
 const AT_ONCE: usize = 3;
@@ -31,8 +29,6 @@ const RANK_EVERY: Duration = Duration::from_secs(5);
 /// Between two rounds over what could not be fetched.
 const RETRY_FIRST: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
-/// Another node that sends nothing for this long is given up.
-pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// For a node that first gets the whole file from the song store. The connection's keep-alive detects a dead one sooner.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 /// For telling another node that it gave wrong bytes.
@@ -55,24 +51,32 @@ impl Blobs {
 
     async fn keep_complete(&self) {
         let mut running = FuturesUnordered::new();
-        let mut backlog = Backlog::default();
+        let (mut backlog, mut hurried) = (Backlog::default(), BTreeMap::new());
         let mut pause = RETRY_FIRST;
         let (mut next_round, mut next_ranking) = (Instant::now(), Instant::now());
         loop {
             let due = self.wanted().len().saturating_sub(backlog.later.len());
             if due > RANKED_ABOVE && Instant::now() >= next_ranking {
-                let cluster = self.cluster.clone();
-                backlog.urgent =
-                    self.world.blocking(move || cluster.queued()).await.unwrap_or_default().into();
+                let (first, next) = self.rank().await;
+                // A transfer may have become urgent since it began.
+                let begun = first.iter().filter(|id| backlog.busy.contains(id));
+                hurried = begun.map(|id| (*id, self.throttle.begin(*id, Urgency::Soon))).collect();
+                (backlog.first, backlog.urgent) = (first.into(), next.into());
                 next_ranking = Instant::now() + RANK_EVERY;
             }
-            while backlog.busy.len() < AT_ONCE {
-                let Some(id) = backlog.next(&self.wanted()) else { break };
-                running.push(async move { (id, self.fetch(id).await) });
+            // One more for essential files, so that they never wait for the end of a slow transfer.
+            while backlog.busy.len() <= AT_ONCE {
+                let first = backlog.next_first(&self.wanted());
+                let has_slot = backlog.busy.len() < AT_ONCE;
+                let other = || has_slot.then(|| backlog.next(&self.wanted())).flatten();
+                let Some(id) = first.or_else(other) else { break };
+                let urgency = self.urgency_of(id, first.is_some());
+                running.push(async move { (id, self.fetch(id, urgency).await) });
             }
             tokio::select! {
                 Some((id, fetched)) = running.next() => {
                     backlog.busy.remove(&id);
+                    hurried.remove(&id);
                     if fetched {
                         pause = RETRY_FIRST;
                         if self.wanted().contains_key(&id) {
@@ -85,6 +89,7 @@ impl Blobs {
                         backlog.later.insert(id);
                     }
                 }
+                () = sleep_until(next_ranking), if due > RANKED_ABOVE => {}
                 () = self.wake.notified() => backlog.sweep_again(),
                 () = sleep_until(next_round), if !backlog.later.is_empty() => {
                     backlog.later.clear();
@@ -95,8 +100,14 @@ impl Blobs {
         }
     }
 
-    pub(super) async fn fetch(&self, id: ContentHash) -> bool {
+    pub(super) async fn fetch(&self, id: ContentHash, urgency: Urgency) -> bool {
         let Some(want) = self.still_wanted(&id) else { return true };
+        if urgency == Urgency::Later
+            && self.is_deferred(&id.track())
+            && self.space().await.is_some_and(|space| space.above_reserve() < want.bytes)
+        {
+            return false;
+        }
         // Other caches seldom have it, and a node that is down would delay the listener.
         let mut outside = None;
         if self.home().is_store {
@@ -109,7 +120,7 @@ impl Blobs {
         let mut full = None;
         let mut gone = true;
         for node in self.others() {
-            match self.pull(&node, id, want.bytes, |_| ()).await {
+            match self.pull(&node, id, want.bytes, urgency, |_| ()).await {
                 Ok(()) => {
                     tracing::info!(song = %id, node = place::of(node.id), "fetched a song that this node lacked");
                     self.settle(id, want).await;
@@ -233,6 +244,7 @@ impl Blobs {
 
     /// A wanted song is here.
     async fn settle(&self, id: ContentHash, want: Want) {
+        self.store.note_committed(&id);
         let removed = {
             let mut wanted = self.wanted();
             // It may have been found damaged again.
@@ -259,16 +271,27 @@ impl Blobs {
         from: &Neighbour,
         id: ContentHash,
         bytes: u64,
+        urgency: Urgency,
         progress: impl FnMut(u64),
     ) -> Result<(), SongError> {
+        let _transfer = self.throttle.begin(id, urgency);
+        if urgency < Urgency::Later && self.store.held(&id).is_none() {
+            Box::pin(self.free_space_for(bytes)).await;
+        }
+        let is_throttled = urgency > Urgency::Now && !self.fetches_on_demand();
+        // A throttled transfer pauses, and has timeouts of its own.
+        let patience = if is_throttled { FETCH_TIMEOUT } else { STALL_TIMEOUT };
         let open = async |offset| {
+            if is_throttled {
+                return self.read_throttled(from, id, offset).await;
+            }
             let request = FetchRequest { id: id.to_wire(), offset, length: 0 };
             let chunks = self.read_from(from, request).await?;
             Ok::<Chunks, SongError>(
                 chunks.map_ok(|chunk| chunk.data).map_err(SongError::Relayed).boxed(),
             )
         };
-        let pulled = self.take(id, bytes, open, STALL_TIMEOUT, progress).await;
+        let pulled = self.take(id, bytes, open, patience, progress).await;
         if matches!(pulled, Err(SongError::HashMismatch)) {
             self.tell_doubt(from, id).await;
         }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use jam_proto::ids::ContentHash;
 use tokio::time::sleep;
 
+use super::store::lock;
 use super::{Blobs, SongError};
 
 /// Between two looks for files that have expired.
@@ -21,6 +22,7 @@ impl Blobs {
             self.cache.note_deleted(*id);
             mirror.forget(*id);
         }
+        lock(&self.released).insert(*id);
         self.forgotten().insert(*id);
         self.wake_gc.notify_one();
     }
@@ -32,11 +34,7 @@ impl Blobs {
 
     pub(super) async fn collect_garbage(&self) {
         loop {
-            if let Err(error) = self.store.expire(self.world.clock.wall()) {
-                tracing::error!(%error, "could not look for uploads that have expired");
-            }
-            self.cache.expire_deletions();
-            self.drop_uncommitted(self.store.all_held()).await;
+            // The wait comes first: a file's age is by the calendar, and a start with a wrong date must delete nothing.
             let all_again = sleep(TIDY_EVERY);
             tokio::pin!(all_again);
             loop {
@@ -44,10 +42,15 @@ impl Blobs {
                     () = &mut all_again => break,
                     () = self.wake_gc.notified() => {
                         let forgotten = std::mem::take(&mut *self.forgotten());
-                        self.drop_uncommitted(forgotten.into_iter().collect()).await;
+                        self.drop_uncommitted(forgotten.into_iter().collect(), false).await;
                     }
                 }
             }
+            if let Err(error) = self.store.expire(self.world.clock.wall()) {
+                tracing::error!(%error, "could not look for uploads that have expired");
+            }
+            self.cache.expire_deletions();
+            self.drop_uncommitted(self.store.all_held(), false).await;
         }
     }
 
@@ -56,7 +59,7 @@ impl Blobs {
     ///
     /// A copy here may be one of a majority whose commit this node has not applied yet, so it first catches
     /// up with the log.
-    async fn drop_uncommitted(&self, mut songs: Vec<ContentHash>) {
+    pub(super) async fn drop_uncommitted(&self, mut songs: Vec<ContentHash>, is_early: bool) {
         songs.retain(|id| self.cluster.blob(id).is_none());
         if songs.is_empty() {
             return;
@@ -66,7 +69,7 @@ impl Blobs {
             return;
         }
         for id in songs {
-            match self.remove_left(id).await {
+            match self.remove_left(id, is_early).await {
                 Ok(true) => {
                     self.metrics.collected();
                     tracing::info!(song = %id, "removed a song that the cluster does not have");
@@ -75,12 +78,14 @@ impl Blobs {
                 Err(error) => tracing::error!(song = %id, %error, "could not remove a song"),
             }
         }
+        lock(&self.released).retain(|id| self.store.held(id).is_some());
     }
 
-    async fn remove_left(&self, id: ContentHash) -> Result<bool, SongError> {
+    async fn remove_left(&self, id: ContentHash, is_early: bool) -> Result<bool, SongError> {
         let cluster = self.cluster.clone();
         let is_committed = move || cluster.blob(&id).is_some();
-        let removed = self.store.remove_left(id, self.world.clock.wall(), is_committed).await?;
+        let now = self.world.clock.wall();
+        let removed = self.store.remove_uncommitted(id, now, is_early, is_committed).await?;
         // A pack outlasts the eviction of its song.
         if removed || (self.is_cache() && self.length(&id).is_none()) {
             let packs = self.packs.clone();

@@ -72,6 +72,11 @@ impl Blobs {
         self.lacks(|gone| gone == Gone::Surely)
     }
 
+    /// Whether this file is one of [`Blobs::lost`].
+    pub(super) fn is_gone(&self, id: &ContentHash) -> bool {
+        self.wanted().get(id).is_some_and(|want| want.gone != Gone::No)
+    }
+
     fn lacks(&self, is_meant: impl Fn(Gone) -> bool) -> Vec<ContentHash> {
         let wanted = self.wanted();
         let lost = wanted.iter().filter(|(_, want)| is_meant(want.gone)).map(|(id, _)| *id);

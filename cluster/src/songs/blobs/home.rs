@@ -64,7 +64,7 @@ impl Blobs {
         }
     }
 
-    /// The files that a voter must hold in this state. May look at every room.
+    /// The files that a voter holds in the end, in this state. May look at every room.
     pub(crate) fn required(state: &Shard) -> BTreeSet<ContentHash> {
         match state.settings().is_store_primary() {
             true => queued_files(state),

@@ -12,7 +12,7 @@ use tracing::field::display;
 use super::ahead::Ahead;
 use super::arriving::{Arrival, Arriving};
 use super::lock::BlobLock;
-use super::{Blobs, Received, SongError};
+use super::{Blobs, Purpose, Received, SongError};
 use crate::disk::temp_file::TempFile;
 use crate::songs::ingest::{self, Found};
 use crate::songs::packs;
@@ -24,7 +24,7 @@ pub(super) struct Judged {
     pub(super) song: (Track, Found),
     /// Its segments, if the disk had room for them.
     pub(super) pack: Option<TempFile>,
-    pub(super) ahead: Ahead,
+    pub(super) ahead: Option<Ahead>,
 }
 
 /// An upload that is judged while it comes.
@@ -71,7 +71,7 @@ impl Blobs {
             let file = Arriving { file, arrival: coming, bytes: start.bytes };
             ingest::ingest_early(Arc::new(file), start.id, start.bytes, &start.file_name)
         };
-        let judged = tokio::spawn(async move { world.heavy(judge).await });
+        let judged = tokio::spawn(async move { world.awaited(judge).await });
         Some(Early { judged, arrival })
     }
 
@@ -81,12 +81,14 @@ impl Blobs {
         start: Received,
         lock: BlobLock,
         early: Option<Early>,
+        purpose: Purpose,
     ) -> Result<Judged, SongError> {
         let (id, bytes) = (start.id, start.bytes);
         let _permit = self.inspecting.acquire().await.map_err(|_| SongError::Busy)?;
         let began = Instant::now();
-        let lock = self.heavy(move || lock.verify().map(|()| lock)).await?;
-        let ahead = self.copy_ahead(&lock, bytes)?;
+        let lock = self.world.awaited(move || lock.verify().map(|()| lock)).await??;
+        let ahead =
+            (purpose == Purpose::Wanted).then(|| self.copy_ahead(&lock, bytes)).transpose()?;
         let early = match early {
             Some(early) => early.found().await,
             None => None,
@@ -105,9 +107,9 @@ impl Blobs {
                 lock.discard()?;
             }
             let (song, pack) = cut?;
-            Ok((lock, song, pack))
+            Ok::<_, SongError>((lock, song, pack))
         };
-        let (lock, song, pack) = self.heavy(judge).await?;
+        let (lock, song, pack) = self.world.awaited(judge).await??;
         let (request, took_ms) =
             (request::current().map(display), began.elapsed().as_millis() as u64);
         tracing::info!(request, song = %id, bytes, took_ms, "checked and decoded a song");

@@ -165,13 +165,25 @@ impl Store {
         now: SystemTime,
         is_committed: impl Fn() -> bool + Send + 'static,
     ) -> io::Result<bool> {
+        self.remove_uncommitted(id, now, false, is_committed).await
+    }
+
+    /// As [`Store::remove_left`]. With `is_early` it only waits for a pending commit.
+    pub(super) async fn remove_uncommitted(
+        self: &Arc<Self>,
+        id: ContentHash,
+        now: SystemTime,
+        is_early: bool,
+        is_committed: impl Fn() -> bool + Send + 'static,
+    ) -> io::Result<bool> {
         let lock = self.lock_blob(id, LockKind::Song).await;
         let work = move || {
             let store = &lock.store;
             let place = store.place(&id);
             let Some(copy) = store.copy(&id) else { return Ok(false) };
             let is_old = store.is_left(&id) && has_expired(&store.disk().look(&place)?, now);
-            if !is_old || is_committed() {
+            let may_go = is_old || is_early && !store.is_pending(&id);
+            if !may_go || is_committed() {
                 return Ok(false);
             }
             store.remove(&id);

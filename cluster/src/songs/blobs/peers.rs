@@ -1,12 +1,16 @@
 //! Calls to the other nodes. Song data has connections of its own, so that nothing else waits behind it.
 
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::stream::BoxStream;
 use jam_link::{ChannelPool, KeepAlive};
 use jam_proto::wire::peer::v1::blobs_client::BlobsClient;
 use jam_world::World;
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 
-use super::{Neighbour, NodeContext};
+use super::{Neighbour, NodeContext, SongError};
 use crate::net::peers;
 use crate::task::request;
 
@@ -14,6 +18,13 @@ use crate::task::request;
 pub(super) const TO_STORE_HEADER: &str = "jam-to-store";
 /// On `Read`: the caller has no song store, so the node fetches what its cache lacks.
 pub(super) const FETCH_HEADER: &str = "jam-fetch";
+/// On `Hold`: nobody waits, so the node copies in the background.
+pub(super) const BACKGROUND_HEADER: &str = "jam-background";
+/// Another node that sends nothing for this long is given up.
+pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A song's bytes on their way in.
+pub(super) type Chunks = BoxStream<'static, Result<Bytes, SongError>>;
 
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(1000, 2000);
 

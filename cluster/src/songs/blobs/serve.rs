@@ -20,8 +20,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
 use super::cache::Lease;
-use super::peers::{FETCH_HEADER, TO_STORE_HEADER};
+use super::peers::{BACKGROUND_HEADER, FETCH_HEADER, TO_STORE_HEADER};
 use super::store::Copied;
+use super::throttle::Urgency;
 use super::{Blobs, Neighbour, SongError};
 
 /// Between two words on how far a copy is: well within the caller's patience.
@@ -53,10 +54,12 @@ impl blobs_server::Blobs for ForPeers {
         request: Request<HoldRequest>,
     ) -> Result<Response<Self::HoldStream>, Status> {
         let to_store = request.metadata().contains_key(TO_STORE_HEADER);
+        let is_background = request.metadata().contains_key(BACKGROUND_HEADER);
+        let urgency = if is_background { Urgency::Later } else { Urgency::Now };
         let (from, id, bytes) = self.to_be_copied(request)?;
         let (tell, told) = mpsc::channel(2);
         // On its own: a copy that was begun is of use even if the one who asked is gone.
-        tokio::spawn(hold(self.blobs.clone(), from, id, bytes, to_store, tell));
+        tokio::spawn(hold(self.blobs.clone(), from, id, bytes, to_store, urgency, tell));
         Ok(Response::new(ReceiverStream::new(told)))
     }
 
@@ -132,10 +135,11 @@ async fn hold(
     id: ContentHash,
     bytes: u64,
     to_store: bool,
+    urgency: Urgency,
     tell: mpsc::Sender<Result<HoldProgress, Status>>,
 ) {
     let (progress, seen) = watch::channel(0);
-    let pull = blobs.pull(&from, id, bytes, |held| {
+    let pull = blobs.pull(&from, id, bytes, urgency, |held| {
         progress.send_replace(held);
     });
     let pull = async {

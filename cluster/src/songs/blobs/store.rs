@@ -31,6 +31,9 @@ const UPLOADS: &str = "uploads";
 /// How long an unfinished file is kept after the last write to it.
 pub const UNFINISHED_KEPT: Duration = Duration::from_secs(24 * 3600);
 
+/// On a full disk, an upload may count on a forgotten song for this long.
+const PENDING_MAX: Duration = Duration::from_secs(3600);
+
 /// The folder of songs.
 #[derive(Debug)]
 pub struct Store {
@@ -43,6 +46,8 @@ pub struct Store {
     held: Mutex<Holdings>,
     /// Songs that somebody counted on, and when.
     counted: Mutex<BTreeMap<ContentHash, Instant>>,
+    /// Those of them whose commit has not been seen since.
+    pending: Mutex<BTreeMap<ContentHash, Instant>>,
     pub(super) writing: Mutex<BTreeSet<(ContentHash, LockKind)>>,
     /// Where the uploads came from that have not ended; not known of those that an earlier process took.
     pub(super) origins: Mutex<BTreeMap<ContentHash, Origin>>,
@@ -102,6 +107,7 @@ impl Store {
             uploads,
             held: Mutex::new(held),
             counted: Mutex::default(),
+            pending: Mutex::default(),
             writing: Mutex::default(),
             origins: Mutex::default(),
             room,
@@ -164,6 +170,7 @@ impl Store {
     /// Removes unfinished files that nobody has written to for a day.
     pub fn expire(&self, now: SystemTime) -> io::Result<usize> {
         lock(&self.counted).retain(|_, at| at.elapsed() <= UNFINISHED_KEPT);
+        lock(&self.pending).retain(|_, at| at.elapsed() <= PENDING_MAX);
         let mut gone = 0;
         for (name, meta) in self.disk().list(&self.uploads)? {
             let path = self.uploads.join(name);
@@ -201,6 +208,30 @@ impl Store {
     /// Somebody counts on a copy from now on.
     pub(super) fn count(&self, id: ContentHash) {
         lock(&self.counted).insert(id, Instant::now());
+        lock(&self.pending).insert(id, Instant::now());
+    }
+
+    /// The commit that a copy was counted for has been applied.
+    pub(super) fn note_committed(&self, id: &ContentHash) {
+        lock(&self.pending).remove(id);
+    }
+
+    /// Whether a commit that counts on a copy may still come.
+    pub(super) fn is_pending(&self, id: &ContentHash) -> bool {
+        lock(&self.pending).get(id).is_some_and(|at| at.elapsed() <= PENDING_MAX)
+    }
+
+    /// The copies that came after the one with this number, in their order and with their numbers.
+    pub(super) fn added_after(&self, number: u64) -> Vec<(u64, ContentHash)> {
+        let held = lock(&self.held);
+        if held.copies == number {
+            return Vec::new();
+        }
+        let all = held.songs.iter().map(|(id, copy)| (copy.number, *id));
+        let mut added: Vec<_> = all.filter(|(own, _)| *own > number).collect();
+        drop(held);
+        added.sort_unstable();
+        added
     }
 
     /// Whether nobody has counted on a song for a day.

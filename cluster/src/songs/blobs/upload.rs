@@ -6,7 +6,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use jam_media::Cover;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
 use jam_proto::quality::Quality;
@@ -20,7 +19,7 @@ use super::ahead::Ahead;
 use super::judge::{Early, Judged};
 use super::lock::BlobLock;
 use super::serve::ChunkStream;
-use super::{Blobs, LockKind, Origin, SongError};
+use super::{Blobs, LockKind, Origin, Purpose, SongError};
 use crate::songs::ingest;
 use crate::songs::ingest::Found;
 use crate::songs::packs;
@@ -33,8 +32,6 @@ const SLOWEST_SPAN: Duration = Duration::from_secs(20);
 const SLOWEST_BYTES: usize = 160 << 10;
 /// Waiting for another upload of the same song.
 pub(super) const TURN_TIMEOUT: Duration = Duration::from_secs(60);
-/// How often a song is proposed before its client is told that too few nodes hold it.
-const COMMIT_TRIES: u32 = 4;
 /// Waiting for this node to apply a commit that the client has seen elsewhere.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -114,11 +111,15 @@ impl Blobs {
         let held = || {
             self.store.held(&hash).unwrap_or_else(|| self.store.unfinished(&hash, LockKind::Upload))
         };
-        self.kept(id).ok_or_else(held)
+        self.kept(id).filter(|_| !self.is_deferred(id)).ok_or_else(held)
     }
 
-    /// The committed track, unless its bytes are lost: then it is taken like a new one.
+    /// The committed track, unless its bytes are lost or may be out of reach: then it is taken like a new one.
     pub(super) fn kept(&self, id: &TrackId) -> Option<Track> {
+        let hash = ContentHash::from(*id);
+        if self.store.held(&hash).is_none() && (self.is_deferred(id) || self.is_gone(&hash)) {
+            return None;
+        }
         self.cluster
             .track(id)
             .filter(|_| !self.cluster.is_lost(id) && !self.is_beyond_repair(&(*id).into()))
@@ -141,8 +142,19 @@ impl Blobs {
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
         cover: Option<Cover>,
     ) -> Result<Added, SongError> {
+        self.upload_for(Purpose::Wanted, start, data, cover).await
+    }
+
+    /// As [`Blobs::upload_with_cover`]. A song that is copied ahead may stay deferred.
+    pub(crate) async fn upload_for(
+        self: &Arc<Self>,
+        purpose: Purpose,
+        start: Received,
+        data: impl Stream<Item = Result<Bytes, Status>> + Send,
+        cover: Option<Cover>,
+    ) -> Result<Added, SongError> {
         let (began, id, bytes) = (Instant::now(), start.id, start.bytes);
-        let uploaded = self.take_upload(start, data, cover).await;
+        let uploaded = self.take_upload(purpose, start, data, cover).await;
         let (request, took_ms) =
             (request::current().map(display), began.elapsed().as_millis() as u64);
         match &uploaded {
@@ -157,19 +169,23 @@ impl Blobs {
 
     async fn take_upload(
         self: &Arc<Self>,
+        purpose: Purpose,
         start: Received,
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
         cover: Option<Cover>,
     ) -> Result<Added, SongError> {
         start.check()?;
         if let Some(track) = self.kept(&start.id) {
+            if purpose == Purpose::Wanted {
+                self.confirm(start.id).await?;
+            }
             return Ok(Added { track, missing_frames: 0 });
         }
         self.expect_store()?;
         // What is copied ahead stays until the others hold it.
         let ((mut track, mut found), _ahead) = match self.inspect_held(&start).await? {
             Some(inspected) => (inspected, None),
-            None => self.receive(&start, data).await?,
+            None => self.receive(purpose, &start, data).await?,
         };
         if found.to_keep.iter().all(|(name, _)| *name != "cover") {
             found.to_keep.extend(cover.map(|cover| ("cover", cover.bytes.into_vec())));
@@ -180,36 +196,16 @@ impl Blobs {
         }
         let missing_frames = found.missing_frames;
         track.derived = self.keep_found(found).await?;
-        let track = self.commit(start.id, track).await?;
+        let track = match purpose {
+            Purpose::Wanted => self.commit(start.id, track).await?,
+            Purpose::Ahead => Box::pin(self.commit_deferred(start.id, track)).await?,
+        };
         Ok(Added { track, missing_frames })
-    }
-
-    /// Copies a song to a majority and registers it. If the leader counts fewer copies, since the members have changed
-    /// meanwhile, this node catches up with the log and copies it further.
-    async fn commit(self: &Arc<Self>, id: TrackId, track: Track) -> Result<Track, SongError> {
-        let mut tries = COMMIT_TRIES;
-        loop {
-            // The lock is given back by now: two nodes that take the same song at once
-            // copy it to each other.
-            let copies = (self.make_durable(id.into(), track.bytes), self.spread(&track.derived));
-            // Both to their end: a call that is given up leaves the error of its connection to the next one.
-            let (holders, spread) = tokio::join!(copies.0, copies.1);
-            let (holders, ()) = (holders?, spread?);
-            tries -= 1;
-            match self.cluster.register(track.clone(), holders).await {
-                Err(status)
-                    if tries > 0 && ErrorCode::of(&status) == Some(ErrorCode::TooFewCopies) =>
-                {
-                    tracing::info!(song = %id, reason = status.message(), "copying a song to more nodes");
-                    self.cluster.catch_up().await.map_err(SongError::Relayed)?;
-                }
-                registered => return registered.map_err(SongError::Relayed),
-            }
-        }
     }
 
     async fn receive(
         self: &Arc<Self>,
+        purpose: Purpose,
         start: &Received,
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
     ) -> Result<((Track, Found), Option<Ahead>), SongError> {
@@ -221,19 +217,22 @@ impl Blobs {
         if let Some(inspected) = self.inspect_held(start).await? {
             return Ok((inspected, None));
         }
+        if purpose == Purpose::Wanted {
+            Box::pin(self.free_space_for(start.bytes.saturating_sub(lock.length()))).await;
+        }
         let (lock, early) = self.write(start, lock, data).await?;
-        let judging = self.clone().judge_upload(start.clone(), lock, early);
+        let judging = self.clone().judge_upload(start.clone(), lock, early, purpose);
         let Judged { lock, song, pack, ahead } = in_own_task(judging).await?;
         let (id, bytes) = (start.id, start.bytes);
         lock.finish().await.map_err(|error| SongError::of_write(error, bytes))?;
         let (packs, original) =
             (self.packs.clone(), packs::Rendition { track: id, quality: Quality::Original });
-        if let Some(pack) = pack
+        if let Some(pack) = pack.filter(|_| purpose == Purpose::Wanted)
             && let Err(error) = self.world.try_blocking(move || packs.install(original, pack)).await
         {
             tracing::warn!(song = %id, %error, "a new song's segments were not cached; they are cut again when they are asked for");
         }
-        Ok((song, Some(ahead)))
+        Ok((song, ahead))
     }
 
     /// Appends what comes, leaving out what is here already, and begins to judge it.
@@ -310,7 +309,7 @@ impl Blobs {
         }
         let file = self.world.disk.open(&self.store.place(&hash), Open::Read)?;
         let inspect = move || Ok(ingest::ingest(file, start.id, bytes, &start.file_name)?);
-        self.heavy(inspect).await.map(Some)
+        self.world.awaited(inspect).await?.map(Some)
     }
 
     /// The bytes of a committed song, from here or, if they are not here yet, straight from a node that has

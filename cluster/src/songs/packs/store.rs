@@ -129,6 +129,18 @@ impl PackStore {
         Ok(())
     }
 
+    /// Removes the least recently used packs, if that frees so many bytes. Blocks.
+    pub(crate) fn free(&self, bytes: u64) -> io::Result<()> {
+        let Some(goal) = self.lock().bytes.checked_sub(bytes) else { return Ok(()) };
+        while self.lock().bytes > goal {
+            let oldest = self.lock().sizes.peek_lru().map(|(name, _)| name.clone());
+            let Some(oldest) = oldest else { break };
+            self.lock().take(&oldest);
+            self.unlink(&oldest)?;
+        }
+        Ok(())
+    }
+
     /// How many packs, and their bytes.
     pub(crate) fn total(&self) -> (usize, u64) {
         let packs = self.lock();

@@ -43,7 +43,7 @@ impl Segments {
                 Err(error) => Err(error.into()),
             }
         };
-        let made: Result<Option<Pack>, SongError> = self.world.heavy(work).await?;
+        let made: Result<Option<Pack>, SongError> = self.world.awaited(work).await?;
         made?.ok_or_else(|| self.suspect(of.track.into()))
     }
 
@@ -71,7 +71,7 @@ impl Segments {
             })?;
             Ok(Some(kept))
         };
-        let done: Result<_, SongError> = self.world.heavy(work).await?;
+        let done: Result<_, SongError> = self.world.awaited(work).await?;
         let kept = done?.ok_or_else(|| self.suspect(of.track.into()))?;
         // The one that is asked for comes last, so that it is not the first to go.
         for (number, hash, bytes) in kept.into_iter().rev() {

@@ -104,7 +104,7 @@ impl Segments {
             decoded.count.fetch_add(1, Relaxed);
             Ok(samples)
         };
-        self.world.heavy(decode).await?
+        self.world.awaited(decode).await?
     }
 }
 

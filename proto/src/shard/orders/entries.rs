@@ -1,6 +1,7 @@
 //! Derives a room's queue from its order, with events that every released listener understands.
 
 mod plan;
+mod withheld;
 
 use std::sync::Arc;
 
@@ -77,6 +78,7 @@ impl<'a> Update<'a> {
         if let Cause::Edit(Some(kind)) = cause {
             update.append_command(kind.clone(), act.by);
         }
+        update.drop_withheld();
         update.choose_current(cause);
         update.switch_song(cause);
         update.queue_rows();
@@ -119,6 +121,7 @@ impl<'a> Update<'a> {
             |it: &Entry| Some(it.track) == self.shard.track_of(&row) && it.added_by == row.by;
         if *cause == Cause::Back
             && let Some(last) = self.room().history_at(self.at()).pop().filter(is_it)
+            && !self.shard.is_deferred(&last.track)
         {
             self.order.switch = None;
             return self.append_command(EventKind::WentBack { entry: last.id }, &by);

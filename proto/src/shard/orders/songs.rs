@@ -27,6 +27,7 @@ impl Shard {
     /// What a list's songs are chosen from. That is nothing once its author may not enter the room.
     pub fn list_viewer(&self, code: &RoomCode, list: &List) -> Viewer {
         match self.may_enter(list.by.id(), code) {
+            Ok(()) if list.is_automatic() => self.automatic_viewer(list.by.id(), code),
             Ok(()) => self.viewer(list.by.id(), false, Some(code)),
             Err(_) => Viewer::default(),
         }
@@ -93,6 +94,10 @@ impl Shard {
 
     pub(super) fn readiness(&self, row: &Row, room: &Room) -> Readiness {
         let (code, by) = (room.code(), &row.by);
+        if let Some(track) = row.track.filter(|track| self.is_deferred(track)) {
+            let item = self.library.items_of(track).next().filter(|_| self.is_replaceable(track));
+            return item.map_or(Readiness::Offline, |item| Readiness::Uncopied(item.id));
+        }
         let item = row.item.and_then(|id| self.library.item(id));
         let song = match row.track.and_then(|track| self.song(&track, &row.title)) {
             // Access to it was checked when it was requested.
@@ -103,7 +108,8 @@ impl Shard {
                 let Some(item) = usable.filter(|_| self.role(by, room).is_ok()) else {
                     return Readiness::Gone;
                 };
-                match (item.track.and_then(|track| self.song(&track, "")), self.state_of(item)) {
+                let copy = item.current_track().and_then(|track| self.song(&track, ""));
+                match (copy, self.state_of(item)) {
                     (Some(song), _) => song,
                     (None, ItemState::Indexed) => return Readiness::Uncopied(item.id),
                     (None, ItemState::Offline) => return Readiness::Offline,

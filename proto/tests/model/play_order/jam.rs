@@ -106,6 +106,7 @@ impl Jam {
             self.listener.as_ref() == self.shard.room(&code()).map(AsRef::as_ref),
             "the listener differs after {entry:?}"
         );
+        assert!(!self.shard.deferred().any(|it| self.shard.is_queued(it)), "after {entry:?}");
         applied.outcome
     }
 
@@ -194,7 +195,23 @@ impl Jam {
     }
 
     pub fn has_copy(&self, song: Song) -> bool {
-        self.shard.library().item(ItemId(song)).is_some_and(|item| item.track.is_some())
+        self.shard
+            .library()
+            .item(ItemId(song))
+            .is_some_and(|item| self.shard.copy_of(item).is_some())
+    }
+
+    pub fn set_deferred(&mut self, set: log::SetDeferred) {
+        let kind = Some(Kind::SetDeferred(set));
+        self.apply(Op::Library(Box::new(log::LibraryChange { caller: None, kind })));
+    }
+
+    /// A new node lacks all songs.
+    pub fn defer_copies(&mut self) {
+        let tracks = self.shard.tracks().map(|(id, _)| *id);
+        let copies = tracks.filter(|id| !self.uploads.contains(&song_of_track(*id)));
+        let defer = copies.map(|id| id.to_wire()).collect();
+        self.set_deferred(log::SetDeferred { defer, ..Default::default() });
     }
 
     pub fn evict_copies(&mut self) {

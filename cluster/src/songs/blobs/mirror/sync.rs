@@ -22,6 +22,8 @@ use crate::songs::blobs::serve::{ByteStream, Song};
 /// A song that is there and not committed stays for this long after it was put, unless the log was seen to forget it: with
 /// an older copy of the log, the newer songs must still be there for a newer copy.
 const UNKNOWN_KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
+/// That age is by the calendar, which may be wrong, so this node must also have run for this long.
+const UPTIME_MIN: Duration = Duration::from_secs(7 * 24 * 3600);
 /// A list takes a request for each 1,000 songs.
 pub(super) const LIST_PATIENCE: u32 = 10;
 /// After so many songs in a row that could not be put there, it is not about those songs.
@@ -30,6 +32,8 @@ const FAILURES_IN_A_ROW: u32 = 3;
 /// How far this node is.
 #[derive(Debug, Default)]
 struct Round {
+    /// When this process first compared the mirror.
+    began: Option<Instant>,
     /// When the mirror was compared last, and in which term.
     compared: Option<(u64, Instant)>,
     /// Songs up to this one were tried before it failed too often: those behind it have their turn first.
@@ -84,14 +88,15 @@ impl Blobs {
                 // Before that, what is committed is not known.
                 return Ok(());
             }
-            self.compare(mirror).await?;
+            let uptime = round.began.get_or_insert_with(Instant::now).elapsed();
+            self.compare(mirror, uptime).await?;
             round.compared = Some((term, Instant::now()));
         }
         let put = self.put_owed(mirror, Some(term), round).await;
         self.remove_gone(mirror, term).await.and(put)
     }
 
-    async fn compare(&self, mirror: &Mirror) -> Result<(), MirrorError> {
+    async fn compare(&self, mirror: &Mirror, uptime: Duration) -> Result<(), MirrorError> {
         // In this order: what is committed behind this is owed anyway.
         let committed: BTreeMap<_, _> = self.cluster.blobs().into_iter().collect();
         let patience = mirror.rhythm.stalled_after * LIST_PATIENCE;
@@ -109,7 +114,7 @@ impl Blobs {
         };
         mirror.compared(owed, is_there);
         // After a restore from an older backup, such an object is the only copy of a newer song.
-        if self.home().store_id.is_none() {
+        if self.home().store_id.is_none() && uptime >= UPTIME_MIN {
             mirror.give_back(unknown);
         }
         Ok(())

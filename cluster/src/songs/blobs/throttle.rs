@@ -1,0 +1,256 @@
+//! Fetches files that nobody waits for in slices, so that they leave the network to others.
+//!
+//! TCP fills the queue of the slowest link. On shared Wi-Fi that delays every phone, and it delays clock replies in one direction,
+//! which puts speakers out of step. One short slice at a time bounds the queue, and pauses let probes find it empty. The wait for a
+//! slice's first response is a round trip: its excess over the recent minimum is other traffic, and lengthens the pause.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{StreamExt, stream};
+use jam_proto::ids::ContentHash;
+use jam_proto::wire::peer::v1::blobs_client::BlobsClient;
+use jam_proto::wire::v1::FetchRequest;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until, timeout};
+use tonic::Status;
+use tonic::transport::Channel;
+
+use super::peers::{Chunks, STALL_TIMEOUT, signed};
+use super::store::lock;
+use super::{Blobs, Neighbour, NodeContext, SongError};
+
+/// 13 ms at 20 Mbit/s.
+const SLICE_BYTES_MIN: u64 = 32 << 10;
+const SLICE_BYTES_MAX: u64 = 4 << 20;
+const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// A transfer that gives way to others still takes a slice this often.
+const YIELD_MAX: Duration = Duration::from_secs(2);
+/// The minimum round trip is that of the last two such periods, because routes change.
+const MINIMUM_PERIOD: Duration = Duration::from_secs(30);
+
+/// How soon a file is needed, the most urgent first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Urgency {
+    /// Somebody waits: it is not throttled.
+    Now,
+    /// It is queued or irreplaceable: it may use the link, and keeps its queue short.
+    Soon,
+    /// While music plays, it takes a fifth of the link's time at most.
+    Later,
+}
+
+/// The transfers into this node.
+#[derive(Default)]
+pub(super) struct Throttle {
+    running: watch::Sender<Vec<(ContentHash, Urgency)>>,
+    /// By Raft id. Locked for the time of a slice.
+    links: Mutex<BTreeMap<u64, Arc<tokio::sync::Mutex<Link>>>>,
+}
+
+/// Less urgent transfers give way for as long as this exists.
+pub(super) struct Transfer {
+    running: watch::Sender<Vec<(ContentHash, Urgency)>>,
+    entry: (ContentHash, Urgency),
+}
+
+impl Throttle {
+    pub fn begin(&self, id: ContentHash, urgency: Urgency) -> Transfer {
+        self.running.send_modify(|all| all.push((id, urgency)));
+        Transfer { running: self.running.clone(), entry: (id, urgency) }
+    }
+}
+
+impl Drop for Transfer {
+    fn drop(&mut self) {
+        self.running.send_modify(|all| {
+            if let Some(at) = all.iter().position(|entry| *entry == self.entry) {
+                all.swap_remove(at);
+            }
+        });
+    }
+}
+
+/// What is known of the way from one node.
+struct Link {
+    slice_bytes: u64,
+    next_slice: Instant,
+    minima: [Duration; 2],
+    period_began: Instant,
+}
+
+impl Link {
+    fn new(now: Instant) -> Self {
+        let minima = [Duration::MAX; 2];
+        Self { slice_bytes: SLICE_BYTES_MIN, next_slice: now, minima, period_began: now }
+    }
+
+    /// Plans the next slice after one of `bytes` that was requested, answered and complete at these times.
+    fn adapt(&mut self, is_sparing: bool, bytes: u64, [asked, answered, ended]: [Instant; 3]) {
+        if ended - self.period_began > MINIMUM_PERIOD {
+            (self.minima, self.period_began) = ([Duration::MAX, self.minima[0]], ended);
+        }
+        self.minima[0] = self.minima[0].min(answered - asked);
+        let minimum = self.minima[0].min(self.minima[1]);
+        let (queued, busy) = (answered - asked - minimum, ended - asked - minimum);
+        // On a long route, TCP needs a few round trips to open its window.
+        let target = Duration::from_millis(if is_sparing { 15 } else { 60 }).max(2 * minimum);
+        let fitting = bytes as f64 * target.div_duration_f64(busy.max(Duration::from_micros(1)));
+        // A file's last slice may be too short to say anything.
+        if bytes == self.slice_bytes {
+            self.slice_bytes =
+                (fitting as u64).min(2 * bytes).clamp(SLICE_BYTES_MIN, SLICE_BYTES_MAX);
+        }
+        let pause = if is_sparing { 4 * busy } else { 4 * queued.saturating_sub(target) };
+        self.next_slice = ended + pause.min(PAUSE_MAX);
+    }
+}
+
+/// The rest of one file.
+struct Slices {
+    cluster: Arc<dyn NodeContext>,
+    client: BlobsClient<Channel>,
+    node: u64,
+    link: Arc<tokio::sync::Mutex<Link>>,
+    running: watch::Receiver<Vec<(ContentHash, Urgency)>>,
+    id: ContentHash,
+    offset: u64,
+    /// Whether a room was playing when the transfer began.
+    has_music: bool,
+}
+
+impl Blobs {
+    /// A file's bytes from `offset` on. It is as urgent as the most urgent [`Transfer`] of that file.
+    pub(super) async fn read_throttled(
+        &self,
+        from: &Neighbour,
+        id: ContentHash,
+        offset: u64,
+    ) -> Result<Chunks, SongError> {
+        let new = || Arc::new(Link::new(Instant::now()).into());
+        let link = lock(&self.throttle.links).entry(from.id).or_insert_with(new).clone();
+        let has_music = self.cluster.state().is_some_and(|state| {
+            let mut sounding = state.rooms().map(|(_, room)| room.at(state.last_stamp()));
+            sounding.any(|now| now.playing && now.entry.is_some())
+        });
+        let mut slices = Slices {
+            cluster: self.cluster.clone(),
+            client: self.peers.to(from).map_err(SongError::Relayed)?,
+            node: from.id,
+            link,
+            running: self.throttle.running.subscribe(),
+            id,
+            offset,
+            has_music,
+        };
+        let first = slices.take().await?;
+        let rest = stream::try_unfold(slices, |mut slices| async move {
+            let data = slices.take().await?;
+            Ok::<_, SongError>((!data.is_empty()).then_some((data, slices)))
+        });
+        Ok(stream::iter([Ok(first)]).chain(rest).boxed())
+    }
+}
+
+impl Slices {
+    async fn take(&mut self) -> Result<Bytes, SongError> {
+        let urgency = wait_for_turn(&mut self.running, self.id).await;
+        if urgency == Urgency::Now {
+            return Ok(self.read(SLICE_BYTES_MAX).await.map_err(SongError::Relayed)?.0);
+        }
+        let mut link = self.link.clone().lock_owned().await;
+        sleep_until(link.next_slice).await;
+        let asked = Instant::now();
+        let (data, answered) = self.read(link.slice_bytes).await.map_err(SongError::Relayed)?;
+        let is_sparing = urgency == Urgency::Later && self.has_music;
+        link.adapt(is_sparing, data.len() as u64, [asked, answered, Instant::now()]);
+        Ok(data)
+    }
+
+    /// Also returns when the response began.
+    async fn read(&mut self, length: u64) -> Result<(Bytes, Instant), Status> {
+        let silent = |_| Status::deadline_exceeded("the node does not answer");
+        let request = FetchRequest { id: self.id.to_wire(), offset: self.offset, length };
+        let request = signed(&*self.cluster, self.node, request)?;
+        let response =
+            timeout(STALL_TIMEOUT, self.client.read(request)).await.map_err(silent)??;
+        let (mut chunks, answered, mut data) = (response.into_inner(), Instant::now(), Vec::new());
+        while data.len() as u64 <= length
+            && let Some(chunk) =
+                timeout(STALL_TIMEOUT, chunks.message()).await.map_err(silent)??
+        {
+            data.extend_from_slice(&chunk.data);
+        }
+        self.offset += data.len() as u64;
+        Ok((data.into(), answered))
+    }
+}
+
+/// Waits for more urgent transfers, and returns how urgent the file is by then.
+async fn wait_for_turn(
+    running: &mut watch::Receiver<Vec<(ContentHash, Urgency)>>,
+    id: ContentHash,
+) -> Urgency {
+    let own = |all: &[(ContentHash, Urgency)]| {
+        all.iter().filter(|it| it.0 == id).map(|it| it.1).min().unwrap_or(Urgency::Later)
+    };
+    let is_first = running.wait_for(|all| all.iter().all(|other| other.1 >= own(all)));
+    drop(timeout(YIELD_MAX, is_first).await);
+    own(&running.borrow())
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    const MILLI: Duration = Duration::from_millis(1);
+
+    /// The share of a link's time that slices take, and the longest slice. Others add `queued` to all round trips but the first.
+    fn load(is_sparing: bool, mbit: f64, queued: Duration) -> (f64, Duration) {
+        let began = Instant::now();
+        let (mut link, mut slices) = (Link::new(began), Vec::new());
+        while link.next_slice - began < MINIMUM_PERIOD {
+            let (asked, bytes) = (link.next_slice, link.slice_bytes);
+            let answered = asked + 2 * MILLI + queued * u32::from(!slices.is_empty());
+            let sending = Duration::from_secs_f64(bytes as f64 * 8e-6 / mbit);
+            link.adapt(is_sparing, bytes, [asked, answered, answered + sending]);
+            slices.push(sending);
+        }
+        let share = slices.iter().sum::<Duration>().div_duration_f64(link.next_slice - began);
+        (share, slices.into_iter().max().expect("a slice"))
+    }
+
+    #[test]
+    fn slices_keep_queues_short_at_any_rate() {
+        for mbit in [20.0, 100.0, 1000.0] {
+            let (share, longest) = load(true, mbit, Duration::ZERO);
+            assert!((0.15..0.21).contains(&share) && longest < 16 * MILLI, "{share} {longest:?}");
+            let (share, longest) = load(false, mbit, Duration::ZERO);
+            assert!(share > 0.9 && longest < 61 * MILLI, "{share} {longest:?}");
+        }
+    }
+
+    #[test]
+    fn copying_backs_off_when_round_trips_rise() {
+        assert!(load(true, 20.0, 40 * MILLI).0 < 0.06);
+        assert!(load(false, 20.0, 100 * MILLI).0 < 0.06);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_copy_waits_for_a_requested_song_unless_it_is_that_song() {
+        let (throttle, copy, song) =
+            (Throttle::default(), ContentHash([1; 32]), ContentHash([2; 32]));
+        let turn = || wait_for_turn(&mut throttle.running.subscribe(), copy).now_or_never();
+        let _copying = throttle.begin(copy, Urgency::Later);
+        let requested = throttle.begin(song, Urgency::Now);
+        assert_eq!(turn(), None);
+        let hurried = throttle.begin(copy, Urgency::Now);
+        assert_eq!(turn(), Some(Urgency::Now));
+        drop((requested, hurried));
+        assert_eq!(turn(), Some(Urgency::Later));
+    }
+}
