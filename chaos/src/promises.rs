@@ -17,6 +17,7 @@
 //! | a healthy majority gets on, and in the end all are equal | [`mod@progress`] |
 //! | nodes come back | [`mod@standing`] |
 //! | every place votes again | [`mod@voting`] |
+//! | queued songs are on a majority of the voters | `copies` |
 //! | songs that are kept can be fetched | [`mod@songs`] |
 //! | no item is lost, and no refill is doubled | `library` |
 //! | a room plays the same songs as the reference player | `play_order` |
@@ -32,6 +33,7 @@ pub mod acknowledged;
 pub mod agreement;
 pub mod all;
 pub mod backups;
+pub(crate) mod copies;
 pub mod freshness;
 pub mod hearing;
 pub mod impostors;

@@ -8,8 +8,9 @@ use super::replay::Replay;
 use super::sometimes::Counters;
 use super::verdict::Verdict;
 use super::{
-    acknowledged, agreement, backups, freshness, hearing, impostors, library, linearizable, logins,
-    order, play_order, playlists, progress, rules, shared_time, songs, standing, streams, voting,
+    acknowledged, agreement, backups, copies, freshness, hearing, impostors, library, linearizable,
+    logins, order, play_order, playlists, progress, rules, shared_time, songs, standing, streams,
+    voting,
 };
 use crate::history::History;
 
@@ -81,6 +82,7 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     if songs::is_told(history) {
         promises.push(Judgement { promise: "songs", verdict: songs::judge(history) });
     }
+    promises.extend(copies::judge(history).map(|verdict| Judgement { promise: "copies", verdict }));
     if backups::is_told(history) {
         promises.push(Judgement { promise: "backups", verdict: backups::judge(history, &replay) });
     }

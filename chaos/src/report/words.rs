@@ -20,6 +20,10 @@ pub(super) fn promise(name: &str) -> (String, &'static str) {
             "Each room is linearizable",
             "A search that does not trust the log's order finds one that explains all replies and reads.",
         ),
+        "copies" => (
+            "Queued songs are on a majority",
+            "A song is on a majority of each set of voters when it is queued, and when the voters change.",
+        ),
         "songs" => (
             "Songs are kept",
             "Every song that was acknowledged can be fetched whole from every node in the end.",
@@ -78,6 +82,7 @@ pub(super) fn judged(name: &str) -> &'static str {
         "freshness" => "listener samples checked",
         "progress" => "waits and comparisons checked",
         "voting" => "end of a run checked",
+        "copies" => "log entries checked against the disks",
         "songs" => "fetched songs checked",
         "backups" => "restored clusters checked",
         "logins" => "login steps checked",

@@ -19,6 +19,7 @@ use jam_proto::shard::Shard;
 use jam_world::Clock;
 
 use super::Pace;
+use super::census::Census;
 use super::machine::Machine;
 use super::music_folder;
 use super::plan::{Plan, node_name};
@@ -26,6 +27,7 @@ use crate::harness::certificates::{CLUSTER, Certificates, Flaw};
 use crate::history::recorder::HistoryRecorder;
 use crate::history::seed::Stream;
 use crate::history::{Digest, Entry, Hex, Stop, TimeSample, What};
+use crate::promises::copies;
 use crate::promises::sometimes::LOG_RESUMED;
 use crate::workload::Orders;
 
@@ -73,6 +75,7 @@ pub struct SimNode {
     given_up: Arc<AtomicU32>,
     /// What was applied last, and what came of it.
     state: Arc<Mutex<Option<(u64, Shard)>>>,
+    census: Option<Arc<Census>>,
 }
 
 impl SimNode {
@@ -104,14 +107,20 @@ impl SimNode {
             node: Arc::new(AtomicU64::new(place)),
             given_up: Arc::default(),
             state: Arc::default(),
+            census: None,
         };
         empty.prepare()?;
         Ok(empty)
     }
 
+    pub(super) fn with_census(self, census: Arc<Census>) -> Self {
+        Self { census: Some(census), ..self }
+    }
+
     /// Its disk is lost, and it gets another one. No process may be running.
     pub fn wipe(&self) -> anyhow::Result<()> {
         self.machine.disk().wipe();
+        self.census.iter().for_each(|census| census.note_wipe(&self.machine));
         self.prepare()
     }
 
@@ -329,6 +338,9 @@ impl Eyes {
 impl ApplyObserver for Eyes {
     fn joined(&self, node: u64) {
         self.sim_node.node.store(node, Ordering::Relaxed);
+        if let Some(census) = &self.sim_node.census {
+            census.add(node, self.sim_node.machine.clone(), self.sim_node.data());
+        }
         self.sim_node.recorder.note(What::Started { node, life: self.life });
     }
 
@@ -336,6 +348,9 @@ impl ApplyObserver for Eyes {
         let (node, life) = (self.sim_node.id(), self.life);
         let (term, index) = (entry.term, entry.index);
         *self.sim_node.lock_state() = Some((index, state.clone()));
+        if let Some(count) = self.sim_node.census.as_ref().and_then(|it| it.count(entry, state)) {
+            self.sim_node.recorder.note_as(copies::TOPIC, &count);
+        }
         let entry = match &entry.payload {
             Payload::Blank => Entry::Blank,
             Payload::Members(text) => Entry::Membership(text.clone()),

@@ -11,6 +11,7 @@ use futures_util::future::{join, join_all};
 use jam_proto::ids::RoomCode;
 
 use super::backups::{Backups, SPARE};
+use super::census::Census;
 use super::director::Director;
 use super::hosts::SimHosts;
 use super::machine::Machine;
@@ -99,11 +100,12 @@ fn populate(
     // By the time that the clocks show which are right.
     let certificates = plan.tls.then(|| Certificates::new(SystemTime::now())).transpose();
     let certificates = certificates.context("can't make certificates")?.map(Arc::new);
+    let census = Arc::<Census>::default();
     let sim_node = |place| {
         let machine = wire(&node_name(place));
         let (recorder, orders) = (recorder.clone(), orders.clone());
         let empty = SimNode::new(place, machine, recorder, orders, plan, certificates.clone());
-        Ok((place, empty?))
+        Ok((place, empty?.with_census(census.clone())))
     };
     let sim_nodes: BTreeMap<_, _> =
         (1..=plan.members()).map(sim_node).collect::<anyhow::Result<_>>()?;

@@ -41,3 +41,12 @@ fn disks_come_back() {
     assert!(said.contains("a stalled log went on without a restart"), "{said}");
     assert!(!said.contains("a node stopped by itself"), "{said}");
 }
+
+#[test]
+fn new_machines_vote_before_they_hold_the_library() {
+    let mut sim = Command::new(env!("CARGO_BIN_EXE_jam-chaos"));
+    let ran = sim.args(["sim", "--growth", "--seeds", "1"]).output().expect("it runs");
+    let said = String::from_utf8_lossy(&ran.stdout);
+    assert!(ran.status.success(), "{said}\n{}", String::from_utf8_lossy(&ran.stderr));
+    assert!(said.contains("songs deferred"), "{said}");
+}
