@@ -27,11 +27,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import generated
+from altered_queries import Query, query_sets
 from library_servers import Jam, Meilisearch, Mpd, Song, running
 
 SYSTEMS = ("Jam", "mpd", "Meilisearch")
-# The words, and the title and artist of each right answer.
-Query = tuple[str, set[tuple[str, str]]]
 # By row and system, one value for each run.
 Figures = dict[str, dict[str, list[float]]]
 
@@ -44,6 +43,7 @@ class Column:
     system: str
     size: int
     queries: list[Query] = field(default_factory=list)
+    altered: dict[str, list[Query]] = field(default_factory=dict)
 
     def add(self, what: str, value: float) -> None:
         self.figures.setdefault(f"{self.size:,} | {what}", {}).setdefault(self.system, []).append(value)
@@ -60,11 +60,7 @@ class Column:
             raise SystemExit(f"library: {self.system} indexed {indexed} of {self.size} songs")
 
     def searches(self, search: Callable[[str], list[Song]]) -> None:
-        right = 0
-        for words, answers in self.queries:
-            songs = [row for row in search(words)[:1] if row.get("type", "song") == "song"]
-            right += any((song["title"], song["artist"]) in answers for song in songs)
-        self.add(f"right song first, % of {len(self.queries)}", 100 * right / len(self.queries))
+        self.add(f"right song first, % of {len(self.queries)}", percent_right(search, self.queries))
         whole = [words for words, _ in self.queries]
         begun = [words[: 1 + number % 8] for number, words in enumerate(whole)]
         for name, texts in ("search", whole), ("search for the first 1 to 8 letters", begun):
@@ -75,6 +71,18 @@ class Column:
                 took_ms.append((time.monotonic() - began) * 1000)
             for percent in 50, 99:
                 self.add(f"{name}, p{percent}, ms", sorted(took_ms)[len(took_ms) * percent // 100])
+
+    def altered_searches(self, search: Callable[[str], list[Song]]) -> None:
+        for name, queries in self.altered.items():
+            self.add(f"right song first: {name}, % of {len(queries)}", percent_right(search, queries))
+
+
+def percent_right(search: Callable[[str], list[Song]], queries: list[Query]) -> float:
+    right = 0
+    for words, answers in queries:
+        songs = [row for row in search(words)[:1] if row.get("type", "song") == "song"]
+        right += any((song["title"], song["artist"]) in answers for song in songs)
+    return 100 * right / len(queries)
 
 
 @contextmanager
@@ -106,6 +114,7 @@ def measure_jam(column: Column, programs: Path, music: Path) -> None:
                 node.start(programs, [node], music)
                 node.wait(node.is_ready)
             node.wait(lambda: len(node.search(words)) == len(found))
+        column.altered_searches(node.search)
 
 
 def measure_mpd(column: Column, music: Path) -> None:
@@ -130,6 +139,7 @@ def measure_meilisearch(column: Column, program: str, songs: list[Song], parent:
         server = Meilisearch(stack, folder / "meilisearch")
         server.start(program, documents)
         column.searches(server.search)
+        column.altered_searches(server.search)
 
 
 def measure_sound(column: Column, programs: Path, parent: Path) -> None:
@@ -209,7 +219,8 @@ def main() -> None:
     for size in options.sizes or [len(listed) or 28_000, 100_000]:
         songs = listed if data else generated.songs(size)
         queries = read_queries(data / "queries.tsv", songs[:size]) if data else generated.queries(songs)
-        jam, mpd, meilisearch = (Column(figures, system, size, queries) for system in SYSTEMS)
+        altered = query_sets(songs[:size])
+        jam, mpd, meilisearch = (Column(figures, system, size, queries, altered) for system in SYSTEMS)
         with scratch(options.dir) as (_, folder):
             music = folder / "music"
             if data:
