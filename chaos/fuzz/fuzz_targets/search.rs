@@ -3,7 +3,7 @@
 
 use jam_proto::library::Selection;
 use jam_proto::order::RowId;
-use jam_search::{Document, Id, Index, Query};
+use jam_search::{Closeness, Document, Id, Index, Options, Query, Rule};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|texts: [&str; 4]| {
@@ -15,8 +15,14 @@ fuzz_target!(|texts: [&str; 4]| {
         assert_eq!(RowId::parse(&row.to_string()), Some(row));
     }
     let (mut index, id) = (Index::default(), Id { kind: 0, key: 1 });
+    let mut rule = Rule::default();
+    rule.close_bias = Some(u8::MAX);
+    let rules = [Some(rule)];
+    let mut loose = Options::new(&rules, 10);
+    loose.closeness = Closeness::Loose;
     for query in [Query::new(typed), Query::lenient(typed), Query::new(title)] {
-        index.put(id, &Document { title, artist, album, class: 0 });
+        index.put_with_keywords(id, &Document { title, artist, album, class: 0 }, album);
+        assert!(index.search_with(&query, loose).total <= 1);
         assert!(index.search(&query, &[Some(0)], 10).total <= 1);
         assert_eq!(index.search(&query, &[None], 10).total, 0);
         index.remove(id);

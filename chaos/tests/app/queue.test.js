@@ -122,6 +122,12 @@ step('other views play on in the order that they show', async () => {
   }
 });
 
+step('a search marks close matches', async () => {
+  await ann.go(`/search?q=${encodeURIComponent(`${blue[1]} (Official Video)`)}`);
+  await begins(ann, [blue[1]], '#found');
+  await ann.says('#found .song-row', 'Close match');
+});
+
 step('search results, likes and a playlist play as lists, and their names stay text', async () => {
   const { rows } = await ann.rpc('Catalog/Search', { words: 'okonde', type: 'song' });
   await ann.go('/search?q=okonde&type=song');

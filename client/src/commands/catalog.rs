@@ -11,6 +11,7 @@ use crate::cli::Options;
 use crate::cli::target::Target;
 use crate::error::Failure;
 use crate::net::connection::{ClusterConnection, NodeClient, Signed};
+use crate::print::output::Output;
 use crate::print::{rows, text};
 
 /// The most that a node returns at once.
@@ -27,6 +28,8 @@ pub(super) struct Catalog {
     pub room: String,
     user: String,
     deadline: Duration,
+    /// `None`: nobody would see what a guess has found.
+    terminal: Option<Output>,
 }
 
 impl Catalog {
@@ -49,10 +52,11 @@ impl Catalog {
         room: String,
     ) -> Result<Self, Failure> {
         cluster.allow_slow_answers();
-        Ok(Self { cluster, room, user: options.user()?, deadline: options.deadline })
+        let terminal = (options.may_guess() && !options.quiet).then(|| options.output());
+        Ok(Self { cluster, room, user: options.user()?, deadline: options.deadline, terminal })
     }
 
-    /// An empty `kind` stands for all.
+    /// Full matches. An empty `kind` stands for songs, albums, artists and playlists.
     pub async fn search(
         &mut self,
         words: &str,
@@ -60,8 +64,26 @@ impl Catalog {
         offset: u32,
         limit: u32,
     ) -> Result<Listing, Failure> {
-        let (words, room, user) = (words.to_owned(), self.room.clone(), self.user.clone());
-        let request = SearchRequest { words, r#type: kind.to_owned(), room, offset, limit, user };
+        let (words, r#type) = (words.to_owned(), kind.to_owned());
+        self.find(SearchRequest { words, r#type, offset, limit, ..Default::default() }).await
+    }
+
+    /// Full matches, and then close ones. An empty `kind` also stands for the types `also`.
+    pub async fn search_widely(
+        &mut self,
+        words: &str,
+        (kind, also): (&str, &[&str]),
+        offset: u32,
+        limit: u32,
+    ) -> Result<Listing, Failure> {
+        let also = also.iter().filter(|_| kind.is_empty()).map(|it| (*it).to_owned()).collect();
+        let (words, r#type, close) = (words.to_owned(), kind.to_owned(), Some(true));
+        self.find(SearchRequest { words, r#type, offset, limit, also, close, ..Default::default() })
+            .await
+    }
+
+    async fn find(&mut self, request: SearchRequest) -> Result<Listing, Failure> {
+        let request = SearchRequest { room: self.room.clone(), user: self.user.clone(), ..request };
         self.cluster.extend(self.deadline);
         self.cluster
             .ask("the search", async |node, _| client(&node).search(request.clone()).await)
@@ -82,8 +104,23 @@ impl Catalog {
     }
 
     pub async fn best_match(&mut self, words: &str, kind: &str) -> Result<Row, Failure> {
-        let best = self.search(words, kind, 0, 1).await?.rows.pop();
-        best.ok_or_else(|| unknown(kind, "matches", words))
+        let best = self.search_widely(words, (kind, &["genre"]), 0, 1).await?.rows.pop();
+        self.accept(best.ok_or_else(|| unknown(kind, "matches", words))?, words)
+    }
+
+    /// A close match is a guess, so it is announced at a terminal and refused in a script.
+    pub fn accept(&self, row: Row, words: &str) -> Result<Row, Failure> {
+        if row.close {
+            let (words, name, id) = (text::clean(words), rows::name(&row), text::clean(&row.id));
+            let Some(terminal) = self.terminal else {
+                let message = format!(
+                    "nothing in the library matches all of '{words}'; for the close match {name}, give its id {id}"
+                );
+                return Err(Failure::refused(ErrorCode::ItemUnknown, message));
+            };
+            terminal.remark(&format!("close match for '{words}': {name}"));
+        }
+        Ok(row)
     }
 
     /// For what can't be undone: an id, or the whole name of exactly one row.
@@ -109,12 +146,17 @@ impl Catalog {
     }
 
     async fn get(&mut self, id: &str) -> Result<Row, Failure> {
-        let request = GetRequest { ids: vec![id.to_owned()], room: self.room.clone() };
+        self.rows(vec![id.to_owned()]).await?.pop().ok_or_else(|| unknown("", "has the id", id))
+    }
+
+    /// The rows of those ids that the caller sees.
+    pub async fn rows(&mut self, ids: Vec<String>) -> Result<Vec<Row>, Failure> {
+        let request = GetRequest { ids, room: self.room.clone() };
         self.cluster.extend(self.deadline);
         let asking = self
             .cluster
             .ask("the lookup", async |node, _| client(&node).get(request.clone()).await);
-        asking.await?.rows.pop().ok_or_else(|| unknown("", "has the id", id))
+        Ok(asking.await?.rows)
     }
 }
 

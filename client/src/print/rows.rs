@@ -34,11 +34,19 @@ pub(crate) fn name(row: &Row) -> String {
     text::song(&row.title, &row.artist)
 }
 
-/// The album of a song, or what a group consists of.
+/// The album of a song, or what a group consists of. A close match says so first.
 pub(crate) fn detail(row: &Row) -> String {
+    match contents(row) {
+        contents if row.close => format!("(close match) {contents}").trim_end().to_owned(),
+        contents => contents,
+    }
+}
+
+fn contents(row: &Row) -> String {
     let songs = text::count(row.songs as usize, "song");
     text::clean(&match (row.r#type.as_str(), row.date.get(..4)) {
         ("song" | "person", _) => row.album.clone(),
+        ("podcast", _) => format!("podcast, {}", text::count(row.songs as usize, "episode")),
         (_, Some(year)) => format!("{year}, {songs}"),
         _ if row.albums > 0 => format!("{}, {songs}", text::count(row.albums as usize, "album")),
         _ => songs,

@@ -1,30 +1,49 @@
-//! The sorted words of an index, each with its sorted postings.
+//! The words of an index in a trie, each with its sorted postings.
+//!
+//! An automaton rejects thousands of prefixes for each typed word. A trie skips each in one step, where a sorted map has to seek.
 
-use std::collections::{BTreeMap, btree_map};
-use std::ops::Bound;
+use std::iter::successors;
 
 use levenshtein_automata::{DFA, Distance, SINK_STATE};
 
 use crate::posting::Posting;
 
-#[derive(Default)]
-pub(crate) struct Dictionary(BTreeMap<Box<[u8]>, Vec<Posting>>);
+/// No node is linked to the root, so as a link this means "none".
+const ROOT: u32 = 0;
+
+pub(crate) struct Dictionary {
+    nodes: Vec<Node>,
+    /// The first list is empty, for nodes at which no word ends.
+    lists: Vec<Vec<Posting>>,
+}
+
+/// Siblings are linked in the order of their bytes.
+#[derive(Clone, Copy, Default)]
+struct Node {
+    byte: u8,
+    child: u32,
+    sibling: u32,
+    list: u32,
+}
 
 /// A word that is a few edits from the one that was typed.
 pub(crate) struct Similar<'a> {
-    pub word: &'a [u8],
+    pub word: Vec<u8>,
     pub postings: &'a [Posting],
     pub edits: u8,
     /// The edits lead to its beginning only.
     pub is_prefix: bool,
 }
 
+impl Default for Dictionary {
+    fn default() -> Self {
+        Self { nodes: vec![Node::default()], lists: vec![Vec::new()] }
+    }
+}
+
 impl Dictionary {
     pub fn add(&mut self, word: &str, posting: Posting) {
-        let Some(postings) = self.0.get_mut(word.as_bytes()) else {
-            self.0.insert(word.as_bytes().into(), vec![posting]);
-            return;
-        };
+        let postings = self.list_mut(word.as_bytes());
         if postings.last() < Some(&posting) {
             postings.push(posting);
         } else if let Err(at) = postings.binary_search(&posting) {
@@ -32,56 +51,116 @@ impl Dictionary {
         }
     }
 
+    /// Rebuilds the trie, which frees the nodes of words that no longer occur.
     pub fn retain(&mut self, keep: impl Fn(&Posting) -> bool) {
-        self.0.retain(|_, postings| {
-            postings.retain(&keep);
-            !postings.is_empty()
-        });
+        let old = std::mem::take(self);
+        old.walk(
+            &[],
+            (),
+            |(), _| Some(()),
+            |(), word, postings| {
+                let kept: Vec<_> = postings.iter().copied().filter(&keep).collect();
+                if !kept.is_empty() {
+                    *self.list_mut(word) = kept;
+                }
+            },
+        );
     }
 
     pub fn exact(&self, word: &str) -> &[Posting] {
-        self.0.get(word.as_bytes()).map_or(&[], Vec::as_slice)
+        self.find(word.as_bytes()).map_or(&[], |node| &self.lists[node.list as usize])
     }
 
     /// The longer words that begin with `prefix`.
     pub fn completions(&self, prefix: &str) -> Vec<&[Posting]> {
-        let prefix = prefix.as_bytes();
-        let words =
-            self.after(Bound::Excluded(prefix)).take_while(|(word, _)| word.starts_with(prefix));
-        words.map(|(_, postings)| &postings[..]).collect()
-    }
-
-    /// The words that begin with `start` and that the automaton accepts; with `by_prefix`, also those whose beginning it accepts.
-    pub fn similar(&self, automaton: &DFA, start: &[u8], by_prefix: bool) -> Vec<Similar<'_>> {
-        let (mut found, mut bound) = (Vec::new(), Vec::new());
-        let mut words = self.after(Bound::Included(start));
-        while let Some((word, postings)) = words.next().filter(|(word, _)| word.starts_with(start))
-        {
-            let (mut state, mut read, mut best) = (automaton.initial_state(), 0, None);
-            while read < word.len() && state != SINK_STATE {
-                state = automaton.transition(state, word[read]);
-                read += 1;
-                let is_prefix = read < word.len();
-                if (by_prefix || !is_prefix)
-                    && let Distance::Exact(edits) = automaton.distance(state)
-                    && best.is_none_or(|best| (edits, is_prefix) < best)
-                {
-                    best = Some((edits, is_prefix));
-                }
-            }
-            if let Some((edits, is_prefix)) = best {
-                found.push(Similar { word, postings, edits, is_prefix });
-            } else if state == SINK_STATE {
-                // No word with this beginning can match. UTF-8 has no byte 0xff, so the bound is after all of them.
-                word[..read].clone_into(&mut bound);
-                bound.push(0xff);
-                words = self.after(Bound::Excluded(&bound[..]));
-            }
-        }
+        let mut found = Vec::new();
+        self.walk(prefix.as_bytes(), (), |(), _| Some(()), |(), _, postings| found.push(postings));
         found
     }
 
-    fn after(&self, bound: Bound<&[u8]>) -> btree_map::Range<'_, Box<[u8]>, Vec<Posting>> {
-        self.0.range::<[u8], _>((bound, Bound::Unbounded))
+    /// The words that continue `start` and that the automaton accepts; with `by_prefix`, also those whose beginning it accepts.
+    pub fn similar(&self, automaton: &DFA, start: &[u8], by_prefix: bool) -> Vec<Similar<'_>> {
+        const REJECTED: u8 = u8::MAX;
+        let edits_at = |state| match automaton.distance(state) {
+            Distance::Exact(edits) => edits,
+            Distance::AtLeast(_) => REJECTED,
+        };
+        let step = |(state, prefix_edits): (u32, u8), byte| {
+            let prefix_edits = if by_prefix { prefix_edits.min(edits_at(state)) } else { REJECTED };
+            let state = automaton.transition(state, byte);
+            (state != SINK_STATE || prefix_edits != REJECTED).then_some((state, prefix_edits))
+        };
+        let (initial, mut found) = ((automaton.initial_state(), REJECTED), Vec::new());
+        let Some(state) = start.iter().copied().try_fold(initial, step) else { return found };
+        self.walk(start, state, step, |(state, prefix_edits), word, postings| {
+            let (edits, is_prefix) = (edits_at(state), false).min((prefix_edits, true));
+            if edits != REJECTED {
+                found.push(Similar { word: word.to_vec(), postings, edits, is_prefix });
+            }
+        });
+        found
+    }
+
+    /// Visits the words that continue `start`, in order. `step` derives the state after a byte, or skips all words with that prefix.
+    fn walk<'a, State: Copy>(
+        &'a self,
+        start: &[u8],
+        mut state: State,
+        step: impl Fn(State, u8) -> Option<State>,
+        mut visit: impl FnMut(State, &[u8], &'a [Posting]),
+    ) {
+        let (nodes, mut word, mut above) = (&self.nodes[..], start.to_vec(), Vec::new());
+        let mut next = self.find(start).map_or(ROOT, |node| node.child);
+        loop {
+            while next != ROOT {
+                let node = nodes[next as usize];
+                next = node.sibling;
+                let Some(deeper) = step(state, node.byte) else { continue };
+                above.push((next, state));
+                word.push(node.byte);
+                (next, state) = (node.child, deeper);
+                if node.list != 0 {
+                    visit(state, &word, &self.lists[node.list as usize]);
+                }
+            }
+            let Some(resumed) = above.pop() else { return };
+            (next, state) = resumed;
+            word.pop();
+        }
+    }
+
+    fn find(&self, word: &[u8]) -> Option<Node> {
+        let linked = |link: u32| (link != ROOT).then(|| self.nodes[link as usize]);
+        word.iter().try_fold(self.nodes[ROOT as usize], |parent, byte| {
+            successors(linked(parent.child), |it| linked(it.sibling)).find(|it| it.byte == *byte)
+        })
+    }
+
+    fn list_mut(&mut self, word: &[u8]) -> &mut Vec<Posting> {
+        let node = word.iter().fold(ROOT, |parent, byte| self.child_or_insert(parent, *byte));
+        let list = &mut self.nodes[node as usize].list;
+        if *list == 0 {
+            *list = self.lists.len() as u32;
+            self.lists.push(Vec::new());
+        }
+        &mut self.lists[*list as usize]
+    }
+
+    fn child_or_insert(&mut self, parent: u32, byte: u8) -> u32 {
+        let nodes = &mut self.nodes[..];
+        let (mut before, mut next) = (None, nodes[parent as usize].child);
+        while next != ROOT && nodes[next as usize].byte < byte {
+            (before, next) = (Some(next), nodes[next as usize].sibling);
+        }
+        if next != ROOT && nodes[next as usize].byte == byte {
+            return next;
+        }
+        let new = nodes.len() as u32;
+        match before {
+            Some(before) => nodes[before as usize].sibling = new,
+            None => nodes[parent as usize].child = new,
+        }
+        self.nodes.push(Node { byte, sibling: next, ..Node::default() });
+        new
     }
 }

@@ -1,13 +1,16 @@
 //! The documents of an index, and the search through them.
 
-use std::collections::{BTreeMap, BinaryHeap};
+mod search;
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use self::search::Search;
+pub use self::search::{Options, Rule};
 use crate::dictionary::Dictionary;
 use crate::fold::{is_letter, plain};
 use crate::posting::{Field, SLOTS_MAX};
 use crate::query::Query;
-use crate::rank::{Reading, Score};
-use crate::slots::Slots;
 use crate::words::Words;
 
 /// Further words of a field are not indexed.
@@ -40,10 +43,20 @@ pub struct Document<'a> {
 /// A document that matches. Better hits sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Hit {
+    is_close: bool,
     cost: u16,
+    preference: Reverse<u64>,
+    untyped: u8,
     title_bytes: u16,
     /// Which document.
     pub id: Id,
+}
+
+impl Hit {
+    /// Whether it lacks a typed word, or writes a number differently. Such hits sort after all others.
+    pub fn is_close(&self) -> bool {
+        self.is_close
+    }
 }
 
 /// The result of a search.
@@ -59,6 +72,7 @@ pub struct Found {
 #[derive(Default)]
 pub struct Index {
     dictionary: Dictionary,
+    keywords: Dictionary,
     /// By slot.
     entries: Vec<Entry>,
     /// By kind and key.
@@ -75,17 +89,35 @@ struct Entry {
     key: u64,
     kind: u8,
     class: u32,
-    /// As in [`Score`].
+    /// As in [`crate::rank::Score`].
     names: u32,
     title_bytes: u16,
+}
+
+impl Entry {
+    fn id(&self) -> Id {
+        Id { kind: self.kind, key: self.key }
+    }
 }
 
 impl Index {
     /// Adds or replaces a document. An index that has 16 million ignores further ones.
     pub fn put(&mut self, id: Id, document: &Document) {
+        self.put_with_keywords(id, document, "");
+    }
+
+    /// As [`Self::put`]. Keywords, such as genres, are shared by many documents, so they match only as whole words without typos.
+    pub fn put_with_keywords(&mut self, id: Id, document: &Document, keywords: &str) {
         self.remove(id);
         let Some(slot) = self.free_slot() else { return };
-        let names = self.add_field(slot, Field::TITLE, document.title)
+        let keywords = plain(keywords);
+        let Words { words, joined, .. } = Words::of(&keywords);
+        for word in words.into_iter().chain(joined.iter().map(|it| &*it.0)).take(FIELD_WORDS_MAX) {
+            self.keywords.add(word, Field::KEYWORDS.posting(slot, 0..1));
+        }
+        // An empty title counts as one word that nobody types.
+        let names = 1
+            | self.add_field(slot, Field::TITLE, document.title)
             | self.add_field(slot, Field::ARTIST, document.artist);
         self.add_field(slot, Field::ALBUM, document.album);
         let title_bytes = document.title.len().try_into().unwrap_or(u16::MAX);
@@ -104,7 +136,9 @@ impl Index {
         self.removed.push(slot);
         // A sweep visits all postings, so it waits until it frees a quarter of them.
         if self.removed.len() * 4 > self.entries.len() {
-            self.dictionary.retain(|posting| self.entries[posting.slot()].class != REMOVED);
+            for dictionary in [&mut self.dictionary, &mut self.keywords] {
+                dictionary.retain(|posting| self.entries[posting.slot()].class != REMOVED);
+            }
             self.free.append(&mut self.removed);
             self.free.sort_unstable_by(|one, other| other.cmp(one));
         }
@@ -113,48 +147,13 @@ impl Index {
     /// The best `limit` matches. `biases` has, by class, what is added to the cost of a document; a typo costs 100. Documents of a class
     /// without a bias are neither returned nor counted.
     pub fn search(&self, query: &Query, biases: &[Option<u8>], limit: usize) -> Found {
-        let readings = query.readings(&self.dictionary);
-        let words = || query.words.iter().zip(&readings);
-        let required = words().filter(|(word, _)| !word.is_optional).map(|(_, it)| self.having(it));
-        let Some(matching) = required.reduce(Slots::intersect) else { return Found::default() };
-        let mut scores = Vec::new();
-        let candidates = matching.number(|slot| {
-            let entry = &self.entries[slot];
-            let Some(Some(bias)) = biases.get(entry.class as usize) else { return false };
-            scores.push(Score::new(slot as u32, entry.names, *bias));
-            true
-        });
-        for (word, readings) in words() {
-            for reading in readings {
-                for posting in reading.postings.iter() {
-                    if let Some(number) = candidates.number_of(posting.slot()) {
-                        scores[number].offer(reading, posting.mask(), word.order_cost);
-                    }
-                }
-            }
-            scores.iter_mut().for_each(|score| score.end_word(word.is_optional));
-        }
-        Found { hits: self.best(&scores, limit), total: scores.len() }
+        let rule = |bias: &Option<u8>| bias.map(|bias| Rule { bias, ..Rule::default() });
+        self.search_with(query, Options::new(&Vec::from_iter(biases.iter().map(rule)), limit))
     }
 
-    fn having(&self, readings: &[Reading]) -> Slots {
-        let mut slots = Slots::new(self.entries.len());
-        readings.iter().for_each(|reading| slots.add(&reading.postings));
-        slots
-    }
-
-    fn best(&self, scores: &[Score], limit: usize) -> Vec<Hit> {
-        let mut best = BinaryHeap::new();
-        for score in scores {
-            let Entry { key, kind, title_bytes, .. } = self.entries[score.slot as usize];
-            let hit = Hit { cost: score.total(), title_bytes, id: Id { kind, key } };
-            if best.len() < limit {
-                best.push(hit);
-            } else if let Some(mut worst) = best.peek_mut().filter(|worst| hit < **worst) {
-                *worst = hit;
-            }
-        }
-        best.into_sorted_vec()
+    /// As [`Self::search`], with close matches and preferences.
+    pub fn search_with(&self, query: &Query, options: Options) -> Found {
+        if self.entries.is_empty() { Found::default() } else { Search::run(self, query, options) }
     }
 
     fn free_slot(&mut self) -> Option<u32> {
@@ -168,7 +167,7 @@ impl Index {
     /// Returns the positions that somebody has to type to give the whole name.
     fn add_field(&mut self, slot: u32, field: Field, text: &str) -> u32 {
         let plain = plain(text);
-        let Words { words, joined, suffix } = Words::of(&plain);
+        let Words { words, joined, suffix, .. } = Words::of(&plain);
         let mut name = 0;
         for (at, word) in words.into_iter().enumerate().take(FIELD_WORDS_MAX) {
             let posting = field.posting(slot, at..at + 1);

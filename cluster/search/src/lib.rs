@@ -2,7 +2,7 @@
 //!
 //! An [`Index`] maps each folded word to its positions in documents. A [`Query`] finds the documents that have all its words, and gives
 //! each a cost. The cost depends on that document alone, so the hits of several indexes can be merged, and hidden documents do not
-//! affect the order. There are no threads, clocks or random numbers.
+//! affect the order. On request, close matches follow: see [`Closeness`]. There are no threads, clocks or random numbers.
 //!
 //! ```
 //! use jam_search::{Document, Id, Index, Query};
@@ -13,9 +13,11 @@
 //! assert_eq!(found.hits[0].id, id);
 //! ```
 
+mod close;
 mod dictionary;
 mod fold;
 mod index;
+mod numbers;
 mod posting;
 mod query;
 mod rank;
@@ -24,6 +26,8 @@ mod slots;
 mod tests;
 mod words;
 
+pub use close::Closeness;
 pub use fold::fold;
-pub use index::{Document, Found, Hit, Id, Index};
+pub use index::{Document, Found, Hit, Id, Index, Options, Rule};
+pub use numbers::{decade, number};
 pub use query::Query;

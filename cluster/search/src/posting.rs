@@ -17,12 +17,28 @@ impl Field {
     pub const TITLE: Self = Self { first: 0, last: 15 };
     pub const ARTIST: Self = Self { first: 16, last: 23 };
     pub const ALBUM: Self = Self { first: 24, last: 31 };
+    pub const KEYWORDS: Self = Self { first: 31, last: 31 };
+    /// The positions at which a name begins.
+    pub const FIRST: u32 =
+        1 << Self::TITLE.first | 1 << Self::ARTIST.first | 1 << Self::ALBUM.first;
     /// The positions that may have several words.
     pub const SHARED: u32 = 1 << Self::TITLE.last | 1 << Self::ARTIST.last | 1 << Self::ALBUM.last;
 
     /// A bit for each of its positions.
+    #[inline]
     pub const fn mask(self) -> u32 {
         ((2 << (self.last - self.first)) - 1) << self.first
+    }
+
+    /// The positions from the first of these to the end of its field.
+    #[inline]
+    pub fn rest_from(at: u32) -> u32 {
+        let field = match at {
+            _ if at & Self::TITLE.mask() != 0 => Self::TITLE,
+            _ if at & Self::ARTIST.mask() != 0 => Self::ARTIST,
+            _ => Self::ALBUM,
+        };
+        field.mask() & (at | at.wrapping_neg())
     }
 
     /// The posting of one or more words of this field.
@@ -49,9 +65,11 @@ impl Posting {
         ((2 << (self.0 & 7)) - 1) << (self.0 >> 3 & 31)
     }
 
-    /// The two words as one, if one of the sorted postings comes right after this one.
+    /// Both as one word, if one of the sorted postings comes right after this one.
     pub fn followed_by(self, others: &[Self]) -> Option<Self> {
-        let has_next = self.0 & 7 == 0 && self.mask() & Field::SHARED == 0;
-        (has_next && others.binary_search(&Self(self.0 + 8)).is_ok()).then(|| Self(self.0 + 1))
+        let span = (self.0 & 7) + 1;
+        let has_next = span < SPAN_MAX && self.mask() & Field::SHARED == 0;
+        (has_next && others.binary_search(&Self((self.0 & !7) + 8 * span)).is_ok())
+            .then(|| Self(self.0 + 1))
     }
 }

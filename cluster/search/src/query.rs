@@ -7,6 +7,8 @@ use levenshtein_automata::{DFA, LevenshteinAutomatonBuilder};
 
 use crate::dictionary::Dictionary;
 use crate::fold::{is_letter, plain};
+use crate::numbers::alternatives;
+use crate::posting::Posting;
 use crate::rank::{Reading, cost};
 use crate::words::{Words, is_unspaced};
 
@@ -18,6 +20,9 @@ const TYPO_LETTERS_MAX: usize = 24;
 const JOINED_MAX: usize = 4;
 /// People add these to names that lack them.
 const FILLERS: [&str; 6] = ["and", "by", "feat", "featuring", "ft", "the"];
+
+/// Of a word in a close match, by its bytes.
+const WEIGHTS: [u16; 6] = [100, 115, 140, 170, 190, 210];
 
 /// For one edit and for two. Swapping two neighbours is one.
 static AUTOMATA: LazyLock<[LevenshteinAutomatonBuilder; 2]> =
@@ -34,6 +39,10 @@ pub(crate) struct Word {
     pub is_optional: bool,
     /// If it does not follow the word before it.
     pub order_cost: u16,
+    /// What its absence costs a close match.
+    pub weight: u16,
+    /// It is in brackets, or names a guest.
+    pub is_in_suffix: bool,
     one_edit: Option<DFA>,
     two_edits: Option<DFA>,
     /// It may have a typo and be incomplete as well.
@@ -53,7 +62,7 @@ impl Query {
 
     fn with_typos_from(text: &str, letters_min: usize) -> Self {
         let plain = plain(text);
-        let mut words = Words::of(&plain).words;
+        let Words { mut words, suffix, asides, .. } = Words::of(&plain);
         words.truncate(WORDS_MAX);
         let is_filler = |word: &&str| FILLERS.contains(word) || !word.starts_with(is_letter);
         let has_others = !words.iter().all(is_filler);
@@ -61,11 +70,17 @@ impl Query {
             let letters = text.chars().count();
             let automaton = |edits: usize| {
                 let fits = (letters_min * edits..=TYPO_LETTERS_MAX).contains(&letters);
-                (fits && text.contains(char::is_alphabetic))
+                (fits && text.contains(char::is_alphabetic) && !is_numeral(text))
                     .then(|| AUTOMATA[edits - 1].build_dfa(text))
             };
             let is_run = at > 0 && words[at - 1..=at].iter().all(|it| it.starts_with(is_unspaced));
+            let is_in_suffix = asides.iter().any(|aside| aside.contains(&at));
+            // A dash may be followed by a suffix or by the title.
+            let sixths =
+                if is_in_suffix { 1 } else { suffix.filter(|it| at >= *it).map_or(6, |_| 4) };
             Word {
+                weight: WEIGHTS[text.len().min(WEIGHTS.len()) - 1] * sixths / 6,
+                is_in_suffix,
                 text: (*text).to_owned(),
                 is_optional: has_others && is_filler(text),
                 order_cost: if is_run { cost::BROKEN_RUN } else { cost::OUT_OF_ORDER },
@@ -78,13 +93,18 @@ impl Query {
     }
 
     /// For each word, the ways in which it occurs.
-    pub(crate) fn readings<'a>(&self, dictionary: &'a Dictionary) -> Vec<Vec<Reading<'a>>> {
+    pub(crate) fn readings<'a>(
+        &self,
+        dictionary: &'a Dictionary,
+        keywords: &'a Dictionary,
+    ) -> Vec<Vec<Reading<'a>>> {
         let count = self.words.len();
         let words = self.words.iter().enumerate();
         let mut all: Vec<_> =
             words.map(|(at, word)| word.readings(dictionary, at + 1 == count)).collect();
         for first in 0..count {
             let mut joined = self.words[first].text.clone();
+            all[first].push(Reading::new(keywords.exact(&joined), cost::KEYWORD));
             for last in first + 1..count.min(first + JOINED_MAX) {
                 joined.push_str(&self.words[last].text);
                 let postings = dictionary.exact(&joined);
@@ -96,6 +116,39 @@ impl Query {
         }
         all
     }
+
+    /// Adds the other spellings of numbers to the readings. Returns whether any of them occurs.
+    pub(crate) fn add_numbers(&self, dictionary: &Dictionary, all: &mut [Vec<Reading>]) -> bool {
+        let mut has_any = false;
+        for first in 0..self.words.len() {
+            let mut joined = String::new();
+            for (last, word) in self.words.iter().enumerate().skip(first).take(JOINED_MAX) {
+                joined.push_str(&word.text);
+                let spellings = alternatives(&joined);
+                let postings: Vec<_> =
+                    spellings.iter().flat_map(|it| phrase(dictionary, it)).collect();
+                has_any |= !postings.is_empty();
+                for (nth, readings) in all[first..=last].iter_mut().enumerate() {
+                    let postings = Cow::Owned(postings.clone());
+                    readings.push(Reading { postings, cost: cost::NUMBER, continues: nth > 0 });
+                }
+            }
+        }
+        has_any
+    }
+}
+
+/// Such as `5th` and `80s`, which a typo would turn into another number.
+fn is_numeral(word: &str) -> bool {
+    let ending = word.trim_start_matches(|it: char| it.is_ascii_digit());
+    matches!(ending, "s" | "st" | "nd" | "rd" | "th")
+}
+
+/// Where these words occur in a row.
+fn phrase(dictionary: &Dictionary, words: &str) -> Vec<Posting> {
+    let mut lists = words.split(' ').map(|word| dictionary.exact(word));
+    let first = lists.next().unwrap_or_default().to_vec();
+    lists.fold(first, |left, right| left.iter().filter_map(|it| it.followed_by(right)).collect())
 }
 
 impl Word {

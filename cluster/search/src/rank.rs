@@ -18,6 +18,10 @@ pub(crate) mod cost {
     pub const ABBREVIATION: u16 = 80;
     /// A space too many or too few.
     pub const SPACING: u16 = 40;
+    /// A number that is written differently, in a close match.
+    pub const NUMBER: u16 = 15;
+    /// On top of [`IN_ALBUM`].
+    pub const KEYWORD: u16 = 1;
     /// The beginning of a word that is still being typed.
     pub const PREFIX: u16 = 22;
     /// Each word, by where it occurs.
@@ -54,23 +58,40 @@ impl<'a> Reading<'a> {
 pub(crate) struct Score {
     pub slot: u32,
     /// The words of the artist, and of the title without its suffix.
-    names: u32,
+    pub names: u32,
     total: u16,
     /// What the words so far have matched.
-    used: u32,
+    pub used: u32,
     /// All occurrences of the previous word, and of the current one.
-    previous: u32,
+    pub previous: u32,
     current: u32,
     /// The cheapest occurrence of the current word.
-    best: u32,
-    best_cost: u16,
+    pub best: u32,
+    pub best_cost: u16,
+    /// The positions after the previous word, in its field.
+    onward: u32,
+    /// Words that are not at one of those, and words with a typo.
+    jumps: u8,
+    typos: u8,
 }
 
 impl Score {
     #[inline]
     pub fn new(slot: u32, names: u32, bias: u8) -> Self {
         let (total, previous) = (bias.into(), u32::MAX);
-        Self { slot, names, total, used: 0, previous, current: 0, best: 0, best_cost: u16::MAX }
+        Self {
+            slot,
+            names,
+            total,
+            used: 0,
+            previous,
+            current: 0,
+            best: 0,
+            best_cost: u16::MAX,
+            onward: u32::MAX,
+            jumps: 0,
+            typos: 0,
+        }
     }
 
     /// Considers an occurrence of the current word.
@@ -102,9 +123,30 @@ impl Score {
         } else {
             self.total += self.best_cost;
             self.used |= self.best;
+            self.typos += u8::from(self.best_cost >= cost::EDIT);
+            self.jumps += u8::from(self.current & self.onward == 0);
+            self.onward = Field::rest_from(self.best);
             self.previous = self.current;
         }
         (self.current, self.best_cost) = (0, u16::MAX);
+    }
+
+    /// Ends a word that does not occur. It was typed in addition to the next word of the name, or in its place.
+    pub fn skip_word(&mut self) {
+        self.previous |= self.previous << 1;
+        (self.current, self.best_cost) = (0, u16::MAX);
+    }
+
+    /// Whether it has the words only by chance: scattered over its names, and some of them different. Among many documents, most short
+    /// words are one typo from another.
+    #[inline]
+    pub fn is_coincidence(&self) -> bool {
+        self.jumps >= 2 && self.typos > 0 && (self.typos > 1 || self.untyped_words() > 0)
+    }
+
+    /// Of the title.
+    pub fn untyped_words(&self) -> u8 {
+        (self.names & Field::TITLE.mask() & !self.used).count_ones() as u8
     }
 
     /// After the last word.
@@ -113,7 +155,6 @@ impl Score {
         let (title, artist) = (self.names & Field::TITLE.mask(), self.names & Field::ARTIST.mask());
         let untyped = title & !self.used;
         self.total
-            + untyped.count_ones() as u16
             + cost::PARTIAL_TITLE * u16::from(untyped != 0)
             + cost::LATE_IN_TITLE * u16::from(untyped & 1 != 0)
             + cost::NOT_IN_TITLE * u16::from(title & self.used == 0)

@@ -2,6 +2,7 @@
 
 use crate::posting::Posting;
 
+#[derive(Clone)]
 pub(crate) struct Slots(Vec<u64>);
 
 impl Slots {
@@ -11,9 +12,37 @@ impl Slots {
     }
 
     pub fn add(&mut self, postings: &[Posting]) {
+        let blocks = &mut self.0[..];
         for posting in postings {
-            self.0[posting.slot() / 64] |= 1 << (posting.slot() % 64);
+            blocks[posting.slot() / 64] |= 1 << (posting.slot() % 64);
         }
+    }
+
+    /// Adds only the postings that begin a title.
+    pub fn add_leading(&mut self, postings: &[Posting]) {
+        let blocks = &mut self.0[..];
+        for posting in postings {
+            blocks[posting.slot() / 64] |= u64::from(posting.mask() & 1) << (posting.slot() % 64);
+        }
+    }
+
+    pub fn insert(&mut self, slot: usize) {
+        self.0[slot / 64] |= 1 << (slot % 64);
+    }
+
+    #[inline]
+    pub fn contains(&self, slot: usize) -> bool {
+        self.0[slot / 64] & 1 << (slot % 64) != 0
+    }
+
+    pub fn union(mut self, other: &Self) -> Self {
+        self.0.iter_mut().zip(&other.0).for_each(|(own, other)| *own |= other);
+        self
+    }
+
+    pub fn without(mut self, other: &Self) -> Self {
+        self.0.iter_mut().zip(&other.0).for_each(|(own, other)| *own &= !other);
+        self
     }
 
     pub fn intersect(mut self, other: Self) -> Self {
@@ -22,9 +51,9 @@ impl Slots {
     }
 
     /// Visits the slots in order, and numbers those that `keep` accepts from 0 on.
-    pub fn number(self, mut keep: impl FnMut(usize) -> bool) -> Numbered {
+    pub fn number(&self, mut keep: impl FnMut(usize) -> bool) -> Numbered {
         let mut count = 0;
-        let blocks = self.0.into_iter().enumerate().map(|(block, mut bits)| {
+        let blocks = self.0.iter().copied().enumerate().map(|(block, mut bits)| {
             let (mut kept, before) = (0, count);
             while bits != 0 {
                 let bit = bits.trailing_zeros() as usize;
@@ -44,6 +73,10 @@ impl Slots {
 pub(crate) struct Numbered(Vec<(u64, usize)>);
 
 impl Numbered {
+    pub fn count(&self) -> usize {
+        self.0.last().map_or(0, |(bits, before)| before + bits.count_ones() as usize)
+    }
+
     #[inline]
     pub fn number_of(&self, slot: usize) -> Option<usize> {
         let ((bits, before), bit) = (self.0[slot / 64], 1 << (slot % 64));

@@ -1,3 +1,5 @@
+mod close;
+
 use std::collections::BTreeMap;
 
 use levenshtein_automata::{Distance, LevenshteinAutomatonBuilder};
@@ -125,6 +127,6 @@ proptest! {
             accepts(word) || by_prefix && word.char_indices().any(|(at, _)| accepts(&word[..at]))
         });
         let found = dictionary.similar(&automaton, &[], by_prefix);
-        prop_assert!(found.iter().map(|it| it.word).eq(expected.map(String::as_bytes)));
+        prop_assert!(found.iter().map(|it| &it.word[..]).eq(expected.map(String::as_bytes)));
     }
 }

@@ -15,12 +15,14 @@ pub(crate) struct Words<'a> {
     pub joined: Vec<(String, Range<usize>)>,
     /// Where an addition such as `(Live)` or `- Remastered` begins.
     pub suffix: Option<usize>,
+    /// The words in brackets or after `feat`. A dash ends them, since in a query the title may follow it.
+    pub asides: Vec<Range<usize>>,
 }
 
 impl<'a> Words<'a> {
     /// `plain` comes from [`crate::fold::plain`].
     pub fn of(plain: &'a str) -> Self {
-        let mut all = Self::default();
+        let (mut all, mut is_aside) = (Self::default(), false);
         for chunk in plain.split_whitespace() {
             let first = all.words.len();
             let begins_suffix =
@@ -30,6 +32,10 @@ impl<'a> Words<'a> {
             }
             parts(chunk).for_each(|part| all.push(part));
             let count = all.words.len() - first;
+            is_aside |=
+                first > 0 && (begins_suffix || matches!(chunk, "feat" | "ft" | "featuring"));
+            all.asides.extend(is_aside.then_some(first..first + count));
+            is_aside &= !chunk.ends_with([')', ']', '-', '–']);
             if count == 0 && !SEPARATORS.contains(&chunk) {
                 all.words.push(chunk);
             } else if (count > 1 || count == 1 && chunk.contains('$'))

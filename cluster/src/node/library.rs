@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use axum::Router;
 use jam_proto::limits::REQUEST_BYTES_MAX;
+use jam_proto::wire::v1::SearchRequest;
 use jam_proto::wire::v1::catalog_server::{Catalog, CatalogServer};
 use jam_proto::wire::v1::data_export_server::{DataExport, DataExportServer};
 use jam_proto::wire::v1::library_server::{Library, LibraryServer};
 use jam_proto::wire::v1::order_server::{Order, OrderServer};
 use tokio::task::JoinSet;
+use tonic::Request;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
@@ -19,7 +21,7 @@ use crate::api::export::ExportService;
 use crate::api::library::LibraryService;
 use crate::api::rooms::RoomsService;
 use crate::api::sources::SourcesService;
-use crate::library::budget::KeepBudget;
+use crate::library::budget::Copies;
 use crate::library::catalog::CatalogService;
 use crate::library::changes::Changes;
 use crate::library::order::OrderService;
@@ -74,7 +76,10 @@ impl LibraryRoutes {
         let catalog = CatalogService::new(changes.clone());
         tasks.spawn(catalog.clone().follow());
         let json = JsonRoutes::new("Catalog", &catalog)
-            .with("Search", |s, r| s.search(r))
+            .with("Search", |s, mut r: Request<SearchRequest>| {
+                r.get_mut().close.get_or_insert(true);
+                s.search(r)
+            })
             .with("List", |s, r| s.list(r))
             .with("Get", |s, r| s.get(r));
         self.http.push(json.router);
@@ -113,7 +118,8 @@ impl Parts {
         self.open_radio(joined, &queueing.changes, &recommender, &mut routes, tasks);
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));
         tasks.spawn(self.leader(joined.group).repeat(FillOrders::new(queueing.clone())));
-        tasks.spawn(self.leader(joined.group).repeat(KeepBudget::new(queueing.clone())));
+        let (blobs, leader) = (joined.blobs.clone(), self.leader(joined.group));
+        tasks.spawn(Copies { queueing: queueing.clone(), blobs, leader }.run());
         let Queueing { changes, sources, .. } = queueing.clone();
         routes.add_export(Arc::new(ExportService {
             changes: changes.clone(),

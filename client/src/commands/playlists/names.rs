@@ -69,7 +69,7 @@ impl Service<'_> {
             // A playlist is often named after one of its songs, so it is added by id only.
             let found = self
                 .catalog
-                .search(&phrase, "", 0, 20)
+                .search_widely(&phrase, ("", &["genre"]), 0, 20)
                 .await?
                 .rows
                 .into_iter()
@@ -79,6 +79,7 @@ impl Service<'_> {
                     "no song, album or artist matches '{phrase}'; look for it with `jam search`, and name a playlist by its id"
                 ))
             })?;
+            let row = self.catalog.accept(row, &phrase)?;
             self.output.remark(&format!(
                 "found the {} {}",
                 text::clean(&row.r#type),

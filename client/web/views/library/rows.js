@@ -18,7 +18,7 @@ import { likeButton } from './likes.js';
 const UNAVAILABLE = { offline: 'Its folder is offline', missing: 'Missing', restricted: 'You have no access' };
 
 /** @param {{type: string, id: string}} row */
-export const pathOf = ({ type, id }) => `/${type}/${encodeURIComponent(id)}`;
+export const pathOf = ({ type, id }) => `/${type === 'podcast' ? 'podcasts' : type}/${encodeURIComponent(id)}`;
 
 /** @param {MouseEvent} event @param {Row} row @param {{items?: MenuItem[], queueing?: MenuItem[]}} [options] */
 export function openMenu(event, row, options) {
@@ -41,7 +41,7 @@ export function songRow(song, { within, from, number, detail, items } = {}) {
   const [problem, title] = [UNAVAILABLE[song.state ?? ''], song.title || 'Unavailable song'];
   const [answer, names] = [
     h('span', { className: 'answer', ariaLive: 'polite' }),
-    lines(title, problem, song.explicit && 'Explicit', song.artist, detail),
+    lines(title, problem, song.close && 'Close match', song.explicit && 'Explicit', song.artist, detail),
   ];
   names.lastChild?.before(answer);
   const say = (/** @type {string} */ text) => {
@@ -98,8 +98,13 @@ export const itemRow = (row, among) =>
     : h(
         'li',
         'row',
-        link(pathOf(row), 'main', cover(row), lines(row.title, capital(row.type), row.type !== 'artist' && row.artist)),
-        iconButton('more', `More about ${row.title}`, (event) => openMenu(event, row)),
+        link(
+          pathOf(row),
+          'main',
+          cover(row),
+          lines(row.title, row.close && 'Close match', capital(row.type), row.type !== 'artist' && row.artist),
+        ),
+        row.type !== 'podcast' && iconButton('more', `More about ${row.title}`, (event) => openMenu(event, row)),
       );
 
 /** @param {Row} row */

@@ -123,9 +123,10 @@ const onward = () =>
 async function results(words, type, signal) {
   /** @type {Row[]} */
   let seen = [];
+  const also = type ? [] : ['genre', 'podcast'];
   /** @type {import('../../types.js').Source<Row>} */
   const source = async (offset, limit) => {
-    const page = await catalog('Search', { words, type, offset, limit }).catch(noneIfClosed);
+    const page = await catalog('Search', { words, type, also, offset, limit }).catch(noneIfClosed);
     seen = page.rows;
     return page;
   };

@@ -1,14 +1,21 @@
 //! The search index of a node, which follows the library change by change.
 
+mod preferences;
+mod texts;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
+use jam_proto::author::Author;
 use jam_proto::library::{Group, GroupKind, Item, ItemId, Library, Regions, SourceId, Viewer};
 use jam_proto::shard::Shard;
-use jam_proto::wire::log::v1::{Credit, ItemDetails};
+use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::v1::{Listing, Row, SearchRequest};
-use jam_search::{Document, Id, Index, Query};
+use jam_search::{Closeness, Document, Found, Hit, Id, Index, Options, Query, Rule};
+use tokio::time::Instant;
 
+use self::preferences::PlayCounts;
+use super::extras::types;
 use super::groups::{GroupRows, album_artist, changes_lists, credit, is_listed};
 use crate::library::rows;
 
@@ -18,6 +25,23 @@ const EXTRA_INDEXES_MAX: usize = 8;
 const ALBUM_BIAS: u8 = 30;
 /// Of two equal songs, the one that can be played goes first.
 const OFFLINE_BIAS: u8 = 1;
+/// A song goes before the genre of the same name.
+const GENRE_BIAS: u8 = 2;
+/// Words beyond the name of an artist or an album usually mean a song.
+const CLOSE_GROUP_BIAS: u8 = 60;
+
+/// Who searches, and when.
+#[derive(Clone, Copy)]
+pub(super) struct Asker<'a> {
+    pub state: &'a Shard,
+    pub viewer: &'a Viewer,
+    /// Counts only without a login.
+    pub name: &'a str,
+    pub now: Instant,
+}
+
+/// An item's source, its regions, and the restricted sources that it has left.
+type Access = (Option<SourceId>, Regions, Vec<SourceId>);
 
 /// What a document is.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,9 +66,11 @@ struct Class {
     /// `None`: songs.
     group: Option<GroupKind>,
     /// A viewer must see one of these sources, and be in the regions of its items.
-    sources: BTreeSet<(Option<SourceId>, Regions)>,
+    sources: BTreeSet<Access>,
     /// The source of a song without a copy.
     needs: Option<SourceId>,
+    /// Songs that their album has in several files, of which each viewer finds one.
+    has_encodings: bool,
 }
 
 #[derive(Default)]
@@ -54,6 +80,7 @@ pub(super) struct Searcher {
     index: Index,
     classes: BTreeMap<Class, u32>,
     groups: GroupRows,
+    plays: PlayCounts,
     /// By the hash of their texts. The one that was used last comes first.
     extras: VecDeque<(blake3::Hash, Index)>,
 }
@@ -83,82 +110,112 @@ impl Searcher {
         groups.into_iter().for_each(|group| self.index_group(library, group));
     }
 
+    /// One page of the types that the request names.
     pub fn search(
         &mut self,
-        state: &Shard,
-        viewer: &Viewer,
+        asker: Asker,
         request: &SearchRequest,
         extras: &[Row],
         page: Range<usize>,
     ) -> Listing {
-        let pages = [(request.r#type.as_str(), page)];
-        let [listing] = self.search_types(state, viewer, &request.words, extras, &pages);
+        let closeness = match request.close {
+            Some(true) => [Closeness::Near, Closeness::Loose],
+            _ => [Closeness::Full; 2],
+        };
+        let [listing] =
+            self.run(asker, &request.words, closeness, extras, [(types(request), page)]);
         listing
     }
 
-    /// One page of each type. More typos are allowed only if no type has a match.
+    /// One page of each type, for apps that can't mark close matches. They get those only if no type has a full one.
     pub fn search_types<const N: usize>(
         &mut self,
-        state: &Shard,
-        viewer: &Viewer,
+        asker: Asker,
         words: &str,
+        pages: [(&str, Range<usize>); N],
+    ) -> [Listing; N] {
+        let pages = pages.map(|(kind, page)| (vec![kind], page));
+        self.run(asker, words, [Closeness::Full, Closeness::Loose], &[], pages)
+    }
+
+    /// Without a full match, it tries again with more typos, and then with the second closeness.
+    fn run<const N: usize>(
+        &mut self,
+        Asker { state, viewer, name, now }: Asker,
+        words: &str,
+        [below_full, alone]: [Closeness; 2],
         extras: &[Row],
-        pages: &[(&str, Range<usize>); N],
+        pages: [(Vec<&str>, Range<usize>); N],
     ) -> [Listing; N] {
         self.follow(state.library());
         self.index_extras(extras);
-        let mut list = |query: Query| {
-            pages.each_ref().map(|page| self.list(state, viewer, &query, extras, page))
+        self.plays.follow(state, now);
+        let preferences = self.plays.of(state, &Author::new(viewer.person(), name));
+        let preference = |Id { kind, key }| match KINDS[usize::from(kind)] {
+            Kind::Song => preferences.of_song(ItemId(key as u32)),
+            Kind::Group(kind) => preferences.of_group(Group { kind, key }),
+            Kind::Extra => 0,
         };
-        let strict = list(Query::new(words));
-        if strict.iter().any(|it| it.total > 0) { strict } else { list(Query::lenient(words)) }
+        let is_best_encoding = |id: Id| {
+            state
+                .library()
+                .item(ItemId(id.key as u32))
+                .is_some_and(|it| state.is_best_encoding(viewer, it))
+        };
+        let find = |query: &Query, closeness| {
+            pages.each_ref().map(|(types, page)| {
+                let mut rules = vec![None; self.classes.len()];
+                for (class, number) in &self.classes {
+                    rules[*number as usize] = class.rule(state.library(), viewer, types, closeness);
+                }
+                let extra_rules = [false, true].map(|is_song| Some(rule(0, is_song, closeness)));
+                let mut options = Options::new(&rules, page.end.max(1));
+                options.closeness = closeness;
+                options.preference = &preference;
+                options.filter = &is_best_encoding;
+                let shared = self.index.search_with(query, options);
+                options.rules = &extra_rules;
+                let own = self.extras[0].1.search_with(query, options);
+                let mut hits = [own.hits, shared.hits].concat();
+                hits.sort();
+                Found { hits, total: own.total + shared.total }
+            })
+        };
+        let has_full =
+            |all: &[Found; N]| all.iter().flat_map(|it| &it.hits).any(|it| !it.is_close());
+        let query = Query::new(words);
+        let found = Some(find(&query, below_full))
+            .filter(has_full)
+            .or_else(|| Some(find(&Query::lenient(words), below_full)).filter(has_full))
+            .unwrap_or_else(|| find(&query, alone));
+        std::array::from_fn(|at| {
+            let (Found { hits, total }, (_, page)) = (&found[at], &pages[at]);
+            let hits = hits.iter().skip(page.start).take(page.len());
+            let rows = hits.filter_map(|hit| self.row(state, viewer, extras, hit)).collect();
+            Listing { rows, total: *total as u32 }
+        })
     }
 
-    fn list(
-        &mut self,
-        state: &Shard,
-        viewer: &Viewer,
-        query: &Query,
-        extras: &[Row],
-        (wanted, page): &(&str, Range<usize>),
-    ) -> Listing {
-        let mut biases = vec![None; self.classes.len()];
-        for (class, number) in &self.classes {
-            biases[*number as usize] = class.bias(state.library(), viewer, wanted);
-        }
-        let own = self.extras[0].1.search(query, &[Some(0)], page.end);
-        let shared = self.index.search(query, &biases, page.end);
-        let (mut hits, total) = ([own.hits, shared.hits].concat(), own.total + shared.total);
-        hits.sort();
-        let rows = hits.iter().skip(page.start).take(page.len()).filter_map(|hit| {
-            let key = hit.id.key;
-            match KINDS[usize::from(hit.id.kind)] {
-                Kind::Song => {
-                    Some(rows::song(state, state.item_for(viewer, ItemId(key as u32)).ok()?))
-                }
-                Kind::Extra => extras.get(key as usize).cloned(),
-                Kind::Group(kind) => self.groups.row(state, viewer, Group { kind, key }),
-            }
-        });
-        Listing { rows: rows.collect(), total: total as u32 }
+    fn row(&mut self, state: &Shard, viewer: &Viewer, extras: &[Row], hit: &Hit) -> Option<Row> {
+        let key = hit.id.key;
+        let row = match KINDS[usize::from(hit.id.kind)] {
+            Kind::Song => rows::song(state, state.item_for(viewer, ItemId(key as u32)).ok()?),
+            Kind::Extra => extras.get(key as usize)?.clone(),
+            Kind::Group(kind) => self.groups.row(state, viewer, Group { kind, key })?,
+        };
+        Some(Row { close: hit.is_close(), ..row })
     }
 
     fn index_song(&mut self, item: &Item, details: &ItemDetails) {
-        let needs = item.source.filter(|_| item.track.is_none());
         let class = self.class(Class {
             group: None,
-            sources: [(item.source, item.regions.clone())].into(),
-            needs,
+            sources: [access(item)].into(),
+            needs: item.source.filter(|_| item.track.is_none()),
+            has_encodings: details.encoding.is_some(),
         });
-        let mut album = details.album.clone();
-        for Credit { name, .. } in details.artists.iter().chain(&details.album_artists) {
-            if !details.artist.contains(name.as_str()) {
-                album.extend([" ", name.as_str()]);
-            }
-        }
-        let document =
-            Document { title: &details.title, artist: &details.artist, album: &album, class };
-        self.index.put(Kind::Song.id(item.id.0.into()), &document);
+        let (id, album) = (Kind::Song.id(item.id.0.into()), &texts::context(details));
+        let document = Document { title: &details.title, artist: &details.artist, album, class };
+        self.index.put_with_keywords(id, &document, &texts::keywords(details));
     }
 
     fn index_group(&mut self, library: &Library, group: Group) {
@@ -168,19 +225,27 @@ impl Searcher {
         let first =
             items.peek().map(|item| item.details()).filter(|it| it.groups().contains(&group));
         let Some(details) = first else { return self.index.remove(id) };
-        let sources = items.map(|item| (item.source, item.regions.clone())).collect();
-        let class = self.class(Class { group: Some(group.kind), sources, needs: None });
+        let sources = items.map(|item| access(item)).collect();
+        let class = self.class(Class {
+            group: Some(group.kind),
+            sources,
+            needs: None,
+            has_encodings: false,
+        });
         let (title, artist, album) = match credit(&details, group) {
             Some(credit) => (&credit.name, "", &credit.sort_name),
             None => (&details.album, album_artist(&details), &details.sort_album),
         };
-        self.index.put(id, &Document { title, artist, album, class });
+        let keywords =
+            if group.kind == GroupKind::Album { texts::keywords(&details) } else { String::new() };
+        self.index.put_with_keywords(id, &Document { title, artist, album, class }, &keywords);
     }
 
     /// Puts the index of these rows first in `self.extras`.
     fn index_extras(&mut self, extras: &[Row]) {
         let mut hasher = blake3::Hasher::new();
-        for text in extras.iter().flat_map(|row| [&row.title, &row.artist, &row.album]) {
+        for text in extras.iter().flat_map(|row| [&row.r#type, &row.title, &row.artist, &row.album])
+        {
             // UTF-8 has no such byte.
             hasher.update(text.as_bytes()).update(&[0xff]);
         }
@@ -188,8 +253,9 @@ impl Searcher {
         let cached = self.extras.iter().position(|(known, _)| *known == hash);
         let entry = cached.and_then(|at| self.extras.remove(at)).unwrap_or_else(|| {
             let mut index = Index::default();
-            for (key, Row { title, artist, album, .. }) in (0..).zip(extras) {
-                index.put(Kind::Extra.id(key), &Document { title, artist, album, class: 0 });
+            for (key, Row { r#type, title, artist, album, .. }) in (0..).zip(extras) {
+                let class = (r#type == "song").into();
+                index.put(Kind::Extra.id(key), &Document { title, artist, album, class });
             }
             (hash, index)
         });
@@ -212,22 +278,42 @@ impl Kind {
 
 impl Class {
     /// `None`: the search leaves it out.
-    fn bias(&self, library: &Library, viewer: &Viewer, wanted: &str) -> Option<u8> {
-        let is_wanted = match wanted {
-            "" => self.group != Some(GroupKind::Genre),
-            _ => wanted == self.group.map_or("song", GroupKind::as_str),
-        };
+    fn rule(
+        &self,
+        library: &Library,
+        viewer: &Viewer,
+        types: &[&str],
+        closeness: Closeness,
+    ) -> Option<Rule> {
+        let is_wanted = types.contains(&self.group.map_or("song", GroupKind::as_str));
         let is_offline =
             self.needs.and_then(|id| library.source(id)).is_some_and(|it| !it.is_online);
         let bias = match self.group {
             Some(GroupKind::Album) => ALBUM_BIAS,
+            Some(GroupKind::Genre) => GENRE_BIAS,
             _ if is_offline => OFFLINE_BIAS,
             _ => 0,
         };
-        let is_seen = self
-            .sources
-            .iter()
-            .any(|(source, regions)| viewer.sees_source(*source) && viewer.is_in(regions));
-        (is_wanted && is_seen).then_some(bias)
+        let is_seen = self.sources.iter().any(|(source, regions, left)| {
+            viewer.sees_source(*source) && viewer.is_in(regions) && viewer.passes(left)
+        });
+        let mut rule = rule(bias, self.group.is_none(), closeness);
+        rule.is_filtered = self.has_encodings;
+        (is_wanted && is_seen).then_some(rule)
     }
+}
+
+/// Only songs follow full matches: every search for an artist's song is close to that artist.
+fn rule(bias: u8, is_song: bool, closeness: Closeness) -> Rule {
+    let mut rule = Rule::default();
+    rule.bias = bias;
+    rule.close_bias = match is_song {
+        true => Some(bias),
+        false => (closeness == Closeness::Loose).then_some(bias + CLOSE_GROUP_BIAS),
+    };
+    rule
+}
+
+fn access(item: &Item) -> Access {
+    (item.source, item.regions.clone(), item.restricted_by().to_vec())
 }

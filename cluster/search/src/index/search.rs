@@ -1,0 +1,213 @@
+//! One search: selects candidates with bit sets, scores them word by word, and keeps the best.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+use super::{Entry, Found, Hit, Id, Index};
+use crate::close::{CloseScore, Closeness};
+use crate::posting::Field;
+use crate::query::Query;
+use crate::rank::{Reading, Score, cost};
+use crate::slots::{Numbered, Slots};
+
+/// How a search treats one class of documents.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Rule {
+    /// Added to the cost of a full match; a typo costs 100.
+    pub bias: u8,
+    /// Added to the cost of a close match; a missing word costs up to 210. `None`: only full matches count.
+    pub close_bias: Option<u8>,
+    /// [`Options::filter`] decides on each document.
+    pub is_filtered: bool,
+}
+
+/// What one caller may find, and what they prefer.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct Options<'a> {
+    /// By class. Documents of a class without a rule are neither returned nor counted.
+    pub rules: &'a [Option<Rule>],
+    /// The most hits to return.
+    pub limit: usize,
+    /// Which close matches follow the full ones.
+    pub closeness: Closeness,
+    /// Whether a document of a filtered class counts.
+    pub filter: &'a dyn Fn(Id) -> bool,
+    /// Among equally good matches, the highest value comes first.
+    pub preference: &'a dyn Fn(Id) -> u64,
+}
+
+impl<'a> Options<'a> {
+    /// For full matches, without a filter or preferences.
+    pub fn new(rules: &'a [Option<Rule>], limit: usize) -> Self {
+        Self { rules, limit, closeness: Closeness::Full, filter: &|_| true, preference: &|_| 0 }
+    }
+
+    #[inline]
+    fn rule(&self, entry: &Entry) -> Option<Rule> {
+        let rule = (*self.rules.get(entry.class as usize)?)?;
+        (!rule.is_filtered || (self.filter)(entry.id())).then_some(rule)
+    }
+}
+
+pub(super) struct Search<'a> {
+    index: &'a Index,
+    query: &'a Query,
+    options: Options<'a>,
+    /// By word.
+    readings: Vec<Vec<Reading<'a>>>,
+    best: BinaryHeap<Hit>,
+    /// They have all the words, but rank as close matches.
+    coincidences: Slots,
+}
+
+impl<'a> Search<'a> {
+    pub fn run(index: &'a Index, query: &'a Query, options: Options<'a>) -> Found {
+        let readings = query.readings(&index.dictionary, &index.keywords);
+        let coincidences = Slots::new(index.entries.len());
+        let mut search =
+            Self { index, query, options, readings, coincidences, best: BinaryHeap::new() };
+        let Some(full) = search.by_required_word().reduce(Slots::intersect) else {
+            return Found::default();
+        };
+        let total = search.add_full(&full) + search.add_close(&full);
+        Found { hits: search.best.into_sorted_vec(), total }
+    }
+
+    /// The documents that have each word.
+    fn by_required_word(&self) -> impl Iterator<Item = Slots> {
+        let words = self.query.words.iter().zip(&self.readings);
+        words.filter(|(word, _)| !word.is_optional).map(|(_, readings)| {
+            let mut slots = Slots::new(self.index.entries.len());
+            readings.iter().for_each(|reading| slots.add(&reading.postings));
+            slots
+        })
+    }
+
+    /// Returns how many match. A first letter matches much of an index, but the titles that begin with it usually fill the page.
+    fn add_full(&mut self, full: &Slots) -> usize {
+        let [readings] = &self.readings[..] else { return self.score_full(full) };
+        let entries = &self.index.entries[..];
+        let mut leading = Slots::new(entries.len());
+        readings.iter().for_each(|reading| leading.add_leading(&reading.postings));
+        let (count, rest) = (self.score_full(&leading), full.clone().without(&leading));
+        count
+            + match self.may_take(false, cost::PARTIAL_TITLE + cost::LATE_IN_TITLE) {
+                true => self.score_full(&rest),
+                false => rest.number(|slot| self.options.rule(&entries[slot]).is_some()).count(),
+            }
+    }
+
+    fn score_full(&mut self, slots: &Slots) -> usize {
+        let (entries, mut scores) = (&self.index.entries[..], Vec::new());
+        let candidates = slots.number(|slot| {
+            let Some(rule) = self.options.rule(&entries[slot]) else { return false };
+            scores.push(Score::new(slot as u32, entries[slot].names, rule.bias));
+            true
+        });
+        for (word, readings) in self.query.words.iter().zip(&self.readings) {
+            each_occurrence(readings, &candidates, |number, reading, at| {
+                scores[number].offer(reading, at, word.order_cost);
+            });
+            scores.iter_mut().for_each(|score| score.end_word(word.is_optional));
+        }
+        let mut count = 0;
+        for score in &scores {
+            if score.is_coincidence() && self.options.closeness != Closeness::Full {
+                self.coincidences.insert(score.slot as usize);
+            } else {
+                self.offer(score, false, score.total());
+                count += 1;
+            }
+        }
+        count
+    }
+
+    /// Returns how many match.
+    fn add_close(&mut self, full: &Slots) -> usize {
+        let Some((several, any)) = self.close_candidates() else { return 0 };
+        let (entries, mut scores) = (&self.index.entries[..], Vec::new());
+        let candidates = any.without(full).union(&self.coincidences).number(|slot| {
+            let entry = &entries[slot];
+            // With a "the", one word can be half of a title of three.
+            let is_enough =
+                several.contains(slot) || (entry.names & Field::TITLE.mask()).count_ones() <= 3;
+            let bias = is_enough.then(|| self.options.rule(entry)?.close_bias).flatten();
+            scores.extend(bias.map(|bias| CloseScore::new(slot as u32, entry.names, bias)));
+            bias.is_some()
+        });
+        for (nth, (word, readings)) in self.query.words.iter().zip(&self.readings).enumerate() {
+            each_occurrence(readings, &candidates, |number, reading, at| {
+                scores[number].score.offer(reading, at, word.order_cost);
+            });
+            scores.iter_mut().for_each(|score| score.end_word(word, nth == 0));
+        }
+        let mut count = 0;
+        for close in &scores {
+            let is_coincidence = self.coincidences.contains(close.score.slot as usize);
+            if let Some(cost) = close.total(self.options.closeness, is_coincidence) {
+                self.offer(&close.score, true, cost);
+                count += 1;
+            }
+        }
+        count
+    }
+
+    /// The documents that have two words, or the only one; and all that may be close. Adds the other spellings of numbers.
+    fn close_candidates(&mut self) -> Option<(Slots, Slots)> {
+        let closeness = Some(self.options.closeness).filter(|it| *it != Closeness::Full)?;
+        let has_numbers = self.query.add_numbers(&self.index.dictionary, &mut self.readings);
+        let required = self.query.words.iter().filter(|word| !word.is_optional).count();
+        if self.query.words.len() == 1 && !has_numbers {
+            return None;
+        }
+        let none = Slots::new(self.index.entries.len());
+        let (two, one) = self.by_required_word().fold((none.clone(), none), |(two, one), slots| {
+            (two.union(&slots.clone().intersect(one.clone())), one.union(&slots))
+        });
+        let several = if required == 1 { one.clone() } else { two };
+        Some((several.clone(), if closeness == Closeness::Loose { one } else { several }))
+    }
+
+    #[inline]
+    fn may_take(&self, is_close: bool, cost: u16) -> bool {
+        self.best.len() < self.options.limit
+            || self
+                .best
+                .peek()
+                .is_some_and(|worst| (is_close, cost) <= (worst.is_close, worst.cost))
+    }
+
+    #[inline]
+    fn offer(&mut self, score: &Score, is_close: bool, cost: u16) {
+        if !self.may_take(is_close, cost) {
+            return;
+        }
+        let entry = &self.index.entries[score.slot as usize];
+        let (id, untyped, title_bytes) = (entry.id(), score.untyped_words(), entry.title_bytes);
+        let preference = Reverse((self.options.preference)(id));
+        let hit = Hit { is_close, cost, preference, untyped, title_bytes, id };
+        if self.best.len() < self.options.limit {
+            self.best.push(hit);
+        } else if let Some(mut worst) = self.best.peek_mut().filter(|worst| hit < **worst) {
+            *worst = hit;
+        }
+    }
+}
+
+/// Visits the occurrences of one word in the candidates, with the candidate's number and the positions.
+#[inline]
+fn each_occurrence(
+    readings: &[Reading],
+    candidates: &Numbered,
+    mut visit: impl FnMut(usize, &Reading, u32),
+) {
+    for reading in readings {
+        for posting in reading.postings.iter() {
+            if let Some(number) = candidates.number_of(posting.slot()) {
+                visit(number, reading, posting.mask());
+            }
+        }
+    }
+}
