@@ -3,6 +3,7 @@
 mod edit;
 mod import;
 mod likes;
+mod moving;
 mod names;
 mod service;
 mod show;
@@ -26,6 +27,7 @@ pub(super) async fn run(
     service.request.clone_from(&id.text);
     id.close(match verb {
         CollectionVerb::Playlist(verb) => Box::pin(playlist(&mut service, verb)).await,
+        CollectionVerb::Import(args) => Box::pin(service.move_in(&args)).await,
         CollectionVerb::Like(args) => service.like(&args, false).await,
         CollectionVerb::Unlike(args) => service.like(&args, true).await,
         CollectionVerb::Likes { kind, page } => match kind {

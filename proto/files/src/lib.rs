@@ -4,8 +4,10 @@
 //! from a simulated disk.
 
 pub mod convert;
+pub mod covers;
 pub mod cue;
 mod error;
+pub mod layout;
 pub mod lists;
 pub mod location;
 pub mod lyrics;

@@ -1,5 +1,7 @@
 //! Playlists as other players write them.
 
+pub mod itunes;
+mod xml;
 mod xspf;
 
 use std::collections::BTreeMap;
@@ -23,7 +25,7 @@ pub enum Format {
     M3u,
     /// PLS.
     Pls,
-    /// XSPF.
+    /// XSPF, or the XML of one iTunes playlist.
     Xspf,
     /// A cue sheet. [`cue::parse`] also gives the positions of its tracks.
     Cue,
@@ -87,9 +89,27 @@ pub struct Entry {
 /// # Errors
 /// If reading fails, or there are more than [`LIST_BYTES_MAX`] bytes.
 pub fn read_text(file: impl Read) -> io::Result<String> {
+    read_up_to(file, LIST_BYTES_MAX)
+}
+
+/// As [`read_text`], but an export of iTunes may have [`itunes::LIBRARY_BYTES_MAX`] bytes.
+///
+/// # Errors
+/// If reading fails, or the file is too large.
+pub fn read_export(mut file: impl Read) -> io::Result<String> {
+    let mut start = Vec::new();
+    file.by_ref().take(4096).read_to_end(&mut start)?;
+    let is_itunes = itunes::detect(&decode_text(&start));
+    read_up_to(
+        start.chain(file),
+        if is_itunes { itunes::LIBRARY_BYTES_MAX } else { LIST_BYTES_MAX },
+    )
+}
+
+fn read_up_to(file: impl Read, bytes_max: u64) -> io::Result<String> {
     let mut bytes = Vec::new();
-    if file.take(LIST_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > LIST_BYTES_MAX {
-        let why = format!("it is larger than {} MiB, the limit for a list", LIST_BYTES_MAX >> 20);
+    if file.take(bytes_max + 1).read_to_end(&mut bytes)? as u64 > bytes_max {
+        let why = format!("it is larger than {} MiB, the limit for a list", bytes_max >> 20);
         return Err(io::Error::new(io::ErrorKind::InvalidData, why));
     }
     Ok(decode_text(&bytes))
@@ -108,6 +128,7 @@ pub fn parse(format: Format, text: &str) -> Result<List, ListError> {
     match format {
         Format::M3u => m3u(text),
         Format::Pls => pls(text),
+        Format::Xspf if itunes::detect(text) => itunes::parse_list(text),
         Format::Xspf => xspf::parse(text),
         Format::Cue => cue::parse(text).map(of_sheet),
     }

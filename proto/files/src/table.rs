@@ -5,6 +5,8 @@
 #[cfg(test)]
 mod tests;
 
+use std::io::Cursor;
+
 use csv::{ReaderBuilder, StringRecord, Trim};
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
@@ -16,12 +18,20 @@ const SECONDS_MAX: f64 = 10_000.0;
 // Headings in lower case and without punctuation, the most specific first.
 const TITLE: &[&str] =
     &["trackname", "tracktitle", "songname", "songtitle", "title", "song", "name", "track"];
-const ARTIST: &[&str] = &["artistnames", "artistname", "trackartist", "artists", "artist"];
+const ARTIST: &[&str] =
+    &["artistnames", "artistname", "trackartist", "artists", "artist", "artistname1", "artist1"];
 const ALBUM: &[&str] = &["albumname", "albumtitle", "trackalbumname", "album"];
 const ISRC: &[&str] = &["isrc", "trackisrc"];
 const LENGTH_MS: &[&str] = &["trackdurationms", "durationms", "lengthms"];
 const LENGTH: &[&str] = &["trackduration", "duration", "durations", "length", "time"];
 const PLAYLIST: &[&str] = &["playlistname", "playlist"];
+/// The ends of headings whose columns hold no artist's name.
+const NO_NAME: &[&str] = &[
+    "id", "ids", "uri", "uris", "url", "urls", "link", "genre", "genres", "comment", "comments",
+    "note", "notes", "date", "addedby", "country", "explicit",
+];
+/// Further columns are not searched for artists.
+const COLUMNS_MAX: usize = 64;
 
 /// One row. Any field may be empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -29,7 +39,7 @@ const PLAYLIST: &[&str] = &["playlistname", "playlist"];
 pub struct Song {
     /// Its name.
     pub title: String,
-    /// One or several, as written.
+    /// One or several, as written. If no heading names the artist: every cell that may be one, with semicolons between them.
     pub artist: String,
     /// The name of its album.
     pub album: String,
@@ -66,6 +76,8 @@ struct Columns {
     length: Option<usize>,
     playlist: Option<usize>,
     kind: Option<usize>,
+    /// Without `artist`, a bit for each column that may name one. Ignoring them would let any artist's song of that title match.
+    maybe_artists: u64,
 }
 
 /// Reads the songs of a decoded file, in order.
@@ -101,7 +113,26 @@ pub fn parse(text: &str) -> Result<Vec<Song>, TableError> {
 fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = StringRecord> {
     let mut reader = ReaderBuilder::new();
     reader.delimiter(delimiter).has_headers(false).flexible(true).trim(Trim::All);
-    reader.from_reader(text.as_bytes()).into_records().map_while(Result::ok)
+    reader
+        .from_reader(Cursor::new(without_padding(text, delimiter)))
+        .into_records()
+        .map_while(Result::ok)
+}
+
+/// Without the spaces that begin a cell, behind which the parser would take a quotation mark for text.
+fn without_padding(text: &str, delimiter: u8) -> Vec<u8> {
+    let (mut is_start, mut is_quoted, mut has_closed) = (true, false, false);
+    let keep = |byte: &u8| {
+        if is_start && matches!(byte, b' ' | b'\t') && *byte != delimiter {
+            return false;
+        }
+        let toggles = *byte == b'"' && (is_start || is_quoted || has_closed);
+        is_quoted ^= toggles;
+        has_closed = toggles && !is_quoted;
+        is_start = !is_quoted && [delimiter, b'\r', b'\n'].contains(byte);
+        true
+    };
+    text.bytes().filter(keep).collect()
 }
 
 impl Columns {
@@ -121,6 +152,7 @@ impl Columns {
             length: find(LENGTH),
             playlist: find(PLAYLIST),
             kind: find(&["type"]),
+            maybe_artists: 0,
         };
         // Exportify translates its headings, but keeps their order and these abbreviations.
         if named.artist.is_none()
@@ -135,7 +167,47 @@ impl Columns {
                 ..named
             });
         }
-        named.title.or(named.isrc).map(|_| named)
+        named
+            .title
+            .or(named.isrc)
+            .map(|_| Self { maybe_artists: named.guess_artists(&headings), ..named })
+    }
+
+    /// The columns whose headings mention an artist, or else all whose meaning is unknown.
+    fn guess_artists(self, headings: &[String]) -> u64 {
+        let known = [
+            self.title,
+            self.album,
+            self.isrc,
+            self.length_ms,
+            self.length,
+            self.playlist,
+            self.kind,
+        ];
+        let columns = |fits: fn(&str) -> bool| {
+            let all = headings.iter().enumerate().take(COLUMNS_MAX).filter(|(at, it)| {
+                fits(it)
+                    && !known.contains(&Some(*at))
+                    && !NO_NAME.iter().any(|end| it.ends_with(end))
+            });
+            all.fold(0_u64, |bits, (at, _)| bits | 1 << at)
+        };
+        match columns(|it| it.contains("artist") && !it.contains("album")) {
+            0 => columns(|_| true),
+            artists => artists,
+        }
+    }
+
+    /// Numbers, dates and addresses are not taken for names.
+    fn guessed_artists(self, row: &StringRecord) -> String {
+        let cells = row.iter().enumerate().take(COLUMNS_MAX);
+        let cells =
+            cells.filter(|(at, _)| self.maybe_artists >> at & 1 != 0).map(|it| text_of(it.1));
+        let is_value = |it: char| it.is_ascii_digit() || " .,:/+-TZ".contains(it);
+        cells
+            .filter(|cell| !cell.chars().all(is_value) && !cell.contains("://"))
+            .collect::<Vec<_>>()
+            .join("; ")
     }
 
     fn count(self) -> usize {
@@ -151,7 +223,11 @@ impl Columns {
         };
         let song = Song {
             title: cell(self.title),
-            artist: cell(self.artist),
+            artist: if self.artist.is_some() {
+                cell(self.artist)
+            } else {
+                self.guessed_artists(row)
+            },
             album: cell(self.album),
             isrc: cell(self.isrc),
             length_ms: number(&cell(self.length_ms))

@@ -46,6 +46,30 @@ pub(crate) enum CollectionVerb {
     /// Stop following a person or an artist
     #[command(after_help = "Example:\n  jam unfollow sam", mut_arg("name", |name| name.required(true)))]
     Unfollow(FollowArgs),
+    /// Bring your stars, ratings and play counts from Subsonic or iTunes
+    #[command(
+        after_help = "Examples:\n  jam import https://ann@music.example.net\n  jam import Library.xml --dry-run\n\nEach import replaces the last one. `jam playlist import` reads playlists."
+    )]
+    Import(MoveInArgs),
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct MoveInArgs {
+    /// A Subsonic server's URL, or a library that iTunes or Apple Music exported as XML
+    #[arg(value_name = "URL|FILE", required_unless_present = "undo")]
+    pub source: Option<PathBuf>,
+    /// Your name at that server [default: the one in the URL]
+    #[arg(long, value_name = "NAME")]
+    pub subsonic_user: Option<String>,
+    /// A file with your password there [default: ask, or read standard input]
+    #[arg(long, value_name = "FILE", alias = "password-file")]
+    pub subsonic_password_file: Option<PathBuf>,
+    /// Report what would be imported, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Remove what you have imported
+    #[arg(long, conflicts_with_all = ["source", "dry_run"])]
+    pub undo: bool,
 }
 
 #[derive(Subcommand, Debug)]
@@ -174,7 +198,7 @@ pub(crate) enum PlaylistVerb {
         #[arg(long)]
         evening: bool,
     },
-    /// Import an M3U, PLS, XSPF or CSV file, and list the songs that the library lacks
+    /// Import an M3U, PLS, XSPF, CSV or iTunes XML file, and list the songs not found
     #[command(
         after_help = "Examples:\n  jam playlist import mix.m3u8\n  jam playlist import liked.csv --likes"
     )]
@@ -290,11 +314,14 @@ pub(crate) struct ImportArgs {
 }
 
 impl CollectionVerb {
-    /// Whether it never ends, or its output is meant for a file.
+    /// Whether it never ends, asks for a password, or its output is meant for a file.
     pub fn needs_shell(&self) -> bool {
         matches!(
             self,
-            Self::Playlist(PlaylistVerb::Show { watch: true, .. } | PlaylistVerb::Export { .. })
+            Self::Import(_)
+                | Self::Playlist(
+                    PlaylistVerb::Show { watch: true, .. } | PlaylistVerb::Export { .. }
+                )
         )
     }
 
@@ -302,6 +329,7 @@ impl CollectionVerb {
         use PlaylistVerb::{Export, List, Show};
         match self {
             Self::Likes { .. } | Self::Playlist(List { .. } | Show { .. } | Export { .. }) => false,
+            Self::Import(args) => !args.dry_run,
             Self::Follow(args) => !args.name.is_empty(),
             _ => true,
         }

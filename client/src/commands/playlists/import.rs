@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
 
-use jam_files::lists::{self, Format};
+use jam_files::lists::{self, Format, itunes};
 use jam_files::{location, table};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::REQUEST_BYTES_MAX;
@@ -23,23 +23,31 @@ use crate::print::text;
 /// The tag and the length of a song in a request.
 const FRAMING_BYTES: usize = 4;
 
-/// The songs of a file by the name of their playlist, which may be empty.
-type Lists = BTreeMap<String, Vec<ListedSong>>;
+/// The playlists of a file. Each has a name, which may be empty, and indexes of `songs`.
+struct Lists {
+    songs: Vec<ListedSong>,
+    lists: Vec<(String, Vec<usize>)>,
+}
 
 impl Service<'_> {
     pub(super) async fn import(&mut self, args: &ImportArgs) -> Result<(), Failure> {
-        let shown = text::clean(&args.file.to_string_lossy());
-        let content = File::open(&args.file).and_then(lists::read_text);
-        let content =
-            content.map_err(|error| Failure::local(format!("can't read {shown}"), error))?;
+        let (shown, content) = (text::clean(&args.file.to_string_lossy()), read_file(&args.file)?);
         let all = parse(&args.file, &content, args.likes || args.name.is_some());
         let all = all.map_err(|why| {
             Failure::refused(ErrorCode::Invalid, format!("can't import {shown}: {why}"))
         })?;
         self.depend_on(&content);
+        let known =
+            self.find_songs(&all.songs, args.file.parent().unwrap_or(Path::new(""))).await?;
         let mut has_imported = false;
-        for (title, songs) in all {
-            let ids = self.find_songs(&songs, args.file.parent().unwrap_or(Path::new(""))).await?;
+        for (title, songs) in all.lists {
+            let mut ids = Vec::new();
+            for (position, at) in (1..).zip(&songs) {
+                match known[*at].as_str() {
+                    "" => self.show_not_found(position, &all.songs[*at]),
+                    id => ids.push(id.to_owned()),
+                }
+            }
             let (found, lacking) = (ids.len(), songs.len() - ids.len());
             let list = if ids.is_empty() {
                 continue;
@@ -70,8 +78,8 @@ impl Service<'_> {
         if has_imported { Ok(()) } else { Err(Failure::refused(ErrorCode::NoSongs, message)) }
     }
 
-    /// The ids of those that the library has. Prints the others.
-    async fn find_songs(
+    /// The id of each song; empty if the library lacks it.
+    pub(super) async fn find_songs(
         &mut self,
         songs: &[ListedSong],
         folder: &Path,
@@ -86,20 +94,18 @@ impl Service<'_> {
                 ids[at] = id;
             }
         }
-        for (at, song) in songs.iter().enumerate().filter(|(at, _)| ids[*at].is_empty()) {
-            let mut object = json!(song);
-            (object["type"], object["position"]) = ("not_found".into(), (at + 1).into());
-            let title = [&song.title, &song.path]
-                .into_iter()
-                .find(|it| !it.is_empty())
-                .unwrap_or(&song.isrc);
-            self.output.show(
-                || object,
-                || format!("not found: {:>4}  {}", at + 1, text::song(title, &song.artist)),
-            );
-        }
-        ids.retain(|id| !id.is_empty());
         Ok(ids)
+    }
+
+    fn show_not_found(&self, position: usize, song: &ListedSong) {
+        let mut object = json!(song);
+        (object["type"], object["position"]) = ("not_found".into(), position.into());
+        let title =
+            [&song.title, &song.path].into_iter().find(|it| !it.is_empty()).unwrap_or(&song.isrc);
+        self.output.show(
+            || object,
+            || format!("not found: {position:>4}  {}", text::song(title, &song.artist)),
+        );
     }
 
     /// Each song fits into a request by itself.
@@ -128,24 +134,19 @@ fn size(song: &ListedSong) -> usize {
 
 /// With `is_one`, the playlists of a table are not told apart.
 fn parse(path: &Path, content: &str, is_one: bool) -> Result<Lists, String> {
-    let mut all = Lists::new();
-    if let Some(format) = Format::detect(content).or_else(|| Format::of(path)) {
+    let all = if itunes::detect(content) {
+        parse_itunes(content, is_one)?
+    } else if let Some(format) = Format::detect(content).or_else(|| Format::of(path)) {
         let list = lists::parse(format, content).map_err(|error| error.to_string())?;
-        let song = |lists::Entry { location, title, artist, album, length_ms, .. }| ListedSong {
-            path: location,
-            isrc: String::new(),
-            artist,
-            title,
-            album,
-            length_ms: length_ms.into(),
-        };
-        all.insert(list.title, list.entries.into_iter().map(song).collect());
+        let lists = vec![(list.title, (0..list.entries.len()).collect())];
+        Lists { songs: list.entries.into_iter().map(listed).collect(), lists }
     } else if content.trim_end_matches('\0').contains('\0') {
         return Err(
-            "it is not text; give an M3U, PLS, XSPF or CSV file, and save a workbook as CSV first"
+            "it is not text; give an M3U, PLS, XSPF, iTunes XML or CSV file, and save a workbook as CSV first"
                 .to_owned(),
         );
     } else {
+        let (mut songs, mut lists) = (Vec::new(), BTreeMap::<String, Vec<usize>>::new());
         for row in table::parse(content).map_err(|error| error.to_string())? {
             let table::Song { title, artist, album, isrc, length_ms, playlist, .. } = row;
             let song = ListedSong {
@@ -156,16 +157,62 @@ fn parse(path: &Path, content: &str, is_one: bool) -> Result<Lists, String> {
                 album,
                 length_ms: length_ms.into(),
             };
-            all.entry(if is_one { String::new() } else { playlist }).or_default().push(song);
+            lists
+                .entry(if is_one { String::new() } else { playlist })
+                .or_default()
+                .push(songs.len());
+            songs.push(song);
         }
-    }
-    match all.values().map(Vec::len).max().unwrap_or(0) {
+        Lists { songs, lists: lists.into_iter().collect() }
+    };
+    match all.lists.iter().map(|(_, songs)| songs.len()).max().unwrap_or(0) {
         0 => Err("it lists no songs".to_owned()),
         count if count > ENTRIES_MAX => {
             Err(format!("it has {count} songs, and a playlist may have {ENTRIES_MAX}; split it"))
         }
         _ => Ok(all),
     }
+}
+
+fn parse_itunes(content: &str, is_one: bool) -> Result<Lists, String> {
+    let library = itunes::parse(content).map_err(|error| error.to_string())?;
+    match library.playlists.len() {
+        0 => return Err(
+            "it has no playlist of yours; `jam import` reads its likes, ratings and play counts"
+                .to_owned(),
+        ),
+        count @ 2.. if is_one => {
+            return Err(format!(
+                "it has {count} playlists; export one of them, or leave out --name and --likes"
+            ));
+        }
+        _ => {}
+    }
+    // Only the tracks of playlists are looked up, each once.
+    let (mut songs, mut indexes) = (Vec::new(), BTreeMap::new());
+    let mut index = |track: usize| {
+        *indexes.entry(track).or_insert_with(|| {
+            songs.push(listed(library.tracks[track].entry.clone()));
+            songs.len() - 1
+        })
+    };
+    let lists = library
+        .playlists
+        .into_iter()
+        .map(|it| (it.name, it.tracks.into_iter().map(&mut index).collect()))
+        .collect();
+    Ok(Lists { songs, lists })
+}
+
+pub(super) fn read_file(path: &Path) -> Result<String, Failure> {
+    let (content, shown) =
+        (File::open(path).and_then(lists::read_export), text::clean(&path.to_string_lossy()));
+    content.map_err(|error| Failure::local(format!("can't read {shown}"), error))
+}
+
+pub(super) fn listed(entry: lists::Entry) -> ListedSong {
+    let lists::Entry { location: path, title, artist, album, length_ms } = entry;
+    ListedSong { path, isrc: String::new(), artist, title, album, length_ms: length_ms.into() }
 }
 
 fn name_for(title: &str, file: &Path) -> String {

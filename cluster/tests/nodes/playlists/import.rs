@@ -108,3 +108,93 @@ async fn an_export_names_real_files_and_is_imported_as_it_was() {
     );
     assert_eq!(import(&ann, "again.m3u8", exported), paths);
 }
+
+#[tokio::test]
+async fn other_spellings_are_matched_and_other_artists_are_not() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    for (path, title, artist) in [
+        ("1.mp3", "Rowing, Part II (Original)", "Elm vs. Oak"),
+        ("2.mp3", "Elm - Low Sun", "Elm"),
+        ("3.mp3", "Waltz", "Elm & His Band feat. Kit"),
+        ("Elm/Best Of/01 Rain.mp3", "Rain", "Elm"),
+    ] {
+        write_song(&stage.file(path), &[("TIT2", title), ("TPE1", artist)], 60);
+    }
+    ann.all("library scan --wait");
+    let rows = [
+        ("Rowin' (Pt. 2)|Oak", "1.mp3"),
+        ("Rowing, Pt. 3|Elm", "?"),
+        ("Low Sun|Elm - Topic", "2.mp3"),
+        ("Elm - Low Sun [Official HD Video]|ElmVEVO", "2.mp3"),
+        ("Elm — Waltz (Lyrics)|", "3.mp3"),
+        ("Low Sun - Elm|Tribute Trio", "?"),
+        ("Waltz (Live Video)|Elm", "?"),
+        ("Waltz|Ash & His Band", "?"),
+        ("Waltz|Ash feat. Kit", "?"),
+    ];
+    for heading in ["Artist", "Artist Name 1", "Wykonawca"] {
+        let table = format!("Title|{heading}\n{}", rows.map(|row| row.0).join("\n"));
+        assert_eq!(import(&ann, "list.csv", table), rows.map(|row| row.1), "{heading}");
+    }
+    let lines = [
+        ("/home/ann/Music/Best Of/01 Rain.mp3", "Elm/Best Of/01 Rain.mp3"),
+        ("/old/Ash/Best Of/01 Rain.mp3", "?"),
+        ("#EXTINF:60,Ash - Rain\nBest Of/01 Rain.mp3", "?"),
+        ("#EXTINF:-1,Rain\n/old/Ash/Clouds/07.mp3", "?"),
+    ];
+    assert_eq!(import(&ann, "list.m3u", lines.map(|it| it.0).join("\n")), lines.map(|it| it.1));
+}
+
+#[tokio::test]
+async fn an_itunes_library_gives_playlists_likes_ratings_and_plays() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    let track = |id: u32, [title, artist, album]: [&str; 3], more: &str| {
+        format!(
+            "<key>{id}</key><dict><key>Name</key><string>{title}</string><key>Artist</key><string>{artist}</string>\
+             <key>Album</key><string>{album}</string>{more}</dict>"
+        )
+    };
+    let (loved, played) = ("<key>Loved</key><true/>", "<key>Play Count</key><integer>7</integer>");
+    let tracks = [
+        track(
+            1,
+            ["Harbour", "Zoë Ann", "Côte"],
+            &format!("{loved}<key>Rating</key><integer>80</integer>"),
+        ),
+        track(2, ["Intro", "The Owls", "Night"], &format!("{played}<key>Album Loved</key><true/>")),
+        track(3, ["Zebra", "Somebody Else", ""], loved),
+    ];
+    let items =
+        [2, 3, 1].map(|id| format!("<dict><key>Track ID</key><integer>{id}</integer></dict>"));
+    let xml = format!(
+        "<plist><dict><key>Tracks</key><dict>{}</dict><key>Playlists</key><array><dict><key>Name</key><string>Sea</string>\
+         <key>Playlist Items</key><array>{}</array></dict></array></dict></plist>",
+        tracks.concat(),
+        items.concat()
+    );
+    assert_eq!(import(&ann, "all.xml", &xml), [INTRO, "?", HARBOUR]);
+
+    let lines = ann.all("import all.xml --dry-run");
+    assert_eq!(lines[0]["artist"], "Somebody Else");
+    assert_eq!(
+        ["found", "not_found", "likes", "ratings", "plays"].map(|it| lines[1][it].clone()),
+        [3, 1, 2, 1, 7]
+    );
+    assert!(ann.all("likes").is_empty());
+    ann.all("like zebra");
+    ann.all("import all.xml");
+    assert_eq!(ann.each("title", "likes --type album"), ["Night"]);
+
+    for (broken, code) in [
+        (xml[..xml.len() / 2].to_owned(), "invalid"),
+        (xml.replace("<string>", "<string>X"), "no_songs"),
+    ] {
+        fs::write(ann.jam.path("broken.xml"), broken).expect("a file");
+        assert_eq!(ann.refusal("import broken.xml"), code);
+        assert_eq!(ann.all("likes").len(), 2);
+    }
+    ann.all("import --undo");
+    assert_eq!(ann.each("title", "likes"), ["Zebra"]);
+}

@@ -2,13 +2,10 @@
 
 use jam_media::clean;
 use quick_xml::Reader;
-use quick_xml::escape::resolve_predefined_entity;
 use quick_xml::events::Event;
 
+use super::xml::{DEPTH_MAX, append_text, syntax_error};
 use super::{Entry, List, ListError, check_count};
-
-/// Levels of elements. The format has four, and players' extensions a few more.
-const DEPTH_MAX: usize = 64;
 
 pub(super) fn parse(xml: &str) -> Result<List, ListError> {
     let mut reader = Reader::from_str(xml);
@@ -17,13 +14,7 @@ pub(super) fn parse(xml: &str) -> Result<List, ListError> {
     let (mut path, mut text) = (Vec::<String>::new(), String::new());
     loop {
         let event = reader.read_event();
-        let invalid = |why: &str| {
-            let before = xml.bytes().take(reader.buffer_position() as usize);
-            ListError::Syntax {
-                line: 1 + before.filter(|byte| *byte == b'\n').count(),
-                why: why.to_owned(),
-            }
-        };
+        let invalid = |why| syntax_error(xml, reader.buffer_position(), why);
         match event.map_err(|_| invalid("this is not valid XML"))? {
             Event::Start(element) => {
                 path.push(String::from_utf8_lossy(element.local_name().as_ref()).to_lowercase());
@@ -31,16 +22,6 @@ pub(super) fn parse(xml: &str) -> Result<List, ListError> {
                     return Err(invalid("this is not an XSPF playlist"));
                 }
                 text.clear();
-            }
-            Event::Text(part) => text += &String::from_utf8_lossy(&part),
-            Event::CData(part) => text += &String::from_utf8_lossy(&part),
-            Event::GeneralRef(reference) => {
-                let name = String::from_utf8_lossy(&reference);
-                match (reference.resolve_char_ref(), resolve_predefined_entity(&name)) {
-                    (Ok(Some(letter)), _) => text.push(letter),
-                    (_, Some(letter)) => text += letter,
-                    _ => text += &format!("&{name};"),
-                }
             }
             Event::End(_) => {
                 close(&path, std::mem::take(&mut text).trim(), &mut entry, &mut list);
@@ -51,7 +32,7 @@ pub(super) fn parse(xml: &str) -> Result<List, ListError> {
                 }
             }
             Event::Eof => return Err(invalid("the XSPF playlist is incomplete")),
-            _ => {}
+            event => append_text(&event, &mut text),
         }
     }
 }

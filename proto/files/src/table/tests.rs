@@ -15,6 +15,9 @@ fn exporters_and_spreadsheets_give_the_same_songs() {
         "sep=;\r\nTrack Name;Artist Name(s);Duration (ms)\r\nNé, ici;Ann;215.000,00\r\n;;\r\n",
         "Title\t\t\r\r ARTIST \tSong\tTime\rAnn\tNé,\u{a0}ici\t03:35:00\r",
         "Track,title,artist,duration\n7,\"Né, ici\",Ann,215s\nTrack,title,artist,duration\n",
+        "Artist, Title, Time\n \"Ann\", \"Né, ici\", 3:35",
+        "Video ID,Song Title,Main Artist,Artist URL,Mood,Time\nx,\"Né, ici\",Ann,y,calm,215",
+        "No,Title,Esittäjä,Genre,Seen,Time\n1,\"Né, ici\",Ann,Pop,2020-01-02T03:04Z,215",
         "Track name,Artist name,Type,Length\n\"Né, ici\",Ann,Favorite,3:35\nAnn,,Artist,",
         "URI du titre,a,URI,b,URI,c,d,e,f,g,h,i,j,k,l,m,ISRC\nx,\"Né, ici\",x,Ann,x,,,,,,1,2,215000,,,,",
     ] {

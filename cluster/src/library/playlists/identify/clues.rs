@@ -1,10 +1,11 @@
 //! What a list says of a song, and how well an item agrees with that.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::v1::ListedSong;
+
+use super::names::{Artists, DASHES, artist_key, key, title_keys};
 
 /// Releases of one recording differ by their silence and fades. An edit differs by more.
 const LENGTH_TOLERANCE_MS: u64 = 7_000;
@@ -13,27 +14,6 @@ const SAME_LENGTH_MS: u64 = 2_000;
 const ISRC_LENGTH: usize = 12;
 /// Bounds the readings of a name with many dashes.
 const SPLITS_MAX: usize = 4;
-/// The beginnings of additions to a title that leave the recording the same.
-const NEUTRAL: &[&str] = &[
-    "feat.",
-    "feat ",
-    "featuring ",
-    "ft.",
-    "ft ",
-    "with ",
-    "from ",
-    "album version",
-    "single version",
-    "lp version",
-    "original mix",
-    "bonus track",
-    "explicit",
-    "mono",
-    "stereo",
-];
-/// An addition with one of these names another recording, however it begins.
-const VERSIONS: [&str; 6] = ["live", "remix", "edit", "acoustic", "instrumental", "demo"];
-const FEATURING: [&str; 4] = [" feat. ", " feat ", " featuring ", " ft. "];
 
 /// A listed song, folded for comparison.
 pub(super) struct Clues {
@@ -41,6 +21,7 @@ pub(super) struct Clues {
     /// The file's stem, then its folders from the innermost.
     path: Vec<String>,
     location: String,
+    artists: Artists,
     readings: Vec<Reading>,
     album: String,
     length_ms: u64,
@@ -48,9 +29,9 @@ pub(super) struct Clues {
 
 /// One way to read a song's name.
 struct Reading {
-    artists: BTreeSet<String>,
+    artists: Artists,
     title: String,
-    plain_title: String,
+    keys: [String; 2],
 }
 
 /// Why an item is taken for a song, the weakest reason first.
@@ -75,6 +56,7 @@ pub(super) struct Fit {
     has_album: bool,
     has_exact_path: bool,
     length_off_secs: Reverse<u64>,
+    has_exact_artist: bool,
     has_exact_title: bool,
 }
 
@@ -93,97 +75,165 @@ impl Clues {
     pub fn new(song: &ListedSong) -> Self {
         let location = song.path.replace('\\', "/");
         let path = components(&location);
+        let [album, _] = title_keys(&song.album);
+        let folders = || Artists::any_of(path.iter().skip(1).take(3).cloned());
         let mut readings: Vec<Reading> = match (song.title.as_str(), song.artist.as_str()) {
             ("", _) => {
-                let (stem, folders) =
-                    (stem(&location), || path.iter().skip(1).take(3).cloned().collect());
-                let names = [stem, without_track_number(stem)].into_iter();
+                let names = [stem(&location), without_track_number(stem(&location))].into_iter();
                 names.flat_map(|name| splits(name).chain([Reading::new(folders(), name)])).collect()
             }
-            (name, "") => splits(name).chain([Reading::new(BTreeSet::new(), name)]).collect(),
-            (title, artist) => vec![Reading::new(artists(artist), title)],
+            (title, "") if path.len() > 1 => readings(title, Artists::default())
+                .chain([Reading::new(folders(), title)])
+                .collect(),
+            (title, artist) => readings(title, Artists::of(artist)).collect(),
         };
         readings.retain(|reading| !reading.title.is_empty());
         Self {
             isrc: isrc(&song.isrc),
             path,
             location,
+            artists: Artists::of(&song.artist),
             readings,
-            album: plain_title(&song.album),
+            album,
             length_ms: song.length_ms,
         }
     }
 
-    /// An item that fits has one of these among its [`keys_of`].
-    pub fn keys(&self) -> impl Iterator<Item = &str> {
-        let titles = self.readings.iter().map(|reading| &reading.plain_title);
-        titles
-            .chain([&self.isrc])
-            .chain(self.path.first())
-            .map(String::as_str)
-            .filter(|key| !key.is_empty())
+    /// An item that fits has one of these, or the [`Self::file_key`], among its [`keys_of`].
+    pub fn keys(&self) -> Vec<String> {
+        let titles = self.readings.iter().flat_map(|reading| reading.keys.clone());
+        titles.chain([self.isrc.clone(), path_key(&self.path, 2)]).collect()
+    }
+
+    pub fn file_key(&self) -> String {
+        path_key(&self.path, 1)
     }
 
     pub fn fit(&self, item: &ItemDetails, is_playable: bool) -> Option<Fit> {
         let off_ms = (self.length_ms != 0 && item.length_ms != 0)
             .then(|| self.length_ms.abs_diff(item.length_ms.into()));
-        let (title, exact_title, location) =
-            (plain_title(&item.title), key(&item.title), location_of(item));
-        let titled: Vec<_> = self.readings.iter().filter(|it| it.plain_title == title).collect();
-        let mut credited = artists(&item.artist);
-        credited.extend(item.artists.iter().map(|credit| artist_key(&credit.name)));
+        let has_length = off_ms.is_some_and(|off| off <= SAME_LENGTH_MS);
+        let (location, mut credited) = (location_of(item), Artists::of(&item.artist));
+        credited.all.extend(item.artists.iter().map(|credit| artist_key(&credit.name)));
+        let own: Vec<_> = readings(&item.title, credited.clone()).collect();
+        let pairs =
+            self.readings.iter().flat_map(|listed| own.iter().map(move |own| (listed, own)));
+        let titled: Vec<_> = pairs.filter(|(listed, own)| listed.has_title_of(own)).collect();
+        let has_artist = titled.iter().any(|(listed, own)| {
+            listed.artists.agree_with(&own.artists)
+                || listed.artists.have_lead_of(&own.artists)
+                    && (has_length || listed.artists.whole.is_empty())
+        });
+        let [album, _] = title_keys(&item.album);
+        let has_album =
+            !album.is_empty() && (self.album == album || self.path.get(1) == Some(&album));
         let path = components(&location);
         let shared = self.path.iter().zip(&path).take_while(|(listed, own)| listed == own).count();
         let is_whole = shared > 0 && shared == self.path.len().min(path.len());
         let telling = path[..shared].iter().filter(|name| !is_disc_folder(name)).count();
 
+        // Files of different artists share names such as "Greatest Hits/01 Intro".
+        let is_same_file = is_whole && self.location == location
+            || path[..shared].iter().any(|it| is_named_after(it, &credited));
+        let is_by_other = !has_artist
+            && !is_same_file
+            && (self.names_other_than(&credited, &own[0])
+                || !(has_length && telling > 1) && self.is_filed_apart(&credited, &path, shared));
+
         let evidence = if !self.isrc.is_empty() && self.isrc == isrc(&item.isrc) {
             Evidence::Isrc
+        } else if is_by_other {
+            return None;
         } else if is_whole && (telling > 1 || self.location == location) {
             Evidence::Path(shared)
         } else if off_ms.is_some_and(|off| off > LENGTH_TOLERANCE_MS) && !is_whole {
             return None;
-        } else if off_ms.is_none_or(|off| off <= LENGTH_TOLERANCE_MS)
-            && titled.iter().any(|it| !it.artists.is_disjoint(&credited))
-        {
+        } else if off_ms.is_none_or(|off| off <= LENGTH_TOLERANCE_MS) && has_artist {
             Evidence::ArtistAndTitle
-        } else if is_whole
-            || telling > 1
-            || shared > 0 && off_ms.is_some_and(|off| off <= SAME_LENGTH_MS)
-        {
+        } else if is_whole || telling > 1 || shared > 0 && has_length {
             Evidence::PathEnd(shared)
         } else {
-            titled.iter().any(|it| it.artists.is_empty()).then_some(Evidence::Title)?
+            // Another album, or folders for an artist and an album, are all that hints at another artist.
+            let is_elsewhere =
+                !self.album.is_empty() && !album.is_empty() || self.path.len() > 2 && !has_length;
+            let is_bare = self
+                .readings
+                .iter()
+                .any(|it| it.artists.all.is_empty() && it.has_title_of(&own[0]));
+            (is_bare && (has_album || !is_elsewhere)).then_some(Evidence::Title)?
         };
-        let album = plain_title(&item.album);
         Some(Fit {
             evidence,
             has_title: !titled.is_empty(),
             is_playable,
-            has_album: !album.is_empty()
-                && (self.album == album || self.path.get(1) == Some(&album)),
+            has_album,
             has_exact_path: is_whole
                 && (self.location.ends_with(&location) || location.ends_with(&self.location)),
             length_off_secs: Reverse(off_ms.unwrap_or(0) / 1000),
-            has_exact_title: titled.iter().any(|it| it.title == exact_title),
+            has_exact_artist: titled
+                .iter()
+                .any(|(listed, own)| listed.artists.whole == own.artists.whole),
+            has_exact_title: titled.iter().any(|(listed, own)| listed.title == own.title),
         })
+    }
+
+    /// Whether the list names an artist, in a field or beside the item's title, and the item is by somebody else.
+    fn names_other_than(&self, credited: &Artists, own: &Reading) -> bool {
+        let beside = self.readings.iter().filter(|it| it.has_title_of(own)).map(|it| &it.artists);
+        let is_whole_name =
+            self.readings.iter().any(|it| it.artists.whole.is_empty() && it.has_title_of(own));
+        let beside = beside.filter(|it| !is_whole_name && it.whole.contains(char::is_alphabetic));
+        let mut named = beside.chain([&self.artists]).filter(|it| !it.whole.is_empty()).peekable();
+        !credited.whole.is_empty()
+            && named.peek().is_some()
+            && !named.any(|it| it.agree_with(credited))
+    }
+
+    /// Whether the paths part at the folder of the item's artist. The root of a disk or of a collection is not an artist's folder.
+    fn is_filed_apart(&self, credited: &Artists, path: &[String], shared: usize) -> bool {
+        let is_root = self.location.starts_with('/') && self.path.len() == shared + 1;
+        let is_other = |it: &String| {
+            !is_root && it.len() > 1 && !it.contains("musi") && !is_named_after(it, credited)
+        };
+        shared > 0
+            && !self.artists.agree_with(credited)
+            && path.get(shared).is_some_and(|folder| is_named_after(folder, credited))
+            && self.path.get(shared).is_some_and(is_other)
     }
 }
 
 impl Reading {
-    fn new(artists: BTreeSet<String>, title: &str) -> Self {
-        Self { artists, title: key(title), plain_title: plain_title(title) }
+    fn new(artists: Artists, title: &str) -> Self {
+        Self { artists, title: key(title), keys: title_keys(title) }
+    }
+
+    fn has_title_of(&self, other: &Self) -> bool {
+        self.keys.iter().zip(&other.keys).any(|(own, other)| own == other)
     }
 }
 
-/// What an item is looked up by.
-pub(super) fn keys_of(item: &ItemDetails) -> [String; 3] {
-    [isrc(&item.isrc), plain_title(&item.title), key(stem(&location_of(item)))]
+fn is_named_after(folder: &str, artists: &Artists) -> bool {
+    artists.all.contains(folder)
+        || folder.strip_prefix("the").is_some_and(|it| artists.all.contains(it))
 }
 
-/// Without case, accents, spaces and punctuation. A name of punctuation alone stays as it is.
-fn key(text: &str) -> String {
-    jam_search::fold(&text.replace('&', " and ")).replace(' ', "")
+/// What an item is looked up by.
+pub(super) fn keys_of(item: &ItemDetails) -> Vec<String> {
+    let titles = halves(&item.title).map(|(_, title)| title).chain([item.title.as_str()]);
+    let path = components(&location_of(item));
+    titles
+        .flat_map(title_keys)
+        .chain([isrc(&item.isrc), path_key(&path, 1), path_key(&path, 2)])
+        .collect()
+}
+
+/// Of so many components at the end of a path. Empty without a path.
+fn path_key(path: &[String], count: usize) -> String {
+    if path.is_empty() {
+        String::new()
+    } else {
+        format!("{count}/{}", path[..count.min(path.len())].join("/"))
+    }
 }
 
 /// Empty unless it has the form of one, since lists also say "N/A" and files "000000000000".
@@ -193,54 +243,24 @@ fn isrc(text: &str) -> String {
     if is_valid { code.to_ascii_uppercase() } else { String::new() }
 }
 
-/// The key of a title without guests and remasters, which shops and taggers write in their own ways.
-fn plain_title(title: &str) -> String {
-    let marked = title.to_lowercase().replace(" - ", "(").replace(" – ", "(").replace(" / ", "(");
-    let is_neutral = |part: &str| {
-        (part.contains("remaster") || NEUTRAL.iter().any(|start| part.starts_with(start)))
-            && !part.split(' ').any(|word| VERSIONS.contains(&word))
-    };
-    let parts = marked
-        .split(['(', ')', '[', ']', ';'])
-        .map(str::trim)
-        .filter(|part| !part.is_empty())
-        .enumerate();
-    let kept = parts.filter(|(index, part)| *index == 0 || !is_neutral(part)).map(|(_, part)| {
-        FEATURING
-            .iter()
-            .fold(part, |part, word| part.split_once(word).map_or(part, |(title, _)| title))
-    });
-    let plain: String = kept.collect();
-    key(if plain.is_empty() { title } else { &plain })
+/// The title as it is, and then without an artist that it includes.
+fn readings(title: &str, artists: Artists) -> impl Iterator<Item = Reading> {
+    let whole = Reading::new(artists.clone(), title);
+    let fits = move |it: &Reading| artists.all.is_empty() || it.artists.agree_with(&artists);
+    [whole].into_iter().chain(splits(title).filter(fits))
 }
 
-/// The whole credit, and each name in it. Exportify escapes a comma within a name.
-fn artists(credit: &str) -> BTreeSet<String> {
-    let credit = credit.to_lowercase().replace("\\,", "");
-    let listed =
-        FEATURING.iter().chain(&[" / "]).fold(credit.clone(), |text, word| text.replace(word, ";"));
-    let names =
-        listed.split([',', ';']).chain(listed.split(';')).chain(listed.split([',', ';', '&']));
-    names
-        .chain([credit.as_str()])
-        .map(artist_key)
-        .filter(|key| !key.is_empty() && key != "the")
-        .collect()
-}
-
-fn artist_key(name: &str) -> String {
-    let name = name.trim().to_lowercase();
-    key(name.strip_prefix("the ").filter(|rest| *rest != "the").unwrap_or(&name))
-}
-
-/// The readings of "Artist - Title", and of "Title - Artist", which iTunes writes.
 fn splits(name: &str) -> impl Iterator<Item = Reading> {
-    name.match_indices(" - ").chain(name.match_indices(" – ")).take(SPLITS_MAX).flat_map(
-        move |(at, dash)| {
-            let (first, second) = (&name[..at], &name[at + dash.len()..]);
-            [Reading::new(artists(first), second), Reading::new(artists(second), first)]
-        },
-    )
+    halves(name).map(|(artist, title)| Reading::new(Artists::of(artist), title))
+}
+
+/// The artist and title of "Artist - Title", and of "Title - Artist", which iTunes writes.
+fn halves(name: &str) -> impl Iterator<Item = (&str, &str)> {
+    let dashes = DASHES.into_iter().flat_map(move |dash| name.match_indices(dash));
+    dashes.take(SPLITS_MAX).flat_map(move |(at, dash)| {
+        let (first, second) = (&name[..at], &name[at + dash.len()..]);
+        [(first, second), (second, first)]
+    })
 }
 
 fn location_of(item: &ItemDetails) -> String {

@@ -1,0 +1,171 @@
+//! `jam import`: brings a person's stars, ratings and play counts from another player.
+//!
+//! Everything is read and matched before anything is sent, so a source that fails leaves the previous import as it is.
+
+mod sources;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::playlists::{IMPORT_BATCH_MAX, RATINGS_MAX};
+use jam_proto::wire::v1::ratings_client::RatingsClient;
+use jam_proto::wire::v1::{ImportRatingsRequest, ImportedRecord};
+use serde_json::json;
+
+use self::sources::{Export, Marked, Subject};
+use super::service::Service;
+use crate::cli::MoveInArgs;
+use crate::commands::once;
+use crate::error::Failure;
+use crate::print::text;
+
+const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
+
+impl Service<'_> {
+    pub(super) async fn move_in(&mut self, args: &MoveInArgs) -> Result<(), Failure> {
+        let Some(source) = &args.source else {
+            self.send_records(&[]).await?;
+            self.output.show(
+                || json!({"type": "import", "undone": true}),
+                || "removed what was imported".to_owned(),
+            );
+            return Ok(());
+        };
+        let export = sources::read(source, args, self.output).await?;
+        let mut records = self.match_records(&export).await?;
+        let listed = export.marked.len();
+        if records.is_empty() && listed > 0 {
+            let message = "none of these is in the library, so nothing was changed; add the music first, and import again";
+            return Err(Failure::refused(ErrorCode::NoSongs, message));
+        } else if records.len() > RATINGS_MAX {
+            let message =
+                format!("an import may have {RATINGS_MAX} songs, albums and artists; export fewer");
+            return Err(Failure::refused(ErrorCode::Invalid, message));
+        }
+        // The last like is the newest.
+        records.sort_by_key(|record| record.starred_unix);
+        let gone = if args.dry_run { 0 } else { self.send_records(&records).await? };
+        if gone > 0 {
+            self.output
+                .warn(&format!("{gone} of them left the library during the import; import again"));
+        }
+        self.show_summary(&records, listed, args.dry_run);
+        if export.playlists > 0 {
+            let lists = text::count(export.playlists, "playlist");
+            self.output
+                .remark(&format!("the file also has {lists}; use `jam playlist import` for that"));
+        }
+        Ok(())
+    }
+
+    /// The records of what the library has. Prints the rest.
+    async fn match_records(&mut self, export: &Export) -> Result<Vec<ImportedRecord>, Failure> {
+        // A room's rules, such as that on explicit songs, must not hide anything.
+        self.catalog.room.clear();
+        let ids = self.find_songs(&export.songs, Path::new("")).await?;
+        let mut records = Vec::new();
+        for Marked { subject, title, artist, record } in &export.marked {
+            let (kind, id) = match subject {
+                Subject::Song(at) => ("song", ids[*at].clone()),
+                Subject::Album(songs) => {
+                    let found = songs.iter().map(|at| ids[*at].clone()).filter(|id| !id.is_empty());
+                    ("album", self.album_of(title, found.collect()).await?)
+                }
+                Subject::Artist => ("artist", self.artist_named(title).await?),
+            };
+            if !id.is_empty() {
+                records.push(ImportedRecord { id, ..record.clone() });
+                continue;
+            }
+            let ImportedRecord { starred, rating, plays, .. } = record;
+            self.output.show(
+                || {
+                    json!({"type": "not_found", "kind": kind, "title": title, "artist": artist,
+                    "starred": starred, "rating": rating, "plays": plays})
+                },
+                || format!("not found: {kind:6}  {}", text::song(title, artist)),
+            );
+        }
+        Ok(records)
+    }
+
+    /// The album of this title that has most of these songs. Empty if there is none.
+    async fn album_of(&mut self, title: &str, songs: Vec<String>) -> Result<String, Failure> {
+        let name = |title: &str| {
+            letters(title.split(['(', '[']).find(|it| !it.is_empty()).unwrap_or(title))
+        };
+        let mut counts = BTreeMap::<String, usize>::new();
+        for song in
+            self.catalog.rows(songs).await?.into_iter().filter(|it| name(&it.album) == name(title))
+        {
+            *counts.entry(song.album_id).or_default() += 1;
+        }
+        Ok(counts.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default().0)
+    }
+
+    /// Empty unless exactly one artist has this name.
+    async fn artist_named(&mut self, name: &str) -> Result<String, Failure> {
+        let words: String = name.chars().take(200).collect();
+        let mut found = self.catalog.search(&words, "artist", 0, 0).await?.rows;
+        found.retain(|row| letters(&row.title) == letters(name));
+        Ok(if let [only] = &found[..] { only.id.clone() } else { String::new() })
+    }
+
+    /// Returns how many of them the cluster does not know.
+    async fn send_records(&mut self, records: &[ImportedRecord]) -> Result<u32, Failure> {
+        let (run, mut unknown) = (rand::random::<u32>().max(1), 0);
+        let mut chunks = records.chunks(IMPORT_BATCH_MAX);
+        for batch in 0..chunks.len().max(1) as u32 {
+            let (records, user) = (chunks.next().unwrap_or_default().to_vec(), self.user.clone());
+            let asked = ImportRatingsRequest { run, batch, last: chunks.len() == 0, records, user };
+            unknown += loop {
+                let sending = once::send(
+                    self.options,
+                    &mut self.catalog.cluster,
+                    "the import",
+                    async |node| node.service(RatingsClient::new).import(asked.clone()).await,
+                );
+                match sending.await {
+                    Ok(reply) => break reply.unknown,
+                    Err(failure) if failure.code() == ErrorCode::TooFast => {
+                        tokio::time::sleep(THROTTLED_PAUSE).await;
+                    }
+                    Err(failure) => {
+                        if batch > 0 {
+                            self.output.warn("only a part was imported; a new import replaces it");
+                        }
+                        return Err(failure);
+                    }
+                }
+            };
+        }
+        Ok(unknown)
+    }
+
+    fn show_summary(&self, records: &[ImportedRecord], listed: usize, is_dry_run: bool) {
+        let (found, stars) = (records.len(), records.iter().filter(|it| it.starred).count());
+        let ratings = records.iter().filter(|it| it.rating > 0).count();
+        let plays = records.iter().fold(0_usize, |sum, it| sum.saturating_add(it.plays as usize));
+        self.output.show(
+            || {
+                json!({"type": "import", "found": found, "not_found": listed - found,
+                "likes": stars, "ratings": ratings, "plays": plays, "dry_run": is_dry_run})
+            },
+            || {
+                let verb = if is_dry_run { "would import" } else { "imported" };
+                let [likes, ratings, plays] =
+                    [(stars, "like"), (ratings, "rating"), (plays, "play")]
+                        .map(|(count, noun)| text::count(count, noun));
+                format!("found {found} of {listed}; {verb} {likes}, {ratings} and {plays}")
+            },
+        );
+    }
+}
+
+/// In lower case, without spaces and punctuation, unless that is all that it has.
+fn letters(name: &str) -> String {
+    let letters = name.to_lowercase().replace(|it: char| !it.is_alphanumeric(), "");
+    if letters.is_empty() { name.trim().to_owned() } else { letters }
+}
