@@ -5,7 +5,7 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { launch } from './browsers.js';
 import { writeCollection, writeSong } from './collection.js';
-import { Server, until } from './server.js';
+import { Server } from './server.js';
 import { Tab } from './tab.js';
 
 const server = new Server();
@@ -31,7 +31,8 @@ test('a dropped folder brings names, covers and lyrics, and guests are listed ap
   const data = { items: [], files: [folder], dragOperationsMask: 1 };
   for (const type of ['dragEnter', 'dragOver', 'drop'])
     await session.send('Input.dispatchDragEvent', { type, x: 300, y: 300, data });
-  const song = await until('the song', async () => (await ann.rpc('Catalog/Search', { words: 'reed' })).rows[0]);
+  await ann.says('#toast', 'Added 2 songs');
+  const [song] = (await ann.rpc('Catalog/Search', { words: 'reed' })).rows;
   assert.deepEqual([song.title, song.artist, song.number, song.cover], ['Reed', 'Pia', 2, song.id]);
   assert.equal(server.jam('lyrics', song.id).lines[0].text, 'Grüße');
   await ann.says('#total', '3 artists');

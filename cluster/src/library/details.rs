@@ -122,7 +122,7 @@ pub(super) fn of_tags(header: Header, more: MoreDetails) -> ItemDetails {
     ItemDetails {
         artists: credits::artists(tags.artists, &tags.artist),
         album_artists: credits::artists(tags.album_artists, &tags.album_artist),
-        genres: credits::genres(tags.genres.iter()),
+        genres: credits::genres(tags.genres.iter().map(String::as_str)),
         title: cut_tag(tags.title),
         artist: cut_tag(tags.artist),
         album: cut_tag(tags.album),

@@ -23,7 +23,7 @@ const CONTAINERS: [&str; 9] = [
 /// Folders that stand where an artist would.
 const NO_ARTIST: [&str; 5] = ["compilations", "soundtracks", "va", "various", "various artists"];
 const ROMAN: [&str; 10] = ["i", "ii", "iii", "iv", "v", "vi", "vii", "viii", "ix", "x"];
-/// A higher number that only a space sets off is part of the title, as in `99 Luftballons`.
+/// A higher number that only a space sets off orders the song, but stays in its title, as in `99 Luftballons`.
 const BARE_NUMBER_MAX: u32 = 40;
 const SEPARATORS: [char; 7] = [' ', '-', '.', '_', ',', ':', '–'];
 const DASH: &str = " - ";
@@ -110,10 +110,8 @@ impl Implied {
             }
             parts[at] = rest;
             parts.drain(..at + usize::from(rest.is_empty()));
-        } else if let Some((stem, number)) = split_number(name)
-            && (same(stem, "track") || name.ends_with(&format!(" 0{number}")))
-        {
-            self.number = number;
+        } else if let Some(rest) = caseless(name).strip_prefix("track") {
+            self.number = digits(rest.trim_start_matches(SEPARATORS)).0.parse().unwrap_or(0);
         }
         if self.disc == 0 {
             self.disc = disc_within(name);
@@ -167,6 +165,9 @@ impl Implied {
             None => in_album || text.len() < 3,
             Some(' ') => {
                 let is_usual = (1..=BARE_NUMBER_MAX).contains(&(number % 100));
+                if in_album && !is_usual && at == 0 && is_last {
+                    return Some((0, number, part));
+                }
                 in_album && is_usual && (at == 0 && is_last || text.len() > 1)
             }
             Some(_) => true,

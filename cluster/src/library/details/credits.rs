@@ -27,16 +27,18 @@ pub(super) fn artists(artists: Vec<Artist>, credited: &str) -> Vec<Credit> {
     distinct(listed.chain(whole))
 }
 
-pub(super) fn genres<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Credit> {
-    distinct(names.flat_map(|it| listed(it)).map(|name| credit("genre", name)))
+pub(super) fn genres<'a>(names: impl Iterator<Item = &'a str>) -> Vec<Credit> {
+    distinct(names.map(|name| credit("genre", name)))
 }
 
 pub(super) fn split(details: &mut ItemDetails) {
     for credits in [&mut details.artists, &mut details.album_artists] {
-        *credits = distinct(std::mem::take(credits).into_iter().flat_map(split_artist));
+        if credits.iter().any(|it| may_split(&it.name)) {
+            *credits = distinct(std::mem::take(credits).into_iter().flat_map(split_artist));
+        }
     }
-    if details.genres.iter().any(|it| listed(&it.name).ne([it.name.as_str()])) {
-        details.genres = genres(details.genres.iter().map(|it| &it.name));
+    if details.genres.iter().any(|it| may_split(&it.name)) {
+        details.genres = genres(details.genres.iter().flat_map(|it| listed(&it.name)));
     }
 }
 
@@ -45,6 +47,20 @@ pub(crate) fn without_guests<'a>(credited: &'a str, all: &'a [Credit]) -> (&'a s
     let Some((main, guests)) = split_guests(credited) else { return (credited, all) };
     let first_guest = all.iter().skip(1).position(|it| guests.contains(&it.name));
     (main, first_guest.map_or(all, |at| &all[..=at]))
+}
+
+/// Rules out most names quickly.
+fn may_split(name: &str) -> bool {
+    let mut rest = name.as_bytes();
+    loop {
+        match rest {
+            [] => return false,
+            [b';' | b'/' | 0x80.., ..] | [b'f' | b'F', b'e' | b'E' | b't' | b'T', ..] => {
+                return true;
+            }
+            [_, after @ ..] => rest = after,
+        }
+    }
 }
 
 fn split_artist(whole: Credit) -> Vec<Credit> {

@@ -13,14 +13,21 @@ use super::{credits, hash};
 /// Fills in what the tags lack. Where they have an artist or an album, the path counts only if it agrees with them.
 pub(super) fn fill(song: &mut ItemDetails, path: &Path) {
     let has_names = [&song.title, &song.artist, &song.album].iter().all(|tag| !tag.is_empty());
-    if has_names && song.number > 0 && song.disc > 1 {
+    let is_cue_track = song.file.as_ref().is_some_and(|it| (it.cue_start, it.cue_end) != (0, 0));
+    let starts_with_number = match path.file_name().unwrap_or_default().as_encoded_bytes() {
+        [_, _, b'.' | b'-', b'0'..=b'9', ..] => false,
+        [b'0'..=b'9', b'0'..=b'9', b' ' | b'.' | b'-', ..] => !is_cue_track,
+        _ => false,
+    };
+    // Most files have all their tags, and a name that can't add a disc.
+    if has_names && song.number > 0 && (song.disc > 1 || starts_with_number) {
         return;
     }
-    // Most files have all their tags, and their folders need not be parsed.
-    let implied =
-        Implied::by(if has_names { Path::new(path.file_name().unwrap_or_default()) } else { path });
-    let is_cue_track = song.file.as_ref().is_some_and(|it| (it.cue_start, it.cue_end) != (0, 0));
-    let is_title = |start: u32| song.title.starts_with(&format!("{start} "));
+    // Within an album, `10 Song` has a number as `09 Song` does, wherever the file is.
+    let in_album = Path::new("album").join(path.file_name().unwrap_or_default());
+    let implied = Implied::by(if song.album.is_empty() { path } else { &in_album });
+    let is_title =
+        |number: u32| song.title.split(' ').next().is_some_and(|it| it.parse() == Ok(number));
     if song.number == 0 && !is_title(implied.number) {
         song.number = implied.number;
     }
@@ -34,6 +41,7 @@ pub(super) fn fill(song: &mut ItemDetails, path: &Path) {
     if has_names {
         return;
     }
+    let implied = if song.album.is_empty() { implied } else { Implied::by(path) };
     let same = |tag: &str, name: &str| fold(tag) == fold(name);
     let takes_artist =
         song.artist.is_empty() && (song.album.is_empty() || same(&song.album, &implied.album));

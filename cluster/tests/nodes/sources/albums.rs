@@ -95,6 +95,18 @@ async fn discs_join_whatever_their_folders_are_called() {
 }
 
 #[tokio::test]
+async fn songs_without_number_tags_keep_the_order_of_their_names() {
+    let albums = albums_of(&[
+        ("09 x", "TIT2=a|TALB=One|TPE1=Ann"),
+        ("10 x", "TIT2=b|TALB=One|TPE1=Ann"),
+        ("100 x", "TIT2=c|TALB=One|TPE1=Ann"),
+        ("take 09", "TIT2=d|TALB=Two|TPE1=Ann"),
+        ("take 10", "TIT2=e|TALB=Two|TPE1=Ann"),
+    ]);
+    assert_eq!(albums.await, ["abc by Ann", "de by Ann"]);
+}
+
+#[tokio::test]
 async fn namesakes_and_editions_stay_apart() {
     let albums = albums_of(&[
         ("new/01 a", "TALB=Best|TPE1=Ann"),

@@ -32,10 +32,13 @@ pub(super) fn of<'a>(library: &Library, songs: Vec<Song<'a>>) -> Vec<Part<'a>> {
         let (one, other) = (&one[0], &other[0]);
         natural_order(&folder(one), &folder(other)).then(one.item.id.cmp(&other.item.id))
     });
-    let mut parts = Vec::new();
+    let (mut parts, is_single) = (Vec::new(), groups.len() == 1);
     for songs in groups {
         let first = &songs[0];
         let location = match first.item.source.and_then(|id| library.source(id)) {
+            _ if is_single && !first.tags.album_artists.is_empty() && !has_clash(songs.iter()) => {
+                return vec![Part { songs, location: Location::default(), owner: None }];
+            }
             Some(source) => paths::locate(
                 &first.tags,
                 Path::new(&source.name).join(folder(first)).components().as_path(),
