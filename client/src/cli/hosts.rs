@@ -11,6 +11,10 @@ use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 const FOLDER: &str = "hosts";
+/// In the data folder of a host that has no quorum: the address of its node.
+pub(crate) const WAITING: &str = "waiting";
+/// In the data folder of a host.
+pub(crate) const ADMIN_TOKEN: &str = "node/admin-token";
 
 /// Offers a login to other commands until the returned file is closed.
 pub(crate) fn register(state_dir: &Path, login: &Path) -> io::Result<File> {
@@ -28,7 +32,7 @@ pub(crate) fn register(state_dir: &Path, login: &Path) -> io::Result<File> {
 }
 
 /// The login files of the running hosts, in the order in which these started.
-pub(super) fn logins(state_dir: &Path) -> Vec<PathBuf> {
+pub(crate) fn logins(state_dir: &Path) -> Vec<PathBuf> {
     let running = entries(state_dir).into_iter().filter(|path| is_locked(path));
     running.filter_map(|path| Some(OsString::from_vec(fs::read(path).ok()?).into())).collect()
 }
@@ -40,6 +44,6 @@ fn entries(state_dir: &Path) -> Vec<PathBuf> {
     paths
 }
 
-fn is_locked(path: &Path) -> bool {
+pub(crate) fn is_locked(path: &Path) -> bool {
     File::open(path).is_ok_and(|it| matches!(it.try_lock_shared(), Err(TryLockError::WouldBlock)))
 }

@@ -23,6 +23,9 @@ impl Options {
     pub fn logged_in(&self) -> Self {
         let mut options = Self { login: None, ..self.clone() };
         if self.has_admin_token() {
+            if let Some(saved) = self.host_of_token_file() {
+                options.reach_as(&Saved { nodes: Vec::new(), ..saved });
+            }
             return options;
         }
         let logins = self.logins();
@@ -65,6 +68,34 @@ impl Options {
     pub(crate) fn has_host_login(&self) -> bool {
         let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
         self.login.as_ref().is_some_and(|login| hosts.iter().any(|path| path == login.path()))
+    }
+
+    /// The same with the admin token of a `jam host` that has no quorum, if these options lead to that host or nowhere.
+    pub(crate) fn or_waiting_host(&self) -> Self {
+        let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
+        let is_meant = |path: &&PathBuf| match &self.login {
+            Some(login) => login.path() == *path,
+            None => self.given_servers().is_empty(),
+        };
+        let waiting = hosts.iter().filter(is_meant).find_map(|login| {
+            let server = std::fs::read_to_string(login.with_file_name(hosts::WAITING)).ok()?;
+            let is_elsewhere =
+                self.reach().is_ok_and(|it| !it.servers.contains(&server.trim().to_owned()));
+            let servers = vec![server.trim().parse().ok().filter(|_| !is_elsewhere)?];
+            let token_file = Some(login.parent()?.join(hosts::ADMIN_TOKEN));
+            Some(Self { servers, token_file, token: None, login: None, ..self.clone() })
+        });
+        waiting.unwrap_or_else(|| self.clone())
+    }
+
+    /// The login of the running `jam host` whose admin token `--token-file` names.
+    fn host_of_token_file(&self) -> Option<Saved> {
+        let given =
+            self.token_file.as_ref().filter(|_| self.token.is_none())?.canonicalize().ok()?;
+        let login = hosts::logins(&self.state_dir().ok()?).into_iter().find(|login| {
+            login.with_file_name(hosts::ADMIN_TOKEN).canonicalize().is_ok_and(|it| it == given)
+        })?;
+        Saved::read(World::real().disk.as_ref(), &login).ok()
     }
 
     /// The folder of this user's logins.

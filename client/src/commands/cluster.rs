@@ -1,12 +1,13 @@
 //! For operators.
 
-mod backup;
+pub(super) mod backup;
 mod check;
-mod download;
+pub(super) mod download;
 mod invite;
 mod level;
-mod members;
-mod recover;
+pub(super) mod members;
+pub(super) mod party;
+pub(super) mod recover;
 mod settings;
 mod status;
 mod survey;
@@ -28,6 +29,7 @@ pub(super) async fn run(
     verb: ClusterVerb,
     output: Output,
 ) -> Result<(), Failure> {
+    let options = &options.or_waiting_host();
     // Begins when it is waited for.
     let cluster = options.find_for_operator();
     match verb {
@@ -65,6 +67,7 @@ pub(super) async fn run_machines(
     verb: MachinesVerb,
     output: Output,
 ) -> Result<(), Failure> {
+    let options = &options.or_waiting_host();
     match verb {
         MachinesVerb::Invite { lifetime } => invite::run(options, lifetime, output).await,
         MachinesVerb::Settings { name, value } => settings::run(options, name, value, output).await,

@@ -5,146 +5,112 @@
 
 mod account;
 mod awake;
+mod backups;
 mod banner;
 mod folder;
 mod music;
 mod node;
 mod party;
+mod player;
+mod prompt;
+mod quit;
+mod quorum;
+mod recover;
+mod rejoin;
+mod restore;
+mod sources;
 mod subsonic;
+mod swap;
+mod takeover;
 mod watch;
 
-use std::pin::pin;
-use std::time::Duration;
-
-use jam_proto::error_code::{ErrorCode, ErrorKind};
-use tokio::time::{sleep, timeout};
-
-use self::folder::Folder;
+use self::folder::{Folder, LastRun};
 use self::node::Node;
-use self::party::{Link, Party};
+use self::player::{Player, Stop};
+use self::sources::Sources;
 use crate::audio::OutputSpec;
-use crate::cli::{HostArgs, JoinArgs, Options, RoomArg, hosts};
+use crate::cli::{HostArgs, Options, hosts};
 use crate::error::Failure;
 use crate::join::signals::EndSignals;
 
-/// How long the player gets to close its device and restore the terminal.
-const PLAYER_STOP_TIMEOUT: Duration = Duration::from_secs(3);
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// The default of `jam join`.
-const CACHE_MB: u64 = 1024;
-
-pub(super) async fn run(typed: &Options, args: HostArgs) -> Result<(), Failure> {
+pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failure> {
+    args.validate()?;
     let output = args.output.as_deref().map(OutputSpec::parse).transpose();
     output.map_err(|error| Failure::Usage(error.to_string()))?;
-    let music = args.folders.iter().map(|it| music::validate(it)).collect::<Result<Vec<_>, _>>()?;
-    let server = subsonic::ask(&args)?;
+    let sources = Sources::ask(&args)?;
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
-    let folder = Folder::open(&folder::path(typed, &args)?)?;
-    if !music.is_empty() || server.is_some() {
-        subsonic::save(&folder, server)?;
-        folder.update(|state| state.music = music.into_iter().map(Into::into).collect())?;
-    }
-    let mut node = Node::start(&folder, &args).await?;
-    let local = node.options(typed)?;
+    let folder = tokio::select! {
+        folder = Box::pin(prepare(typed, &mut args)) => folder?,
+        () = end.recv() => return Ok(()),
+    };
+    let mut node = Node::start(typed, &folder, &folder.node(), &args, &sources)?;
+    let local = node::options(typed, node.listen)?;
+    let (mut player, run) = (Player::new(&local, &args, &folder), LastRun::of(&args, node.listen));
     let ended = tokio::select! {
-        ended = host(&local, &args, &folder, &mut end) => ended,
-        failure = node.exited() => Err(failure),
+        ended = Box::pin(host(&mut player, &sources, run, &mut end)) => ended,
+        failure = node.exited() => Err(rejoin::explain_removal(failure)),
+        () = takeover::requested(&folder.path) => {
+            banner::notice(&local, "replaced", "`jam host --recover` has taken over.").await;
+            Ok(())
+        }
     };
     node.stop().await;
-    ended
+    ended.and(subsonic::discard_pending(&folder))
 }
 
-/// Opens the party and plays it until a key or a signal ends it. `local` leads to the node, without credentials.
+/// Opens the data folder, after a recovery or a restore if one was asked for.
+async fn prepare(typed: &Options, args: &mut HostArgs) -> Result<Folder, Failure> {
+    let path = folder::path(typed, args)?;
+    let folder = match &args.restore {
+        Some(backup) => restore::run(typed, args, backup, &path).await?,
+        None if args.recover => recover::run(typed, args, &path).await?,
+        None => swap::open(&path).await?,
+    };
+    restore::adopt(typed, &folder).await?;
+    if rejoin::is_other_cluster(&folder, args) {
+        rejoin::run(typed, args, &folder).await?;
+    }
+    rejoin::inherit_account(&folder, args)?;
+    rejoin::note_membership(&folder, None)?;
+    folder.remove(hosts::WAITING)?;
+    Ok(folder)
+}
+
+/// Runs beside the node until a key or a signal ends it.
 async fn host(
-    local: &Options,
-    args: &HostArgs,
-    folder: &Folder,
+    player: &mut Player<'_>,
+    sources: &Sources,
+    run: LastRun,
     end: &mut EndSignals,
 ) -> Result<(), Failure> {
-    loop {
-        let (party, link) = tokio::select! {
-            opened = open(local, args, folder) => opened?,
-            () = end.recv() => return Ok(()),
-        };
-        let _registered = hosts::register(&local.state_dir()?, &folder.login())
-            .map_err(|error| Failure::local("can't write to the state folder", error))?;
-        banner::welcome(&party, &link).await?;
-        let mut playing = pin!(play(&party));
-        let background = async { tokio::join!(watch::run(&party, link), music::start(&party)).0 };
-        let tell = async |text: String| banner::notice(&party.user, "podcasts", &text).await;
-        let ended = tokio::select! {
-            ended = &mut playing => ended,
-            never = background => match never {},
-            never = super::podcasts::keep_refreshing(&party.user, tell) => match never {},
-            // The player has received the same signal.
-            () = end.recv() => return timeout(PLAYER_STOP_TIMEOUT, playing).await.unwrap_or(Ok(())),
-        };
-        // `jam logout` or `jam close` in another terminal is no reason to take the node away from everybody.
-        match ended.as_ref().map_err(Failure::code) {
-            Err(ErrorCode::LoggedOut | ErrorCode::RoomClosed) => {}
-            _ => return ended,
-        }
+    let Player { local, args, folder, .. } = *player;
+    let admin = node::admin(local, &folder.path);
+    tokio::select! {
+        () = quorum::first_answer(&admin, &folder.path) => {}
+        () = end.recv() => return Ok(()),
     }
-}
-
-/// Retries after timeouts and elections, which are usual on a busy machine and while a node joins.
-async fn open<'a>(
-    local: &Options,
-    args: &'a HostArgs,
-    folder: &'a Folder,
-) -> Result<(Party<'a>, Link), Failure> {
-    loop {
-        let failure = match Party::open(local, args, folder).await {
-            Ok(party) => {
-                let link = party.link().await;
-                match link {
-                    Ok(link) => return Ok((party, link)),
-                    Err(failure) => failure,
-                }
-            }
-            Err(failure) => failure,
-        };
-        if failure.code().kind() == ErrorKind::Refused {
-            return Err(failure);
-        }
-        let text = format!("The node is not ready yet ({}). Trying again.", failure.code());
-        banner::notice(local, "waiting", &text).await;
-        sleep(RETRY_PAUSE).await;
-    }
-}
-
-/// Listens to the room on this machine. The plain display leaves the QR code on the screen.
-async fn play(party: &Party<'_>) -> Result<(), Failure> {
-    let Party { args, user, room, .. } = party;
-    let listen = async |output| {
-        let args = JoinArgs {
-            room: RoomArg::named(room.to_string()),
-            headless: args.headless,
-            plain: true,
-            theme: String::new(),
-            notify: false,
-            no_media_keys: true,
-            stay: args.stay,
-            volume: args.volume,
-            quality: Default::default(),
-            no_normalize: false,
-            output,
-            host: args.host.clone(),
-            trim_ms: None,
-            trace: None,
-            cache_mb: CACHE_MB,
-        };
-        crate::join::join(user, args, super::for_join(), user.output()).await
+    // The node has accepted the command line.
+    sources.save(folder)?;
+    folder.update(|state| {
+        state.is_joined |= args.join.is_some();
+        state.last_run = Some(run);
+    })?;
+    rejoin::note_membership(folder, args.join.as_deref())?;
+    account::saved_login(local, folder)?;
+    let _registered = hosts::register(&local.state_dir()?, &folder.login())
+        .map_err(|error| Failure::local("can't write to the state folder", error))?;
+    let stop = tokio::select! {
+        stop = player.run(end) => stop?,
+        never = quorum::watch(&admin, args, folder) => match never {},
+        never = backups::run(&admin, &folder.path) => match never {},
     };
-    match listen(args.output.clone()).await {
-        Err(failure) if failure.code() == ErrorCode::Audio => {
-            let text = format!(
-                "No sound card can be used, so this machine stays silent. Guests still hear the music.\n({failure})"
-            );
-            banner::notice(user, "no_sound", &text).await;
-            listen(Some("none".to_owned())).await
+    // Another signal skips the rest.
+    if let Ok(mut again) = EndSignals::listen() {
+        tokio::select! {
+            () = quit::run(local, args, folder, stop == Stop::ByHand) => {}
+            () = again.recv() => {}
         }
-        ended => ended,
     }
+    Ok(())
 }

@@ -16,6 +16,9 @@ const STATUS_ROWS: usize = 3;
 /// A process has one terminal.
 static PINNED: Mutex<Option<Pinned>> = Mutex::new(None);
 
+/// Stays beside the code until it is replaced.
+static STATUS: Mutex<Option<String>> = Mutex::new(None);
+
 struct Pinned {
     code: Vec<String>,
     caption: String,
@@ -33,6 +36,10 @@ pub(crate) fn add_notice(notice: &str) {
     if let Some(pinned) = lock().as_mut() {
         pinned.notices.push((Instant::now(), notice.to_owned()));
     }
+}
+
+pub(crate) fn set_status(status: &str) {
+    *STATUS.lock().unwrap_or_else(PoisonError::into_inner) = Some(status.to_owned());
 }
 
 /// What to draw above so many other rows.
@@ -66,7 +73,8 @@ impl Pinned {
         }
         let mut beside = Vec::<String>::new();
         let newest_first = self.notices.iter().rev().map(|(_, notice)| notice);
-        for paragraph in std::iter::once(&self.caption).chain(newest_first) {
+        let status = STATUS.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        for paragraph in std::iter::once(&self.caption).chain(&status).chain(newest_first) {
             beside.push(String::new());
             beside.extend(paragraph.lines().flat_map(|line| text::wrap(line, width)));
         }

@@ -226,7 +226,7 @@ impl<P> Drop for Terminal<P> {
 }
 
 /// Whether the terminal is this process's, and not that of a shell that runs it in the background.
-pub(super) fn is_in_foreground() -> bool {
+pub(crate) fn is_in_foreground() -> bool {
     let group = rustix::termios::tcgetpgrp(io::stdin());
     group.is_ok_and(|group| group == rustix::process::getpgrp())
 }

@@ -2,6 +2,8 @@
 
 pub mod host;
 mod lan;
+mod machines;
+mod restoring;
 
 use std::fs;
 use std::net::{TcpListener, TcpStream};
@@ -142,6 +144,59 @@ async fn a_folder_without_songs_is_reported_and_plays_once_it_has_one() {
     assert!(ann.notice("library").await.starts_with("No songs were found"));
     fs::copy(ann.path("Music/slow-tide.opus"), ann.path("bin/new.opus")).expect("a song");
     wait("music", async || (ann.jam(&["status"])["playing"] == true).then_some(())).await;
+}
+
+#[tokio::test]
+async fn a_password_reset_stops_nothing_and_closing_leaves_silence() {
+    let ann = Home::new("ann");
+    let (mut host, first) = ann.silent(&["Music"]).await;
+    let reset = ann.jam(&["people", "reset", "ann", "--token-file=data/node/admin-token"]);
+    wait("a new login", async || (ann.jam(&["status"])["playing"] == true).then_some(())).await;
+    fs::write(ann.path("password"), "correct horse").expect("a file");
+    let passwd = ["passwd", "--reset", text(&reset["link"]), "--password-file=password"];
+    assert_eq!(ann.jam(&passwd)["name"], "ann");
+
+    ann.jam(&["close", text(&first["room"])]);
+    ann.line(|line| line["reason"] == "closed").await;
+    assert_eq!(ann.jam(&["rooms"]), Value::Null);
+    assert!(host.end(Signal::TERM).success());
+    assert_ne!(ann.silent(&[]).await.1["room"], first["room"]);
+}
+
+#[tokio::test]
+async fn folders_get_different_names_and_a_refused_command_line_is_not_saved() {
+    let ann = Home::new("ann");
+    fs::create_dir_all(ann.path("usb/Music")).expect("a folder");
+    fs::rename(ann.path("Music/slow-tide.opus"), ann.path("usb/Music/a.opus")).expect("moved");
+    let expect_source = async |words: &[&str], name: &str| {
+        let _host = ann.silent(words).await;
+        wait(name, async || {
+            let status = ann.jam(&["library", "status"]);
+            status["sources"].as_array()?.iter().any(|it| it["name"] == name).then_some(())
+        })
+        .await;
+    };
+    let saved = || {
+        serde_json::from_str::<Value>(&ann.read("data/host.json")).expect("JSON")["music"].clone()
+    };
+    expect_source(&["Music", "usb/Music"], "usb-Music").await;
+    let before = saved();
+    for refused in [["usb", "usb/Music"], ["a=Music", "a=usb"], ["usb", "--public-url=nonsense"]] {
+        assert_eq!(Ran::of(&mut ann.host(&refused)).code, 2, "{refused:?}");
+        assert_eq!(saved(), before);
+    }
+    expect_source(&["usb/Music", "Music"], "usb-Music").await;
+    assert_eq!(saved(), json!([before[1], before[0]]));
+    expect_source(&["Music", "stick=usb/Music"], "stick").await;
+}
+
+#[tokio::test]
+async fn links_use_the_public_url() {
+    let ann = Home::new("ann");
+    let (_host, line) = ann.silent(&["--public-url=http://jam.example:7700/"]).await;
+    for link in [&line["link"], &ann.jam(&["invite"])["link"]] {
+        assert!(text(link).starts_with("http://jam.example:7700/j/"), "{link}");
+    }
 }
 
 #[test]

@@ -13,6 +13,7 @@
 
 mod error;
 pub mod frames;
+mod links;
 mod read;
 mod restore;
 mod songs;
@@ -21,6 +22,7 @@ mod stored;
 mod write;
 
 pub use error::{BackupError, Flaw};
+pub use links::{link_songs, retain_songs};
 pub use read::{Contents, check, read_state};
 pub use restore::{SEED, UNFINISHED_SEED, expect_empty, restore, seed_writer};
 pub use state::{State, StateReader, state_pieces};

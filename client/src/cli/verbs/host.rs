@@ -4,13 +4,17 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::Args;
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, FromArgMatches, ValueEnum};
 use jam_cli::time_span;
+
+use super::backup::BackupPlace;
+use crate::error::Failure;
 
 /// `jam host`
 #[derive(Args, Debug, Clone)]
 pub(crate) struct HostArgs {
-    /// Folders with music, which Jam only reads [default: those of the last run]
+    /// Folders with music, which Jam only reads; NAME=DIR names one [default: those of the last run]
     #[arg(value_name = "DIR")]
     pub folders: Vec<PathBuf>,
     /// Play the songs and playlists of a Subsonic server, such as Navidrome; asks for the password
@@ -31,6 +35,24 @@ pub(crate) struct HostArgs {
     /// Add this machine to another one's party, with a token from `jam cluster invite`
     #[arg(long, value_name = "TOKEN", hide_env_values = true)]
     pub join: Option<String>,
+    /// Return to the party that this machine joined last, without a token
+    #[arg(long)]
+    pub rejoin: bool,
+    /// Go on without machines that are gone: found a new cluster from this machine's data
+    #[arg(long, hide_env = true)]
+    pub recover: bool,
+    /// Start from a backup; any current data is moved aside
+    #[arg(long, value_name = "FILE", hide_env = true)]
+    pub restore: Option<BackupPlace>,
+    /// Do not ask before --recover or --restore; all three count only on the command line
+    #[arg(long, hide_env = true)]
+    pub yes: bool,
+    /// What quitting does to a party with other machines [default: ask at a terminal, else leave]
+    #[arg(long, value_name = "CHOICE")]
+    pub on_quit: Option<OnQuit>,
+    /// A URL at which people reach this machine, such as http://nas.lan:7700; links use the first one
+    #[arg(long, value_name = "URL", value_delimiter = ',')]
+    pub public_url: Vec<String>,
     /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the system's device]
     #[arg(long, value_name = "OUTPUT")]
     pub output: Option<String>,
@@ -49,6 +71,40 @@ pub(crate) struct HostArgs {
     /// Show a hint about firewalls if no guest has arrived after this time
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = time_span)]
     pub hint_after: Duration,
+    /// `--listen` was typed, or is in the environment.
+    #[arg(skip)]
+    pub has_listen: bool,
+}
+
+#[derive(ValueEnum, Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OnQuit {
+    /// Pause the music and take the votes back, so that this machine can start alone
+    End,
+    /// Leave the party playing on the other machines
+    Leave,
+}
+
+impl HostArgs {
+    /// A variable or a config file applies to every start, so it must not replace the party's data.
+    pub fn read(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let is_typed = |id| matches.value_source(id) == Some(ValueSource::CommandLine);
+        let mut args = Self::from_arg_matches(matches)?;
+        (args.recover, args.yes) = (is_typed("recover"), is_typed("yes"));
+        args.restore.take_if(|_| !is_typed("restore"));
+        if (args.recover || args.restore.is_some()) && !is_typed("join") {
+            args.join = None;
+        }
+        args.has_listen = matches.value_source("listen") != Some(ValueSource::DefaultValue);
+        Ok(args)
+    }
+
+    pub fn validate(&self) -> Result<(), Failure> {
+        let modes = [self.recover, self.restore.is_some(), self.join.is_some()];
+        match modes.into_iter().filter(|is_given| *is_given).count() {
+            0 | 1 => Ok(()),
+            _ => Err(Failure::Usage("give only one of --recover, --restore and --join".to_owned())),
+        }
+    }
 }
 
 fn socket(text: &str) -> Result<SocketAddr, &'static str> {

@@ -1,7 +1,6 @@
 //! `jam cluster backup`, `backup check` and `restore`.
 
 use std::path::Path;
-use std::time::{Duration, UNIX_EPOCH};
 
 use jam_backup::{BackupName, BackupStore, Contents, Maker, State, Writer};
 use jam_proto::error_code::ErrorCode;
@@ -107,7 +106,16 @@ pub(super) async fn restore(
     data: &Path,
     output: Output,
 ) -> Result<(), Failure> {
-    let contents = match backup {
+    show_restored(&unpack(backup, data).await?, data, output);
+    Ok(())
+}
+
+/// Verifies a backup, and copies it into an empty data folder.
+pub(in crate::commands) async fn unpack(
+    backup: &BackupPlace,
+    data: &Path,
+) -> Result<Contents, Failure> {
+    Ok(match backup {
         BackupPlace::Path(path) => jam_backup::restore(path, data)?,
         BackupPlace::Store(url, name) => {
             let store = BackupStore::open(url)?;
@@ -117,9 +125,7 @@ pub(super) async fn restore(
             };
             store.restore(&name, data).await?
         }
-    };
-    show_restored(&contents, data, output);
-    Ok(())
+    })
 }
 
 /// The latest backup in a store, unless it may be that of a node which restarted on an empty disk.
@@ -156,6 +162,7 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
          1. Stop every node of the old cluster, and move its data folder away.\n  \
          2. Start the node with the lowest id in --peers with --data {0}, and the others with empty folders.\n  \
          3. Run `jam cluster check` until no node lacks songs. Until then only that folder has them.\n\
+         For a party, run `jam host --data {0} DIR` with your music folder instead.\n\
          Everybody has to log in again, and guests need new links.\n\
          The new cluster will not overwrite a backup of the old one: rename that file, or `state.jam` in a backup folder.",
         data.display()
@@ -190,15 +197,13 @@ fn is_empty(state: &State) -> bool {
     counts(state) == [0; 3] && state.shard.library().item_count() == 0
 }
 
-fn summary(state: &State) -> String {
+pub(in crate::commands) fn summary(state: &State) -> String {
     let [rooms, accounts, songs] = counts(state);
     format!("{}, {} and {}", count(rooms, "room"), count(accounts, "account"), count(songs, "song"))
 }
 
 fn describe(contents: &Contents) -> String {
     let head = &contents.state.head;
-    // humantime writes no year behind 9999.
-    let taken = Duration::from_secs(head.taken_unix.clamp(0, u32::MAX.into()).unsigned_abs());
     let files = match (contents.files, contents.lacking) {
         (0, 1..) => "without the songs' files".to_owned(),
         (_, 0) => format!("with all their files ({})", text::bytes(contents.bytes)),
@@ -213,7 +218,7 @@ fn describe(contents: &Contents) -> String {
     };
     format!(
         "The state of {} at log entry {}, from node {} of cluster {}:\n{}, {files}.{uncopied}",
-        humantime::format_rfc3339_seconds(UNIX_EPOCH + taken),
+        crate::print::dates::minute(head.taken_unix),
         head.index,
         head.place,
         hex::encode(&head.cluster_id),

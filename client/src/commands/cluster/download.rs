@@ -21,7 +21,7 @@ const SONGS_PER_CALL: usize = 1000;
 const PIECE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// `whole_log`: see [`BackupStateRequest`].
-pub(super) async fn state(
+pub(in crate::commands) async fn state(
     cluster: &mut ClusterConnection,
     whole_log: bool,
 ) -> Result<State, Failure> {

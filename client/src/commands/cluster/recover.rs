@@ -12,6 +12,7 @@ use super::survey::Survey;
 use super::{backup, download};
 use crate::cli::Options;
 use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
 use crate::print::output::Output;
 use crate::print::text::count;
 
@@ -23,11 +24,7 @@ pub(super) async fn recover(
 ) -> Result<(), Failure> {
     jam_backup::expect_empty(data)?;
     let mut cluster = options.find_for_operator().await?;
-    let survey = Survey::take(&mut cluster).await?;
-    let state = download::state(&mut cluster, true).await.map_err(with_way_in)?;
-    let asked = survey.members().into_iter().find(|it| it.node.place == state.head.place);
-    let own = asked.and_then(|member| member.report).cloned().unwrap_or_default();
-    expect_best(&survey, &own)?;
+    let (state, own) = last_state(&mut cluster).await?;
     let losses = losses(&state, &own);
     if !is_sure {
         let message = format!(
@@ -40,6 +37,18 @@ pub(super) async fn recover(
     download::songs(options, &mut cluster, &state, &mut writer).await?;
     backup::show_restored(&writer.finish(state)?, data, output);
     Ok(())
+}
+
+/// All that a node without a quorum has, and its report.
+pub(in crate::commands) async fn last_state(
+    cluster: &mut ClusterConnection,
+) -> Result<(State, NodeReport), Failure> {
+    let survey = Survey::take(cluster).await?;
+    let state = download::state(cluster, true).await.map_err(with_way_in)?;
+    let asked = survey.members().into_iter().find(|it| it.node.place == state.head.place);
+    let own = asked.and_then(|member| member.report).cloned().unwrap_or_default();
+    expect_best(&survey, &own)?;
+    Ok((state, own))
 }
 
 /// Without a quorum a node can't know who is an operator by now.

@@ -9,35 +9,52 @@ use jam_proto::wire::v1::{self as wire, Credentials};
 use jam_world::World;
 use serde_json::json;
 
-use super::folder::{Folder, unusable};
+use super::folder::{Folder, PASSWORD, unusable};
 use crate::cli::Options;
 use crate::commands::people::calls::{ask, change};
 use crate::error::Failure;
 use crate::net::connection::ask_as_stranger;
 use crate::net::login::{Login, Saved};
 
-/// The generated password, which `jam passwd` and other devices ask for.
-const PASSWORD: &str = "password";
+/// The name of this machine's login.
+pub(super) const DEVICE: &str = "jam host";
 /// Of the invites that `jam host` makes for itself.
 pub(super) const OWN_INVITE_LIFETIME: Duration = Duration::from_secs(300);
 const TICKET_LIFETIME_SECS: i64 = 3600;
 /// More than a cluster has machines.
 const NAMES_TRIED: usize = 20;
 
-/// Returns `local` with the host's login. Creates the account, or logs in again, if that is needed.
+/// Returns `local` with the host's login, if it has one. The port may have changed, and other machines may have the old addresses.
+pub(super) fn saved_login(local: &Options, folder: &Folder) -> Result<Option<Options>, Failure> {
+    let Ok(saved) = Saved::read(World::real().disk.as_ref(), &folder.login()) else {
+        return Ok(None);
+    };
+    let reach = local.reach()?;
+    if saved.reach.servers == reach.servers {
+        return Ok(Some(with_login(local, folder, Saved { nodes: Vec::new(), ..saved })));
+    }
+    keep(local, folder, Saved { reach, nodes: Vec::new(), ..saved }).map(Some)
+}
+
+fn keep(local: &Options, folder: &Folder, saved: Saved) -> Result<Options, Failure> {
+    let written = saved.write(World::real().disk.as_ref(), &folder.login());
+    written.map_err(|error| unusable(&folder.path, error))?;
+    Ok(with_login(local, folder, saved))
+}
+
+fn with_login(local: &Options, folder: &Folder, saved: Saved) -> Options {
+    Options { login: Some(Login::new(&World::real(), folder.login(), saved)), ..local.clone() }
+}
+
+/// Returns `local` with the host's login. Creates the account, or logs in again, if that is needed. An account that was deleted
+/// gets a successor only with `may_replace`.
 pub(super) async fn log_in(
     local: &Options,
     admin: &Options,
     folder: &Folder,
+    may_replace: bool,
 ) -> Result<Options, Failure> {
-    let (world, path, reach) = (World::real(), folder.login(), local.reach()?);
-    let keep = |saved: Saved| -> Result<Options, Failure> {
-        saved.write(world.disk.as_ref(), &path).map_err(|error| unusable(&folder.path, error))?;
-        Ok(Options { login: Some(Login::new(&world, path.clone(), saved)), ..local.clone() })
-    };
-    if let Ok(saved) = Saved::read(world.disk.as_ref(), &path) {
-        // The port may have changed, and other machines may have the old addresses.
-        let user = keep(Saved { reach: reach.clone(), nodes: Vec::new(), ..saved })?;
+    if let Some(user) = saved_login(local, folder)? {
         let me = ask(&user, "your account", async |mut it| it.me(wire::MeRequest::default()).await);
         match me.await {
             Err(failure) if failure.code() == ErrorCode::LoggedOut => {}
@@ -46,23 +63,29 @@ pub(super) async fn log_in(
     }
     let token = RefreshToken(rand::random());
     let device = Credentials {
-        device: "jam host".to_owned(),
+        device: DEVICE.to_owned(),
         refresh_token: token.0.to_vec(),
         ..Credentials::default()
     };
     let people = ask(admin, "the accounts", async |mut node| {
         node.list_people(wire::ListPeopleRequest::default()).await
     });
-    let (people, own) = (people.await?.people, folder.state().person);
-    let reply = match people.iter().any(|person| person.id == own) {
+    let (people, state) = (people.await?.people, folder.state());
+    let exists = |id: &[u8]| people.iter().any(|person| person.id == id);
+    if may_replace && !exists(&state.person) && exists(&state.former_person) {
+        folder.update(|it| it.person = state.former_person)?;
+    }
+    let own = folder.state().person;
+    let reply = match exists(&own) {
         true => {
             send_login(local, Credentials { invite: ticket(folder)?.0.to_vec(), ..device }).await?
         }
-        false => register(local, admin, folder, device).await?,
+        false if own.is_empty() || may_replace => register(local, admin, folder, device).await?,
+        false => return Err(Failure::refused(ErrorCode::PersonUnknown, "the account was deleted")),
     };
-    let saved = Saved::new(reach, token, reply, world.clock.unix_secs());
+    let saved = Saved::new(local.reach()?, token, reply, World::real().clock.unix_secs());
     folder.update(|state| state.person.clone_from(&saved.person))?;
-    keep(saved)
+    keep(local, folder, saved)
 }
 
 /// Leaves a ticket in the node's folder that logs one device in as the host. It replaces the previous ticket.

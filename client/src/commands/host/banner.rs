@@ -12,6 +12,7 @@ use crate::error::Failure;
 use crate::join::{pinned, screen};
 use crate::net::reachable;
 
+const UNENCRYPTED: &str = "The link is not encrypted: use it only on a network that you trust.";
 const LOGIN_LINK: &str = "login-link";
 
 /// The guests' link, and the host's own.
@@ -38,18 +39,30 @@ pub(super) async fn link_changed(party: &Party<'_>, link: &Link, why: &str) {
 
 /// `kind` is for programs.
 pub(super) async fn notice(options: &Options, kind: &str, text: &str) {
-    let object = json!({"event": "notice", "kind": kind, "message": text});
     pinned::add_notice(text);
+    event(options, kind, text, json!({})).await;
+}
+
+/// A notice with further fields for programs. It is not repeated beside the QR code.
+pub(super) async fn event(options: &Options, kind: &str, text: &str, mut object: Value) {
+    for (name, value) in [("event", "notice"), ("kind", kind), ("message", text)] {
+        object[name] = value.into();
+    }
     print(options, object, text.to_owned()).await;
 }
 
 /// Also pins the QR code in the live display. If it can't be shown there, the text has it.
 fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
-    let url = link.url();
+    let public = party.args.public_url.first().map(|url| url.trim_end_matches('/'));
+    let url = public.map_or_else(|| link.url(), |base| format!("{base}{}", link.path));
     let mut object = json!({"link": url, "room": party.room.as_str(), "servers": party.server()});
     let code = qr_code(&url).filter(|_| stdout().is_terminal()).unwrap_or_default();
     let mut text = format!("Guests: {url}\n");
-    let warning = if party.args.listen.ip().is_loopback() {
+    let warning = if url.starts_with("https:") {
+        "The link is encrypted only as far as your proxy."
+    } else if public.is_some() {
+        UNENCRYPTED
+    } else if party.args.listen.ip().is_loopback() {
         "This link works only on this machine, because --listen is a loopback address."
     } else if reachable::is_local_only(&url) {
         "This machine has no network, so the link works only here. A new one follows once it has."
@@ -58,7 +71,7 @@ fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
         let by_name = format!("http://{}.local:{port}{}", party.folder.state().name, link.path);
         text += &format!("    or: {by_name}\n");
         object["mdns_link"] = by_name.into();
-        "The link is not encrypted: use it only on a network that you trust."
+        UNENCRYPTED
     };
     object["warning"] = warning.into();
     let caption = format!("Scan to join, or scroll up for links.\n{warning}");

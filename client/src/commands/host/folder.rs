@@ -4,20 +4,30 @@ use std::cell::RefCell;
 use std::ffi::OsString;
 use std::fs::{self, DirBuilder, File, TryLockError};
 use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use jam_backup::SEED;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_world::{World, replace_secret};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
-use crate::cli::{HostArgs, Options, home_folder};
+use crate::cli::{HostArgs, Options, home_folder, hosts};
 use crate::error::Failure;
 
 /// Also marks the folder as created by `jam host`.
-const STATE: &str = "host.json";
+pub(super) const STATE: &str = "host.json";
+pub(super) const BACKUPS: &str = "backups";
+pub(super) const NODE: &str = "node";
+/// The generated password, which `jam passwd` and other devices ask for.
+pub(super) const PASSWORD: &str = "password";
+/// In a node's folder.
+pub(super) const SONGS: &str = "songs";
 pub(super) const SUBSONIC_PASSWORD: &str = "subsonic-password";
+const PARTY: &str = "node/party";
 /// What an unused folder may hold: it may be a mount point, or the first write may have been interrupted.
 const LEFTOVERS: [&str; 2] = ["lost+found", "host.tmp"];
 
@@ -25,15 +35,24 @@ const LEFTOVERS: [&str; 2] = ["lost+found", "host.tmp"];
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct State {
+    /// As `jamd --music` takes them.
     pub music: Vec<OsString>,
     pub subsonic: Option<Server>,
     /// The mDNS name, without `.local`.
     pub name: String,
     /// The node joined another machine's cluster.
     pub is_joined: bool,
+    /// The id of a joined node, and the room that its last token named.
+    pub node: Option<u64>,
+    pub token_room: String,
+    /// The room is that of another machine's party.
+    pub is_visiting: bool,
     /// The id of the host's account.
     #[serde(with = "hex")]
     pub person: Vec<u8>,
+    /// Their id in this machine's own party, which a friend may have recovered.
+    #[serde(with = "hex")]
+    pub former_person: Vec<u8>,
     pub room: String,
     /// The room is set up. From then on its settings are the owner's.
     pub is_room_ready: bool,
@@ -42,6 +61,36 @@ pub(super) struct State {
     pub invite: [u8; 16],
     /// Sources that were set to copy everything. An operator may have turned that off since.
     pub copied_sources: Vec<String>,
+    /// The music was paused only because the host ended the party.
+    pub resumes: bool,
+    pub last_run: Option<LastRun>,
+}
+
+/// The flags that `--recover` carries over.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct LastRun {
+    pub listen: SocketAddr,
+    output: Option<String>,
+    host: Option<String>,
+    public_url: Vec<String>,
+}
+
+impl LastRun {
+    pub fn of(args: &HostArgs, listen: SocketAddr) -> Self {
+        let HostArgs { output, host, public_url, .. } = args.clone();
+        Self { listen, output, host, public_url }
+    }
+
+    pub fn fill_in(&self, args: &mut HostArgs) {
+        if !args.has_listen {
+            args.listen = self.listen;
+        }
+        if args.public_url.is_empty() {
+            args.public_url.clone_from(&self.public_url);
+        }
+        args.output = args.output.take().or_else(|| self.output.clone());
+        args.host = args.host.take().or_else(|| self.host.clone());
+    }
 }
 
 /// A Subsonic server, without its password.
@@ -55,7 +104,7 @@ impl State {
     /// Draws the code and the link of a new room.
     pub fn reset_room(&mut self) {
         self.room = RoomCode::from_random(rand::random()).to_string();
-        (self.invite, self.is_room_ready) = (rand::random(), false);
+        (self.invite, self.is_room_ready, self.is_visiting) = (rand::random(), false, false);
     }
 }
 
@@ -68,41 +117,52 @@ pub(super) struct Folder {
 
 /// A machine can have a party of its own and also join a friend's, so these have different defaults.
 pub(super) fn path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
-    let name = if args.join.is_some() { "joined" } else { "host" };
-    let path = match (&args.data, &options.state_dir) {
-        (Some(data), _) => data.clone(),
-        (None, Some(state_dir)) => state_dir.join(name),
-        (None, None) => home_folder("XDG_DATA_HOME", ".local/share", "--data")?.join(name),
-    };
+    let path = args.data.clone().map_or_else(|| default_path(options, args), Ok)?;
     std::path::absolute(&path).map_err(|error| unusable(&path, error))
+}
+
+fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
+    let home = || home_folder("XDG_DATA_HOME", ".local/share", "--data");
+    let base = options.state_dir.clone().map_or_else(home, Ok)?;
+    let (own, joined) = (base.join("host"), base.join("joined"));
+    let state = read_state(&joined).ok().flatten();
+    let state = state.filter(|it| it.is_joined || !it.person.is_empty());
+    if args.rejoin && args.join.is_none() && state.is_none() {
+        let why = "this machine has not joined a party; run `jam host --join TOKEN`, or give the --data that it joined with";
+        return Err(Failure::refused(ErrorCode::Local, why));
+    }
+    if args.join.is_some() || args.rejoin {
+        return Ok(joined);
+    }
+    if args.recover
+        && let [login] = &hosts::logins(&options.state_dir()?)[..]
+        && let Some(running) = login.parent()
+    {
+        return Ok(running.to_owned());
+    }
+    // After a recovery, the party in `joined` is this machine's own.
+    let names_music = !args.folders.is_empty() || args.subsonic.is_some();
+    let resumes = state.is_some_and(|it| !it.is_joined || !names_music || args.recover);
+    Ok(if resumes && args.restore.is_none() && !own.exists() { joined } else { own })
 }
 
 impl Folder {
     pub fn open(path: &Path) -> Result<Self, Failure> {
         let failed = |error| unusable(path, error);
-        DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(failed)?;
+        private_folder(path).map_err(failed)?;
         let lock = File::open(path).map_err(failed)?;
         lock.try_lock().map_err(|error| match error {
             TryLockError::Error(error) => failed(error),
             TryLockError::WouldBlock => Failure::refused(
                 ErrorCode::Local,
                 format!(
-                    "`jam host` is already running with the data folder {}; `jam invite` prints a link, and a second party needs \
+                    "`jam host` is already running with the data folder {}; quit that one first. `jam invite` prints a link, and a second party needs \
                      its own --data and --listen",
                     path.display()
                 ),
             ),
         })?;
-        let state = match fs::read(path.join(STATE)) {
-            Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
-                let file = path.join(STATE);
-                let what =
-                    format!("{} is damaged; restore it, or use another --data", file.display());
-                Failure::local(what, error.into())
-            })?,
-            Err(error) if error.kind() == ErrorKind::NotFound => first_state(path)?,
-            Err(error) => return Err(failed(error)),
-        };
+        let state = read_state(path)?.map_or_else(|| first_state(path), Ok)?;
         let folder = Self { path: path.to_owned(), state: RefCell::new(state), _lock: lock };
         folder.update(|_| ())?;
         Ok(folder)
@@ -110,6 +170,23 @@ impl Folder {
 
     pub fn state(&self) -> State {
         self.state.borrow().clone()
+    }
+
+    /// Tells the node which account and room are this machine's.
+    pub fn announce_party(&self) -> Result<(), Failure> {
+        let State { room, person, .. } = self.state();
+        let party = json!({"room": room, "person": hex::encode(person)}).to_string();
+        match fs::read_to_string(self.path.join(PARTY)).is_ok_and(|it| it.trim() == party) {
+            true => Ok(()),
+            false => self.write(PARTY, &party),
+        }
+    }
+
+    pub fn reload(&self) -> Result<(), Failure> {
+        if let Some(state) = read_state(&self.path)? {
+            self.state.replace(state);
+        }
+        Ok(())
     }
 
     /// Changes the state durably.
@@ -126,19 +203,51 @@ impl Folder {
             .map_err(|error| unusable(&self.path, error))
     }
 
+    /// Removes a file, if it exists.
+    pub fn remove(&self, name: &str) -> Result<(), Failure> {
+        match fs::remove_file(self.path.join(name)) {
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(unusable(&self.path, error)),
+            _ => Ok(()),
+        }
+    }
+
     pub fn login(&self) -> PathBuf {
         self.path.join("login.json")
     }
 
     /// The `--data` of the node.
     pub fn node(&self) -> PathBuf {
-        self.path.join("node")
+        self.path.join(NODE)
     }
+}
+
+/// `None`: `jam host` has not used this folder.
+pub(super) fn read_state(path: &Path) -> Result<Option<State>, Failure> {
+    let file = path.join(STATE);
+    match fs::read(&file) {
+        Ok(bytes) => serde_json::from_slice(&bytes).map(Some).map_err(|error| {
+            let what = format!("{} is damaged; restore it, or use another --data", file.display());
+            Failure::local(what, error.into())
+        }),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(unusable(path, error)),
+    }
+}
+
+pub(super) fn private_folder(path: &Path) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
 fn first_state(path: &Path) -> Result<State, Failure> {
     let mut entries = fs::read_dir(path).map_err(|error| unusable(path, error))?.flatten();
-    if entries.any(|entry| LEFTOVERS.iter().all(|name| entry.file_name() != *name)) {
+    // What `jam cluster restore` leaves, in this folder or in the node's.
+    let restored: &[&str] = match (path.join(SEED).exists(), path.join(NODE).join(SEED).exists()) {
+        (true, _) => &[SEED, SONGS],
+        (_, true) => &[NODE],
+        _ => &[],
+    };
+    let known = || LEFTOVERS.iter().chain(restored).chain(&[BACKUPS]);
+    if entries.any(|entry| known().all(|name| entry.file_name() != *name)) {
         let why = format!(
             "{} holds files that `jam host` did not create; give --data a new or empty folder",
             path.display()

@@ -1,15 +1,11 @@
-//! The host's folders: validates them, starts their music, and has other machines copy it.
+//! The host's folders: starts their music, and has other machines copy it.
 
-use std::fs;
-use std::io::ErrorKind;
-use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::sources_client::SourcesClient;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::banner::notice;
 use super::party::Party;
@@ -24,21 +20,41 @@ const FAST_POLL: Duration = Duration::from_millis(100);
 const SLOW_POLL: Duration = Duration::from_secs(1);
 /// The node copies and decodes the first song before it answers.
 const FIRST_COPY_TIMEOUT: Duration = Duration::from_secs(120);
+/// How long the party waits for a scan to find queued songs of a dropped folder in an unrelated one.
+const SEARCH_TIME: Duration = Duration::from_secs(10);
 
-/// Returns the absolute path of a music folder.
-pub(super) fn validate(folder: &Path) -> Result<PathBuf, Failure> {
-    let name = text::clean(&folder.to_string_lossy());
-    let unreadable = |error| Failure::local(format!("can't read the music folder {name}"), error);
-    let problem = match fs::read_dir(folder).map(|mut entries| entries.next().is_some()) {
-        Ok(true) => return fs::canonicalize(folder).map_err(unreadable),
-        Ok(false) => "is empty; put songs into it, mount its drive, or name another folder",
-        Err(error) => match error.kind() {
-            ErrorKind::NotFound => "does not exist; check the path, or mount its drive",
-            ErrorKind::NotADirectory => "is a file; name the folder that holds your songs",
-            _ => return Err(unreadable(error)),
-        },
-    };
-    Err(Failure::refused(ErrorCode::Local, format!("the music folder {name} {problem}")))
+/// Takes the songs of folders that are no longer named out of the room, before anybody hears them.
+pub(super) async fn clear_dropped(party: &Party<'_>) -> Result<(), Failure> {
+    let (began, mut has_explained) = (Instant::now(), false);
+    let mut cluster = party.admin.find_for_operator().await?;
+    cluster.allow_slow_answers();
+    loop {
+        let hurry = began.elapsed() > SEARCH_TIME;
+        let request = wire::ClearDroppedRequest { room: party.room.to_string(), hurry };
+        cluster.extend(party.admin.deadline);
+        let reply = cluster.ask("the queue", async |node, _| {
+            node.service(SourcesClient::new).clear_dropped(request.clone()).await
+        });
+        let reply = reply.await?;
+        if reply.cleared {
+            let text = "Took the songs of folders that you did not name out of the queue.";
+            notice(&party.user, "dropped", text).await;
+        }
+        if !reply.waiting {
+            return Ok(());
+        }
+        if hurry && !std::mem::replace(&mut has_explained, true) {
+            let text = "Looking for the queued songs in the renamed folder.";
+            notice(&party.user, "waiting", text).await;
+        }
+        sleep(FAST_POLL).await;
+    }
+}
+
+/// The songs that are not in a dropped folder.
+fn offered(status: &wire::LibraryStatus) -> u32 {
+    let dropped = status.sources.iter().filter(|source| source.dropped);
+    status.items.saturating_sub(dropped.map(|source| source.items).sum())
 }
 
 /// Starts the music as soon as there is some, and reports the result of the scan.
@@ -50,7 +66,10 @@ pub(super) async fn start(party: &Party<'_>) {
     while !is_started || !is_reported {
         let step = async {
             let status = status(party).await?;
-            is_started = is_started || play(party, status.items > 0, &request).await?;
+            is_started = is_started || play(party, offered(&status) > 0, &request).await?;
+            if is_started && party.folder.state().resumes {
+                party.folder.update(|state| state.resumes = false)?;
+            }
             let is_scanned =
                 |it: &wire::SourceStatus| it.scanned_unix > 0 || !it.problem.is_empty();
             let scanned = status.sources.iter().filter(|source| is_scanned(source)).count();
@@ -94,7 +113,7 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
         });
         queued.await?;
         target.cluster.extend(party.user.deadline);
-    } else if view.sounding().playing || is_paused_by_hand(&view) {
+    } else if view.sounding().playing || is_paused_by_hand(&view) && !party.folder.state().resumes {
         return Ok(true);
     }
     Editor::of(&party.user, target, Output::silent()).play().await.map(|()| true)
@@ -106,7 +125,7 @@ fn is_paused_by_hand(view: &View) -> bool {
 }
 
 fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {
-    let mut text = match (status.items, status.sources.len()) {
+    let mut text = match (offered(status), status.sources.len()) {
         (0, 0) => {
             "There is no music yet. Run `jam add FILE`, or start with `jam host DIR`.".to_owned()
         }
@@ -122,7 +141,9 @@ fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {
         text += &format!(" Skipped {files}; `jam library status` says why.");
     }
     for source in status.sources.iter().filter(|source| !source.problem.is_empty()) {
-        text += &format!("\n{}: {}", text::clean(&source.name), text::clean(&source.problem));
+        let dropped = "not played or offered to guests until you name its folder again. Playlists keep its songs.";
+        let problem = if source.dropped { dropped } else { &source.problem };
+        text += &format!("\n{}: {}", text::clean(&source.name), text::clean(problem));
     }
     text
 }

@@ -10,13 +10,17 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
+use jam_world::World;
 use tokio::time::{sleep, timeout};
 
-use super::folder::{Folder, SUBSONIC_PASSWORD, unusable};
-use crate::cli::{HostArgs, Options, Servers, TlsArgs};
+use super::folder::{Folder, unusable};
+use super::sources::Sources;
+use crate::cli::{HostArgs, Options, Servers, TlsArgs, hosts};
 use crate::error::Failure;
+use crate::net::login::Saved;
 use crate::print::text;
 
+pub(super) const LOG: &str = "jamd.log";
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Longer than a node takes to hand over leadership and close its store.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
@@ -27,49 +31,33 @@ const TUNING: &str = "BACKUP_EVERY BACKUP_KEEP BACKUP_STORE ELECTION_MS FORGET_A
 /// The node stops when its standard input closes, so it never outlives this process.
 pub(super) struct Node {
     child: Child,
-    listen: SocketAddr,
+    pub listen: SocketAddr,
     log: PathBuf,
 }
 
 impl Node {
-    pub async fn start(folder: &Folder, args: &HostArgs) -> Result<Self, Failure> {
-        let log = folder.path.join("jamd.log");
-        let stderr = open_log(&log).await.map_err(|error| unusable(&folder.path, error))?;
+    pub fn start(
+        typed: &Options,
+        folder: &Folder,
+        data: &Path,
+        args: &HostArgs,
+        sources: &Sources,
+    ) -> Result<Self, Failure> {
+        let log = folder.path.join(LOG);
+        let stderr = open_log(&log).map_err(|error| unusable(&folder.path, error))?;
         let listen = free_port(args.listen)?;
         let own = std::env::current_exe().and_then(fs::canonicalize);
         let jamd =
             own.map_err(|error| Failure::local("can't find jamd", error))?.with_file_name("jamd");
-        let child =
-            command(&jamd, folder, args, listen).stderr(stderr).spawn().map_err(|error| {
-                let what = format!(
-                    "can't start {}; install jamd in the same folder as jam",
-                    jamd.display()
-                );
-                Failure::local(what, error)
-            })?;
+        let mut command = command(&jamd, folder, args, listen);
+        command.arg("--data").arg(data).args(sources.flags(folder)?);
+        command.arg(format!("--machine-name={}", machine_name(typed, folder)?));
+        let child = command.stderr(stderr).spawn().map_err(|error| {
+            let what =
+                format!("can't start {}; install jamd in the same folder as jam", jamd.display());
+            Failure::local(what, error)
+        })?;
         Ok(Self { child, listen, log })
-    }
-
-    /// The user's options, with this node in place of any cluster that they name. Loopback keeps working when the LAN address changes.
-    pub fn options(&self, typed: &Options) -> Result<Options, Failure> {
-        let ip = match self.listen.ip() {
-            ip if !ip.is_unspecified() => ip,
-            IpAddr::V4(_) => Ipv4Addr::LOCALHOST.into(),
-            IpAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
-        };
-        let server = format!("http://{}", SocketAddr::new(ip, self.listen.port()));
-        let server = server.parse::<Servers>().map_err(|why| Failure::Usage(why.to_string()))?;
-        Ok(Options {
-            servers: vec![server],
-            tls: TlsArgs { ca: None, fingerprint: None },
-            token: None,
-            token_file: None,
-            login: None,
-            connect_to: Default::default(),
-            default_room: None,
-            is_room_typed: false,
-            ..typed.clone()
-        })
     }
 
     /// Waits until the process ends, and says why it did.
@@ -105,6 +93,39 @@ impl Node {
     }
 }
 
+/// The user's options, with this node in place of any cluster that they name. Loopback keeps working when the LAN address changes.
+pub(super) fn options(typed: &Options, listen: SocketAddr) -> Result<Options, Failure> {
+    let ip = match listen.ip() {
+        ip if !ip.is_unspecified() => ip,
+        IpAddr::V4(_) => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
+    };
+    let server = format!("http://{}", SocketAddr::new(ip, listen.port()));
+    let server = server.parse::<Servers>().map_err(|why| Failure::Usage(why.to_string()))?;
+    Ok(Options {
+        servers: vec![server],
+        tls: TlsArgs { ca: None, fingerprint: None },
+        token: None,
+        token_file: None,
+        login: None,
+        connect_to: Default::default(),
+        default_room: None,
+        is_room_typed: false,
+        ..typed.clone()
+    })
+}
+
+/// Those options with the admin token of the node in the host's folder `data`.
+pub(super) fn admin(local: &Options, data: &Path) -> Options {
+    Options { token_file: Some(data.join(hosts::ADMIN_TOKEN)), quiet: true, ..local.clone() }
+}
+
+/// That of the host's account.
+fn machine_name(typed: &Options, folder: &Folder) -> Result<String, Failure> {
+    let saved = Saved::read(World::real().disk.as_ref(), &folder.login());
+    saved.map(|login| login.name).or_else(|_| typed.user())
+}
+
 fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) -> Command {
     let (mut command, state) = (Command::new(jamd), folder.state());
     for (name, _) in std::env::vars_os() {
@@ -113,8 +134,8 @@ fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) ->
             command.env_remove(name);
         }
     }
-    command.arg("--data").arg(folder.node()).arg(format!("--listen={listen}"));
-    command.arg("--exit-with-stdin");
+    command.arg(format!("--listen={listen}"));
+    command.args(["--exit-with-stdin", "--personal"]);
     // Other users of this machine can read arguments, but not the environment.
     command.envs(args.join.iter().map(|token| ("JAM_JOIN", token)));
     if args.join.is_none() && !state.is_joined {
@@ -123,22 +144,15 @@ fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) ->
     if !listen.ip().is_loopback() {
         command.args(["--insecure-listen", "--mdns", &state.name]);
     }
-    for music in &state.music {
-        command.arg("--music").arg(music);
-    }
-    if let Some(server) = &state.subsonic {
-        command.arg(format!("--subsonic={}", server.url));
-        command.args(server.user.iter().map(|user| format!("--subsonic-user={user}")));
-        command.arg("--subsonic-password-file").arg(folder.path.join(SUBSONIC_PASSWORD));
-    }
+    command.args(args.public_url.iter().map(|url| format!("--public-url={url}")));
     // In a group of its own it gets neither Ctrl-C, so that the player stops first, nor Ctrl-Z.
     command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::null());
     command
 }
 
-/// Starts a new log, and keeps the previous one. A node inherits the lock on its log, so this waits for one that is still stopping.
-async fn open_log(path: &Path) -> io::Result<File> {
-    if let Ok(previous) = File::open(path) {
+/// Waits for the node of an earlier run, which inherited the lock on its log.
+pub(super) async fn stopped(data: &Path) -> io::Result<()> {
+    if let Ok(previous) = File::open(data.join(LOG)) {
         let stopped = async {
             while previous.try_lock().is_err() {
                 sleep(POLL_INTERVAL).await;
@@ -147,6 +161,13 @@ async fn open_log(path: &Path) -> io::Result<File> {
         let stuck =
             |_| io::Error::other("the jamd of an earlier run still uses it; stop that process");
         timeout(STOP_TIMEOUT, stopped).await.map_err(stuck)?;
+    }
+    Ok(())
+}
+
+/// Starts a new log, and keeps the previous one.
+fn open_log(path: &Path) -> io::Result<File> {
+    if path.exists() {
         fs::rename(path, path.with_extension("log.old"))?;
     }
     let log = File::options().create(true).append(true).mode(0o600).open(path)?;

@@ -6,7 +6,6 @@ use std::time::Duration;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::rules::{Role, Setting, Switch};
@@ -15,13 +14,12 @@ use jam_proto::wire::v1::library_client::LibraryClient;
 use tokio::time::{Instant, sleep};
 
 use super::account::{self, OWN_INVITE_LIFETIME};
-use super::banner;
 use super::folder::Folder;
 use crate::cli::target::Target;
 use crate::cli::{HostArgs, Options};
-use crate::commands::View;
 use crate::commands::edit::Editor;
 use crate::commands::people::{calls, invites};
+use crate::commands::{View, cluster};
 use crate::error::Failure;
 use crate::net::invite_link;
 use crate::print::output::Output;
@@ -32,12 +30,9 @@ const LINK_USES: u32 = 1000;
 /// In a new room, no guest can take over the evening.
 const SETTINGS: [Setting; 2] =
     [Setting::Switch(Switch::FairTurns, true), Setting::Waiting(Some(10))];
-const READY_POLL: Duration = Duration::from_millis(25);
 const SLOW_POLL: Duration = Duration::from_millis(500);
 /// How long a node gets to advertise a new address.
 const READDRESS_TIMEOUT: Duration = Duration::from_secs(5);
-/// A start that takes longer gets an explanation.
-const SLOW_START: Duration = Duration::from_secs(10);
 
 /// A node that is ready, and the host's room on it.
 pub(super) struct Party<'a> {
@@ -66,21 +61,25 @@ impl Link {
 }
 
 impl<'a> Party<'a> {
+    /// A room or an account that is gone is replaced only while `jam host` `is_starting`.
     pub async fn open(
         local: &Options,
+        admin: Options,
         args: &'a HostArgs,
         folder: &'a Folder,
+        is_starting: bool,
     ) -> Result<Self, Failure> {
-        let token_file = Some(folder.node().join("admin-token"));
-        let admin = Options { token_file, quiet: true, ..local.clone() };
-        wait_until_ready(&admin, folder).await;
-        if args.join.is_some() {
-            folder.update(|state| state.is_joined = true)?;
+        let state = folder.state();
+        let may_register = is_starting && !(state.is_joined && state.is_room_ready);
+        folder.announce_party()?;
+        let user = account::log_in(local, &admin, folder, may_register).await?;
+        folder.announce_party()?;
+        let mut party = Self { args, folder, admin, user, room: RoomCode::parse(&state.room)? };
+        party.ensure_room(is_starting).await?;
+        party.set_up_room().await?;
+        if state.is_joined {
+            party.repeat_link().await?;
         }
-        let user = account::log_in(local, &admin, folder).await?;
-        let room = RoomCode::parse(&folder.state().room)?;
-        let mut party = Self { args, folder, admin, user, room };
-        party.ensure_room().await?;
         Ok(party)
     }
 
@@ -134,20 +133,50 @@ impl<'a> Party<'a> {
         Ok(server)
     }
 
-    async fn ensure_room(&mut self) -> Result<(), Failure> {
+    async fn ensure_room(&mut self, is_starting: bool) -> Result<(), Failure> {
         use ErrorCode::{NotMember, RoomClosed, RoomUnknown};
-        match View::of(&mut self.target().await?).await {
-            Err(failure) if matches!(failure.code(), NotMember | RoomClosed | RoomUnknown) => {
-                self.folder.update(|state| state.reset_room())?;
-                self.room = RoomCode::parse(&self.folder.state().room)?;
-                if !self.folder.state().is_joined || !self.enter_party().await? {
-                    let create = Command::Create { name: format!("{}'s party", self.user.user()?) };
-                    let mut editor = Editor::of(&self.user, self.target().await?, Output::silent());
-                    editor.send("create", &create).await?;
-                }
-            }
-            found => drop(found?),
+        let (state, author) = (self.folder.state(), self.user.author()?);
+        if state.is_visiting && !state.is_room_ready {
+            return self.enter(self.room.clone()).await;
         }
+        let failure = match View::of(&mut self.target().await?).await {
+            // An open room still admits somebody who was kicked.
+            Ok(view) if state.is_joined && view.room.member_role(&author).is_none() => {
+                Failure::refused(NotMember, "you are not a member of the room")
+            }
+            Err(failure) if matches!(failure.code(), NotMember | RoomClosed | RoomUnknown) => {
+                failure
+            }
+            found => return found.map(drop),
+        };
+        if state.is_joined {
+            if state.is_room_ready && failure.code() == NotMember {
+                return self.withdraw_link().await.and(Err(failure));
+            }
+            let token = self.args.join.as_deref().filter(|_| !state.is_room_ready);
+            let party = match cluster::party::find(&self.admin, token).await {
+                // The founder is away, so there is no new party yet.
+                Err(_) if state.is_visiting => None,
+                found => found?,
+            };
+            match party.filter(|room| *room != self.room) {
+                Some(room) => return self.enter(room).await,
+                None if state.is_visiting => return Err(failure),
+                None => {}
+            }
+        }
+        if !is_starting {
+            return Err(failure);
+        }
+        self.folder.update(|state| state.reset_room())?;
+        self.room = RoomCode::parse(&self.folder.state().room)?;
+        let create = Command::Create { name: name(&self.user.user()?) };
+        let mut editor = Editor::of(&self.user, self.target().await?, Output::silent());
+        editor.send("create", &create).await.map(drop)
+    }
+
+    async fn set_up_room(&self) -> Result<(), Failure> {
+        self.folder.announce_party()?;
         let mut target = self.target().await?;
         if !self.folder.state().is_room_ready {
             let request = wire::ChangeRoomRequest {
@@ -170,53 +199,60 @@ impl<'a> Party<'a> {
         View::of(&mut target).await.map(drop)
     }
 
-    /// Makes the host a DJ in the cluster's party: the room whose link admits a crowd. False: there is none.
-    async fn enter_party(&mut self) -> Result<bool, Failure> {
-        let open = invites::open(&self.admin).await?;
-        let large = open.iter().rev().filter(|invite| invite.uses_left > LINK_USES / 2);
-        let mut purposes = large.filter_map(|it| Purpose::from_wire(it.purpose.as_ref()).ok());
-        let Some(Purpose::Room(room, _)) = purposes.find(|it| matches!(it, Purpose::Room(..)))
-        else {
-            return Ok(false);
-        };
+    /// This ties the link and the account to the node, also if it joined before feature level 12.
+    async fn repeat_link(&self) -> Result<(), Failure> {
+        let secret = InviteSecret(self.folder.state().invite);
+        if invites::open(&self.admin).await?.iter().any(|it| it.id == secret.id().to_wire()) {
+            let purpose = Purpose::Room(self.room.clone(), Role::Guest);
+            account::invite(&self.admin, secret, &purpose, LINK_LIFETIME, LINK_USES).await?;
+        }
+        Ok(())
+    }
+
+    /// A machine that is out of the room admits no more guests to it.
+    async fn withdraw_link(&self) -> Result<(), Failure> {
+        let invite = InviteSecret(self.folder.state().invite).id().to_wire();
+        if invites::open(&self.admin).await?.iter().any(|it| it.id == invite) {
+            let request = wire::WithdrawRequest { invite };
+            calls::change(&self.admin, "the link", async |mut it| {
+                it.withdraw(request.clone()).await
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    /// Enters another machine's party. A ban or a closed room counts as having entered, so that it is tried only once.
+    async fn enter(&mut self, room: RoomCode) -> Result<(), Failure> {
+        use ErrorCode::{NotMember, RoomClosed, RoomUnknown};
+        self.folder.update(|state| {
+            state.reset_room();
+            (state.room, state.is_visiting) = (room.to_string(), true);
+        })?;
+        self.folder.announce_party()?;
+        self.room = room;
+        let entered = self.become_dj().await;
+        if matches!(
+            entered.as_ref().map_err(Failure::code),
+            Ok(()) | Err(NotMember | RoomClosed | RoomUnknown)
+        ) {
+            self.folder.update(|state| state.is_room_ready = true)?;
+        }
+        entered
+    }
+
+    async fn become_dj(&self) -> Result<(), Failure> {
         let (secret, purpose) =
-            (InviteSecret(rand::random()), Purpose::Room(room.clone(), Role::Dj));
+            (InviteSecret(rand::random()), Purpose::Room(self.room.clone(), Role::Dj));
         account::invite(&self.admin, secret, &purpose, OWN_INVITE_LIFETIME, 1).await?;
         let request = wire::AcceptRequest { invite: secret.0.to_vec() };
         calls::change(&self.user, "the invite", async |mut it| it.accept(request.clone()).await)
-            .await?;
-        self.folder.update(|state| (state.room, state.is_room_ready) = (room.to_string(), true))?;
-        self.room = room;
-        Ok(true)
+            .await
+            .map(drop)
     }
 }
 
-/// Waits without a limit: the other machines of a cluster may be started much later.
-async fn wait_until_ready(admin: &Options, folder: &Folder) {
-    let (began, mut pause) = (Instant::now(), READY_POLL);
-    loop {
-        let status = admin.find_for_operator().await.map(|cluster| cluster.status().clone());
-        let why = match status {
-            Ok(status) if status.leader != 0 && status.level >= FeatureLevel::LIBRARY.0 => {
-                // This needs a quorum, and a node that has caught up.
-                match invites::open(admin).await {
-                    Ok(_) => return,
-                    Err(failure) => format!("Waiting for the cluster: {failure}"),
-                }
-            }
-            Ok(status) if status.leader == 0 && status.nodes.len() > 1 => format!(
-                "Waiting for the other machines: this party has {}, and most of those that vote must be running.",
-                status.nodes.len()
-            ),
-            _ => format!(
-                "Waiting for the node. Its log is {}.",
-                folder.path.join("jamd.log").display()
-            ),
-        };
-        if pause == READY_POLL && began.elapsed() >= SLOW_START {
-            banner::notice(admin, "waiting", &why).await;
-            pause = SLOW_POLL;
-        }
-        sleep(pause).await;
-    }
+/// Of the room of a new party.
+pub(super) fn name(host: &str) -> String {
+    format!("{host}'s party")
 }

@@ -2,10 +2,12 @@
 
 use std::io::{self, BufRead, IsTerminal, Read, stdin};
 
-use super::folder::{Folder, SUBSONIC_PASSWORD, Server, unusable};
+use super::folder::{Folder, SUBSONIC_PASSWORD, Server};
 use crate::cli::HostArgs;
 use crate::error::Failure;
 
+/// Holds a new password until the node has read it and accepted the command line.
+pub(super) const PENDING_PASSWORD: &str = "subsonic-password.new";
 const LINE_BYTES_MAX: usize = 1024;
 
 /// Asks for what the flags leave open, and returns the server with its password.
@@ -33,16 +35,13 @@ pub(super) fn ask(args: &HostArgs) -> Result<Option<(Server, String)>, Failure> 
 /// Replaces the server of the last run. That one is forgotten first, so that it never gets another server's password.
 pub(super) fn save(folder: &Folder, login: Option<(Server, String)>) -> Result<(), Failure> {
     folder.update(|state| state.subsonic = None)?;
-    let Some((server, password)) = login else {
-        return match std::fs::remove_file(folder.path.join(SUBSONIC_PASSWORD)) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(unusable(&folder.path, error))
-            }
-            _ => Ok(()),
-        };
-    };
+    let Some((server, password)) = login else { return folder.remove(SUBSONIC_PASSWORD) };
     folder.write(SUBSONIC_PASSWORD, &password)?;
     folder.update(|state| state.subsonic = Some(server))
+}
+
+pub(super) fn discard_pending(folder: &Folder) -> Result<(), Failure> {
+    folder.remove(PENDING_PASSWORD)
 }
 
 /// The node validates the URL. This keeps a password in it from being saved, and catches the usual mistake before the prompt.

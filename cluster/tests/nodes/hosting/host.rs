@@ -28,7 +28,23 @@ pub struct Host(Running);
 impl Host {
     pub fn end(&mut self, signal: Signal) -> ExitStatus {
         kill_process(Pid::from_child(&self.0.0), signal).expect("it runs");
+        self.wait()
+    }
+
+    pub fn wait(&mut self) -> ExitStatus {
         self.0.0.wait().expect("it ends")
+    }
+
+    /// Kills the node first, which would otherwise hand back its vote.
+    pub fn crash(mut self) {
+        let threads = fs::read_dir(format!("/proc/{}/task", self.0.0.id())).expect("it runs");
+        let children: String = threads
+            .flatten()
+            .flat_map(|it| fs::read_to_string(it.path().join("children")))
+            .collect();
+        let node = children.split(' ').next().and_then(|it| Pid::from_raw(it.parse().ok()?));
+        kill_process(node.expect("a node"), Signal::KILL).expect("it runs");
+        self.end(Signal::KILL);
     }
 }
 
@@ -83,11 +99,26 @@ impl Home {
 
     /// Also returns the line with the link.
     pub async fn start(&self, host: &mut Command) -> (Host, Value) {
+        (self.spawn(host), self.line(|line| line["link"].is_string()).await)
+    }
+
+    pub async fn silent(&self, words: &[&str]) -> (Host, Value) {
+        self.start(self.host(words).arg("--output=none")).await
+    }
+
+    pub fn playlists(&self) -> String {
+        let ran = Ran::of(self.command().args(["playlist", "list"]));
+        assert_eq!(ran.code, 0, "{ran:?}");
+        ran.stdout
+    }
+
+    pub fn spawn(&self, host: &mut Command) -> Host {
+        // An earlier host may still write to its file.
+        let _ = fs::remove_file(self.path("out"));
         host.arg("--json")
             .stdin(Stdio::null())
             .stdout(File::create(self.path("out")).expect("a file"));
-        let host = Host(Running(host.spawn().expect("it runs")));
-        (host, self.line(|line| line["link"].is_string()).await)
+        Host(Running(host.spawn().expect("it runs")))
     }
 
     pub async fn notice(&self, kind: &str) -> String {
@@ -105,14 +136,14 @@ impl Home {
         response
     }
 
-    async fn line(&self, is_wanted: impl Fn(&Value) -> bool) -> Value {
+    pub async fn line(&self, is_wanted: impl Fn(&Value) -> bool) -> Value {
         let line = wait("a line of jam host", async || {
             last_line(&self.read("out"), |line| is_wanted(line) || line["error"].is_object())
         });
         Some(line.await).filter(&is_wanted).expect("jam host failed")
     }
 
-    fn command(&self) -> Command {
+    pub fn command(&self) -> Command {
         let mut jam = Command::new(Path::new(env!("CARGO_BIN_EXE_jamd")).with_file_name("jam"));
         jam.env_clear().env("HOME", self.folder.path()).env("PATH", self.path("bin"));
         jam.envs([("USER", self.user), ("JAM_DEADLINE", "30")]).current_dir(self.folder.path());

@@ -1,0 +1,193 @@
+//! The backups that `jam host` makes by itself: one for each day on which it runs, and one of the latest state.
+//!
+//! The date only decides that a backup is due. Backups are ordered by number and deleted by running time, so a wrong date deletes
+//! none. Names include the cluster, so a node that restarts on an empty disk replaces none either.
+
+use std::convert::Infallible;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
+
+use jam_backup::{State, Writer};
+use jam_proto::error_code::ErrorKind;
+use jam_proto::ids::{ContentHash, TrackId};
+use jam_world::World;
+use serde_json::json;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep};
+
+use super::folder::{BACKUPS, NODE, private_folder, unusable};
+use super::{banner, quorum, swap};
+use crate::cli::Options;
+use crate::commands::cluster::download;
+use crate::error::Failure;
+use crate::print::text;
+
+const KEEP: usize = 7;
+/// The music starts first.
+const START_DELAY: Duration = Duration::from_secs(5);
+const RETRY_PAUSE: Duration = Duration::from_secs(30);
+const ROUND: Duration = Duration::from_secs(30 * 60);
+/// For a clock that stands still.
+const DAY: Duration = Duration::from_secs(24 * 3600);
+/// More than one, so that the backups of short runs are deleted in time.
+const DELETED_PER_BACKUP: usize = 2;
+
+/// The backups of one cluster.
+struct Backups {
+    data: PathBuf,
+    /// How their names end.
+    suffix: String,
+}
+
+pub(super) async fn run(admin: &Options, data: &Path) -> Infallible {
+    let backups = Backups::new(data, &quorum::ready(admin).await.cluster_id);
+    sleep(START_DELAY).await;
+    let (mut last_daily, mut has_warned) = (Instant::now(), false);
+    loop {
+        let today = day(World::real().clock.unix_secs());
+        let daily = backups.due(&today, last_daily.elapsed());
+        let file = daily.clone().unwrap_or_else(|| backups.latest());
+        if let Err(failure) = write(admin, data, &file).await {
+            // A lost quorum has its own notice.
+            if failure.code().kind() == ErrorKind::Refused && !has_warned {
+                has_warned = true;
+                banner::notice(admin, "no_backup", &format!("Can't back up: {failure}")).await;
+            }
+            sleep(RETRY_PAUSE).await;
+            continue;
+        }
+        has_warned = false;
+        if daily.is_some() {
+            last_daily = Instant::now();
+            let file = text::path(&file);
+            let text = format!("Today's backup is {file}");
+            banner::event(admin, "backup", &text, json!({"file": file})).await;
+        }
+        sleep(ROUND).await;
+        if let Some(Err(error)) = daily.map(|_| backups.prune()) {
+            banner::notice(admin, "no_backup", &format!("Can't delete old backups: {error}")).await;
+        }
+    }
+}
+
+pub(super) async fn write_latest(admin: &Options, data: &Path) {
+    let Ok(cluster) = admin.find_for_operator().await else { return };
+    if let Err(failure) =
+        write(admin, data, &Backups::new(data, &cluster.status().cluster_id).latest()).await
+    {
+        banner::notice(admin, "no_backup", &format!("Can't back up: {failure}")).await;
+    }
+}
+
+/// The folder with a backup's songs that no music folder has. They are hard links, which take no space.
+pub(super) fn songs_of(backup: &Path) -> PathBuf {
+    backup.with_extension("uploads")
+}
+
+/// Such as `2026-12-25`, in UTC.
+pub(super) fn day(unix: i64) -> String {
+    let time = UNIX_EPOCH + Duration::from_secs(unix.clamp(0, u32::MAX.into()).unsigned_abs());
+    humantime::format_rfc3339_seconds(time).to_string()[..10].to_owned()
+}
+
+impl Backups {
+    fn new(data: &Path, cluster: &[u8]) -> Self {
+        Self { data: data.to_owned(), suffix: format!("-{:.8}.jam", hex::encode(cluster)) }
+    }
+
+    fn path(&self, stem: &str) -> PathBuf {
+        self.data.join(BACKUPS).join(format!("{stem}{}", self.suffix))
+    }
+
+    fn latest(&self) -> PathBuf {
+        self.path("latest")
+    }
+
+    /// The numbers and names of the daily backups of all clusters, oldest first.
+    fn daily(&self) -> Vec<(u32, String)> {
+        let entries = fs::read_dir(self.data.join(BACKUPS)).into_iter().flatten().flatten();
+        let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+        let numbered = names.filter_map(|name| {
+            let (number, _) = name.strip_suffix(".jam")?.split_once('-')?;
+            Some((number.parse().ok()?, name))
+        });
+        let mut all: Vec<_> = numbered.collect();
+        all.sort();
+        all
+    }
+
+    /// The file for a daily backup, if one is due.
+    fn due(&self, today: &str, since_last: Duration) -> Option<PathBuf> {
+        let (number, newest) = self.daily().pop().unwrap_or_default();
+        let is_due = !newest.ends_with(&format!("{today}{}", self.suffix)) || since_last >= DAY;
+        is_due.then(|| self.path(&format!("{:06}-{today}", number.saturating_add(1))))
+    }
+
+    fn prune(&self) -> io::Result<()> {
+        let mut own = self.daily();
+        own.retain(|(_, name)| name.ends_with(&self.suffix));
+        for (_, name) in &own[..own.len().saturating_sub(KEEP).min(DELETED_PER_BACKUP)] {
+            let file = self.data.join(BACKUPS).join(name);
+            swap::unless_missing(fs::remove_dir_all(songs_of(&file)))?;
+            fs::remove_file(file)?;
+        }
+        Ok(())
+    }
+}
+
+/// On its own thread, because decoding a large state would hold up the player for seconds.
+async fn write(admin: &Options, data: &Path, file: &Path) -> Result<(), Failure> {
+    let failed = |error| Failure::local("can't run the backup", error);
+    let (admin, data, file) = (admin.clone(), data.to_owned(), file.to_owned());
+    let work = move || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let fetch = async { download::state(&mut admin.find_for_operator().await?, false).await };
+        store(runtime.map_err(failed)?.block_on(fetch)?, &data, &file)
+    };
+    let (sender, written) = oneshot::channel();
+    let thread = std::thread::Builder::new().name("jam-backup".into());
+    thread.spawn(move || drop(sender.send(work()))).map_err(failed)?;
+    written.await.map_err(|error| failed(io::Error::other(error)))?
+}
+
+fn store(state: State, data: &Path, file: &Path) -> Result<(), Failure> {
+    private_folder(&data.join(BACKUPS)).map_err(|error| unusable(data, error))?;
+    let has_file = |track: TrackId| {
+        state.shard.library().items_of(track).any(|it| it.source.is_some() && !it.is_missing)
+    };
+    let tracks = state.shard.tracks().map(|(id, _)| *id);
+    let uploads: Vec<ContentHash> = tracks.filter(|id| !has_file(*id)).map(Into::into).collect();
+    let (writer, songs) = (Writer::open(file)?, songs_of(file));
+    jam_backup::link_songs(&data.join(NODE), &songs, uploads.iter().copied())?;
+    writer.finish(state)?;
+    Ok(jam_backup::retain_songs(&songs, &uploads)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backups_rotate_by_number_whatever_their_dates() {
+        let data = tempfile::tempdir().expect("a folder");
+        private_folder(&data.path().join(BACKUPS)).expect("a folder");
+        let [own, other] = [1, 2].map(|id| Backups::new(data.path(), &[id; 16]));
+        let make = |backups: &Backups, year: u32| {
+            let file = backups.due(&format!("{year}-01-01"), Duration::ZERO).expect("it is due");
+            fs::write(file, "").expect("a file");
+        };
+        make(&other, 2030);
+        for year in [2030, 2099, 2031, 2032, 2033, 2034, 2035, 2036, 2037, 1970] {
+            make(&own, year);
+        }
+        assert_eq!(own.due("1970-01-01", ROUND), None);
+        assert!(own.due("1970-01-01", DAY).is_some());
+        for first in [4, 5, 5] {
+            own.prune().expect("pruned");
+            let left: Vec<_> = own.daily().into_iter().map(|(number, _)| number).collect();
+            assert_eq!(left, [1].into_iter().chain(first..=11).collect::<Vec<_>>());
+        }
+    }
+}

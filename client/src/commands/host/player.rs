@@ -1,0 +1,193 @@
+//! Plays the party on this machine. Whatever happens to the player, its room or its account, the node keeps running.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::OptionFuture;
+use jam_proto::error_code::{ErrorCode, ErrorKind};
+use serde_json::json;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use super::folder::Folder;
+use super::party::{Link, Party};
+use super::{banner, music, node, quorum, watch};
+use crate::cli::{HostArgs, JoinArgs, Options, RoomArg};
+use crate::commands::{for_join, podcasts};
+use crate::error::Failure;
+use crate::join::signals::EndSignals;
+
+/// How long the player gets to close its device and restore the terminal.
+const STOP_TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// After a refusal, which lasts until somebody acts.
+const REFUSED_PAUSE: Duration = Duration::from_secs(3);
+/// The default of `jam join`.
+const CACHE_MB: u64 = 1024;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stop {
+    /// By a key or Ctrl-C, so somebody may be there to answer a question.
+    ByHand,
+    Unattended,
+}
+
+pub(super) struct Player<'a> {
+    /// Leads to the node, without credentials.
+    pub local: &'a Options,
+    pub args: &'a HostArgs,
+    pub folder: &'a Folder,
+    /// From then on, this run does not replace a room or an account that is gone.
+    has_opened: bool,
+    has_started_music: bool,
+    /// The end of `--for`.
+    leave_at: Option<Instant>,
+    /// The failure that was reported last.
+    reported: Option<ErrorCode>,
+}
+
+impl<'a> Player<'a> {
+    pub fn new(local: &'a Options, args: &'a HostArgs, folder: &'a Folder) -> Self {
+        let (has_opened, has_started_music, leave_at, reported) = Default::default();
+        Self { local, args, folder, has_opened, has_started_music, leave_at, reported }
+    }
+
+    /// Plays until a key, a signal or `--for` ends it. Only a wrong command line is an error.
+    pub async fn run(&mut self, end: &mut EndSignals) -> Result<Stop, Failure> {
+        let mut terminated = signal(SignalKind::terminate())
+            .map_err(|error| Failure::local("can't listen for signals", error))?;
+        let mut pause = Duration::ZERO;
+        while let Err(failure) = self.attempt(pause, end).await {
+            let code = failure.code();
+            if !self.has_opened && matches!(code, ErrorCode::Usage | ErrorCode::NameTaken) {
+                return Err(failure);
+            }
+            let is_refused = code.kind() == ErrorKind::Refused && code != ErrorCode::LoggedOut;
+            pause = if is_refused { REFUSED_PAUSE } else { RETRY_PAUSE };
+            if is_refused {
+                self.start_timer();
+            }
+            if code != ErrorCode::LoggedOut && self.reported.replace(code.clone()) != Some(code) {
+                self.report(&failure).await;
+            }
+        }
+        let is_unattended = terminated.recv().now_or_never().is_some()
+            || self.leave_at.is_some_and(|at| at <= Instant::now());
+        Ok(if is_unattended { Stop::Unattended } else { Stop::ByHand })
+    }
+
+    async fn attempt(&mut self, pause: Duration, end: &mut EndSignals) -> Result<(), Failure> {
+        let (party, link) = tokio::select! {
+            opened = self.open(pause) => opened?,
+            Some(()) = OptionFuture::from(self.leave_at.map(sleep_until)) => return Ok(()),
+            () = end.recv() => return Ok(()),
+        };
+        // A player that keeps failing on this machine must not fill the terminal with links.
+        if !self.has_opened || !matches!(self.reported, Some(ErrorCode::Local | ErrorCode::Audio)) {
+            banner::welcome(&party, &link).await?;
+            self.reported = None;
+        }
+        self.has_opened = true;
+        self.start_timer();
+        let mut playing = pin!(play(&party, self.leave_at));
+        let start_music = async {
+            if !self.has_started_music {
+                music::start(&party).await;
+                self.has_started_music = true;
+            }
+        };
+        let background = async { tokio::join!(watch::run(&party, link), start_music).0 };
+        let tell = async |text: String| banner::notice(&party.user, "podcasts", &text).await;
+        tokio::select! {
+            ended = &mut playing => ended,
+            never = background => match never {},
+            never = podcasts::keep_refreshing(&party.user, tell) => match never {},
+            () = end.recv() => {
+                // The player has received the same signal.
+                let _ = timeout(STOP_TIMEOUT, playing).await;
+                Ok(())
+            }
+        }
+    }
+
+    async fn open(&self, pause: Duration) -> Result<(Party<'a>, Link), Failure> {
+        sleep(pause).await;
+        let admin = node::admin(self.local, &self.folder.path);
+        tokio::select! {
+            _ = quorum::ready(&admin) => {}
+            never = quorum::explain_delay(&admin, &self.folder.path) => match never {},
+        }
+        let party =
+            Party::open(self.local, admin, self.args, self.folder, !self.has_opened).await?;
+        if !self.has_opened && !self.folder.state().is_joined {
+            music::clear_dropped(&party).await?;
+        }
+        let link = party.link().await?;
+        Ok((party, link))
+    }
+
+    fn start_timer(&mut self) {
+        self.leave_at = self.leave_at.or_else(|| Instant::now().checked_add(self.args.stay?));
+    }
+
+    async fn report(&self, failure: &Failure) {
+        let code = failure.code();
+        if code.kind() != ErrorKind::Refused {
+            let text = format!("The node is not ready yet ({code}). Trying again.");
+            return banner::notice(self.local, "waiting", &text).await;
+        }
+        let (reason, what) = match code {
+            ErrorCode::RoomClosed | ErrorCode::RoomUnknown => {
+                ("closed", "The party's room is closed.".to_owned())
+            }
+            ErrorCode::NotMember => ("not_member", "You are no longer in the room.".to_owned()),
+            ErrorCode::PersonUnknown => ("account_deleted", "Your account was deleted.".to_owned()),
+            _ => ("error", format!("This machine can't play: {failure}.")),
+        };
+        let next = match (reason, self.folder.state().is_joined) {
+            ("error", _) => "Jam keeps trying.",
+            (_, false) => "For a new party, quit and run `jam host` again.",
+            ("not_member", true) => "This machine plays again if the owner lets you back in.",
+            ("closed", true) => "This machine plays again when the host opens a new one.",
+            (_, true) => "To play again, have this machine removed, and join with a new token.",
+        };
+        let text = format!("{what} {next} The node runs until you press Ctrl-C.");
+        banner::event(self.local, "not_playing", &text, json!({"reason": reason})).await;
+    }
+}
+
+/// Listens to the room on this machine. The plain display leaves the QR code on the screen.
+async fn play(party: &Party<'_>, leave_at: Option<Instant>) -> Result<(), Failure> {
+    let Party { args, user, room, .. } = party;
+    let listen = async |output| {
+        let args = JoinArgs {
+            room: RoomArg::named(room.to_string()),
+            headless: args.headless,
+            plain: true,
+            theme: String::new(),
+            notify: false,
+            no_media_keys: true,
+            stay: leave_at.map(|at| at.saturating_duration_since(Instant::now())),
+            volume: args.volume,
+            quality: Default::default(),
+            no_normalize: false,
+            output,
+            host: args.host.clone(),
+            trim_ms: None,
+            trace: None,
+            cache_mb: CACHE_MB,
+        };
+        crate::join::join(user, args, for_join(), user.output()).await
+    };
+    match listen(args.output.clone()).await {
+        Err(failure) if failure.code() == ErrorCode::Audio => {
+            let text = format!(
+                "No sound card can be used, so this machine stays silent. Guests still hear the music.\n({failure})"
+            );
+            banner::notice(user, "no_sound", &text).await;
+            listen(Some("none".to_owned())).await
+        }
+        ended => ended,
+    }
+}

@@ -1,0 +1,72 @@
+//! Questions at the terminal. They do not block, so a signal still ends the process.
+
+use std::io::{IsTerminal, stdin, stdout};
+use std::time::Duration;
+
+use crossterm::event::{Event, KeyCode};
+use crossterm::terminal::{disable_raw_mode, enable_raw_mode};
+use jam_proto::error_code::ErrorCode;
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout};
+
+use super::banner;
+use crate::cli::{OnQuit, Options};
+use crate::error::Failure;
+use crate::join::{keys, screen};
+
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+/// The player's thread reads keys for up to 250 ms after the player has ended.
+const KEYS_RELEASED: Duration = Duration::from_millis(300);
+
+/// Says what a step costs, and fails unless the user agrees. Without a terminal, only `--yes` agrees.
+pub(super) async fn confirm(options: &Options, cost: &str, is_sure: bool) -> Result<(), Failure> {
+    let refused = |text: String| Err(Failure::refused(ErrorCode::NotConfirmed, text));
+    if is_sure {
+        banner::notice(options, "confirmed", cost).await;
+        return Ok(());
+    }
+    if !stdin().is_terminal() {
+        return refused(format!("{cost}\nNothing was changed; to go on, add --yes"));
+    }
+    eprint!("{cost}\nGo on? [y/N] ");
+    let (sender, answer) = oneshot::channel();
+    std::thread::spawn(move || sender.send(stdin().lines().next().and_then(Result::ok)));
+    match answer.await.ok().flatten().unwrap_or_default().trim().to_lowercase().as_str() {
+        "y" | "yes" => Ok(()),
+        _ => refused("nothing was changed".to_owned()),
+    }
+}
+
+pub(super) fn is_attended(options: &Options) -> bool {
+    !options.json && stdout().is_terminal() && screen::is_in_foreground()
+}
+
+/// `None`: nobody is there to answer.
+pub(super) async fn end_or_leave(options: &Options, question: &str) -> Option<OnQuit> {
+    if !is_attended(options) {
+        return None;
+    }
+    sleep(KEYS_RELEASED).await;
+    let _raw = enable_raw_mode().ok().map(|()| RawMode)?;
+    banner::notice(options, "question", question).await;
+    let mut keys = keys::read(true, choice, || OnQuit::Leave);
+    timeout(ANSWER_TIMEOUT, keys.recv()).await.ok()?
+}
+
+fn choice(event: &Event) -> Option<OnQuit> {
+    let Event::Key(key) = event else { return None };
+    match key.code {
+        KeyCode::Char('e' | 'E') | KeyCode::Enter => Some(OnQuit::End),
+        KeyCode::Char('l' | 'L') => Some(OnQuit::Leave),
+        _ => keys::is_interrupt(key).then_some(OnQuit::Leave),
+    }
+}
+
+struct RawMode;
+
+impl Drop for RawMode {
+    fn drop(&mut self) {
+        // It fails only if the terminal is gone.
+        let _ = disable_raw_mode();
+    }
+}

@@ -1,0 +1,108 @@
+//! What happens between the player's end and the node's: the votes move, and the latest state is backed up.
+
+use std::time::Duration;
+
+use jam_proto::ids::RoomCode;
+use jam_proto::wire::v1::{LeaveClusterReply, LeaveClusterRequest, ShowFailoverReply};
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::folder::Folder;
+use super::{account, backups, banner, node, prompt, quorum};
+use crate::cli::target::Target;
+use crate::cli::{HostArgs, OnQuit, Options};
+use crate::commands::View;
+use crate::commands::edit::Editor;
+use crate::error::Failure;
+use crate::print::output::Output;
+use crate::print::text;
+
+/// For each step that the exit can do without.
+const STEP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The node answers within about 10 s.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(15);
+
+pub(super) async fn run(local: &Options, args: &HostArgs, folder: &Folder, is_by_hand: bool) {
+    let admin = &node::admin(local, &folder.path);
+    let Ok(Ok(now)) = timeout(STEP_TIMEOUT, quorum::show(admin)).await else { return };
+    if !now.has_quorum {
+        return;
+    }
+    let _ = timeout(STEP_TIMEOUT, backups::write_latest(admin, &folder.path)).await;
+    if folder.state().is_joined {
+        return leave(admin, false, is_by_hand).await;
+    }
+    if now.machines.len() < 2 {
+        return;
+    }
+    let can_go_on = others_have_quorum(&now);
+    let choice = match args.on_quit {
+        None if is_by_hand && can_go_on => prompt::end_or_leave(local, &question(&now)).await,
+        given => given,
+    };
+    if choice == Some(OnQuit::End)
+        && !matches!(timeout(STEP_TIMEOUT, pause(local, folder)).await, Ok(Ok(())))
+    {
+        tracing::debug!("could not pause the party");
+    }
+    // A party that stops anyway must not keep this machine from starting alone.
+    if choice == Some(OnQuit::End) || choice.is_none() && !can_go_on {
+        return leave(admin, true, is_by_hand).await;
+    }
+    let text = match can_go_on {
+        true => {
+            "The party goes on without this machine. Its next start needs the others, or `jam host --recover`."
+        }
+        false => "The other machines have no quorum until this one is back.",
+    };
+    banner::notice(admin, "left_playing", text).await;
+}
+
+fn others_have_quorum(now: &ShowFailoverReply) -> bool {
+    let voters = || now.machines.iter().filter(|it| it.is_voter);
+    voters().filter(|it| it.is_running && it.node != now.answered_by).count() * 2 > voters().count()
+}
+
+fn question(now: &ShowFailoverReply) -> String {
+    format!(
+        "{}\n  \
+         e  End the party: the music stops, and this machine can start alone next time\n  \
+         l  Leave it playing: the next start here needs the other machines\n\
+         Press e or l.",
+        text::clean(&now.summary)
+    )
+}
+
+/// Otherwise players would go on with the songs that they have.
+async fn pause(local: &Options, folder: &Folder) -> Result<(), Failure> {
+    let Some(user) = account::saved_login(local, folder)? else { return Ok(()) };
+    let mut target = Target::new(&user, user.find().await?, RoomCode::parse(&folder.state().room)?);
+    if View::of(&mut target).await?.sounding().playing {
+        folder.update(|state| state.resumes = true)?;
+        Editor::of(&user, target, Output::silent()).pause().await?;
+    }
+    Ok(())
+}
+
+/// Somebody at a terminal waits for songs that are still being copied, since they can interrupt that.
+async fn leave(admin: &Options, ends_party: bool, is_by_hand: bool) {
+    loop {
+        let reply = request_leave(admin, ends_party).await.unwrap_or_else(|failure| {
+            let summary = format!("The votes may not have moved: {failure}");
+            LeaveClusterReply { summary, ..Default::default() }
+        });
+        let text = text::clean(&reply.summary);
+        if !(reply.is_waiting && is_by_hand && prompt::is_attended(admin)) {
+            return banner::event(admin, "votes", &text, json!({"done": reply.is_done})).await;
+        }
+        banner::notice(admin, "waiting", &format!("{text} Trying again; Ctrl-C quits now.")).await;
+    }
+}
+
+async fn request_leave(admin: &Options, ends_party: bool) -> Result<LeaveClusterReply, Failure> {
+    let mut cluster = admin.find_for_operator().await?;
+    cluster.allow_slow_answers();
+    cluster.extend(LEAVE_TIMEOUT);
+    let request = LeaveClusterRequest { ends_party };
+    cluster.ask("the votes", async |node, _| node.failover().leave(request).await).await
+}

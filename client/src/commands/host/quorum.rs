@@ -1,0 +1,163 @@
+//! Says whether the party has a quorum, and whether it would survive the loss of this machine.
+
+use std::convert::Infallible;
+use std::path::Path;
+use std::time::Duration;
+
+use jam_proto::level::FeatureLevel;
+use jam_proto::wire::v1::{ClusterStatusReply, ShowFailoverReply, ShowFailoverRequest};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::folder::Folder;
+use super::{banner, node};
+use crate::cli::{HostArgs, Options, hosts};
+use crate::commands::people::invites;
+use crate::error::Failure;
+use crate::join::pinned;
+use crate::print::text;
+
+const FAST_POLL: Duration = Duration::from_millis(25);
+const SLOW_POLL: Duration = Duration::from_secs(1);
+/// A start that takes longer gets an explanation.
+const SLOW_START: Duration = Duration::from_secs(10);
+/// A change is reported once it has lasted this long, which a stall of the Wi-Fi does not.
+const SETTLE_TIME: Duration = Duration::from_secs(2);
+
+#[derive(Clone, PartialEq)]
+enum Condition {
+    /// The voters that do not answer.
+    NoQuorum(Vec<String>),
+    Running {
+        survives: bool,
+        summary: String,
+    },
+}
+
+/// Waits until the node serves clients.
+pub(super) async fn first_answer(admin: &Options, data: &Path) {
+    let mut explain_at = Some(Instant::now() + SLOW_START);
+    while admin.find_for_operator().await.is_err() {
+        if explain_at.take_if(|at| *at <= Instant::now()).is_some() {
+            let log = text::path(&data.join(node::LOG));
+            banner::notice(admin, "waiting", &format!("Waiting for the node. Its log is {log}."))
+                .await;
+        }
+        sleep(if explain_at.is_some() { FAST_POLL } else { SLOW_POLL }).await;
+    }
+}
+
+/// Waits for a quorum, and until the node has caught up. There is no limit: other machines may be started much later.
+pub(super) async fn ready(admin: &Options) -> ClusterStatusReply {
+    let began = Instant::now();
+    loop {
+        if let Ok(status) = admin.find_for_operator().await.map(|cluster| cluster.status().clone())
+            && status.leader != 0
+            && status.level >= FeatureLevel::LIBRARY.0
+            && invites::open(admin).await.is_ok()
+        {
+            return status;
+        }
+        sleep((began.elapsed() / 20).clamp(FAST_POLL, SLOW_POLL)).await;
+    }
+}
+
+/// Explains a slow start that is not for lack of a quorum.
+pub(super) async fn explain_delay(admin: &Options, data: &Path) -> Infallible {
+    sleep(SLOW_START).await;
+    if !show(admin).await.is_ok_and(|it| missing(&it).is_some()) {
+        let log = text::path(&data.join(node::LOG));
+        let text = format!("Waiting for the node to catch up with the party. Its log is {log}.");
+        banner::notice(admin, "waiting", &text).await;
+    }
+    std::future::pending().await
+}
+
+pub(super) async fn show(admin: &Options) -> Result<ShowFailoverReply, Failure> {
+    let mut cluster = admin.find_for_operator().await?;
+    cluster
+        .ask("the machines", async |node, _| node.failover().show(ShowFailoverRequest {}).await)
+        .await
+}
+
+/// The names of the voters that do not answer, if the others are no quorum.
+pub(super) fn missing(reply: &ShowFailoverReply) -> Option<Vec<String>> {
+    let missing = reply.machines.iter().filter(|it| it.is_voter && !it.is_running);
+    let names: Vec<_> = missing.map(|it| text::clean(&it.name)).collect();
+    (!reply.has_quorum && !names.is_empty()).then_some(names)
+}
+
+pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> Infallible {
+    let (mut reported, mut differs_since) = (None, None);
+    loop {
+        if let Some(now) = condition(admin).await {
+            mark_waiting(admin, folder, matches!(now, Condition::NoQuorum(_)));
+            if reported.as_ref() == Some(&now) {
+                differs_since = None;
+            } else if differs_since.get_or_insert_with(Instant::now).elapsed() >= SETTLE_TIME {
+                report(admin, reported.as_ref(), &now, &recover_command(admin, args, folder)).await;
+                (reported, differs_since) = (Some(now), None);
+            }
+        }
+        sleep(SLOW_POLL).await;
+    }
+}
+
+async fn condition(admin: &Options) -> Option<Condition> {
+    let reply = show(admin).await.ok()?;
+    let running =
+        Condition::Running { survives: reply.survives, summary: text::clean(&reply.summary) };
+    missing(&reply).map(Condition::NoQuorum).or(reply.has_quorum.then_some(running))
+}
+
+/// Has `jam cluster` commands use the admin token, because a login can't be renewed without a quorum.
+fn mark_waiting(admin: &Options, folder: &Folder, is_waiting: bool) {
+    let marked = match (is_waiting, folder.path.join(hosts::WAITING).exists()) {
+        (true, false) => {
+            admin.reach().and_then(|it| folder.write(hosts::WAITING, &it.servers.join(",")))
+        }
+        (false, true) => folder.remove(hosts::WAITING),
+        _ => Ok(()),
+    };
+    marked.unwrap_or_else(|failure| tracing::warn!(%failure, "could not record the quorum"));
+}
+
+async fn report(admin: &Options, before: Option<&Condition>, now: &Condition, command: &[String]) {
+    match now {
+        Condition::NoQuorum(missing) => {
+            let line = shlex::try_join(command.iter().map(String::as_str)).unwrap_or_default();
+            let text = format!(
+                "The party has no quorum: waiting for {}. Start Jam there, or run `{line}` on this machine to go on alone.",
+                missing.join(" and ")
+            );
+            pinned::set_status(&text);
+            banner::event(
+                admin,
+                "no_quorum",
+                &text,
+                json!({"missing": missing, "command": command}),
+            )
+            .await;
+        }
+        Condition::Running { survives, summary } => {
+            if matches!(before, Some(Condition::NoQuorum(_))) {
+                banner::event(admin, "quorum", "The party has a quorum again.", json!({})).await;
+            }
+            pinned::set_status(summary);
+            banner::event(admin, "survival", summary, json!({"survives": survives})).await;
+        }
+    }
+}
+
+/// It must find this data folder from any terminal, whether or not this process still runs.
+fn recover_command(options: &Options, args: &HostArgs, folder: &Folder) -> Vec<String> {
+    let mut words = ["jam", "host", "--recover"].map(str::to_owned).to_vec();
+    let has_both = ["host", "joined"].iter().all(|it| folder.path.with_file_name(it).exists());
+    if args.data.is_some() || has_both {
+        words.extend(["--data".to_owned(), folder.path.display().to_string()]);
+    }
+    if let Some(Ok(state_dir)) = options.state_dir.as_ref().map(std::path::absolute) {
+        words.extend(["--state-dir".to_owned(), state_dir.display().to_string()]);
+    }
+    words
+}

@@ -1,0 +1,157 @@
+//! `jam host --recover`: founds a new cluster from what this machine has.
+//!
+//! The new cluster has its own id and CA, so it refuses the machines of the old one.
+
+use std::path::Path;
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::folder::{self, Folder};
+use super::node::{self, Node};
+use super::sources::Sources;
+use super::{banner, prompt, quorum, swap, takeover};
+use crate::cli::{HostArgs, Options, hosts};
+use crate::commands::cluster::recover::last_state;
+use crate::error::Failure;
+use crate::print::text;
+
+/// A node that has just started gets this long to find the others.
+const SEARCH_TIME: Duration = Duration::from_secs(5);
+/// For a node to conclude that it has no quorum.
+const VERDICT_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Also fills in the flags of the last run, so that the printed command needs none.
+pub(super) async fn run(
+    typed: &Options,
+    args: &mut HostArgs,
+    path: &Path,
+) -> Result<Folder, Failure> {
+    let Some(saved) = folder::read_state(path)? else { return Err(no_party(path)) };
+    if let Some(last_run) = &saved.last_run {
+        last_run.fill_in(args);
+    }
+    let (folder, state) = match saved.last_run.filter(|_| hosts::is_locked(path)) {
+        Some(running) => {
+            let admin = node::admin(&node::options(typed, running.listen)?, path);
+            let state = confirmed_state(&admin, args, Duration::ZERO).await?;
+            (takeover::request(path).await?, state)
+        }
+        None => {
+            let folder = swap::open(path).await?;
+            let state = from_stopped_node(typed, args, &folder).await?;
+            (folder, state)
+        }
+    };
+    let new = swap::begin(&folder)?;
+    jam_backup::link_songs(&folder.node(), &new, state.songs().into_keys())?;
+    jam_backup::seed_writer(&new)?.finish(state)?;
+    let kept = swap::commit(&folder, &folder.state())?;
+    let text = format!(
+        "This machine now runs the party alone. `jam cluster invite` lets the others join again.{}",
+        swap::describe(kept.as_deref())
+    );
+    banner::event(typed, "recovered", &text, json!({"kept": kept.as_deref().map(text::path)}))
+        .await;
+    Ok(folder)
+}
+
+async fn from_stopped_node(
+    typed: &Options,
+    args: &HostArgs,
+    folder: &Folder,
+) -> Result<jam_backup::State, Failure> {
+    if !folder.node().exists() {
+        return Err(no_party(&folder.path));
+    }
+    // An earlier recovery may have been interrupted just before its node started.
+    if folder.node().join(jam_backup::SEED).exists() {
+        return Err(not_needed());
+    }
+    let mut node = Node::start(typed, folder, &folder.node(), args, &Sources::default())?;
+    let admin = node::admin(&node::options(typed, node.listen)?, &folder.path);
+    let asking = async {
+        quorum::first_answer(&admin, &folder.path).await;
+        confirmed_state(&admin, args, SEARCH_TIME).await
+    };
+    let state = tokio::select! {
+        state = asking => state,
+        failure = node.exited() => Err(failure),
+    };
+    node.stop().await;
+    state
+}
+
+async fn confirmed_state(
+    admin: &Options,
+    args: &HostArgs,
+    search_time: Duration,
+) -> Result<jam_backup::State, Failure> {
+    let (state, cost) = without_quorum(admin, search_time).await?;
+    prompt::confirm(admin, &cost, args.yes).await?;
+    match args.yes {
+        true => Ok(state),
+        // The others may have returned while the question was open.
+        false => Ok(without_quorum(admin, Duration::ZERO).await?.0),
+    }
+}
+
+/// All that the node has, and what a recovery from it may lose.
+async fn without_quorum(
+    admin: &Options,
+    search_time: Duration,
+) -> Result<(jam_backup::State, String), Failure> {
+    let began = Instant::now();
+    loop {
+        let now = quorum::show(admin).await?;
+        if now.has_quorum {
+            return Err(not_needed());
+        }
+        if began.elapsed() > VERDICT_TIMEOUT {
+            let why = "the node can't tell whether the party has a quorum, so nothing was changed; try again";
+            return Err(Failure::refused(ErrorCode::Unavailable, why));
+        }
+        if let Some(missing) = quorum::missing(&now).filter(|_| began.elapsed() >= search_time) {
+            match last_state(&mut admin.find_for_operator().await?).await {
+                Ok((state, own)) => return Ok((state, cost(&missing, own.songs_missing as usize))),
+                // The node waits for a few elections before it gives up on the others.
+                Err(failure) if failure.code() == ErrorCode::Invalid => {}
+                Err(failure) => return Err(failure),
+            }
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn cost(missing: &[String], songs_missing: usize) -> String {
+    let mut text = format!(
+        "Recovery founds a new cluster from this machine's accounts, rooms and playlists, without {}.\n  \
+         - Changes that never reached this machine are lost, and it can't know whether there are any. Starting the other machines \
+         instead loses nothing.\n  \
+         - Other devices must log in again. Guests need the new link, apps new passwords, and machines new tokens.",
+        missing.join(" and ")
+    );
+    if songs_missing > 0 {
+        let files = text::count(songs_missing, "song file");
+        text += &format!("\n  - This machine lacks {files}. Those in no music folder are lost.");
+    }
+    text
+}
+
+fn not_needed() -> Failure {
+    Failure::refused(
+        ErrorCode::Invalid,
+        "the party has a quorum, so there is nothing to recover; run `jam host` without --recover, unless it is running",
+    )
+}
+
+fn no_party(path: &Path) -> Failure {
+    let why = format!(
+        "{} holds no party to recover; check --data, or use --restore with a backup",
+        path.display()
+    );
+    Failure::refused(ErrorCode::Local, why)
+}

@@ -1,0 +1,100 @@
+//! A machine that joins again: after its removal, or with a token of another cluster.
+
+use std::path::Path;
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::RoomCode;
+use serde::Deserialize;
+use serde_json::json;
+use tokio::time::sleep;
+
+use super::folder::{Folder, NODE, State, read_state};
+use super::node::Node;
+use super::sources::Sources;
+use super::{banner, swap};
+use crate::cli::{HostArgs, Options};
+use crate::error::Failure;
+use crate::print::text;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Part of the node's `cluster/node.json`.
+#[derive(Deserialize)]
+struct Enrollment {
+    id: Option<u64>,
+    ca_fingerprint: String,
+}
+
+/// A party of one's own that `--data` names is never set aside: the node refuses that token.
+pub(super) fn is_other_cluster(folder: &Folder, args: &HostArgs) -> bool {
+    let (Some(token), Some(saved)) = (&args.join, enrollment(&folder.node())) else { return false };
+    !token.contains(&saved.ca_fingerprint) && (folder.state().is_joined || args.data.is_none())
+}
+
+/// A host whose party a friend has recovered keeps their account when they join it. No other cluster has that account's id.
+pub(super) fn inherit_account(folder: &Folder, args: &HostArgs) -> Result<(), Failure> {
+    let own = folder.path.with_file_name("host");
+    if let (Some(token), None) = (&args.join, &args.data)
+        && enrollment(&own.join(NODE)).is_some_and(|it| !token.contains(&it.ca_fingerprint))
+        && let Ok(Some(own)) = read_state(&own)
+    {
+        folder.update(|state| state.former_person = own.person)?;
+    }
+    Ok(())
+}
+
+/// A new node id, or a token for another room, is a new invitation. Nothing else lets a machine into a room that it has left.
+pub(super) fn note_membership(folder: &Folder, token: Option<&str>) -> Result<(), Failure> {
+    let Some(node) = enrollment(&folder.node()).and_then(|it| it.id) else { return Ok(()) };
+    let room = token.and_then(|it| RoomCode::parse(it.trim().rsplit_once('.')?.1).ok());
+    if !folder.state().is_joined {
+        return Ok(());
+    }
+    folder.update(|state| {
+        let is_new_node = state.node.replace(node).is_some_and(|before| before != node);
+        let room = room.map(|it| it.to_string()).filter(|it| *it != state.token_room);
+        if is_new_node || room.as_ref().is_some_and(|it| *it != state.room) {
+            state.reset_room();
+        }
+        if let Some(room) = room {
+            state.token_room = room;
+        }
+    })
+}
+
+/// The node's own advice is for those who run `jamd`.
+pub(super) fn explain_removal(failure: Failure) -> Failure {
+    let advice = "this machine was removed from the party; to join again, ask the host for a new token from `jam cluster invite`";
+    match failure.to_string().contains("was removed from its cluster") {
+        true => Failure::refused(ErrorCode::Local, advice),
+        false => failure,
+    }
+}
+
+/// Enrolls a new node beside the old data, so that a token which is refused changes nothing.
+pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Result<(), Failure> {
+    let new = swap::begin(folder)?;
+    let mut node = Node::start(typed, folder, &new, args, &Sources::default())?;
+    let enrolled = async {
+        while enrollment(&new).is_none() {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    tokio::select! {
+        () = enrolled => node.stop().await,
+        failure = node.exited() => return swap::finish(folder).and(Err(failure)),
+    }
+    let mut state = State { is_joined: true, copied_sources: Vec::new(), ..folder.state() };
+    state.reset_room();
+    let kept = swap::commit(folder, &state)?;
+    let text = format!("Joining as a new machine.{}", swap::describe(kept.as_deref()));
+    banner::event(typed, "rejoining", &text, json!({"kept": kept.as_deref().map(text::path)}))
+        .await;
+    Ok(())
+}
+
+fn enrollment(node: &Path) -> Option<Enrollment> {
+    let bytes = std::fs::read(node.join("cluster/node.json")).ok()?;
+    serde_json::from_slice::<Enrollment>(&bytes).ok().filter(|it| it.id.is_some())
+}

@@ -1,0 +1,149 @@
+//! `jam host --restore`, and folders made by `jam cluster restore`. The host's account and room are looked up in the backup.
+
+use std::fs::File;
+use std::io::BufReader;
+use std::path::Path;
+
+use jam_backup::SEED;
+use jam_proto::people::{Actor, Kind, Person, Purpose};
+use jam_proto::room::Room;
+use jam_proto::rules::Role;
+use jam_proto::shard::Shard;
+use serde_json::json;
+
+use super::folder::{Folder, PASSWORD, SONGS, State, private_folder, unusable};
+use super::{account, backups, banner, party, prompt, swap};
+use crate::cli::{BackupPlace, HostArgs, Options, hosts};
+use crate::commands::cluster::backup;
+use crate::error::Failure;
+use crate::print::text;
+
+pub(super) async fn run(
+    typed: &Options,
+    args: &HostArgs,
+    from: &BackupPlace,
+    path: &Path,
+) -> Result<Folder, Failure> {
+    let folder = swap::open(path).await?;
+    let staged = stage(typed, args, from, &folder).await;
+    // What is left now is discarded by the next start.
+    let what = staged.inspect_err(|_| drop(swap::finish(&folder)))?;
+    let state = folder.state();
+    let kept = swap::commit(&folder, &state)?;
+    let mut text = format!("Restored {what}.{}", swap::describe(kept.as_deref()));
+    let has_server = args.subsonic.is_some() || state.subsonic.is_some();
+    if args.folders.is_empty() && state.music.is_empty() && !has_server {
+        text += " To play your music folder, quit and run `jam host DIR`.";
+    }
+    banner::event(typed, "restored", &text, json!({"kept": kept.as_deref().map(text::path)})).await;
+    Ok(folder)
+}
+
+/// Verifies and unpacks the backup beside the current data, and describes it.
+async fn stage(
+    typed: &Options,
+    args: &HostArgs,
+    from: &BackupPlace,
+    folder: &Folder,
+) -> Result<String, Failure> {
+    let new = swap::begin(folder)?;
+    let state = backup::unpack(from, &new).await?.state;
+    find_host(typed, &folder.state(), &state.shard)?;
+    jam_backup::link_songs(&folder.node(), &new, state.songs().into_keys())?;
+    if let BackupPlace::Path(file) = from {
+        jam_backup::link_songs(&backups::songs_of(file), &new, state.songs().into_keys())?;
+    }
+    let day = backups::day(state.head.taken_unix);
+    let what = format!("the backup of {day} ({})", backup::summary(&state));
+    if folder.node().exists() {
+        let cost = format!(
+            "This replaces the party in {} with {what}. Later changes are undone, other devices must log in again, and other \
+             machines need new tokens. The current data is moved aside, not deleted.",
+            folder.path.display()
+        );
+        prompt::confirm(typed, &cost, args.yes).await?;
+    }
+    Ok(what)
+}
+
+/// If the node is about to found a cluster from a backup, makes that backup's party this host's.
+pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failure> {
+    let (node, failed) = (folder.node(), |error| unusable(&folder.path, error));
+    let seed = node.join(SEED);
+    if folder.path.join(SEED).exists() && jam_backup::expect_empty(&node).is_ok() {
+        private_folder(&node).map_err(failed)?;
+        for name in [SONGS, SEED] {
+            swap::unless_missing(swap::rename(&folder.path.join(name), &node.join(name)))
+                .map_err(failed)?;
+        }
+    }
+    if !seed.try_exists().map_err(failed)? {
+        return Ok(());
+    }
+    let file = BufReader::new(File::open(&seed).map_err(failed)?);
+    let (shard, before) = (jam_backup::read_state(file, &seed)?.shard, folder.state());
+    let host = find_host(typed, &before, &shard)?;
+    let room = host.and_then(|host| find_room(&before, &shard, host));
+    swap::unless_missing(std::fs::remove_file(folder.login())).map_err(failed)?;
+    if let Some(host) = host.filter(|host| host.id.to_wire() != before.person) {
+        // It is that of another account.
+        folder.remove(PASSWORD)?;
+        let token = text::path(&folder.path.join(hosts::ADMIN_TOKEN));
+        let name = text::clean(&host.name.shown);
+        let text = format!(
+            "You are {name}, with the password from the backup. If you don't have it, run `jam people reset {}`.",
+            shlex::try_join([name.as_str(), "--token-file", token.as_str()]).unwrap_or_default()
+        );
+        banner::notice(typed, "account", &text).await;
+    }
+    folder.update(|state| {
+        state.is_joined = false;
+        state.person = host.map(|host| host.id.to_wire()).unwrap_or_default();
+        state.reset_room();
+        if let Some(room) = room {
+            (state.room, state.is_room_ready) = (room.code().to_string(), true);
+        }
+    })
+}
+
+/// The operator that this folder had, or else the one with the user's name, or else the owner of the party.
+fn find_host<'a>(
+    typed: &Options,
+    state: &State,
+    shard: &'a Shard,
+) -> Result<Option<&'a Person>, Failure> {
+    let operators = || shard.people().iter().filter(|person| person.kind == Kind::Operator);
+    let user = typed.user()?.to_lowercase();
+    let known = operators().find(|it| it.id.to_wire() == state.person);
+    let known = known.or_else(|| operators().find(|it| it.name.shown.to_lowercase() == user));
+    if known.is_none() && typed.user.is_some() && operators().next().is_some() {
+        let names: Vec<_> = operators().map(|it| text::clean(&it.name.shown)).collect();
+        return Err(Failure::Usage(format!(
+            "the backup has no operator of that name; give --user one of: {}",
+            names.join(", ")
+        )));
+    }
+    let likelihood = |person: &&Person| {
+        let room = find_room(state, shard, person);
+        let has_hosted = person.devices.values().any(|device| device.name == account::DEVICE);
+        (room.is_some_and(|room| room.owner() == Some(&person.author)), has_hosted)
+    };
+    Ok(known.or_else(|| operators().max_by_key(likelihood)))
+}
+
+/// Only a room that `jam host` had opened to guests, since it gets a new link. Such links are made without a login.
+fn find_room<'a>(state: &State, shard: &'a Shard, host: &Person) -> Option<&'a Room> {
+    let evidence = |room: &Room| {
+        let purpose = Purpose::Room(room.code().clone(), Role::Guest);
+        let mut invites = shard.people().invites_of(Actor::Admin);
+        [
+            room.code().as_str() == state.room,
+            invites.any(|(_, invite)| invite.by.is_none() && invite.purpose == purpose),
+            room.owner() == Some(&host.author) && room.name() == party::name(&host.name.shown),
+        ]
+    };
+    let rooms = shard.rooms().map(|(_, room)| room);
+    rooms
+        .filter(|room| room.member_role(&host.author).is_some() && evidence(room).contains(&true))
+        .max_by_key(|room| (evidence(room), room.last_effective()))
+}

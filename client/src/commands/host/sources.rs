@@ -1,0 +1,150 @@
+//! The folders and the server on the command line. They replace those of the last run once the node has accepted them.
+
+use std::ffi::{OsStr, OsString};
+use std::fs;
+use std::io::ErrorKind;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use jam_proto::error_code::ErrorCode;
+
+use super::folder::{Folder, SUBSONIC_PASSWORD, Server};
+use super::subsonic;
+use crate::cli::HostArgs;
+use crate::error::Failure;
+use crate::print::text;
+
+/// Of a generated name. With a number, it stays within the node's limit of 64.
+const NAME_BYTES_MAX: usize = 56;
+
+/// Empty: those of the last run.
+#[derive(Default)]
+pub(super) struct Sources {
+    music: Vec<MusicFolder>,
+    server: Option<(Server, String)>,
+}
+
+/// `[NAME=]DIR`, as `jamd --music` takes it.
+#[derive(Clone)]
+struct MusicFolder {
+    name: Option<OsString>,
+    path: PathBuf,
+}
+
+impl Sources {
+    /// Validates the folders, and asks for the server's login.
+    pub fn ask(args: &HostArgs) -> Result<Self, Failure> {
+        let music = args.folders.iter().map(|word| {
+            let folder = match word.exists() {
+                true => MusicFolder { name: None, path: word.clone() },
+                false => MusicFolder::split(word.as_os_str()),
+            };
+            let path = jam_cli::expanded(folder.path).map_err(Failure::Usage)?;
+            Ok(MusicFolder { name: folder.name, path: validate(&path)? })
+        });
+        Ok(Self { music: music.collect::<Result<_, Failure>>()?, server: subsonic::ask(args)? })
+    }
+
+    /// The node's flags for them.
+    pub fn flags(&self, folder: &Folder) -> Result<Vec<OsString>, Failure> {
+        let state = folder.state();
+        let (music, server) = match &self.server {
+            _ if self.is_empty() => (state.music, state.subsonic.zip(Some(SUBSONIC_PASSWORD))),
+            None => (self.named(&state.music), None),
+            Some((server, password)) => {
+                folder.write(subsonic::PENDING_PASSWORD, password)?;
+                (self.named(&state.music), Some((server.clone(), subsonic::PENDING_PASSWORD)))
+            }
+        };
+        let mut flags: Vec<_> = music.iter().map(|it| pair("--music", it)).collect();
+        if let Some((server, password)) = server {
+            flags.push(pair("--subsonic", server.url));
+            flags.extend(server.user.map(|user| pair("--subsonic-user", user)));
+            flags.push(pair("--subsonic-password-file", folder.path.join(password)));
+        }
+        Ok(flags)
+    }
+
+    pub fn save(&self, folder: &Folder) -> Result<(), Failure> {
+        if !self.is_empty() {
+            subsonic::save(folder, self.server.clone())?;
+            folder.update(|state| state.music = self.named(&state.music))?;
+        }
+        subsonic::discard_pending(folder)
+    }
+
+    fn is_empty(&self) -> bool {
+        self.music.is_empty() && self.server.is_none()
+    }
+
+    /// Gives the folders different names. Typed names come first, then those of the last run.
+    fn named(&self, last_run: &[OsString]) -> Vec<OsString> {
+        let earlier = |path: &Path| {
+            last_run.iter().map(|it| MusicFolder::split(it)).find(|it| it.path == path)
+        };
+        let mut folders = self.music.clone();
+        let mut taken: Vec<_> = folders.iter().filter_map(|it| it.name.clone()).collect();
+        let mut unnamed: Vec<_> = folders.iter_mut().filter(|it| it.name.is_none()).collect();
+        unnamed.sort_by_key(|it| earlier(&it.path).is_none());
+        for folder in unnamed {
+            folder.name = earlier(&folder.path).and_then(|it| it.name);
+            if taken.contains(&folder.source_name()) {
+                folder.name = free_name(&folder.path, &taken);
+            }
+            taken.push(folder.source_name());
+        }
+        let word = |MusicFolder { name, path }| match name {
+            Some(name) => pair(name, path),
+            None => path.into_os_string(),
+        };
+        folders.into_iter().map(word).collect()
+    }
+}
+
+impl MusicFolder {
+    /// A `=` after a `/` is part of the path.
+    fn split(word: &OsStr) -> Self {
+        let bytes = word.as_bytes();
+        let at = bytes.iter().position(|byte| b"=/".contains(byte)).filter(|at| bytes[*at] == b'=');
+        Self {
+            name: at.map(|at| OsStr::from_bytes(&bytes[..at]).to_owned()),
+            path: OsStr::from_bytes(&bytes[at.map_or(0, |at| at + 1)..]).into(),
+        }
+    }
+
+    fn source_name(&self) -> OsString {
+        self.name.as_deref().or(self.path.file_name()).unwrap_or_default().to_owned()
+    }
+}
+
+/// Such as `usb-Music` for `/media/usb/Music`.
+fn free_name(path: &Path, taken: &[OsString]) -> Option<OsString> {
+    let names = [path.parent().and_then(Path::file_name), path.file_name()];
+    let names: Vec<_> = names.into_iter().flatten().map(OsStr::to_string_lossy).collect();
+    let mut name = text::clean(&names.join("-")).replace(['@', '='], "_");
+    while name.len() > NAME_BYTES_MAX {
+        name.pop();
+    }
+    let numbered = (2..taken.len() + 2).map(|number| format!("{name}-{number}"));
+    std::iter::once(name.clone()).chain(numbered).map(OsString::from).find(|it| !taken.contains(it))
+}
+
+fn pair(name: impl AsRef<OsStr>, value: impl AsRef<OsStr>) -> OsString {
+    [name.as_ref(), value.as_ref()].join(OsStr::new("="))
+}
+
+/// Returns the absolute path of a music folder.
+fn validate(folder: &Path) -> Result<PathBuf, Failure> {
+    let name = text::clean(&folder.to_string_lossy());
+    let unreadable = |error| Failure::local(format!("can't read the music folder {name}"), error);
+    let problem = match fs::read_dir(folder).map(|mut entries| entries.next().is_some()) {
+        Ok(true) => return fs::canonicalize(folder).map_err(unreadable),
+        Ok(false) => "is empty; put songs into it, mount its drive, or name another folder",
+        Err(error) => match error.kind() {
+            ErrorKind::NotFound => "does not exist; check the path, or mount its drive",
+            ErrorKind::NotADirectory => "is a file; name the folder that holds your songs",
+            _ => return Err(unreadable(error)),
+        },
+    };
+    Err(Failure::refused(ErrorCode::Local, format!("the music folder {name} {problem}")))
+}

@@ -1,0 +1,93 @@
+//! Replaces the node's data and the host's state together, and keeps the old ones.
+//!
+//! The new data is prepared in `next`. Writing `next/host.json` commits the swap: before that a crash changes nothing, and after it
+//! the next start finishes the renames. The old data ends up in `old-N`, which is itself a data folder of `jam host`.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use super::folder::{
+    Folder, NODE, PASSWORD, STATE, SUBSONIC_PASSWORD, State, private_folder, unusable,
+};
+use super::node;
+use crate::error::Failure;
+
+const NEXT: &str = "next";
+
+/// Opens a data folder that no node uses any more, and finishes an interrupted swap.
+pub(super) async fn open(path: &Path) -> Result<Folder, Failure> {
+    let folder = Folder::open(path)?;
+    node::stopped(path).await.map_err(|error| unusable(path, error))?;
+    finish(&folder)?;
+    Ok(folder)
+}
+
+/// Returns an empty folder for the new node.
+pub(super) fn begin(folder: &Folder) -> Result<PathBuf, Failure> {
+    let node = folder.path.join(NEXT).join(NODE);
+    private_folder(&node).map_err(|error| unusable(&folder.path, error))?;
+    Ok(node)
+}
+
+/// Puts the new node in place. Returns where the old data is, if there was any. No node may be running.
+pub(super) fn commit(folder: &Folder, state: &State) -> Result<Option<PathBuf>, Failure> {
+    let old = folder.path.join(NEXT).join("old");
+    let keep = || {
+        private_folder(&old)?;
+        for name in [STATE, PASSWORD, SUBSONIC_PASSWORD] {
+            let copied = fs::copy(folder.path.join(name), old.join(name));
+            unless_missing(copied.and_then(|_| sync(&old.join(name))))?;
+        }
+        sync(&old).and_then(|()| sync(&folder.path))?;
+        Ok::<_, io::Error>(serde_json::to_string(state)?)
+    };
+    let text = keep().map_err(|error| unusable(&folder.path, error))?;
+    folder.write(&format!("{NEXT}/{STATE}"), &text)?;
+    finish(folder)
+}
+
+/// Completes a committed swap, or discards an uncommitted one.
+pub(super) fn finish(folder: &Folder) -> Result<Option<PathBuf>, Failure> {
+    let kept = move_into_place(folder).map_err(|error| unusable(&folder.path, error))?;
+    folder.reload().map(|()| kept)
+}
+
+fn move_into_place(folder: &Folder) -> io::Result<Option<PathBuf>> {
+    let next = folder.path.join(NEXT);
+    let (old, mut kept) = (next.join("old"), None);
+    if next.join(STATE).try_exists()? {
+        if next.join(NODE).try_exists()? {
+            unless_missing(rename(&folder.node(), &old.join(NODE)))?;
+            rename(&next.join(NODE), &folder.node())?;
+        }
+        if old.join(NODE).try_exists()? {
+            let mut names = (1..u32::MAX).map(|number| folder.path.join(format!("old-{number}")));
+            let name = names.find(|it| !it.exists()).ok_or(ErrorKind::AlreadyExists)?;
+            rename(&old, &name)?;
+            kept = Some(name);
+        }
+        unless_missing(fs::remove_file(folder.login()))?;
+        rename(&next.join(STATE), &folder.path.join(STATE))?;
+    }
+    unless_missing(fs::remove_dir_all(next)).map(|()| kept)
+}
+
+/// For the end of a notice.
+pub(super) fn describe(kept: Option<&Path>) -> String {
+    kept.map(|it| format!(" The old data is kept in {}.", it.display())).unwrap_or_default()
+}
+
+/// Renames durably.
+pub(super) fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    fs::rename(from, to)?;
+    [to, from].into_iter().filter_map(Path::parent).try_for_each(sync)
+}
+
+pub(super) fn unless_missing(result: io::Result<()>) -> io::Result<()> {
+    result.or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
+
+fn sync(path: &Path) -> io::Result<()> {
+    File::open(path)?.sync_all()
+}

@@ -1,0 +1,34 @@
+//! How `jam host --recover` asks a waiting `jam host` to stop: it locks a file, so the request ends with the process that made it.
+
+use std::fs::File;
+use std::path::Path;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::folder::{Folder, unusable};
+use super::swap;
+use crate::cli::hosts::is_locked;
+use crate::error::Failure;
+
+const REQUEST: &str = "takeover.lock";
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Longer than a host waits for its node to stop.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Has the host that uses the folder stop, and opens it.
+pub(super) async fn request(path: &Path) -> Result<Folder, Failure> {
+    let request = File::create(path.join(REQUEST)).map_err(|error| unusable(path, error))?;
+    let (deadline, mut is_requested) = (Instant::now() + TIMEOUT, false);
+    while is_locked(path) && Instant::now() < deadline {
+        is_requested = is_requested || request.try_lock().is_ok();
+        sleep(POLL_INTERVAL).await;
+    }
+    swap::open(path).await
+}
+
+pub(super) async fn requested(path: &Path) {
+    while !is_locked(&path.join(REQUEST)) {
+        sleep(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,143 @@
+//! Friends' machines that quit, crash, or are put out of the room.
+
+use std::fs::File;
+use std::io::Write;
+use std::process::{Command, Stdio};
+
+use rustix::process::Signal;
+use serde_json::json;
+
+use super::host::{Home, Host, text};
+use crate::cluster::wait;
+use crate::jam::Running;
+
+fn invite(founder: &Home) -> String {
+    format!("--join={}", text(&founder.jam(&["cluster", "invite"])["token"]))
+}
+
+async fn voters(home: &Home, count: usize) {
+    wait("the voters", async || {
+        let status = home.jam(&["cluster", "status"]);
+        let voters = status["nodes"].as_array()?.iter().filter(|it| it["role"] != "learner");
+        (voters.count() == count).then_some(())
+    })
+    .await;
+}
+
+async fn join(founder: &Home, friends: [&Home; 2]) -> [Host; 2] {
+    let first = friends[0].silent(&[&invite(founder)]).await.0;
+    let second = friends[1].silent(&[&invite(founder)]).await.0;
+    voters(founder, 3).await;
+    [first, second]
+}
+
+#[tokio::test]
+async fn the_printed_command_recovers_from_crashed_friends_who_then_join_again() {
+    let [ann, bob, cat] = ["ann", "bob", "cat"].map(Home::new);
+    let (mut host, first) = ann.silent(&["Music"]).await;
+    let friends = join(&ann, [&bob, &cat]).await;
+    ann.notice("library").await;
+    ann.jam(&["playlist", "create", "Road", "lantern"]);
+    ann.line(|line| line["survives"] == true).await;
+    assert!(ann.refusal(&["--recover", "--yes"]).contains("has a quorum"));
+
+    friends.into_iter().for_each(Host::crash);
+    assert!(ann.notice("no_quorum").await.contains("`jam host --recover"));
+    host.end(Signal::KILL);
+    let mut host = ann.spawn(&mut ann.host(&["--output=none"]));
+    let waiting = ann.line(|line| line["kind"] == "no_quorum").await;
+    assert_eq!(waiting["missing"], json!(["bob", "cat"]));
+    assert_eq!(ann.jam(&["cluster", "status"])["nodes"].as_array().map(Vec::len), Some(3));
+    assert!(ann.refusal(&["--recover"]).contains("add --yes"));
+
+    let printed = waiting["command"].as_array().expect("words").iter().skip(1).map(text);
+    let (_recovered, second) = ann.start(ann.command().args(printed).arg("--yes")).await;
+    assert!(host.wait().success());
+    assert_eq!([&second["room"], &second["servers"]], [&first["room"], &first["servers"]]);
+    assert!(ann.playlists().contains("Road"));
+    assert!(ann.path("data/old-1/node/raft").exists());
+
+    let _of_the_old_cluster = cat.spawn(&mut cat.host(&["--output=none"]));
+    cat.notice("no_quorum").await;
+    let token = invite(&ann);
+    let secret_at = token.rfind('_').expect("a token") + 65;
+    let mut mistyped = token.clone();
+    mistyped.replace_range(secret_at..secret_at + 8, "00000000");
+    bob.refusal(&[&mistyped]);
+    assert!(!bob.path("data/old-1").exists(), "a refused token changes nothing");
+    let (_bob, third) = bob.silent(&[&token]).await;
+    assert_eq!(third["room"], first["room"]);
+    assert_eq!(bob.jam(&["whoami"])["name"], "bob");
+}
+
+#[tokio::test]
+async fn a_host_keeps_the_account_in_a_party_that_a_friend_recovered() {
+    let [ann, bob] = ["ann", "bob"].map(Home::new);
+    let (host, first) = ann.start(ann.host(&["--output=none"]).env_remove("JAM_DATA")).await;
+    ann.jam(&["playlist", "create", "Road"]);
+    let _waiting = bob.silent(&[&invite(&ann)]).await;
+    host.crash();
+    bob.notice("no_quorum").await;
+    let _recovered = bob.silent(&["--recover", "--yes"]).await;
+    let mut join = ann.host(&["--output=none", &invite(&bob)]);
+    let (_joined, second) = ann.start(join.env_remove("JAM_DATA")).await;
+    assert_eq!(second["room"], first["room"]);
+    assert!(ann.playlists().contains("Road"));
+}
+
+#[tokio::test]
+async fn a_kicked_machine_keeps_its_node_and_stays_out() {
+    let [ann, bob] = ["ann", "bob"].map(Home::new);
+    let _host = ann.silent(&[]).await;
+    let token = invite(&ann);
+    let by_default = |word: &str| {
+        let mut command = bob.host(&[word, "--output=none"]);
+        command.env_remove("JAM_DATA");
+        command
+    };
+    let (mut friend, _) = bob.start(&mut by_default(&token)).await;
+    ann.jam(&["kick", "bob"]);
+    for word in [&token, "--rejoin", "--headless"] {
+        bob.line(|line| line["reason"] == "not_member").await;
+        assert!(friend.end(Signal::TERM).success());
+        friend = bob.spawn(&mut by_default(word));
+    }
+    bob.line(|line| line["reason"] == "not_member").await;
+    assert!(!ann.jam(&["room"])["members"].to_string().contains("bob"));
+
+    ann.jam(&["people", "forget", "bob", "--yes"]);
+    bob.line(|line| line["reason"] == "account_deleted").await;
+    assert_eq!(ann.jam(&["cluster", "status"])["nodes"][1]["alive"], true);
+}
+
+#[tokio::test]
+async fn a_host_who_ends_the_party_at_a_terminal_starts_alone() {
+    let [ann, bob, cat] = ["ann", "bob", "cat"].map(Home::new);
+    let jam = ann.host(&[]);
+    let mut script = Command::new("/usr/bin/script");
+    script.args(["-qefc", r#"exec "$PROGRAM" host Music --output=none --headless"#, "/dev/null"]);
+    script.env_clear().envs(jam.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    script.env("PROGRAM", jam.get_program()).current_dir(ann.path(""));
+    script.stdin(Stdio::piped()).stdout(File::create(ann.path("out")).expect("a file"));
+    let mut terminal = Running(script.spawn().expect("it runs"));
+    let mut keyboard = terminal.0.stdin.take().expect("a pipe");
+    let shows = async |words: &str| {
+        wait(words, async || ann.read("out").contains(words).then_some(())).await
+    };
+    shows("The library has").await;
+    let [mut first, second] = join(&ann, [&bob, &cat]).await;
+
+    first.end(Signal::TERM);
+    assert_eq!(bob.line(|line| line["kind"] == "votes").await["done"], true);
+    voters(&ann, 1).await;
+    let (first, _) = bob.silent(&[]).await;
+    voters(&ann, 3).await;
+
+    keyboard.write_all(b"\x03").expect("typed");
+    shows("Press e or l").await;
+    keyboard.write_all(b"e").expect("typed");
+    assert!(terminal.0.wait().expect("it ends").success());
+    [first, second].into_iter().for_each(Host::crash);
+    let _host = ann.silent(&[]).await;
+    wait("music", async || (ann.jam(&["status"])["playing"] == true).then_some(())).await;
+}

@@ -1,0 +1,77 @@
+//! The automatic backups of `jam host`, and starting from one.
+
+use std::fs;
+
+use rustix::process::Signal;
+
+use super::host::{Home, text};
+use super::playing;
+
+#[tokio::test]
+async fn an_automatic_backup_brings_the_party_to_a_new_computer() {
+    let ann = Home::new("ann");
+    fs::rename(ann.path("Music/slow-tide.opus"), ann.path("upload.opus")).expect("moved");
+    let (mut host, first) = ann.silent(&["Music"]).await;
+    let daily = ann.line(|line| line["kind"] == "backup").await;
+    ann.notice("library").await;
+    ann.jam(&["add", "upload.opus"]);
+    ann.jam(&["playlist", "create", "Road", "lantern"]);
+    ann.jam(&["create", "Attic"]);
+    let me = ann.jam(&["whoami"])["person"].clone();
+    host.end(Signal::TERM);
+    let (_, cluster) = text(&daily["file"]).rsplit_once('-').expect("a name");
+    let latest = ann.path(&format!("data/backups/latest-{cluster}")).display().to_string();
+
+    for target in [None, Some("data"), Some("data/node")] {
+        let new = Home::new("another-name");
+        let mut command = new.host(&["Music", "--output=virtual"]);
+        match target {
+            Some(data) => drop(new.jam(&["cluster", "restore", &latest, "--data", data])),
+            None => _ = command.args(["--restore", &latest]),
+        }
+        fs::remove_file(new.path("Music/slow-tide.opus")).expect("removed");
+        let (_host, line) = new.start(&mut command).await;
+        assert_eq!(line["room"], first["room"], "{target:?}");
+        assert_eq!(new.jam(&["whoami"])["person"], me);
+        assert!(new.playlists().contains("Road"));
+        if target.is_none() {
+            let id = blake3::hash(&fs::read(ann.path("upload.opus")).expect("a song")).to_hex();
+            assert!(new.path(&format!("data/node/songs/{}/{id}", &id[..2])).exists());
+            playing(&new).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_restore_counts_only_when_typed_and_keeps_the_old_data() {
+    let ann = Home::new("ann");
+    let (mut host, _) = ann.silent(&[]).await;
+    ann.jam(&["cluster", "backup", "early.jam"]);
+    ann.jam(&["playlist", "create", "Road"]);
+    host.end(Signal::TERM);
+    fs::create_dir_all(ann.path(".config/jam")).expect("a folder");
+    fs::write(ann.path(".config/jam/config.toml"), "restore = 'early.jam'\nyes = true")
+        .expect("a file");
+    assert!(ann.refusal(&["--restore=early.jam"]).contains("add --yes"));
+    ann.refusal(&["--restore=Music/slow-tide.opus", "--yes"]);
+    assert!(ann.refusal(&["--recover", "--yes"]).contains("has a quorum"));
+    let has_road = async |words: &[&str]| {
+        let _host = ann.start(ann.host(words).arg("--output=none").env("JAM_RECOVER", "1")).await;
+        ann.playlists().contains("Road")
+    };
+    assert!(has_road(&[]).await);
+    assert!(!has_road(&["--restore=early.jam", "--yes"]).await);
+    assert!(has_road(&["--data=data/old-1"]).await);
+
+    // What a crash leaves after each rename of the swap.
+    let data = ann.path("data");
+    let rename = |from: &str, to: &str| fs::rename(data.join(from), data.join(to)).expect("moved");
+    let steps = [("node", "next/old/node"), ("next/node", "node"), ("next/old", "old-1")];
+    for done in 0..=steps.len() {
+        fs::create_dir(data.join("next")).expect("a folder");
+        fs::copy(data.join("host.json"), data.join("next/host.json")).expect("a copy");
+        steps[done..].iter().rev().for_each(|(from, to)| rename(to, from));
+        assert!(!has_road(&[]).await, "{done}");
+        assert!(data.join("old-1/node/raft").exists() && !data.join("next").exists());
+    }
+}
