@@ -86,8 +86,8 @@ class Discography:
             self.add_album(next(self.names), VARIOUS, genre, [self.titles(18)])
         for folder, count in (("Unsorted", 26), ("Tapes/Rehearsal 1998", 12), ("Tapes/Live at the Pier", 12)):
             for number, name in enumerate(self.titles(count), 1):
-                title = name if folder == "Unsorted" else f"{number:02} {name}"
-                self.songs.append(Song(f"{folder}/{title}.flac", title, self.secs()))
+                stem = name if folder == "Unsorted" else f"{number:02} {name}"
+                self.songs.append(Song(f"{folder}/{stem}.flac", name, self.secs()))
 
     def titles(self, count: int) -> list[str]:
         return [next(self.names) for _ in range(count)]

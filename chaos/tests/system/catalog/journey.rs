@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 
 use super::collection::Collection;
 
+const UNTAGGED_FOLDERS: usize = 3;
+
 #[test]
 fn the_scanned_library_matches_the_manifest() -> Result<()> {
     let (site, manifest) = Collection::start_large()?;
@@ -44,12 +46,13 @@ fn check_songs(site: &Collection, songs: &[Song]) -> Result<()> {
     assert_eq!(rows.len(), songs.len());
     for song in songs {
         let row = titled(&rows, &song.title)?;
+        let (artist, album, number) = names_of(song);
         let expected = [
-            ("artist", json!(song.artist)),
-            ("album", json!(song.album)),
+            ("artist", json!(artist)),
+            ("album", json!(album)),
             ("album_artist", json!(song.album_artist)),
             ("disc", json!(song.disc)),
-            ("number", json!(song.number)),
+            ("number", json!(number)),
             ("date", if song.year == 0 { json!("") } else { json!(song.year.to_string()) }),
             ("compilation", json!(song.compilation)),
             ("length_ms", json!(song.secs * 1000)),
@@ -62,9 +65,18 @@ fn check_songs(site: &Collection, songs: &[Song]) -> Result<()> {
     Ok(())
 }
 
+/// Artist, album and number. An untagged song has those of its path.
+fn names_of(song: &Song) -> (&str, &str, u32) {
+    if !song.album.is_empty() {
+        return (&song.artist, &song.album, song.number);
+    }
+    let part = |back| song.path.iter().nth_back(back).and_then(|it| it.to_str()).unwrap_or("");
+    (part(2), part(1), part(0).get(..2).and_then(|it| it.parse().ok()).unwrap_or(0))
+}
+
 fn check_albums(site: &Collection, albums: &[Album]) -> Result<()> {
     let rows = site.jam("host", "albums")?;
-    assert_eq!(rows.len(), albums.len());
+    assert_eq!(rows.len(), albums.len() + UNTAGGED_FOLDERS);
     for album in albums {
         let row = titled(&rows, &album.title)?;
         assert_eq!(row["artist"], album.artist, "{row}");
