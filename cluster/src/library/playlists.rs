@@ -39,8 +39,8 @@ pub(crate) struct PlaylistService {
     /// The revision of the playlists that this node has applied.
     pub applied: watch::Receiver<u64>,
     pub intake: watch::Receiver<Intake>,
-    /// Each import reads the whole catalog, so they take turns on one thread.
-    pub importing: Arc<Mutex<()>>,
+    /// Imports share one index of the catalog, and take turns on one thread.
+    pub importing: Arc<Mutex<identify::KeyIndex>>,
 }
 
 impl PlaylistService {
@@ -208,8 +208,8 @@ impl wire::playlists_server::Playlists for PlaylistService {
         // The work holds the turn, since it goes on when the caller hangs up.
         let turn = self.importing.clone().lock_owned().await;
         let request = request.map(|asked| (asked, turn));
-        self.read(String::new(), request, |reader, (asked, _turn)| {
-            identify::identify(reader, asked)
+        self.read(String::new(), request, |reader, (asked, mut index)| {
+            identify::identify(reader, &mut index, asked)
         })
         .await
     }
