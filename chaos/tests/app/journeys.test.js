@@ -45,11 +45,13 @@ step('the first account needs the claim, and sees the scan and the nodes', async
   await ann.audit('server');
   await ann.tap('.chips a', 'Nodes');
   await ann.says('#nodes', 'Leader');
+  await ann.says('#survival', 'it waits for two more machines');
 });
 
 step('the library shows covers, markup as text, and the last disc of a long album', async () => {
   await ann.tap('#tab-library');
-  await ann.says('#total', `${collection.albums.length + 1} albums`);
+  const untaggedFolders = 3;
+  await ann.says('#total', `${collection.albums.length + untaggedFolders + 1} albums`);
   await ann.waitFor(
     'the covers of the first four albums',
     (covered) => {

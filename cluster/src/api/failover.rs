@@ -123,8 +123,11 @@ impl FailoverService {
 
     async fn end_party(&self) -> LeaveClusterReply {
         let alone = || done("This machine is the only voter, so it can start alone.".to_owned());
-        // Its record would only keep others from getting a vote.
-        if self.votes.group.status().members.len() == 1 {
+        // Its record would only keep learners from getting a vote, and needs the feature level.
+        let group = &self.votes.group;
+        let members = group.status().members;
+        let is_old = group.read(Shard::level) < FeatureLevel::HOUSEHOLD;
+        if members.iter().filter(|it| it.voter || !is_old).count() == 1 {
             return alone();
         }
         match self.settle(|_| false).await {
@@ -143,9 +146,13 @@ impl FailoverService {
         is_enough: impl Fn(&RebalanceReply) -> bool,
     ) -> Result<RebalanceReply, ApiError> {
         let deadline = Instant::now() + LEAVE_TIMEOUT;
-        let (needed, in_force) = (FeatureLevel::HOUSEHOLD, self.votes.group.settled_level().await);
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "handing back votes", needed, in_force });
+        let group = &self.votes.group;
+        if group.settled_level().await < FeatureLevel::HOUSEHOLD {
+            return Ok(RebalanceReply {
+                voters: group.voter_sets().into_iter().flatten().collect(),
+                kept_because: "votes move only once all machines are upgraded".to_owned(),
+                is_waiting: false,
+            });
         }
         let mut last = Err(ApiError::Unknown);
         while let Ok(result) = timeout_at(deadline, self.settle_once()).await {

@@ -22,9 +22,10 @@ use jam_proto::wire::v1::failover_client::FailoverClient;
 use jam_proto::wire::v1::machines_client::MachinesClient;
 use jam_proto::wire::v1::songs_client::SongsClient;
 use jam_proto::wire::v1::{
-    InviteMachineRequest, LeaveClusterRequest, TransferRequest, UploadChunk, UploadStart,
+    InviteMachineRequest, LeaveClusterRequest, ShowFailoverRequest, TransferRequest, UploadChunk,
+    UploadStart,
 };
-use jam_world::World;
+use jam_world::{Clock, World};
 use tokio::time::{sleep, timeout};
 use tonic::Request;
 use tonic::transport::Channel;
@@ -83,6 +84,10 @@ impl Party {
             // A leader's entries may then reach its followers before its own disk.
             machine.disk().set_pace(Pace { mean_us: 2000, ..Pace::default() });
             machine.disk().install_folder(Path::new("/jam"));
+            // Some seeds give dates that are months off, and certificates need the right one.
+            let off_secs =
+                party.machines[FOUNDER].clocks().unix_secs() - machine.clocks().unix_secs();
+            machine.jump_wall(off_secs * 1_000_000_000);
             party.hosts.add(machine);
         }
         party
@@ -167,6 +172,10 @@ impl Party {
 
     pub fn elect(&mut self, index: usize) -> anyhow::Result<()> {
         self.call(index, async move |node: &Node| {
+            // An unfinished change has three voters too.
+            let request = node.request(ShowFailoverRequest {})?;
+            let shown = FailoverClient::new(node.channel()?).show(request).await?.into_inner();
+            ensure!(shown.machines.iter().all(|it| it.survives_loss), "{:?}", shown.overview);
             let request = node.request(TransferRequest { to: index as u64 + 1 })?;
             let reply = ClusterClient::new(node.channel()?).transfer(request).await?;
             ensure!(

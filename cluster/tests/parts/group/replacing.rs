@@ -79,7 +79,8 @@ async fn connect(address: &str) -> PeerClient<Channel> {
 
 fn joiner(node: u64, incarnation: &[u8]) -> JoinRequest {
     let incarnation = incarnation.to_vec().into();
-    JoinRequest { node, place: 3, incarnation, address: "127.0.0.1:1".into(), ..Default::default() }
+    let (address, level) = ("127.0.0.1:1".into(), FeatureLevel::CURRENT.0);
+    JoinRequest { node, place: 3, incarnation, address, level, ..Default::default() }
 }
 
 #[test]
