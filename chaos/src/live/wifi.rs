@@ -13,7 +13,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use jam_ear::coded_noise::{Noise, position_coded, wav};
+use jam_ear::coded_noise::{Noise, position_coded};
 use jam_ear::{Heard, Recording, Reference, listen, read_song};
 use rustix::process::Signal;
 use serde_json::json;
@@ -100,9 +100,15 @@ fn connect(dir: &Path, switch: &Namespace, seed: u64) -> Result<(Vec<Laptop>, Ar
 fn write_songs(folder: &Path) -> Result<()> {
     fs::create_dir_all(folder)?;
     let (sound, mut noise) = (position_coded(1, SONG_RATE, SONG_SECS), Noise(7));
+    let sample_format = hound::SampleFormat::Int;
+    let spec =
+        hound::WavSpec { channels: 1, sample_rate: SONG_RATE, bits_per_sample: 16, sample_format };
     for number in 0..SONGS {
-        let own: Vec<f32> = sound.iter().map(|sample| sample + noise.next() * 5e-5).collect();
-        fs::write(folder.join(format!("Song {number}.wav")), wav(&own, 1, SONG_RATE))?;
+        let mut file = hound::WavWriter::create(folder.join(format!("Song {number}.wav")), spec)?;
+        for sample in &sound {
+            file.write_sample((sample * 16384.0 + noise.next() * 2.0) as i16)?;
+        }
+        file.finalize()?;
     }
     Ok(())
 }

@@ -66,6 +66,10 @@ impl Blobs {
         let header = (urgency == Urgency::Later).then_some(BACKGROUND_HEADER);
         let (mut full, mut under_way) = (None, JoinSet::new());
         for node in members.into_iter().filter(|node| node.id != own && !place::is_edge(node.id)) {
+            // A learner fetches it in its own order, after the songs that it needs for its vote.
+            if urgency == Urgency::Later && !node.voter {
+                continue;
+            }
             let blobs = self.clone();
             under_way.spawn(request::scope(request::current(), async move {
                 let held = blobs.hold_at(&node, id, bytes, header).await;

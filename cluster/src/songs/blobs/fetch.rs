@@ -25,6 +25,8 @@ use super::{Blobs, LockKind, Neighbour, SongError, Want};
 const AT_ONCE: usize = 3;
 /// Ranking looks at every room, which the few files of one new song are not worth.
 const RANKED_ABOVE: usize = 8;
+/// A new node ranks again soon, because it has seen only the start of the log.
+const RANK_FIRST: Duration = Duration::from_millis(250);
 const RANK_EVERY: Duration = Duration::from_secs(5);
 /// Between two rounds over what could not be fetched.
 const RETRY_FIRST: Duration = Duration::from_millis(500);
@@ -52,7 +54,7 @@ impl Blobs {
     async fn keep_complete(&self) {
         let mut running = FuturesUnordered::new();
         let (mut backlog, mut hurried) = (Backlog::default(), BTreeMap::new());
-        let mut pause = RETRY_FIRST;
+        let (mut pause, mut rank_pause) = (RETRY_FIRST, RANK_FIRST);
         let (mut next_round, mut next_ranking) = (Instant::now(), Instant::now());
         loop {
             let due = self.wanted().len().saturating_sub(backlog.later.len());
@@ -62,7 +64,8 @@ impl Blobs {
                 let begun = first.iter().filter(|id| backlog.busy.contains(id));
                 hurried = begun.map(|id| (*id, self.throttle.begin(*id, Urgency::Soon))).collect();
                 (backlog.first, backlog.urgent) = (first.into(), next.into());
-                next_ranking = Instant::now() + RANK_EVERY;
+                next_ranking = Instant::now() + rank_pause;
+                rank_pause = (rank_pause * 2).min(RANK_EVERY);
             }
             // One more for essential files, so that they never wait for the end of a slow transfer.
             while backlog.busy.len() <= AT_ONCE {

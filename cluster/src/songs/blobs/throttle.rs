@@ -22,6 +22,8 @@ use super::peers::{Chunks, STALL_TIMEOUT, signed};
 use super::store::lock;
 use super::{Blobs, Neighbour, NodeContext, SongError};
 
+/// Two nodes that fetch such slices fill a Wi-Fi channel, and its queue still runs empty often.
+const SLICE_TIME: Duration = Duration::from_millis(15);
 /// 13 ms at 20 Mbit/s.
 const SLICE_BYTES_MIN: u64 = 32 << 10;
 const SLICE_BYTES_MAX: u64 = 4 << 20;
@@ -46,8 +48,14 @@ pub(super) enum Urgency {
 #[derive(Default)]
 pub(super) struct Throttle {
     running: watch::Sender<Vec<(ContentHash, Urgency)>>,
-    /// By Raft id. Locked for the time of a slice.
-    links: Mutex<BTreeMap<u64, Arc<tokio::sync::Mutex<Link>>>>,
+    /// By Raft id.
+    lanes: Mutex<BTreeMap<u64, Arc<Lanes>>>,
+}
+
+/// Each is locked for one slice and the pause before it. They are separate, so that no queued song waits for another file's pause.
+struct Lanes {
+    soon: tokio::sync::Mutex<Link>,
+    later: tokio::sync::Mutex<Link>,
 }
 
 /// Less urgent transfers give way for as long as this exists.
@@ -96,14 +104,14 @@ impl Link {
         let minimum = self.minima[0].min(self.minima[1]);
         let (queued, busy) = (answered - asked - minimum, ended - asked - minimum);
         // On a long route, TCP needs a few round trips to open its window.
-        let target = Duration::from_millis(if is_sparing { 15 } else { 60 }).max(2 * minimum);
+        let target = SLICE_TIME.max(2 * minimum);
         let fitting = bytes as f64 * target.div_duration_f64(busy.max(Duration::from_micros(1)));
         // A file's last slice may be too short to say anything.
         if bytes == self.slice_bytes {
             self.slice_bytes =
                 (fitting as u64).min(2 * bytes).clamp(SLICE_BYTES_MIN, SLICE_BYTES_MAX);
         }
-        let pause = if is_sparing { 4 * busy } else { 4 * queued.saturating_sub(target) };
+        let pause = if is_sparing { 4 * busy } else { 4 * queued.saturating_sub(2 * target) };
         self.next_slice = ended + pause.min(PAUSE_MAX);
     }
 }
@@ -113,7 +121,7 @@ struct Slices {
     cluster: Arc<dyn NodeContext>,
     client: BlobsClient<Channel>,
     node: u64,
-    link: Arc<tokio::sync::Mutex<Link>>,
+    lanes: Arc<Lanes>,
     running: watch::Receiver<Vec<(ContentHash, Urgency)>>,
     id: ContentHash,
     offset: u64,
@@ -129,8 +137,9 @@ impl Blobs {
         id: ContentHash,
         offset: u64,
     ) -> Result<Chunks, SongError> {
-        let new = || Arc::new(Link::new(Instant::now()).into());
-        let link = lock(&self.throttle.links).entry(from.id).or_insert_with(new).clone();
+        let link = || Link::new(Instant::now()).into();
+        let new = || Arc::new(Lanes { soon: link(), later: link() });
+        let lanes = lock(&self.throttle.lanes).entry(from.id).or_insert_with(new).clone();
         let has_music = self.cluster.state().is_some_and(|state| {
             let mut sounding = state.rooms().map(|(_, room)| room.at(state.last_stamp()));
             sounding.any(|now| now.playing && now.entry.is_some())
@@ -139,7 +148,7 @@ impl Blobs {
             cluster: self.cluster.clone(),
             client: self.peers.to(from).map_err(SongError::Relayed)?,
             node: from.id,
-            link,
+            lanes,
             running: self.throttle.running.subscribe(),
             id,
             offset,
@@ -156,12 +165,10 @@ impl Blobs {
 
 impl Slices {
     async fn take(&mut self) -> Result<Bytes, SongError> {
-        let urgency = wait_for_turn(&mut self.running, self.id).await;
-        if urgency == Urgency::Now {
+        let lanes = self.lanes.clone();
+        let Some((mut link, urgency)) = lanes.turn(self.running.clone(), self.id).await else {
             return Ok(self.read(SLICE_BYTES_MAX).await.map_err(SongError::Relayed)?.0);
-        }
-        let mut link = self.link.clone().lock_owned().await;
-        sleep_until(link.next_slice).await;
+        };
         let asked = Instant::now();
         let (data, answered) = self.read(link.slice_bytes).await.map_err(SongError::Relayed)?;
         let is_sparing = urgency == Urgency::Later && self.has_music;
@@ -188,17 +195,42 @@ impl Slices {
     }
 }
 
-/// Waits for more urgent transfers, and returns how urgent the file is by then.
-async fn wait_for_turn(
-    running: &mut watch::Receiver<Vec<(ContentHash, Urgency)>>,
-    id: ContentHash,
-) -> Urgency {
-    let own = |all: &[(ContentHash, Urgency)]| {
-        all.iter().filter(|it| it.0 == id).map(|it| it.1).min().unwrap_or(Urgency::Later)
-    };
-    let is_first = running.wait_for(|all| all.iter().all(|other| other.1 >= own(all)));
-    drop(timeout(YIELD_MAX, is_first).await);
-    own(&running.borrow())
+impl Lanes {
+    /// Waits until a file may take its next slice. `None`: somebody waits for the file, so it needs no turn.
+    async fn turn(
+        &self,
+        mut running: watch::Receiver<Vec<(ContentHash, Urgency)>>,
+        id: ContentHash,
+    ) -> Option<(tokio::sync::MutexGuard<'_, Link>, Urgency)> {
+        loop {
+            let (urgency, mut others) = (urgency_in(&running.borrow(), id), running.clone());
+            let lane = match urgency {
+                Urgency::Now => return None,
+                Urgency::Soon => &self.soon,
+                Urgency::Later => &self.later,
+            };
+            let turn = async {
+                let link = lane.lock().await;
+                if link.next_slice > Instant::now() {
+                    sleep_until(link.next_slice).await;
+                }
+                let is_first = others.wait_for(|all| all.iter().all(|other| other.1 >= urgency));
+                drop(timeout(YIELD_MAX, is_first).await);
+                link
+            };
+            let hurried =
+                async { running.wait_for(|all| urgency_in(all, id) < urgency).await.is_ok() };
+            tokio::select! {
+                biased;
+                true = hurried => {}
+                link = turn => return Some((link, urgency)),
+            }
+        }
+    }
+}
+
+fn urgency_in(running: &[(ContentHash, Urgency)], id: ContentHash) -> Urgency {
+    running.iter().filter(|it| it.0 == id).map(|it| it.1).min().unwrap_or(Urgency::Later)
 }
 
 #[cfg(test)]
@@ -230,7 +262,7 @@ mod tests {
             let (share, longest) = load(true, mbit, Duration::ZERO);
             assert!((0.15..0.21).contains(&share) && longest < 16 * MILLI, "{share} {longest:?}");
             let (share, longest) = load(false, mbit, Duration::ZERO);
-            assert!(share > 0.9 && longest < 61 * MILLI, "{share} {longest:?}");
+            assert!(share > 0.85 && longest < 16 * MILLI, "{share} {longest:?}");
         }
     }
 
@@ -244,13 +276,20 @@ mod tests {
     async fn a_copy_waits_for_a_requested_song_unless_it_is_that_song() {
         let (throttle, copy, song) =
             (Throttle::default(), ContentHash([1; 32]), ContentHash([2; 32]));
-        let turn = || wait_for_turn(&mut throttle.running.subscribe(), copy).now_or_never();
+        let link = || Link::new(Instant::now()).into();
+        let lanes = Lanes { soon: link(), later: link() };
+        let turn = || lanes.turn(throttle.running.subscribe(), copy).map(|it| it.map(|it| it.1));
         let _copying = throttle.begin(copy, Urgency::Later);
         let requested = throttle.begin(song, Urgency::Now);
-        assert_eq!(turn(), None);
+        let mut waiting = Box::pin(turn());
+        assert_eq!(waiting.as_mut().now_or_never(), None);
         let hurried = throttle.begin(copy, Urgency::Now);
-        assert_eq!(turn(), Some(Urgency::Now));
+        assert_eq!(waiting.now_or_never(), Some(None));
         drop((requested, hurried));
-        assert_eq!(turn(), Some(Urgency::Later));
+        assert_eq!(turn().now_or_never(), Some(Some(Urgency::Later)));
+
+        let _pausing = lanes.later.lock().await;
+        let _queued = throttle.begin(copy, Urgency::Soon);
+        assert_eq!(turn().now_or_never(), Some(Some(Urgency::Soon)));
     }
 }
