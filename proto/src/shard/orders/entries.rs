@@ -55,6 +55,24 @@ impl Shard {
         (is_due || self.stored_order(code).is_none(), update.uncopied)
     }
 
+    /// Drops all waiting picks but `kept`. A radio does not know those that came back from the history while they were deferred.
+    pub(in crate::shard) fn drop_picks(
+        &mut self,
+        code: &RoomCode,
+        kept: Option<EntryId>,
+        times: Times,
+    ) -> Vec<Event> {
+        let act = Act { code, by: &Author::default(), times };
+        let kept = kept.and_then(|entry| self.stored_order(code)?.row_of(entry));
+        let has_picks = |order: &Order| order.picks.iter().any(|row| Some(row.id) != kept);
+        if !self.defers_copies() || !self.stored_order(code).is_some_and(has_picks) {
+            return Vec::new();
+        }
+        let Some(mut order) = self.order_for(act).ok().filter(has_picks) else { return Vec::new() };
+        order.picks.retain(|row| Some(row.id) == kept);
+        self.store_order(order, Cause::Upkeep, act)
+    }
+
     /// Stores a changed order, and makes the room's queue follow it.
     pub(super) fn store_order(&mut self, order: Order, cause: Cause, act: Act<'_>) -> Vec<Event> {
         let mut update = Update::run(self, order, &cause, act);
