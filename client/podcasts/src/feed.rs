@@ -1,9 +1,9 @@
 //! RSS, Atom and JSON feeds. Only the fields whose names end in `url` hold a feed's URLs, and all text is plain.
 
+pub(crate) mod date;
+mod order;
 mod prepare;
 
-use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::panic::catch_unwind;
 
 use feed_rs::model::{Entry, Text};
@@ -13,7 +13,7 @@ use url::Url;
 
 use self::prepare::{Extras, Prepared, prepare};
 use crate::chapters::Chapter;
-use crate::fetch::resolve;
+use crate::fetch::{may_move, resolve};
 use crate::secrets::Secrets;
 use crate::{Error, key, text, xml};
 
@@ -61,10 +61,20 @@ pub struct Episode {
 
 /// Reads the feed that was requested at `url` and came from `base`, after redirects.
 pub fn parse(bytes: &[u8], url: &Url, base: &Url) -> Result<Feed, Error> {
+    Ok(parse_with_move(bytes, std::slice::from_ref(url), base)?.0)
+}
+
+/// As [`parse`], for a feed that has had all of `urls`. Also returns the new address that it announces.
+pub fn parse_with_move(
+    bytes: &[u8],
+    urls: &[Url],
+    base: &Url,
+) -> Result<(Feed, Option<Url>), Error> {
     let Prepared { document, channel, mut items } = prepare(xml::decode(bytes))?;
     let parsed = catch_unwind(|| {
         let parser = Builder::new().base_uri(Some(base)).id_generator(|_, _, _| String::new());
-        parser.sanitize_content(false).build().parse(document.as_bytes()).ok()
+        let parser = parser.timestamp_parser(date::parse).sanitize_content(false);
+        parser.build().parse(document.as_bytes()).ok()
     });
     let feed = parsed.ok().flatten().ok_or_else(not_a_feed)?;
     if feed.entries.len() > EPISODES_MAX {
@@ -74,22 +84,25 @@ pub fn parse(bytes: &[u8], url: &Url, base: &Url) -> Result<Feed, Error> {
         items = feed.entries.iter().map(|_| Extras::default()).collect();
     }
     let mut secrets = Secrets::default();
-    secrets.add(url);
-    secrets.add(base);
+    let name = title(feed.title.as_ref(), &secrets).unwrap_or_default();
+    urls.iter().chain([base]).for_each(|url| secrets.add(url, &name));
     let read = feed.entries.iter().zip(items).filter_map(|(entry, extras)| {
         let extras = Extras { explicit: extras.explicit.or(channel.explicit), ..extras };
         episode(entry, extras, base, secrets.clone())
     });
-    let (mut episodes, mut keys) = (read.collect::<Vec<_>>(), BTreeSet::new());
+    let episodes = order::arranged(read.collect());
     if episodes.is_empty() && !feed.entries.is_empty() {
         let message =
             "no entry of this feed has audio at an http(s) URL; use the show's podcast feed";
         return Err(Error::Invalid(message.to_owned()));
     }
-    episodes.sort_by_key(|episode| Reverse(episode.published_unix));
-    episodes.retain(|episode| keys.insert(episode.key.clone()));
     let author = feed.authors.iter().find_map(|author| author.name.as_deref());
-    Ok(Feed {
+    // A private feed may name itself without its token.
+    let moved = channel.new_url.and_then(|url| resolve(base, &url).ok()).filter(|url| {
+        let is_here = url.origin() == base.origin() && url.path() == base.path();
+        !(url == base || is_here && url.query().is_none()) && may_move(base, url)
+    });
+    let feed = Feed {
         title: title(feed.title.as_ref(), &secrets)
             .unwrap_or_else(|| "Untitled podcast".to_owned()),
         author: line(author.unwrap_or_default(), &secrets),
@@ -99,13 +112,14 @@ pub fn parse(bytes: &[u8], url: &Url, base: &Url) -> Result<Feed, Error> {
             .and_then(|it| resolve(base, &it.uri).ok())
             .map(Into::into),
         episodes,
-    })
+    };
+    Ok((feed, moved))
 }
 
 /// Removes what the titles of chapters reveal of these URLs.
 pub fn redact_chapters(chapters: &mut [Chapter], urls: &[&str]) {
     let mut secrets = Secrets::default();
-    urls.iter().filter_map(|url| Url::parse(url).ok()).for_each(|url| secrets.add(&url));
+    urls.iter().filter_map(|url| Url::parse(url).ok()).for_each(|url| secrets.add(&url, ""));
     chapters.iter_mut().for_each(|chapter| chapter.title = line(&chapter.title, &secrets));
 }
 

@@ -3,15 +3,20 @@
 //! Each hop is resolved once, checked, and sent to exactly the checked addresses. Proxy variables are ignored, since a proxy
 //! would resolve the name again.
 
-use std::io::Write;
+mod body;
+
+use std::io::{self, ErrorKind, Write};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use reqwest::header::{ETAG, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, LOCATION};
+use reqwest::header::{
+    CONTENT_ENCODING, ETAG, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, LOCATION,
+};
 use reqwest::{Client, Response, StatusCode, redirect};
 use serde::{Deserialize, Serialize};
 use url::Url;
 
+use self::body::{Body, Limited};
 use crate::{Error, target};
 
 /// Episodes often pass through half a dozen counting services.
@@ -53,19 +58,34 @@ pub struct Request<'a> {
     pub known: Version,
 }
 
+/// The outcome of a [`Request`].
+#[non_exhaustive]
+pub struct Fetched {
+    /// Where to ask next time: the end of the permanent redirects.
+    pub home: Url,
+    /// The final URL and the version. `None`: the caller's copy is current.
+    pub changed: Option<(Url, Version)>,
+}
+
 impl Request<'_> {
     /// Writes the body to `out`, and returns the final URL and the version. `None`: the caller's copy is current.
     pub async fn send(
         &self,
         out: &mut (dyn Write + Send),
     ) -> Result<Option<(Url, Version)>, Error> {
+        Ok(self.fetch(out).await?.changed)
+    }
+
+    /// As [`Self::send`], and also tells where the resource has moved.
+    pub async fn fetch(&self, out: &mut (dyn Write + Send)) -> Result<Fetched, Error> {
         let secs = self.limits.time.as_secs();
         let fetched = tokio::time::timeout(self.limits.time, self.follow(out)).await;
         fetched.map_err(|_| Error::Limit(format!("the download took more than {secs} s")))?
     }
 
-    async fn follow(&self, out: &mut (dyn Write + Send)) -> Result<Option<(Url, Version)>, Error> {
+    async fn follow(&self, out: &mut (dyn Write + Send)) -> Result<Fetched, Error> {
         let mut url = target::parse(self.url)?;
+        let mut home = url.clone();
         for _ in 0..=REDIRECTS_MAX {
             let response = self.hop(&url).await?;
             let header = |name| {
@@ -75,12 +95,19 @@ impl Request<'_> {
                 (StatusCode::OK, _) => {
                     let version = Version { etag: header(ETAG), modified: header(LAST_MODIFIED) };
                     self.read(&url, response, out).await?;
-                    return Ok(Some((url, version)));
+                    return Ok(Fetched { home, changed: Some((url, version)) });
                 }
                 (StatusCode::NOT_MODIFIED, _) if self.known != Version::default() => {
-                    return Ok(None);
+                    return Ok(Fetched { home, changed: None });
                 }
-                (status, Some(next)) if status.is_redirection() => url = resolve(&url, &next)?,
+                (status, Some(next)) if status.is_redirection() => {
+                    let next = resolve(&url, &next)?;
+                    if matches!(status.as_u16(), 301 | 308) && url == home && may_move(&url, &next)
+                    {
+                        home.clone_from(&next);
+                    }
+                    url = next;
+                }
                 (status, _) => {
                     let advice = match status.as_u16() {
                         401 | 403 => "check the password or token in the feed's URL",
@@ -138,12 +165,30 @@ impl Request<'_> {
         if response.content_length().is_some_and(|stated| stated > left) {
             return Err(large());
         }
-        while let Some(chunk) = response.chunk().await.map_err(|error| broken(url, error))? {
+        let unwritten = |error: io::Error| match error.kind() {
+            ErrorKind::FileTooLarge => large(),
+            ErrorKind::InvalidInput | ErrorKind::UnexpectedEof | ErrorKind::WriteZero => {
+                failed(url, "its compressed answer is damaged; try again later".to_owned())
+            }
+            _ => error.into(),
+        };
+        let encoding = response.headers().get(CONTENT_ENCODING);
+        let is_deflated = encoding.is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"deflate"));
+        let mut next = response.chunk().await.map_err(|error| broken(url, error))?;
+        let out = Limited { out, bytes_left: left };
+        let mut body = Body::new(next.as_deref().unwrap_or_default(), is_deflated, out);
+        while let Some(chunk) = next {
             left = left.checked_sub(chunk.len() as u64).ok_or_else(large)?;
-            out.write_all(&chunk)?;
+            body.push(&chunk).map_err(unwritten)?;
+            next = response.chunk().await.map_err(|error| broken(url, error))?;
         }
-        Ok(out.flush()?)
+        body.finish().map_err(unwritten)
     }
+}
+
+/// A subscription never moves from HTTPS to plain HTTP.
+pub(crate) fn may_move(from: &Url, to: &Url) -> bool {
+    from.scheme() == "http" || to.scheme() == "https"
 }
 
 /// A link as seen from `base`. It inherits the user name and password only within the same origin.

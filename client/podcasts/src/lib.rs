@@ -7,6 +7,8 @@ pub mod chapters;
 mod error;
 pub mod feed;
 pub mod fetch;
+pub mod joined;
+pub mod known;
 pub mod opml;
 mod secrets;
 pub mod split;

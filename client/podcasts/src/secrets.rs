@@ -2,10 +2,14 @@
 
 use url::Url;
 
+use crate::text::letters;
+
 /// Shorter parts of a URL would match ordinary words.
 const TOKEN_BYTES_MIN: usize = 6;
 /// A part of this length counts as a token even if it has no digit.
 const LONG_TOKEN_BYTES: usize = 20;
+/// As in a year.
+const NAME_DIGITS_MAX: usize = 4;
 const TOKENS_MAX: usize = 16;
 
 /// What no word may contain.
@@ -19,12 +23,13 @@ impl Secrets {
         self.0.push(url.port().map_or_else(|| format!("{host}/"), |port| format!("{host}:{port}")));
     }
 
-    /// Also adds its password, and the parts of it that look like tokens.
-    pub fn add(&mut self, url: &Url) {
+    /// Also adds its password, and the parts of it that look like tokens, other than the name of the show.
+    pub fn add(&mut self, url: &Url, show: &str) {
         self.add_links(url);
         let values = url.query().unwrap_or_default().split('&');
         let values = values.map(|pair| pair.split_once('=').map_or(pair, |it| it.1));
-        let parts = values.chain(url.path().split(['/', '.'])).chain([url.username()]);
+        let path = url.path().split(['/', '.']).filter(|part| !is_name_of(show, part));
+        let parts = values.chain(path).chain([url.username()]);
         let tokens = parts.filter(|part| {
             part.len() >= LONG_TOKEN_BYTES || part.contains(|c: char| c.is_ascii_digit())
         });
@@ -45,4 +50,17 @@ impl Secrets {
         });
         words.collect()
     }
+}
+
+/// A private feed may append its token to the title, so the part must read like a name: words with one short number at most, which
+/// start the title or are capitalized in it.
+fn is_name_of(show: &str, part: &str) -> bool {
+    let mut numbers = part.split(|c: char| !c.is_ascii_digit()).filter(|it| !it.is_empty());
+    let is_wordy =
+        numbers.next().is_none_or(|it| it.len() <= NAME_DIGITS_MAX) && numbers.next().is_none();
+    let is_capitalized = part.starts_with(char::is_uppercase)
+        && 3 * part.matches(char::is_uppercase).count() <= part.len();
+    let (show, part) = (letters(show), letters(part));
+    let starts = show.starts_with(&part) || show.starts_with(&format!("the{part}"));
+    is_wordy && (starts || is_capitalized && show.contains(&part))
 }

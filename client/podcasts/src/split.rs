@@ -55,30 +55,22 @@ pub fn plan(length_ms: u32, chapters: &[Chapter]) -> Vec<Part> {
 ///
 /// The demuxer is fixed and only files are allowed, so a book can't make ffmpeg open anything else.
 pub fn cut(book: &Path, part: &Part, is_last: bool) -> Result<Cut, Error> {
-    let mut head = [0; 8];
-    File::open(book)?.read_exact(&mut head)?;
-    let (format, codec) = match head.split_at(4) {
-        (_, b"ftyp") => ("mp4", "copy"),
-        (b"OggS", _) => ("ogg", "copy"),
-        // A copy would state the length of the whole.
-        (b"fLaC", _) => ("flac", "flac"),
-        (b"RIFF", _) => ("wav", "copy"),
-        _ => ("mp3", "copy"),
-    };
+    let format = demuxer(book)?;
+    // A copy of FLAC would state the length of the whole.
+    let codec = if format == "flac" { "flac" } else { "copy" };
     let folder = TempDir::with_prefix("jam-part-")?;
     if let Ok(Some(cover)) = jam_media::cover(book) {
         std::fs::write(folder.path().join("cover.jpg"), cover.bytes)?;
     }
     let output = Cut { path: folder.path().join("Part"), _folder: folder };
-    let url = |path: &Path| OsString::from_iter(["file:".as_ref(), path.as_os_str()]);
     let mut command = Command::new("ffmpeg");
     command.args(["-nostdin", "-y", "-protocol_whitelist", "file", "-f", format]);
-    command.args(["-ss", &format!("{}ms", part.span_ms.start), "-i"]).arg(url(book));
+    command.args(["-ss", &format!("{}ms", part.span_ms.start), "-i"]).arg(file_url(book));
     if !is_last {
         command.args(["-t", &format!("{}ms", part.span_ms.len())]);
     }
     command.args(["-map", "0:a:0", "-map_chapters", "-1", "-c:a", codec]);
-    command.args(["-fflags", "+bitexact", "-f", format]).arg(url(&output.path));
+    command.args(["-fflags", "+bitexact", "-f", format]).arg(file_url(&output.path));
     let advice = match command.stdout(Stdio::null()).stderr(Stdio::null()).status() {
         Ok(status) if status.success() => return Ok(output),
         Ok(_) => "ffmpeg can't split it; convert it to M4B or MP3",
@@ -86,4 +78,21 @@ pub fn cut(book: &Path, part: &Part, is_last: bool) -> Result<Cut, Error> {
         Err(error) => return Err(error.into()),
     };
     Err(Error::Invalid(format!("the book is too long for one track, and {advice}")))
+}
+
+/// ffmpeg's name for the container of a file.
+pub(crate) fn demuxer(path: &Path) -> Result<&'static str, Error> {
+    let mut head = [0; 8];
+    File::open(path)?.read_exact(&mut head)?;
+    Ok(match head.split_at(4) {
+        (_, b"ftyp") => "mp4",
+        (b"OggS", _) => "ogg",
+        (b"fLaC", _) => "flac",
+        (b"RIFF", _) => "wav",
+        _ => "mp3",
+    })
+}
+
+pub(crate) fn file_url(path: &Path) -> OsString {
+    OsString::from_iter(["file:".as_ref(), path.as_os_str()])
 }

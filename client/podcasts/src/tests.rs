@@ -1,6 +1,7 @@
 //! Every request of these tests goes to a loopback server that the test started.
 
 mod books;
+mod episodes;
 mod feeds;
 mod fetching;
 mod targets;

@@ -1,18 +1,12 @@
 //! Turns the HTML of show notes into plain text. This is for reading, not for safety: the result is only ever shown as text.
 
+use encoding_rs::WINDOWS_1252;
+use html_escape::NAMED_ENTITIES;
+
 /// Bytes that are looked at of one text.
 const INPUT_BYTES_MAX: usize = 32 << 10;
 const BLOCKS: [&str; 13] =
     ["p", "br", "div", "li", "ul", "ol", "tr", "h1", "h2", "h3", "h4", "hr", "blockquote"];
-/// The names of U+00A0 to U+00FF.
-const LATIN_1: &str = "nbsp iexcl cent pound curren yen brvbar sect uml copy ordf laquo not shy reg macr deg plusmn sup2 sup3 \
-    acute micro para middot cedil sup1 ordm raquo frac14 frac12 frac34 iquest Agrave Aacute Acirc Atilde Auml Aring AElig Ccedil \
-    Egrave Eacute Ecirc Euml Igrave Iacute Icirc Iuml ETH Ntilde Ograve Oacute Ocirc Otilde Ouml times Oslash Ugrave Uacute Ucirc \
-    Uuml Yacute THORN szlig agrave aacute acirc atilde auml aring aelig ccedil egrave eacute ecirc euml igrave iacute icirc iuml \
-    eth ntilde ograve oacute ocirc otilde ouml divide oslash ugrave uacute ucirc uuml yacute thorn yuml";
-const SIGN_NAMES: &str =
-    "amp lt gt quot apos lsquo rsquo ldquo rdquo bdquo ndash mdash hellip bull euro trade oelig";
-const SIGNS: &str = "&<>\"'‘’“”„–—…•€™œ";
 
 /// Tags, scripts, control characters and blank lines are dropped.
 pub(crate) fn of_html(html: &str) -> String {
@@ -55,8 +49,8 @@ pub(crate) fn unescape(text: &str) -> String {
     let mut out = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let known = part.split_once(';').and_then(|(name, rest)| Some((entity(name)?, rest)));
-        let (letter, rest) = known.unwrap_or(('&', part));
-        out.push(letter);
+        let (letters, rest) = known.unwrap_or_else(|| ("&".to_owned(), part));
+        out += &letters;
         out += rest;
     }
     out
@@ -66,12 +60,20 @@ pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
     (0..=bytes_max.min(text.len())).rev().find_map(|end| text.get(..end)).unwrap_or_default()
 }
 
-fn entity(name: &str) -> Option<char> {
-    if let Some(number) = name.strip_prefix('#') {
-        let (digits, radix) = number.strip_prefix(['x', 'X']).map_or((number, 10), |it| (it, 16));
-        return char::from_u32(u32::from_str_radix(digits, radix).ok()?);
+/// Only its letters and digits, in lower case.
+pub(crate) fn letters(text: &str) -> String {
+    text.to_lowercase().chars().filter(|c| c.is_alphanumeric()).collect()
+}
+
+fn entity(name: &str) -> Option<String> {
+    let Some(number) = name.strip_prefix('#') else {
+        let found = NAMED_ENTITIES.binary_search_by_key(&name.as_bytes(), |entry| entry.0);
+        return Some(NAMED_ENTITIES[found.ok()?].1.to_owned());
+    };
+    let (digits, radix) = number.strip_prefix(['x', 'X']).map_or((number, 10), |it| (it, 16));
+    match u32::from_str_radix(digits, radix).ok()? {
+        // HTML reads these as Windows-1252.
+        code @ 0x80..0xa0 => Some(WINDOWS_1252.decode(&[code as u8]).0.into_owned()),
+        code => char::from_u32(code).map(String::from),
     }
-    let mut named =
-        SIGN_NAMES.split(' ').zip(SIGNS.chars()).chain(LATIN_1.split(' ').zip('\u{a0}'..='\u{ff}'));
-    named.find(|it| it.0 == name).map(|it| it.1)
 }

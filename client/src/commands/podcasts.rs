@@ -1,9 +1,11 @@
 //! `jam podcast`. Subscriptions and their URLs stay on this machine; the cluster gets audio, titles, notes and chapters.
 
 mod books;
+mod elsewhere;
 mod feeds;
 mod index;
 mod play;
+mod reading;
 mod service;
 mod show;
 mod store;
@@ -22,7 +24,11 @@ pub(super) async fn run(options: &Options, args: PodcastArgs) -> Result<(), Fail
     let verb = args.verb.unwrap_or(PodcastVerb::List { limit: None });
     let open = || Service::open(options, options.output(), args.allow_host.clone()).boxed_local();
     match verb {
-        PodcastVerb::Export => show::opml(options),
+        PodcastVerb::Export => {
+            show::opml(options)?;
+            elsewhere::after_export(options).await;
+            Ok(())
+        }
         PodcastVerb::Subscribe { url, latest } => {
             let wanted = feeds::named_by(&url)?;
             feeds::subscribe(&mut open().await?, wanted, latest.count).await

@@ -1,5 +1,6 @@
 //! Podcasts and audiobooks, through `jam`.
 
+mod changing;
 mod playing;
 mod publisher;
 

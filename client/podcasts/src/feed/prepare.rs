@@ -13,8 +13,16 @@ use crate::{Error, text};
 const EXTENSIONS: [&str; 6] =
     ["content:encoded", "dc:date", "itunes:author", "itunes:image", "media:content", "media:group"];
 const DATE_PATH: [&str; 4] = ["rss", "channel", "item", "pubdate"];
-/// The names of time zones that feed-rs reads, besides those of UTC.
-const ZONES: [&str; 8] = ["EST", "EDT", "CST", "CDT", "MST", "MDT", "PST", "PDT"];
+/// Elements that hold text, in which publishers forget to escape HTML.
+const TEXTS: [&str; 7] = [
+    "description",
+    "content:encoded",
+    "itunes:summary",
+    "itunes:subtitle",
+    "summary",
+    "content",
+    "title",
+];
 
 #[derive(Default)]
 pub(super) struct Prepared {
@@ -33,14 +41,25 @@ pub(super) struct Extras {
     pub summary: String,
     pub chapters: Vec<Chapter>,
     pub chapters_url: Option<String>,
+    /// From `itunes:new-feed-url`.
+    pub new_url: Option<String>,
 }
 
 pub(super) fn prepare(source: String) -> Result<Prepared, Error> {
-    let (mut out, mut content) = (Prepared::default(), String::new());
     if source.trim_start().starts_with('{') {
-        return Ok(Prepared { document: source, ..out });
+        return Ok(Prepared { document: source, ..Prepared::default() });
     }
-    xml::walk(&source, "feed", &mut |event, raw, path| {
+    match of_xml(&source) {
+        Err(Error::Invalid(_)) => {
+            of_xml(&TEXTS.iter().fold(source, |source, name| escape_within(&source, name)))
+        }
+        other => other,
+    }
+}
+
+fn of_xml(source: &str) -> Result<Prepared, Error> {
+    let (mut out, mut content) = (Prepared::default(), String::new());
+    xml::walk(source, "feed", &mut |event, raw, path| {
         if path[0] == "html" || path[0] == "opml" {
             return Err(not_a_feed());
         }
@@ -49,7 +68,7 @@ pub(super) fn prepare(source: String) -> Result<Prepared, Error> {
             out.items.push(Extras::default());
         }
         if matches!(event, Event::End(_)) && path == DATE_PATH {
-            out.document += &minimal_escape(complete_date(content.trim()));
+            out.document += &minimal_escape(content.trim());
         }
         let extras = item_depth.and(out.items.last_mut()).unwrap_or(&mut out.channel);
         let name = path[path.len() - 1].rsplit(':').next().unwrap_or_default();
@@ -72,22 +91,28 @@ pub(super) fn prepare(source: String) -> Result<Prepared, Error> {
     Ok(out)
 }
 
-/// Takes a missing time as midnight, and a missing or unknown zone, such as BST, as UTC. feed-rs drops such a date, and a new
-/// episode would then count as the oldest.
-fn complete_date(date: &str) -> String {
-    let words: Vec<&str> = date.split_whitespace().take(8).collect();
-    if words.len() < 3 {
-        let lacks_zone = date.len() == "2026-01-05T10:00:00".len();
-        return format!("{date}{}", if lacks_zone { "Z" } else { "" });
+/// Escapes the markup within each element of this name, outside CDATA sections.
+fn escape_within(source: &str, name: &str) -> String {
+    let (open, close, mut out) = (format!("<{name}"), format!("</{name}>"), String::new());
+    for piece in source.split_inclusive(&close) {
+        let parts = piece.strip_suffix(&close).and_then(|piece| {
+            let start = piece.rfind(&open)?;
+            Some(piece.split_at(start + piece[start..].find('>')? + 1))
+        });
+        let Some((before, inner)) = parts.filter(|(_, inner)| !inner.contains("</item>")) else {
+            out += piece;
+            continue;
+        };
+        out += before;
+        for section in inner.split_inclusive("]]>") {
+            let data = section.find("<![CDATA[").filter(|_| section.ends_with("]]>"));
+            let (markup, data) = section.split_at(data.unwrap_or(section.len()));
+            out += &markup.replace('<', "&lt;");
+            out += data;
+        }
+        out += &close;
     }
-    let Some(time) = words.iter().position(|word| word.contains(':')) else {
-        return format!("{date} 00:00:00 GMT");
-    };
-    let is_zone = |word: &&str| word.starts_with(['+', '-']) || ZONES.contains(word);
-    if words[time].contains(['+', '-']) || words.get(time + 1).is_some_and(is_zone) {
-        return date.to_owned();
-    }
-    format!("{} GMT", words[..=time].join(" "))
+    out
 }
 
 impl Prepared {
@@ -134,6 +159,7 @@ impl Extras {
     fn close(&mut self, name: &str, content: &str) {
         match name {
             "duration" => self.length_ms = time_ms(content),
+            "new-feed-url" => self.new_url = Some(content.to_owned()),
             "summary" => content.clone_into(&mut self.summary),
             "explicit" if !content.is_empty() => {
                 self.explicit =

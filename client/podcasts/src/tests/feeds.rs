@@ -88,6 +88,35 @@ fn incomplete_dates_and_unescaped_notes_are_read() {
 }
 
 #[test]
+fn html_that_is_not_xml_costs_no_episode() {
+    for (html, plain) in [
+        ("Io<br>Europa", "Io\nEuropa"),
+        ("<p>Io</b><p>1 < 2<![CDATA[ <i>ok</i>]]>", "Io\n1 < 2 ok"),
+        ("It&#146;s Ko&scaron;ice &alpha;", "It’s Košice α"),
+    ] {
+        let notes = format!("Moons</title><description>{html}</description>");
+        let mut expected = read(FEED);
+        expected["episodes"][1]["notes"] = plain.into();
+        assert_eq!(read(FEED.replace("Moons</title>", &notes)), expected);
+    }
+}
+
+#[test]
+fn the_name_of_a_show_is_no_token() {
+    for (path, title, shown) in [
+        ("Studio54.xml", "Studio54", "Studio54"),
+        ("web3cast/rss", "The web3cast", "The web3cast"),
+        ("Studio54/secret77", "Best of Studio54 secret77", "Best of Studio54 […]"),
+        ("a8f3c29d", "a8f3c29d", "[…]"),
+        ("?key=Studio54", "Studio54", "[…]"),
+    ] {
+        let url = target::parse(&format!("https://feeds.example/{path}")).expect("a URL");
+        let text = format!("<rss><channel><title>{title}</title></channel></rss>");
+        assert_eq!(feed::parse(text.as_bytes(), &url, &url).expect("a feed").title, shown);
+    }
+}
+
+#[test]
 fn keys_survive_new_audio_urls_and_a_guid_survives_a_new_title() {
     let keys = |text: &str| [0, 1].map(|at| read(text)["episodes"][at]["key"].clone());
     assert_eq!(keys(FEED), keys(&FEED.replace(".mp3", "-v2.mp3").replace("Comets", "Other")));

@@ -1,7 +1,10 @@
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
+
+use flate2::Compression;
+use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
 
 use crate::Error;
 use crate::fetch::{Limits, Request, Version};
@@ -15,16 +18,19 @@ struct Server {
 
 /// Gives each connection the next answer, and repeats the last.
 fn serve(answers: &[&str]) -> Server {
+    serve_bytes(answers.iter().map(|answer| format!("HTTP/1.1 {answer}").into()).collect())
+}
+
+fn serve_bytes(answers: Vec<Vec<u8>>) -> Server {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("an address").to_string();
-    let answers: Vec<_> = answers.iter().map(|answer| format!("HTTP/1.1 {answer}")).collect();
     let (seen, requests) = channel();
     std::thread::spawn(move || {
         for (index, mut stream) in listener.incoming().flatten().enumerate() {
             let head = BufReader::new(&stream).lines().map_while(Result::ok);
             seen.send(head.take_while(|line| !line.is_empty()).collect()).ok();
             // The client may hang up at a limit.
-            stream.write_all(answers[index.min(answers.len() - 1)].as_bytes()).ok();
+            stream.write_all(&answers[index.min(answers.len() - 1)]).ok();
         }
     });
     Server { address, requests }
@@ -91,4 +97,28 @@ async fn limits_and_failures_are_named_without_the_url() {
     let address = silent.local_addr().expect("an address").to_string();
     let short = Limits { time: Duration::from_millis(50), ..LIMITS };
     assert!(refusal(&address, short).await.contains("took more than"));
+}
+
+#[tokio::test]
+async fn a_compressed_body_is_unpacked_within_the_limit() {
+    let packed = |encoding: &str, body: &mut dyn Read| {
+        let mut answer = format!("HTTP/1.1 200 OK\r\nContent-Encoding: {encoding}\r\n\r\n").into();
+        body.read_to_end(&mut answer).expect("packed");
+        serve_bytes(vec![answer])
+    };
+    let (text, level) = (&b"feed"[..], Compression::fast());
+    for server in [
+        packed("gzip", &mut GzEncoder::new(text, level)),
+        packed("identity", &mut GzEncoder::new(text, level)),
+        packed("gzip", &mut { text }),
+        packed("deflate", &mut ZlibEncoder::new(text, level)),
+        packed("deflate", &mut DeflateEncoder::new(text, level)),
+    ] {
+        let answer = get(&server.address, LIMITS, Version::default()).await.expect("an answer");
+        assert_eq!(answer.expect("a body").0, text);
+    }
+    let large = packed("gzip", &mut GzEncoder::new(std::io::repeat(0).take(2 << 20), level));
+    assert!(refusal(&large.address, LIMITS).await.contains("larger than 1 MiB"));
+    let cut = packed("gzip", &mut GzEncoder::new(text, level).take(14));
+    assert!(refusal(&cut.address, LIMITS).await.contains("is damaged"));
 }

@@ -8,16 +8,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use jam_podcasts::fetch::{Limits, Request};
+use jam_podcasts::feed::{Episode, Feed};
 use jam_podcasts::opml::{self, Outline};
-use jam_podcasts::{feed, key, target};
+use jam_podcasts::{key, target};
 use jam_proto::error_code::ErrorCode;
 use serde_json::json;
 
 use super::index::{Index, Listed, is_show, unknown};
+use super::reading::read_feed;
 use super::service::{Service, blocking, failure};
 use super::store::{Store, Subscription};
-use super::transfer;
+use super::{elsewhere, transfer};
 use crate::cli::Options;
 use crate::error::Failure;
 use crate::print::output::Output;
@@ -55,13 +56,17 @@ pub(super) async fn subscribe(
     wanted: Vec<Outline>,
     latest: Option<u16>,
 ) -> Result<(), Failure> {
-    let mut keys = service.store.all()?.into_iter().map(|it| (it.url, it.key)).collect();
+    let mut keys = service.store.all()?.iter().flat_map(keys_by_url).collect();
     for Outline { title, url } in wanted {
         if let Err(failure) = subscribe_to(service, &url, latest, &mut keys).boxed_local().await {
             service.skip(&title, failure)?;
         }
     }
     service.outcome()
+}
+
+fn keys_by_url(show: &Subscription) -> impl Iterator<Item = (String, String)> {
+    show.former_urls.iter().chain([&show.url]).map(|url| (url.clone(), show.key.clone()))
 }
 
 /// `keys` has the key of each subscribed URL.
@@ -75,22 +80,26 @@ async fn subscribe_to(
     if let Some(key) = keys.get(&url) {
         return refresh_one(service, key, latest, true).await;
     }
-    if keys.len() >= opml::FEEDS_MAX {
-        let why = format!("you have {} subscriptions, the limit; remove one first", keys.len());
+    let count = service.store.keys()?.len();
+    if count >= opml::FEEDS_MAX {
+        let why = format!("you have {count} subscriptions, the limit; remove one first");
         return Err(Failure::refused(ErrorCode::Limit, why));
     }
     let allowed = service.allowed.clone();
     let mut show = Subscription { url, allowed, latest, ..Subscription::default() };
-    read_feed(&mut show, &[]).await?;
-    show.key = key(&[&show.feed.title, &show.feed.author]);
+    let feed = read_feed(&mut show, &[]).boxed_local().await?.unwrap_or_default();
+    if let Some(key) = keys.get(&show.url) {
+        return refresh_one(service, key, latest, true).await;
+    }
+    show.key = key(&[&feed.title, &feed.author]);
     // The free and the paid feed of a show often have the same title.
     while service.store.keys()?.contains(&show.key) {
         show.key = key(&[&show.key]);
     }
-    scope_keys(&mut show);
+    adopt(service, &mut show, feed).await?;
     let _lock = service.store.lock(&show.key, service.output).await?;
     service.store.write(&show)?;
-    keys.insert(show.url.clone(), show.key.clone());
+    keys.extend(keys_by_url(&show));
     deliver(service, &mut show, "subscribed to").await
 }
 
@@ -100,16 +109,23 @@ pub(super) async fn refresh(
     latest: Option<u16>,
 ) -> Result<(), Failure> {
     let mut keys = service.store.keys()?;
-    if !words.is_empty() {
-        let named = Index::load(service).await?.show(words)?.key.clone();
-        keys.retain(|key| *key == named);
-    }
-    match words {
-        _ if !keys.is_empty() => {}
-        "" => service
-            .output
-            .remark("you have no subscriptions on this machine; see `jam podcast subscribe`"),
-        _ => return Err(unknown("subscription on this machine", words, "list")),
+    if words.is_empty() {
+        let remarks = elsewhere::all(service, "refresh").await?;
+        if keys.is_empty() && remarks.is_empty() {
+            let none = "you have no subscriptions on this machine; see `jam podcast subscribe`";
+            service.output.remark(none);
+        }
+        remarks.iter().for_each(|remark| service.output.warn(remark));
+    } else {
+        let index = Index::load(service).await?;
+        let named = index.show(words)?;
+        keys.retain(|key| *key == named.key);
+        if keys.is_empty() {
+            return Err(match elsewhere::advice(named, "refresh") {
+                Some(advice) => Failure::refused(ErrorCode::ItemUnknown, advice),
+                None => unknown("subscription on this machine", words, "list"),
+            });
+        }
     }
     for key in keys {
         if let Err(failure) =
@@ -167,11 +183,13 @@ async fn refresh_one(
         show.allowed.retain(|host| !service.allowed.contains(host));
         show.allowed.extend_from_slice(&service.allowed);
     }
-    let read = read_feed(&mut show, &service.allowed).await;
-    if matches!(read, Ok(true)) {
-        scope_keys(&mut show);
+    let url = show.url.clone();
+    let mut read = read_feed(&mut show, &service.allowed).boxed_local().await;
+    let is_changed = matches!(read, Ok(Some(_))) || show.url != url;
+    if let Some(feed) = read.as_mut().ok().and_then(Option::take) {
+        adopt(service, &mut show, feed).await?;
     }
-    if matches!(read, Ok(true)) || is_named || latest.is_some() {
+    if is_changed || is_named || latest.is_some() {
         service.store.write(&show)?;
     }
     match read {
@@ -180,24 +198,35 @@ async fn refresh_one(
     }
 }
 
-/// Returns whether the feed was replaced.
-async fn read_feed(show: &mut Subscription, also_allowed: &[String]) -> Result<bool, Failure> {
-    let (allowed, known) = ([&show.allowed[..], also_allowed].concat(), show.version.clone());
-    let (url, mut body) = (target::parse(&show.url).map_err(failure)?, Vec::new());
-    let request = Request { url: &show.url, allowed: &allowed, limits: Limits::FEED, known };
-    let Some((base, version)) = request.send(&mut body).await.map_err(failure)? else {
-        return Ok(false);
+/// Replaces the stored feed. Episodes that this machine or the cluster knows keep their keys.
+async fn adopt(
+    service: &mut Service<'_>,
+    show: &mut Subscription,
+    mut feed: Feed,
+) -> Result<(), Failure> {
+    let entry = |Listed { row, episode, .. }| Episode {
+        key: episode.key,
+        title: row.title,
+        published_unix: episode.published_unix,
+        ..Episode::default()
     };
-    show.feed = blocking(move || feed::parse(&body, &url, &base).map_err(failure)).await?;
-    show.version = version;
-    Ok(true)
+    let held: Vec<_> = held(service, show).await?.into_iter().map(entry).collect();
+    show.known.learn(&show.feed.episodes);
+    show.known.learn(&held);
+    let (mut known, key) = (show.known.clone(), show.key.clone());
+    let recognizing = blocking(move || {
+        known.recognize(&key, &mut feed.episodes);
+        Ok((known, feed))
+    });
+    (show.known, show.feed) = recognizing.await?;
+    Ok(())
 }
 
-/// Makes the keys of a feed that was just read unique among all shows. GUIDs such as `1` are not.
-fn scope_keys(show: &mut Subscription) {
-    for episode in &mut show.feed.episodes {
-        episode.key = key(&[&show.key, &episode.key]);
-    }
+/// The episodes of a show that the cluster has.
+async fn held(service: &mut Service<'_>, show: &Subscription) -> Result<Vec<Listed>, Failure> {
+    let shows = service.page("", 0).await?.shows;
+    let Some(known) = shows.iter().find(|it| it.key == show.key) else { return Ok(Vec::new()) };
+    Ok(service.list(&known.id).await?.episodes.into_iter().map(Listed::of).collect())
 }
 
 /// Uploads the latest episodes. If that works, it removes the older ones that it once uploaded, unless they are partly heard.
@@ -210,10 +239,7 @@ async fn deliver(
     if show.cluster != cluster {
         (show.cluster, show.delivered) = (cluster, BTreeSet::new());
     }
-    let mut held: Vec<Listed> = Vec::new();
-    if let Some(known) = service.page("", 0).await?.shows.iter().find(|it| it.key == show.key) {
-        held.extend(service.list(&known.id).await?.episodes.into_iter().map(Listed::of));
-    }
+    let mut held = held(service, show).await?;
     let count = usize::from(show.latest.unwrap_or(LATEST_DEFAULT));
     let latest: Vec<_> = show.feed.episodes.iter().take(count).cloned().collect();
     let (mut fetched, mut is_complete) = (0, latest.len() == count);

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use jam_podcasts::feed::Feed;
 use jam_podcasts::fetch::Version;
+use jam_podcasts::known::KnownEpisodes;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
@@ -27,15 +28,24 @@ pub(super) struct Subscription {
     /// From the show's first title and author, so that the person's other machines choose the same one.
     pub key: String,
     pub url: String,
+    /// Where the feed was before it moved, the latest first.
+    pub former_urls: Vec<String>,
     pub allowed: Vec<String>,
     /// How many episodes are kept ready. `None`: the default.
     pub latest: Option<u16>,
     pub version: Version,
     pub feed: Feed,
+    pub known: KnownEpisodes,
     /// The keys of the episodes that a refresh has uploaded. It fetches none of them twice, and removes no others.
     pub delivered: BTreeSet<String>,
     /// The id of the cluster that got those, in hex.
     pub cluster: String,
+}
+
+impl Subscription {
+    pub fn has_had(&self, url: &str) -> bool {
+        self.url == url || self.former_urls.iter().any(|former| former == url)
+    }
 }
 
 pub(in crate::commands) struct Store(PathBuf);

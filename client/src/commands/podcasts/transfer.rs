@@ -1,12 +1,15 @@
 //! Brings one episode from its publisher, or one file from this machine, into the cluster.
 
 use std::fs::{self, File};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use futures_util::FutureExt;
 use jam_podcasts::chapters::{self, Chapter};
 use jam_podcasts::feed::{Episode, redact_chapters};
 use jam_podcasts::fetch::{Limits, Request, Version};
+use jam_podcasts::joined;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::wire::v1::NewEpisode;
 
 use super::index::{Listed, wire_chapters};
@@ -56,9 +59,24 @@ pub(super) async fn fetch(
         notes: episode.notes.clone(),
         chapters: wire_chapters(&chapters),
         explicit: episode.explicit,
+        subscribed_on: jam_world::system::host_name().unwrap_or_default(),
         ..NewEpisode::default()
     };
-    keep(service, &path, new).boxed_local().await
+    match keep(service, &path, new.clone()).boxed_local().await {
+        Err(refusal) if refusal.code() == ErrorCode::UnsupportedSong => {
+            let unified = blocking(move || unify(&path)).await?.ok_or(refusal)?;
+            keep(service, &unified, new).boxed_local().await
+        }
+        outcome => outcome,
+    }
+}
+
+/// The converted file, if the episode was refused for changing its format. Blocks.
+fn unify(episode: &Path) -> Result<Option<PathBuf>, Failure> {
+    let output = episode.with_file_name("Converted episode");
+    let done = joined::unify(episode, &output, jam_media::Limits { secs_max: SONG_SECS_MAX });
+    done.map(|is_done| is_done.then_some(output))
+        .map_err(|error| Failure::refused(ErrorCode::UnsupportedSong, error.to_string()))
 }
 
 /// Uploads a file, converted if need be, and keeps it as an episode.

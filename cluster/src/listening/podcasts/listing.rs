@@ -133,6 +133,7 @@ impl Reader {
             episodes: items.len() as u32,
             unfinished: items.iter().filter(|item| is_open(item)).count() as u32,
             next: next.unwrap_or(&items[0]).id.to_string(),
+            subscribed_on: spoken.subscribed_on,
         }
     }
 

@@ -32,6 +32,7 @@ impl Publisher {
                 let name = head.split(['/', '?']).nth(1).unwrap_or_default();
                 seen.send(name.to_owned()).ok();
                 let answer = match fs::read(root.join(name)) {
+                    Ok(whole) if whole.starts_with(b"HTTP/") => whole,
                     Ok(body) => [&b"HTTP/1.0 200 OK\r\n\r\n"[..], &body[..]].concat(),
                     Err(_) => b"HTTP/1.0 404 Not Found\r\n\r\n".to_vec(),
                 };

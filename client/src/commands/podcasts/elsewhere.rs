@@ -1,0 +1,44 @@
+//! Podcasts that the person subscribed to on another machine, which alone has their addresses.
+
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use jam_proto::wire::v1::PodcastShow;
+
+use super::service::Service;
+use crate::cli::Options;
+use crate::error::Failure;
+use crate::print::output::Output;
+use crate::print::text;
+
+/// An export needs no cluster, so it does not wait long for one.
+const EXPORT_WAIT: Duration = Duration::from_secs(5);
+
+/// Where to run `jam podcast VERB` for a show without a subscription here. `None`: it has no feed.
+pub(super) fn advice(show: &PodcastShow, verb: &str) -> Option<String> {
+    let machine = match show.subscribed_on.as_str() {
+        _ if show.book || show.key.is_empty() => return None,
+        "" => "another machine".to_owned(),
+        name => format!("the machine '{}'", text::clean(name)),
+    };
+    let title = text::clean(&show.title);
+    Some(format!("the subscription to {title} is on {machine}; run `jam podcast {verb}` there"))
+}
+
+/// That advice for every such show.
+pub(super) async fn all(service: &mut Service<'_>, verb: &str) -> Result<Vec<String>, Failure> {
+    let (here, shows) = (service.store.keys()?, service.page("", 0).await?.shows);
+    let others = shows.iter().filter(|show| !here.contains(&show.key));
+    Ok(others.filter_map(|show| advice(show, verb)).collect())
+}
+
+/// Says what an export has left out, if the cluster answers.
+pub(super) async fn after_export(options: &Options) {
+    let quiet = Options { quiet: true, ..options.clone() };
+    let asking = async {
+        all(&mut Service::open(&quiet, Output::silent(), Vec::new()).await?, "export").await
+    };
+    if let Ok(Ok(lines)) = tokio::time::timeout(EXPORT_WAIT, asking.boxed_local()).await {
+        lines.iter().for_each(|line| options.output().warn(line));
+    }
+}
