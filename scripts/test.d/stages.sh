@@ -45,7 +45,7 @@ prepare() {
         unpack_server pebble
         ;;
     app) install ffmpeg libfaketime python3; need_browser; unpack_server nginx ;;
-    scenarios | all-scenarios | planted) install ffmpeg; need_fault_tools ;;
+    scenarios | all-scenarios | planted) install ffmpeg iproute2 python3; need_fault_tools ;;
     realtime) install curl ffmpeg; need_browser; need_sound_servers ;;
     web) install ffmpeg hyperrogue-music iproute2; need_browser ;;
     ignored)
@@ -112,6 +112,11 @@ scenario() { "$bin/jam-chaos" run "$@" --seed 1 --keep "$target/chaos"; }
 stage_scenarios() {
     local possible name
     scenario ci
+    if unshare --map-root-user --net true 2>/dev/null; then
+        scenario household
+    else
+        skip "jam-chaos run household" "needs user namespaces"
+    fi
     possible=$("$bin/jam-chaos" doctor)
     for name in power rot; do
         if grep -q "^$name *yes" <<<"$possible"; then

@@ -16,6 +16,7 @@ use super::perform::perform;
 use super::scenario::Scenario;
 use super::schedule::Schedule;
 use super::verdict::{Judgement, judge};
+use super::{household, wifi};
 use crate::history::History;
 use crate::history::output::{Output, WrongUsage, wrong_usage};
 use crate::report::Facts;
@@ -71,9 +72,10 @@ pub struct Doctor {}
 
 /// `jam-chaos list`.
 pub fn list(output: Output) {
-    for scenario in Scenario::all() {
-        let takes_root = scenario.needs_volumes();
-        let Scenario { name, about, .. } = scenario;
+    let scheduled = Scenario::all().into_iter().map(|it| (it.needs_volumes(), it.name, it.about));
+    let household = (false, household::NAME.to_owned(), household::ABOUT.to_owned());
+    let wifi = (true, wifi::NAME.to_owned(), wifi::ABOUT.to_owned());
+    for (takes_root, name, about) in scheduled.chain([household, wifi]) {
         let root = if takes_root { " (needs root)" } else { "" };
         output.say(format_args!("{name:12} {about}{root}"));
         output.result(|| json!({"scenario": name, "about": about, "takes_root": takes_root}));
@@ -95,6 +97,17 @@ impl Doctor {
 impl Run {
     /// Runs a scenario; the exit code.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
+        if [household::NAME, wifi::NAME].contains(&self.scenario.as_str()) {
+            if self.lasts.is_some()
+                || !self.only.is_empty()
+                || self.nodes.or(self.clients).is_some()
+            {
+                let why = "this scenario takes only --seed, --keep and --dry";
+                return Err(WrongUsage(why.to_owned()).into());
+            }
+            let run = if self.scenario == wifi::NAME { wifi::run } else { household::run };
+            return run(self.seed.unwrap_or_else(drawn), &self.keep, self.dry, output);
+        }
         let mut scenario = Scenario::find(&self.scenario).map_err(wrong_usage)?;
         if !self.only.is_empty() {
             scenario = scenario.only(&self.only).map_err(wrong_usage)?;

@@ -1,0 +1,61 @@
+//! `jam-chaos run household`: ordinary events in random order, for real `jam host` processes on a private LAN.
+//!
+//! It uses only the command line, as the people of a home would. Ann hosts, and Bob and Cat bring their machines.
+
+mod checks;
+mod events;
+mod home;
+pub(super) mod lan;
+pub(super) mod laptop;
+
+use std::fs;
+use std::path::Path;
+use std::time::Instant;
+
+use anyhow::{Context, Result};
+use serde_json::json;
+
+use self::events::Event;
+use self::home::Home;
+use crate::history::output::Output;
+use crate::history::seed::Stream;
+
+pub(super) const NAME: &str = "household";
+pub(super) const ABOUT: &str =
+    "Machines of `jam host` come, go, crash, move and are restored, while months pass";
+
+/// Returns the exit code. With `is_dry`, it only prints the events.
+pub(super) fn run(seed: u64, keep: &Path, is_dry: bool, output: Output) -> Result<u8> {
+    let mut draws = Stream::new(seed, NAME);
+    let events = Event::shuffled(&mut draws);
+    output.say(format_args!("{NAME} with seed {seed}: {events:?}"));
+    if is_dry {
+        return Ok(0);
+    }
+    fs::create_dir_all(keep)?;
+    let dir = tempfile::TempDir::with_prefix_in(format!("{NAME}-{seed}-"), keep)?.keep();
+    let (mut home, begun) = (Home::new(&dir.canonicalize()?)?, Instant::now());
+    let outcome = home.open().context("on the first evening").and_then(|()| {
+        events.iter().try_for_each(|event| {
+            let what = event.happen(&mut home, &mut draws).with_context(|| format!("{event:?}"))?;
+            let typed = checks::all(&mut home).with_context(|| format!("after: {what}"))?;
+            let typed = typed.map(|command| format!("; ann types `{command}`")).unwrap_or_default();
+            output.say(format_args!("{:4} s  {what}{typed}", begun.elapsed().as_secs()));
+            Ok(())
+        })
+    });
+    drop(home);
+    let problem = outcome.err().map(|error| format!("{error:#}"));
+    match &problem {
+        Some(problem) => output.say(format_args!("broken: {problem}\nlogs: {}", dir.display())),
+        None => {
+            fs::remove_dir_all(&dir)?;
+            output.say("held");
+        }
+    }
+    output.say(format_args!("again: jam-chaos run {NAME} --seed {seed}"));
+    let outcome = if problem.is_some() { "broken" } else { "held" };
+    output
+        .result(|| json!({"scenario": NAME, "seed": seed, "outcome": outcome, "problem": problem}));
+    Ok(problem.is_some().into())
+}

@@ -1,0 +1,119 @@
+//! What must hold after every event.
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+
+use super::home::{Home, PLAYLIST};
+use super::laptop::{eventually, field};
+
+/// Returns the command that Ann had to type, if any.
+pub(super) fn all(home: &mut Home) -> Result<Option<String>> {
+    let typed = party_is_open(home).context("the party does not open")?;
+    let song = home.unplayed.pop().context("no song is left")?;
+    music_plays(home, &song).context("the music does not play")?;
+    nothing_is_lost(home)?;
+    home.save(song)?;
+    a_guest_sees_nothing_private(home)?;
+    for laptop in home.laptops() {
+        ensure!(
+            !laptop.has_exited(),
+            "{}'s host ended: {:?}",
+            laptop.name,
+            laptop.printed().last()
+        );
+    }
+    Ok(typed)
+}
+
+fn party_is_open(home: &mut Home) -> Result<Option<String>> {
+    let mut typed = None;
+    eventually(|| {
+        let notice = home.ann.notice(&["no_quorum", "quorum"]);
+        let command = texts(&notice["command"]);
+        // With a friend's machine running, Jam must find its quorum by itself.
+        let is_alone = home.friends.iter().all(|friend| !friend.is_on());
+        if let (["jam", "host", flags @ ..], None, true) = (&command[..], &typed, is_alone) {
+            ensure!(!texts(&notice["missing"]).is_empty(), "nobody is named as missing");
+            home.ann.start(&[flags, &["--yes"]].concat())?;
+            home.part_from_friends();
+            typed = Some(command.join(" "));
+        }
+        field(&home.ann.printed(), "link")?;
+        // A write proves the quorum. This one changes nothing, as long as the like is there.
+        home.ann.jam(&["like", &home.saved[0].0, "--deadline=3"])
+    })?;
+    Ok(typed)
+}
+
+fn music_plays(home: &Home, (id, title): &(String, String)) -> Result<()> {
+    // After a start, the folders are offline until they have been scanned.
+    eventually(|| home.ann.jam(&["add", id, "--now"]))?;
+    let friends = home.friends.iter().filter(|friend| friend.is_on() && !friend.is_kicked);
+    for laptop in friends.chain([&home.ann]) {
+        eventually(|| {
+            let state = laptop.printed().into_iter().rfind(|line| line["event"] == "state");
+            let state = state.unwrap_or_default();
+            let plays = state["state"] == "playing" && state["title"] == *title;
+            ensure!(plays, "{} should hear {title}: {state}", laptop.name);
+            Ok(())
+        })?;
+    }
+    eventually(|| {
+        let listeners = home.ann.jam(&["status"])?.pop().unwrap_or_default()["listeners"].take();
+        let sounds = |it: &Value| {
+            it["user"] == "ann" && it["state"] == "playing" && it["buffer_ms"].as_u64() > Some(0)
+        };
+        ensure!(listeners.as_array().is_some_and(|all| all.iter().any(sounds)), "{listeners}");
+        Ok(())
+    })
+}
+
+fn nothing_is_lost(home: &Home) -> Result<()> {
+    let (playlist, saved) = (home.rows(&["playlist", "show", PLAYLIST])?, &home.saved);
+    ensure!(playlist == *saved, "the playlist is {playlist:?}, not {saved:?}");
+    let likes = home.rows(&["likes"])?;
+    let is_whole = likes.len() == saved.len() && saved.iter().all(|song| likes.contains(song));
+    ensure!(is_whole, "the likes are {likes:?}, not {saved:?}");
+    eventually(|| {
+        let (found, files) = (home.rows(&["songs", "--limit=1000"])?.len(), home.song_count);
+        ensure!(found == files, "{files} files are {found} songs");
+        Ok(())
+    })
+}
+
+fn a_guest_sees_nothing_private(home: &mut Home) -> Result<()> {
+    let name = format!("guest{}", home.step());
+    home.guest.home = home.dir.join(&name);
+    let flags = ["--user", &name, "--output=none", "--headless", "--for=1s", "--deadline=5"];
+    // The host prints a new link when it has noticed a new address.
+    eventually(|| {
+        home.guest.jam(&[&["join", &field(&home.ann.printed(), "link")?], &flags[..]].concat())
+    })?;
+    let (room, (private_id, private_title)) = (field(&home.ann.printed(), "room")?, &home.saved[0]);
+    eventually(|| {
+        let seen = home.guest.jam(&["songs", "--limit=1000"])?.len();
+        ensure!(seen >= home.song_count - home.private_titles.len(), "a guest sees {seen} songs");
+        Ok(())
+    })?;
+    let views: [&[&str]; 6] = [
+        &["songs", "--limit=1000"],
+        &["search", private_title],
+        &["queue"],
+        &["status"],
+        &["recent", &room],
+        &["playlist", "list"],
+    ];
+    for words in views {
+        // A refusal shows nothing.
+        let seen = json!(home.guest.jam(words).unwrap_or_default()).to_string();
+        let mut secrets = home.private_titles.iter().map(String::as_str).chain([PLAYLIST]);
+        let leak = secrets.find(|title| seen.contains(&json!(title).to_string()));
+        ensure!(leak.is_none(), "a guest's `jam {}` shows {leak:?}", words.join(" "));
+    }
+    ensure!(home.guest.jam(&["add", private_id]).is_err(), "a guest has queued a private song");
+    Ok(())
+}
+
+fn texts(array: &Value) -> Vec<&str> {
+    array.as_array().into_iter().flatten().filter_map(Value::as_str).collect()
+}

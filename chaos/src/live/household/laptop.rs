@@ -1,0 +1,186 @@
+//! One person's computer: a home folder, a calendar, and perhaps a running `jam host`.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+
+use super::lan::Namespace;
+use crate::harness::cluster::binaries;
+
+const TIMEOUT: Duration = Duration::from_secs(120);
+const POLL: Duration = Duration::from_millis(200);
+const SHIFTED_CALENDAR: [&str; 4] = [
+    "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1",
+    "DONT_FAKE_MONOTONIC=1",
+    "NO_FAKE_STAT=1",
+    "FAKETIME_FORCE_MONOTONIC_FIX=0",
+];
+
+pub(crate) struct Laptop {
+    pub name: &'static str,
+    pub home: PathBuf,
+    pub network: Namespace,
+    pub days_ahead: u32,
+    /// It has joined Ann's current cluster, and was not removed.
+    pub is_member: bool,
+    pub is_kicked: bool,
+    /// The last one is current; `--recover` ends the one before it.
+    hosts: Vec<Child>,
+    starts: usize,
+    dir: PathBuf,
+}
+
+/// Repeats `check` until it succeeds, or returns its last error.
+pub(crate) fn eventually<T>(mut check: impl FnMut() -> Result<T>) -> Result<T> {
+    let begun = Instant::now();
+    loop {
+        match check() {
+            Err(_) if begun.elapsed() < TIMEOUT => std::thread::sleep(POLL),
+            outcome => return outcome,
+        }
+    }
+}
+
+/// A text field of the last line that has it.
+pub(crate) fn field(lines: &[Value], name: &str) -> Result<String> {
+    let found = lines.iter().rev().find_map(|line| line[name].as_str());
+    found.map(str::to_owned).with_context(|| format!("no {name} was printed: {:?}", lines.last()))
+}
+
+fn parsed(text: &str) -> Vec<Value> {
+    text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+}
+
+impl Laptop {
+    pub fn new(name: &'static str, dir: &Path, switch: &Namespace) -> Result<Self> {
+        Ok(Self {
+            name,
+            home: dir.join(name),
+            network: switch.connect(name)?,
+            days_ahead: 0,
+            is_member: false,
+            is_kicked: false,
+            hosts: Vec::new(),
+            starts: 0,
+            dir: dir.to_owned(),
+        })
+    }
+
+    /// The lines of a command that must succeed.
+    pub fn jam(&self, words: &[&str]) -> Result<Vec<Value>> {
+        let output = self.command()?.args(words).output()?;
+        let [text, errors] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+        ensure!(output.status.success(), "{}: jam {}: {text}{errors}", self.name, words.join(" "));
+        Ok(parsed(&text))
+    }
+
+    /// Starts `jam host` with these arguments.
+    pub fn start(&mut self, words: &[&str]) -> Result<()> {
+        self.start_with(|host| host.arg("--output=virtual").args(words))
+    }
+
+    /// Signals `jam host` and its node.
+    pub fn signal(&self, signal: Signal) -> Result<()> {
+        let host = self.hosts.last().context("jam host does not run")?;
+        let mut all = children_of(host.id()).chain([Pid::from_child(host)]);
+        Ok(all.try_for_each(|process| kill_process(process, signal))?)
+    }
+
+    pub fn start_with(&mut self, adjust: impl FnOnce(&mut Command) -> &mut Command) -> Result<()> {
+        self.starts += 1;
+        let (log, mut command) = (File::create(self.log())?, self.command()?);
+        adjust(command.args(["host", "--headless"]));
+        self.hosts.push(command.stdout(log.try_clone()?).stderr(log).spawn()?);
+        Ok(())
+    }
+
+    /// What the last `jam host` has printed.
+    pub fn printed(&self) -> Vec<Value> {
+        let mut lines = parsed(&fs::read_to_string(self.log()).unwrap_or_default());
+        lines.retain(|line| line["event"] != "sync");
+        lines
+    }
+
+    /// Its last notice of one of these kinds, or null.
+    pub fn notice(&self, kinds: &[&str]) -> Value {
+        let is_wanted = |line: &Value| kinds.iter().any(|kind| line["kind"] == *kind);
+        self.printed().into_iter().rfind(is_wanted).unwrap_or_default()
+    }
+
+    /// Whether it was started, and not stopped on purpose.
+    pub fn is_on(&self) -> bool {
+        !self.hosts.is_empty()
+    }
+
+    pub fn has_exited(&mut self) -> bool {
+        self.hosts.last_mut().is_some_and(|host| !matches!(host.try_wait(), Ok(None)))
+    }
+
+    pub fn quit(&mut self) -> Result<()> {
+        for host in &mut self.hosts {
+            if host.try_wait()?.is_none() {
+                kill_process(Pid::from_child(host), Signal::TERM)?;
+                eventually(|| host.try_wait()?.context("jam host does not quit"))?;
+            }
+        }
+        self.hosts.clear();
+        Ok(())
+    }
+
+    /// Kills `jam host` and its node, neither of which gets to notice the other's end.
+    pub fn crash(&mut self) {
+        for mut host in self.hosts.drain(..) {
+            if !matches!(host.try_wait(), Ok(None)) {
+                continue;
+            }
+            // Each may have ended meanwhile.
+            let _ = kill_process(Pid::from_child(&host), Signal::STOP);
+            for child in children_of(host.id()) {
+                let _ = kill_process(child, Signal::KILL);
+            }
+            let _ = host.kill().and_then(|()| host.wait());
+        }
+    }
+
+    fn log(&self) -> PathBuf {
+        self.dir.join(format!("{}-{}.log", self.name, self.starts))
+    }
+
+    fn command(&self) -> Result<Command> {
+        fs::create_dir_all(&self.home)?;
+        let mut command = self.network.command();
+        command.current_dir(&self.home).stdin(Stdio::null());
+        command.env("HOME", &self.home).env("USER", self.name);
+        command.env("JAM_RENDITIONS", "none").env("JAM_DEADLINE", "60");
+        for kind in ["DATA", "STATE", "CONFIG", "CACHE"] {
+            command.env_remove(format!("XDG_{kind}_HOME"));
+        }
+        if self.days_ahead > 0 {
+            command
+                .arg("env")
+                .args(SHIFTED_CALENDAR)
+                .arg(format!("FAKETIME=+{}d", self.days_ahead));
+        }
+        command.arg(binaries()?.join("jam")).arg("--json");
+        Ok(command)
+    }
+}
+
+impl Drop for Laptop {
+    fn drop(&mut self) {
+        self.crash();
+    }
+}
+
+fn children_of(parent: u32) -> impl Iterator<Item = Pid> {
+    let line = format!("\nPPid:\t{parent}\n");
+    fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(move |process| {
+        let pid = Pid::from_raw(process.file_name().to_str()?.parse().ok()?)?;
+        fs::read_to_string(process.path().join("status")).ok()?.contains(&line).then_some(pid)
+    })
+}
