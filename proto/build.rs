@@ -13,6 +13,7 @@ const JSON_FILES: &[&str] = &[
     "plays.proto",
     "podcasts.proto",
     "radio.proto",
+    "ratings.proto",
     "regions.proto",
     "sources.proto",
     "speakers.proto",
@@ -43,6 +44,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .bytes(".jam.v1.UploadChunk.data")
         .bytes(".jam.v1.SegmentChunk")
         .bytes(".jam.v1.Rendition.manifest")
+        .boxed(".jam.log.v1.SetDeferred.register")
         .bytes(".jam.peer.v1")
         .boxed(".jam.log.v1.LogEntry.op.people")
         .bytes(".jam.log.v1.StoredItem.details")

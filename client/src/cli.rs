@@ -37,7 +37,7 @@ pub(crate) use verbs::add_items::AddItems;
 pub(crate) use verbs::any::{AnyVerb, MachinesVerb};
 pub(crate) use verbs::app_passwords::AppPasswordVerb;
 pub(crate) use verbs::downloads::{DownloadArgs, DownloadsVerb, OfflineVerb};
-pub(crate) use verbs::host::HostArgs;
+pub(crate) use verbs::host::{HostArgs, OnQuit};
 pub(crate) use verbs::library::{
     CatalogVerb, LibraryVerb, ListArgs, RegionArgs, SearchArgs, SourceArgs,
 };
@@ -48,7 +48,7 @@ pub use verbs::people::{
     DeviceArgs, DevicesVerb, InviteArgs, InvitesVerb, MeVerb, PeopleVerb, PersonVerb, RegisterArgs,
 };
 pub(crate) use verbs::playlists::{
-    CollectionVerb, FollowArgs, ImportArgs, LIKED_TYPES, LikeArgs, Page, PlayListArgs,
+    CollectionVerb, FollowArgs, ImportArgs, LIKED_TYPES, LikeArgs, MoveInArgs, Page, PlayListArgs,
     PlaylistVerb, ShareArgs, Which,
 };
 pub(crate) use verbs::podcasts::{PlayEpisodeArgs, PodcastArgs, PodcastVerb};
@@ -76,7 +76,7 @@ use crate::print::output::Output;
     max_term_width = 100,
     propagate_version = true,
     mut_args = help::with_heading,
-    after_help = "Examples:\n  jam host ~/Music\n\n  export JAM_SERVERS=127.0.0.1:7701,127.0.0.1:7702,127.0.0.1:7703\n  jam create \"Friday night\"\n  jam add song.flac album/\n  jam play\n  jam join\n\njam is the client. To run a server, see `jamd --help`.\nWithout a room, a command applies to the room that was used last, or else to the one that you are\nhearing; `jam use` shows it.\nEvery flag has an environment variable, such as JAM_USER for --user. Set your own defaults in\n~/.config/jam/config.toml, as in: servers = \"127.0.0.1:7701\"\n\nExit codes:\n  0  done\n  1  refused or failed; the command will never be applied\n  2  wrong usage\n  3  the outcome is unknown; run the same command again, and it is applied at most once\n     (if jam says that the session was closed, look at `jam queue` first)\n  4  done, but the result could not be written to standard output"
+    after_help = "Examples:\n  jam host ~/Music\n\n  export JAM_SERVERS=127.0.0.1:7701,127.0.0.1:7702,127.0.0.1:7703\n  jam create \"Friday night\"\n  jam add song.flac album/\n  jam play\n  jam join\n\njam is the client. To run a server, see `jamd --help`.\nWithout a room, a command applies to the room that was used last, or else to the one that you are\nhearing; `jam use` shows it.\nFlags have environment variables, such as JAM_USER for --user. Set your own defaults in\n~/.config/jam/config.toml, as in: servers = \"127.0.0.1:7701\"\n\nExit codes:\n  0  done\n  1  refused or failed; the command will never be applied\n  2  wrong usage\n  3  the outcome is unknown; run the same command again, and it is applied at most once\n     (if jam says that the session was closed, look at `jam queue` first)\n  4  done, but the result could not be written to standard output"
 )]
 pub struct Cli {
     /// What every command takes.

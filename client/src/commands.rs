@@ -22,6 +22,7 @@ mod play;
 mod playlists;
 mod podcasts;
 mod progress;
+mod prompt;
 mod queue;
 mod radio;
 mod remarks;
@@ -90,6 +91,10 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::Host(args) => Box::pin(host::run(typed, args)).await,
         AnyVerb::AppPassword { verb } => {
             Box::pin(people::app_passwords::run(&typed.logged_in(), verb)).await
+        }
+        AnyVerb::RemoveMachine(it) => {
+            cluster::members::remove_machine(&typed.logged_in(), &it.machine, it.force, output)
+                .await
         }
         AnyVerb::Machines(verb) => cluster::run_machines(&typed.logged_in(), verb, output).await,
         AnyVerb::Offline(verb) => downloads::run(&typed.logged_in(), verb).boxed_local().await,

@@ -14,6 +14,7 @@ pub(crate) mod commands;
 pub(crate) mod encodings;
 pub(crate) mod enrollment;
 pub(crate) mod export;
+pub(crate) mod failover;
 pub(crate) mod forward;
 pub mod http;
 mod inspect;

@@ -78,7 +78,9 @@ pub fn run_with_reload(
     stop: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, anyhow::Result<()>> {
     let (machine, data) = (world.clone(), startup.config.data.clone());
-    let ended = run_until(startup, world, observer, lost_lines, hangups, stop);
+    let is_managed = startup.managed.is_some();
+    let ended = run_until(startup, world, observer, lost_lines, hangups, stop)
+        .map_err(move |error| if is_managed { managed::advise(error) } else { error });
     let advised = ended.map_err(move |error| match space::advice_if_full(&machine, &data) {
         Some(advice) => error.context(advice),
         None => error,
@@ -148,7 +150,7 @@ async fn run_until(
     parts.is_founder &= node == config.place;
     let mut tasks = JoinSet::new();
     if let Some(node) = managed {
-        parts.setup = node.setup.clone();
+        (parts.setup, parts.machine) = (node.setup.clone(), Some(node.machine()));
         tasks.spawn(node.run(group.clone(), parts.certificates.clone(), advertised));
     }
     let mirror = tokio::select! {
@@ -164,6 +166,9 @@ async fn run_until(
         Some(task) = tasks.join_next() => Err(why_ended(&group, task)),
     };
     tracing::info!("stopping");
+    if let (Ok(()), Some(failover)) = (&ended, parts.failover.get()) {
+        failover.before_exit().await;
+    }
     // First another node leads, then clients are sent there, and then what is under way may end.
     group.hand_over().await;
     stopping.send_replace(true);

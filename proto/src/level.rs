@@ -81,8 +81,18 @@ pub fn needed(op: &Op) -> FeatureLevel {
     match op {
         Op::RaiseLevel(raise) => FeatureLevel(raise.level),
         Op::TimeMark(_) | Op::MarkLost(_) => FeatureLevel::GUARDED,
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::OpenSources(_))) =>
+        {
+            FeatureLevel::HOUSEHOLD
+        }
         Op::People(change) => needed_for_people(change),
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::SetDeferred(_))) =>
+        {
+            FeatureLevel::HOUSEHOLD
+        }
         Op::AddNode(add) if add.is_edge => FeatureLevel::LIBRARY,
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
         Op::Library(change)
@@ -90,8 +100,20 @@ pub fn needed(op: &Op) -> FeatureLevel {
         {
             FeatureLevel::LISTS
         }
+        Op::Playlists(change) if is_rating(change) => FeatureLevel::HOUSEHOLD,
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::RegroupItems(_))) =>
+        {
+            FeatureLevel::HOUSEHOLD
+        }
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::Folder(_))) =>
+        {
+            FeatureLevel::HOUSEHOLD
+        }
         Op::Library(_) | Op::Playlists(_) | Op::Speakers(_) | Op::Plays(_) => FeatureLevel::LIBRARY,
         Op::SetSetting(_) => FeatureLevel::LIBRARY,
+        Op::SetMachine(_) => FeatureLevel::HOUSEHOLD,
         Op::HoldLevel(_) => FeatureLevel::HOLD,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
         Op::Command(command) => needed_by(command),
@@ -121,7 +143,19 @@ fn needed_by(command: &log::RoomCommand) -> FeatureLevel {
 
 fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
     use log::people_change::Kind;
-    let log::PeopleChange { device: _, admin: _, kind, expires_unix, idle_guests } = change;
+    let log::PeopleChange {
+        device: _,
+        admin: _,
+        kind,
+        expires_unix,
+        idle_guests,
+        now_unix,
+        hosting,
+    } = change;
+    let is_after_reset = matches!(kind, Some(Kind::LogIn(admit)) if admit.password.is_empty());
+    if *now_unix != 0 || hosting.is_some() || is_after_reset {
+        return FeatureLevel::HOUSEHOLD;
+    }
     let by_kind = match kind {
         None
         | Some(
@@ -145,6 +179,11 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
     };
     let has_fields = *expires_unix != 0 || !idle_guests.is_empty();
     if has_fields { by_kind.max(FeatureLevel::GUESTS) } else { by_kind }
+}
+
+fn is_rating(change: &log::PlaylistChange) -> bool {
+    use log::playlist_change::Kind;
+    matches!(change.kind, Some(Kind::Rate(_) | Kind::ImportRatings(_)))
 }
 
 fn has_album_artist(register: &log::RegisterTrack) -> bool {

@@ -4,10 +4,12 @@
 //! the nodes. An item gets a track, its *copy*, when somebody wants to hear it. Albums, artists and genres are the sets of items that
 //! share a key. The proposer computes those keys, so applying the log needs no Unicode tables.
 
+mod albums;
 mod cursor;
 mod ids;
 mod item;
 mod limits;
+mod moves;
 mod positions;
 pub mod radio;
 mod regions;
@@ -31,6 +33,7 @@ pub use self::regions::Regions;
 pub use self::viewer::{Scope, Viewer};
 use crate::author::Author;
 use crate::ids::{PersonId, RoomCode, TrackId};
+use crate::wire::log::v1::ItemDetails;
 
 /// Items in the catalog, missing and hidden ones included.
 pub const ITEMS_MAX: usize = 2_000_000;
@@ -67,6 +70,7 @@ pub struct Library {
     by_track: OrdSet<(TrackId, ItemId)>,
     by_uploader: OrdSet<(Author, ItemId)>,
     spoken: OrdSet<ItemId>,
+    pub(crate) albums: albums::Albums,
     pub(crate) positions: Positions,
     /// How often a person's playlists and likes name an item. Those rebuild it when a snapshot is read.
     pub(crate) holds: OrdMap<(ItemId, Option<PersonId>), usize>,
@@ -88,6 +92,16 @@ pub struct Source {
     pub accounts: Option<BTreeSet<PersonId>>,
     /// How many batches of its scans were applied.
     pub batches: u64,
+    /// Its node runs without it, which is a choice and no outage.
+    pub is_dropped: bool,
+    /// Only its restriction remains, and the entries of songs that may return.
+    pub is_forgotten: bool,
+    /// It comes from a backup, and no node has claimed it since.
+    pub is_restored: bool,
+    /// A hash of the folder's path on its node; 0: unknown.
+    pub location: u64,
+    /// The source that its folder was before it was renamed or split.
+    pub predecessor: Option<SourceId>,
     /// Where its songs are available.
     pub regions: Regions,
 }
@@ -98,9 +112,9 @@ impl Library {
         self.revision
     }
 
-    /// All sources, by id.
+    /// All sources that are not forgotten, by id.
     pub fn sources(&self) -> impl Iterator<Item = (SourceId, &Source)> {
-        self.sources.iter().map(|(id, source)| (*id, source))
+        self.all_sources().filter(|(_, source)| !source.is_forgotten)
     }
 
     /// One source.
@@ -108,9 +122,9 @@ impl Library {
         self.sources.get(&id)
     }
 
-    /// The source of this name.
+    /// The source of this name, which may be forgotten.
     pub fn source_named(&self, name: &str) -> Option<(SourceId, &Source)> {
-        self.sources().find(|(_, source)| source.name == name)
+        self.all_sources().find(|(_, source)| source.name == name)
     }
 
     /// An item, also by an id that it had before a merge.
@@ -209,7 +223,7 @@ impl Library {
     pub(crate) fn pinned_by(&self, id: ItemId) -> Option<TrackId> {
         self.items
             .get(&id)
-            .filter(|item| !item.is_hidden || item.is_episode() || self.is_held(id))?
+            .filter(|it| !it.is_hidden || it.is_set_aside() || it.is_episode() || self.is_held(id))?
             .track
     }
 
@@ -239,21 +253,24 @@ impl Library {
                 Some(_) => self.spoken.insert(id),
                 None => self.spoken.remove(&id),
             };
-            self.regroup(id, &was.groups(), &is.groups());
+            self.albums.update(id, &was, &is);
+            self.regroup(id, &was, &is);
         }
     }
 
     /// An album or an artist that loses its last item to another one was renamed, and its id leads there.
-    fn regroup(&mut self, id: ItemId, was: &[Group], is: &[Group]) {
+    fn regroup(&mut self, id: ItemId, old: &ItemDetails, new: &ItemDetails) {
+        let (was, is) = (old.groups(), new.groups());
         let joined = || is.iter().filter(|group| !was.contains(group));
         for group in joined() {
             self.groups[group.kind as usize].insert((group.key, id));
         }
         for left in was.iter().filter(|group| !is.contains(group)) {
             self.groups[left.kind as usize].remove(&(left.key, id));
-            if left.kind != GroupKind::Genre
-                && self.ids_in(*left).next().is_none()
-                && let Some(heir) = joined().find(|group| group.kind == left.kind)
+            let renamed =
+                || joined().copied().find(|it| it.kind == left.kind && it.kind != GroupKind::Genre);
+            if self.ids_in(*left).next().is_none()
+                && let Some(heir) = albums::first_part(*left, old, new).or_else(renamed)
             {
                 self.group_aliases.insert(left.key, heir.key);
             }

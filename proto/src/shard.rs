@@ -6,14 +6,17 @@
 
 mod answers;
 mod commands;
+mod deferred;
 mod derived;
 mod eviction;
 mod library;
 mod lifetimes;
 mod lost;
+mod machines;
 mod nodes;
 mod opening;
 mod orders;
+mod parties;
 mod people;
 mod playlists;
 mod plays;
@@ -82,6 +85,7 @@ pub struct Shard {
     holdings: Holdings,
     sessions: Sessions,
     people: People,
+    parties: parties::Parties,
     library: Library,
     orders: Orders,
     /// Each room's order as it was before its last clear.
@@ -99,10 +103,14 @@ pub struct Shard {
     uses: Uses,
     /// Committed tracks whose bytes no member has any more.
     lost: OrdSet<TrackId>,
+    /// Committed tracks that may be on no majority of the voters.
+    deferred: OrdSet<TrackId>,
     /// By place: the node that has it now, or [`VACANT`].
     replacements: BTreeMap<u64, u64>,
     /// Above all ids given to replacements; 0: none was given.
     next_node: u64,
+    /// By node id.
+    machines: OrdMap<u64, log::Machine>,
 }
 
 /// What one log entry did.
@@ -159,6 +167,8 @@ impl Shard {
     /// node. The caller stops at an entry above the level of its build: see [`level::check_entry`].
     pub fn apply(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
+        let sources =
+            matches!(entry.op, Some(Op::Library(_))).then(|| self.library.sources.clone());
         let stated = FeatureLevel(entry.level);
         let applied = match &entry.op {
             Some(op) if level::needed(op) > stated => Err(Malformed::Contradiction("its level")),
@@ -183,6 +193,7 @@ impl Shard {
             Some(Op::ReplaceNode(replace)) => self.replace_node(replace).map(Applied::only),
             Some(Op::AddNode(add)) => self.add_node(add).map(Applied::only),
             Some(Op::RemoveNode(remove)) => Ok(Applied::only(self.remove_node(remove))),
+            Some(Op::SetMachine(machine)) => self.set_machine(machine).map(Applied::only),
             Some(Op::MarkLost(mark)) => self.mark_lost(mark, times),
             Some(Op::People(change)) => self.change_people(change, times),
             Some(Op::Library(change)) => Ok(self.change_library(change, times)),
@@ -195,12 +206,21 @@ impl Shard {
             None => Err(Malformed::Missing("the operation")),
         };
         let mut applied = applied.unwrap_or_else(|_| Applied::only(Outcome::Nothing));
+        if let Some(Op::RemoveNode(remove)) = &entry.op {
+            self.end_rights_of_node(remove.place, times, &mut applied);
+        }
+        self.settle_parties(
+            sources.is_some_and(|it| it != self.library.sources),
+            times,
+            &mut applied,
+        );
         self.settle_orders(&mut applied, times);
         applied
     }
 
     fn raise_level(&mut self, raise: &log::RaiseLevel, times: Times) -> Applied {
         let had_rules = self.has_rules();
+        let had_parties = self.has_parties();
         if !self.is_level_held {
             self.level = self.level.max(FeatureLevel(raise.level));
         }
@@ -208,6 +228,9 @@ impl Shard {
         if self.has_rules() && !had_rules {
             self.rooms.keys().for_each(|code| self.lifetimes.mark_used(code, times.aged));
             applied.events = self.make_guests_members(times);
+        }
+        if self.has_parties() && !had_parties {
+            self.begin_parties(times, &mut applied);
         }
         applied
     }
@@ -224,6 +247,7 @@ impl Shard {
         let event = room.append(kind, by, times.stamp, times.effective_in(room), &mut turnover);
         self.held = self.held - before + weight::of(room);
         self.count(code, &turnover, times.aged);
+        self.follow_party(code, &event);
         if event.kind == EventKind::Closed {
             self.remove_room(code, times.aged);
         }

@@ -53,7 +53,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         ],
     ),
     ("Library commands", &["search", "songs", "albums", "artists", "genres", "lyrics", "library"]),
-    ("Playlist commands", &["playlist", "like", "unlike", "likes", "follow", "unfollow"]),
+    ("Playlist commands", &["playlist", "like", "unlike", "likes", "follow", "unfollow", "import"]),
     ("Recommendation commands", &["similar", "radio", "mix"]),
     ("Podcast commands", &["podcast"]),
     ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),

@@ -18,6 +18,7 @@ pub(super) mod people;
 pub(super) mod playlists;
 pub(super) mod podcasts;
 pub(super) mod radio;
+mod remove_machine;
 pub(super) mod rows;
 mod rules;
 

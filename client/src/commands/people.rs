@@ -7,7 +7,6 @@ pub(super) mod calls;
 mod export;
 pub(super) mod invites;
 mod others;
-pub(super) mod prompt;
 
 use crate::cli::{DevicesVerb, InvitesVerb, MeVerb, Options, PeopleVerb, PersonVerb};
 use crate::error::Failure;

@@ -11,7 +11,6 @@ use jam_proto::wire::v1::data_export_server::{DataExport, DataExportServer};
 use jam_proto::wire::v1::library_server::{Library, LibraryServer};
 use jam_proto::wire::v1::order_server::{Order, OrderServer};
 use tokio::task::JoinSet;
-use tonic::Request;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
@@ -76,10 +75,7 @@ impl LibraryRoutes {
         let catalog = CatalogService::new(changes.clone());
         tasks.spawn(catalog.clone().follow());
         let json = JsonRoutes::new("Catalog", &catalog)
-            .with("Search", |s, mut r: Request<SearchRequest>| {
-                r.get_mut().close.get_or_insert(true);
-                s.search(r)
-            })
+            .with("Search", |s, r| s.search(r.map(with_close_matches)))
             .with("List", |s, r| s.list(r))
             .with("Get", |s, r| s.get(r));
         self.http.push(json.router);
@@ -147,4 +143,8 @@ impl Parts {
         routes.add_library(Arc::new(LibraryService { queueing, blobs: joined.blobs.clone() }));
         Ok(routes)
     }
+}
+
+fn with_close_matches(search: SearchRequest) -> SearchRequest {
+    SearchRequest { close: search.close.or(Some(true)), ..search }
 }

@@ -1,10 +1,11 @@
 //! The parts of a node, and the tasks that they run once it belongs to a cluster.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::Context;
+use jam_proto::wire::log::v1::Machine;
 use jam_store::StoreUrl;
 use jam_world::{LostLines, World};
 use tokio::runtime::Handle;
@@ -15,6 +16,7 @@ use super::applied::Applied;
 use super::joined::Joined;
 use super::stamps::LeaderStamps;
 use crate::api::enrollment::Setup;
+use crate::api::failover::FailoverService;
 use crate::config::certificates::Certificates;
 use crate::config::origins::WebOrigins;
 use crate::config::{BackupSchedule, Config};
@@ -35,7 +37,7 @@ use crate::rooms::idle_pause::PauseIdleRooms;
 use crate::rooms::slow_clients::drop_slow;
 use crate::rooms::watch::WatchHub;
 use crate::songs::blobs::{Blobs, Mirror, Pace};
-use crate::songs::context::SongCluster;
+use crate::songs::context::{SongCluster, confirm_for_commands};
 use crate::songs::lost::MarkLostSongs;
 use crate::songs::packs::PackStore;
 use crate::songs::retention::ForgetUnused;
@@ -84,6 +86,9 @@ pub(super) struct Parts {
     pub songs_store: Option<StoreUrl>,
     pub backups: Option<BackupSchedule>,
     pub setup: Setup,
+    /// What a managed node says about itself.
+    pub machine: Option<Machine>,
+    pub failover: OnceLock<FailoverService>,
     pub certificates: Arc<Certificates>,
     pub people: people::Settings,
     /// This process founds the cluster.
@@ -141,6 +146,8 @@ impl Parts {
             songs_store: config.songs_store.clone(),
             backups: config.backups.clone(),
             setup: Setup::Manual,
+            machine: None,
+            failover: OnceLock::new(),
             certificates: Arc::default(),
             people: config.access.people.clone(),
             is_founder: false,
@@ -224,6 +231,7 @@ impl Parts {
             open().with_context(|| format!("can't open the songs in {}", self.data.display()))?;
         let segments = Segments::new(&self.world, blobs.clone(), packs, self.hot_bytes);
         self.applied.connect(group, &blobs);
+        confirm_for_commands(&forwarder, &blobs);
         tasks.spawn(blobs.clone().run());
         tasks.spawn(blobs.clone().run_cache(group.clone(), self.songs_cache_bytes));
         tasks.spawn(leader().repeat(MarkLostSongs(blobs.clone())));

@@ -8,16 +8,19 @@ use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::clocks_server::ClocksServer;
 use jam_proto::wire::peer::v1::enrollment_server::EnrollmentServer;
 use jam_proto::wire::peer::v1::forward_server::ForwardServer;
+use jam_proto::wire::peer::v1::votes_server::VotesServer;
 use jam_proto::wire::v1::accounts_server::AccountsServer;
 use jam_proto::wire::v1::auth_server::AuthServer;
 use jam_proto::wire::v1::cluster_server::ClusterServer;
 use jam_proto::wire::v1::cluster_settings_server::ClusterSettingsServer;
 use jam_proto::wire::v1::commands_server::CommandsServer;
+use jam_proto::wire::v1::failover_server::FailoverServer;
 use jam_proto::wire::v1::listeners_server::ListenersServer;
 use jam_proto::wire::v1::machines_server::MachinesServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
 use jam_proto::wire::v1::time_server::TimeServer;
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::Parts;
@@ -28,6 +31,7 @@ use crate::api::clocks::ClocksService;
 use crate::api::cluster::ClusterService;
 use crate::api::commands::CommandsService;
 use crate::api::enrollment::{self, EnrollmentService, Setup};
+use crate::api::failover::FailoverService;
 use crate::api::forward::ForwardService;
 use crate::api::http::{Pages, router, unknown_path};
 use crate::api::large::AnswerEncoder;
@@ -114,10 +118,13 @@ impl Parts {
                 ClusterSettingsServer::new(cluster.clone()).max_decoding_message_size(limit),
             )
             .add_service(machines)
+            .add_service(self.open_failover(&cluster, tasks))
+            .add_service(VotesServer::new(cluster.rebalancer()))
             .add_service(enrollment)
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))
             .add_service(ForwardServer::new(forward))
             .add_service(blobs::peer_service(blobs.clone()))
+            .add_service(blobs::inventory_service(blobs.clone()))
             .add_service(blobs::home_service(blobs.clone()))
             .add_service(songs::service(blobs.clone(), self.lines.clone()))
             .add_service(segments::service(segments.clone(), receipt, self.lines.clone()))
@@ -130,6 +137,19 @@ impl Parts {
             .merge(web::nodes::router(cluster))
             .fallback(unknown_path);
         Ok(Services { router, pages })
+    }
+
+    fn open_failover(
+        &self,
+        cluster: &ClusterService,
+        tasks: &mut JoinSet<()>,
+    ) -> FailoverServer<FailoverService> {
+        let (votes, own) = (cluster.rebalancer(), watch::Sender::new(self.machine.clone()));
+        let service = self.failover.get_or_init(|| FailoverService { votes, own });
+        if self.machine.is_some() {
+            tasks.spawn(service.clone().run());
+        }
+        FailoverServer::new(service.clone()).max_decoding_message_size(REQUEST_BYTES_MAX)
     }
 
     fn enrollment(

@@ -22,6 +22,7 @@ mod folders;
 mod following;
 mod forgetting;
 mod full_leader;
+mod guests;
 mod hosting;
 mod jam;
 mod joining;

@@ -112,8 +112,23 @@ mod tests {
 
     #[test]
     fn hiragana_and_cyrillic_are_told_apart() {
-        let japanese = ["さくら", "あい", "ありがとう", "おかえり", "赤いくつ", "うたかた (Live)", "いのちの歌", "恋するうた", "青い空"];
-        let others = [(IBM866, "Весна на улице"), (IBM866, "Валя Ветрова"), (WINDOWS_1251, "Весна на улице"), (GBK, "让一切随风")];
+        let japanese = [
+            "さくら",
+            "あい",
+            "ありがとう",
+            "おかえり",
+            "赤いくつ",
+            "うたかた (Live)",
+            "いのちの歌",
+            "恋するうた",
+            "青い空",
+        ];
+        let others = [
+            (IBM866, "Весна на улице"),
+            (IBM866, "Валя Ветрова"),
+            (WINDOWS_1251, "Весна на улице"),
+            (GBK, "让一切随风"),
+        ];
         for (encoding, title) in japanese.map(|it| (SHIFT_JIS, it)).into_iter().chain(others) {
             let field: String = encoding.encode(title).0.iter().copied().map(char::from).collect();
             assert_eq!(CodePage::of([field.as_str()].into_iter()).repair(&field), title);

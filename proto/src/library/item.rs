@@ -13,7 +13,7 @@ use crate::error_code::ErrorCode;
 use crate::event::Song;
 use crate::ids::TrackId;
 use crate::time::SharedTime;
-use crate::wire::log::v1::{Credit, ItemDetails};
+use crate::wire::log::v1::{CopyState, Credit, ItemDetails};
 
 /// A song in the catalog.
 #[derive(Clone, Debug, PartialEq)]
@@ -34,6 +34,9 @@ pub struct Item {
     pub used: SharedTime,
     /// Where it is available, within the regions of its source.
     pub regions: Regions,
+    pub(crate) restricted_by: Box<[SourceId]>,
+    pub(crate) copy_state: CopyState,
+    pub(crate) edition: u64,
     /// As in its details, which the access check does not decode.
     pub(crate) is_explicit: bool,
     /// Who shared an upload: an id without a name, or the name of somebody without a login.
@@ -62,6 +65,9 @@ impl Item {
         Self {
             id,
             regions: Regions::default(),
+            restricted_by: Box::default(),
+            copy_state: CopyState::Unchecked,
+            edition: 0,
             is_explicit,
             source,
             added_unix,

@@ -29,6 +29,7 @@ pub(crate) enum Restriction<'a> {
 impl Limits {
     pub fn on_item<'a>(&'a self, item: &'a Item) -> Option<Restriction<'a>> {
         self.on_source(item.source)
+            .or_else(|| item.restricted_by().iter().find_map(|id| self.on_source(Some(*id))))
             .or_else(|| self.on_regions(&item.regions))
             .or_else(|| self.on_explicit(item.is_explicit))
     }

@@ -23,7 +23,7 @@ impl Library {
             cursors: room.cursors.iter().map(Cursor::to_wire).collect(),
         };
         log::LibrarySnapshot {
-            sources: self.sources().map(|(id, source)| source.to_wire(id)).collect(),
+            sources: self.all_sources().map(|(id, source)| source.to_wire(id)).collect(),
             items: self.items().map(|item| item.to_wire()).collect(),
             radio: self.radio.to_wire(),
             positions: self.positions.to_wire(),
@@ -104,6 +104,11 @@ impl Source {
             restricted: self.accounts.is_some(),
             accounts: self.accounts.iter().flatten().map(|id| id.to_wire()).collect(),
             batches: self.batches,
+            dropped: self.is_dropped,
+            forgotten: self.is_forgotten,
+            restored: self.is_restored,
+            location: self.location,
+            predecessor: self.predecessor.map_or(0, |id| id.0),
             regions: self.regions.to_wire(),
         }
     }
@@ -118,6 +123,11 @@ impl Source {
             copies_all: wire.copy_all,
             accounts: wire.restricted.then_some(accounts),
             batches: wire.batches,
+            is_dropped: wire.dropped,
+            is_forgotten: wire.forgotten,
+            is_restored: wire.restored,
+            location: wire.location,
+            predecessor: (wire.predecessor != 0).then_some(SourceId(wire.predecessor)),
             regions: Regions::from_wire(&wire.regions),
         })
     }
@@ -134,6 +144,9 @@ impl Item {
             hidden: self.is_hidden,
             track: self.track.map(TrackId::to_wire).unwrap_or_default(),
             used: self.used.0,
+            restricted_by: self.restricted_by.iter().map(|id| id.0).collect(),
+            copy_state: self.copy_state.into(),
+            edition: self.edition,
             regions: self.regions.to_wire(),
             uploader_id: self.uploader.as_ref().map(Author::id_to_wire).unwrap_or_default(),
             uploader: self.uploader.as_ref().map(Author::to_string).unwrap_or_default(),
@@ -150,6 +163,9 @@ impl Item {
             added_unix: wire.added_unix,
             is_missing: wire.missing,
             is_hidden: wire.hidden,
+            restricted_by: wire.restricted_by.iter().copied().map(SourceId).collect(),
+            copy_state: wire.copy_state(),
+            edition: wire.edition,
             regions: Regions::from_wire(&wire.regions),
             is_explicit: details.explicit,
             track: TrackId::optional(&wire.track)?,

@@ -152,6 +152,9 @@ impl Shard {
                 self.expect_available(*track, user, code)?;
                 self.song(track, title)
             }
+            Command::Back { .. } if self.is_previous_hidden(user.id(), room, times) => {
+                return Err(Rejection::NoHistory);
+            }
             _ => None,
         };
         let command = self.with_name(code, command)?;
@@ -168,6 +171,7 @@ impl Shard {
             return Ok(events);
         }
         let (room, mut judged) = (&self.rooms[code], judged?);
+        judged.iter().try_for_each(|kind| self.expect_confirmed(room, kind))?;
         if let Some(EventKind::Enqueued { before: before @ None, .. }) = &mut judged {
             *before = self.first_background_entry(room, times.effective_in(room));
         }

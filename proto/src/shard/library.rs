@@ -1,6 +1,7 @@
 //! Where the library meets tracks, people and rooms.
 
 mod access;
+mod albums;
 mod availability;
 mod copies;
 mod episodes;
@@ -30,6 +31,9 @@ impl Shard {
     }
 
     pub(super) fn change_library(&mut self, change: &log::LibraryChange, times: Times) -> Applied {
+        if let Some(Kind::SetDeferred(set)) = &change.kind {
+            return Applied::only(self.set_deferred(set, times).unwrap_or(Outcome::Nothing));
+        }
         if let Some(Kind::SetLyrics(set)) = &change.kind {
             return self.set_lyrics(set).unwrap_or_else(|_| Applied::only(Outcome::Nothing));
         }
@@ -40,10 +44,12 @@ impl Shard {
                 .ok_or(Malformed::Missing("the change"))?
             {
                 Kind::SetSource(set) => shard.set_source(set),
+                Kind::Folder(change) => shard.change_folder(change, sender, times, applied),
                 Kind::IndexFiles(batch) => shard.index_files(batch),
                 Kind::Configure(configure) => shard.configure_library(configure, sender),
                 Kind::SetRegions(set) => shard.set_regions(set, sender, times, applied),
-                Kind::SetLyrics(_) => unreachable!("it is applied above"),
+                Kind::RegroupItems(batch) => shard.regroup_items(batch),
+                Kind::SetLyrics(_) | Kind::SetDeferred(_) => unreachable!("it is applied above"),
                 Kind::SetCopy(copy) => shard.set_copy(copy, times),
                 Kind::EvictCopies(evict) => Ok(shard.evict_copies(evict, times, applied)),
                 Kind::KeepUpload(keep) => shard.keep_upload(keep, sender),
@@ -64,6 +70,7 @@ impl Shard {
                 Kind::ChangeRoom(change) => {
                     shard.change_room_and_radio(change, sender, times, applied)
                 }
+                Kind::OpenSources(open) => shard.open_sources(open, sender, times, applied),
                 Kind::PickSong(pick) => shard.pick_song(pick, sender, times, applied),
                 Kind::StoreMixes(store) => shard.store_mixes(store, sender),
                 Kind::SetFeatures(set) => shard.set_features(set),
@@ -129,9 +136,8 @@ impl Shard {
         if has_ids && self.library.item_count() + items <= ITEMS_MAX {
             return Ok(());
         }
-        let message = format!(
-            "the library is at its limit of {ITEMS_MAX} songs; forget a source, or index a smaller folder"
-        );
+        let message =
+            format!("the library is at its limit of {ITEMS_MAX} songs; index a smaller folder");
         Err(Rejection::other(ErrorCode::Limit, message))
     }
 

@@ -48,14 +48,17 @@ impl Shard {
                 .map(|(&place, &node)| log::Replacement { place, node })
                 .collect(),
             next_node: self.next_node,
+            machines: self.machines.values().cloned().collect(),
             unused: self
                 .uses
                 .unused()
                 .map(|(id, since)| log::UnusedTrack { track: id.to_wire(), since: since.0 })
                 .collect(),
+            deferred: self.deferred.iter().map(|id| id.to_wire()).collect(),
             lost: self.lost().map(|id| id.to_wire()).collect(),
             people: (self.level >= FeatureLevel::PEOPLE).then(|| self.people.to_wire()),
             library: (self.level >= FeatureLevel::LIBRARY).then(|| self.write_library()),
+            parties: self.parties.to_wire(),
             answers: self.answers.to_wire(),
             playlists: (self.level >= FeatureLevel::LIBRARY).then(|| self.playlists.to_wire()),
             speakers: (self.level >= FeatureLevel::LIBRARY).then(|| self.speakers.to_wire()),
@@ -116,6 +119,15 @@ impl Shard {
             shard.plays = Plays::from_wire(snapshot.plays.as_ref().unwrap_or(&Default::default()))?;
             snapshot.library.iter().try_for_each(|library| shard.read_library(library))?;
             snapshot.playlists.iter().try_for_each(|lists| shard.read_playlists(lists))?;
+        }
+        if shard.level >= FeatureLevel::HOUSEHOLD {
+            snapshot.machines.iter().try_for_each(|it| shard.set_machine(it).map(drop))?;
+        }
+        for track in &snapshot.deferred {
+            shard.deferred.insert(TrackId::from_wire(track)?);
+        }
+        if shard.has_parties() {
+            shard.parties = super::parties::Parties::from_wire(&snapshot.parties)?;
         }
         for lost in &snapshot.lost {
             shard.lost.insert(TrackId::from_wire(lost)?);

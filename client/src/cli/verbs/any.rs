@@ -13,6 +13,7 @@ use super::listening::ListeningVerb;
 use super::playlists::CollectionVerb;
 use super::podcasts::PodcastArgs;
 use super::radio::RadioVerb;
+use super::remove_machine::RemoveMachine;
 use super::rows::OrderVerb;
 use super::{Verb, aliases};
 
@@ -23,7 +24,7 @@ pub(crate) enum AnyVerb {
     Core(Verb),
     /// Host a party: play a music folder, and show a QR code for guests
     #[command(
-        after_help = "Examples:\n  jam host ~/Music\n  jam host --join TOKEN     on a second or third machine\n\nCtrl-C stops the party, and the same command resumes it."
+        after_help = "Examples:\n  jam host ~/Music\n  jam host --join TOKEN     on a second or third machine\n  jam host --recover        when the other machines are gone\n  jam host --restore FILE ~/Music\n\nCtrl-C stops the party, and the same command resumes it."
     )]
     Host(HostArgs),
     /// Create, list or revoke passwords for Subsonic apps
@@ -34,6 +35,8 @@ pub(crate) enum AnyVerb {
     },
     #[command(skip)]
     Machines(MachinesVerb),
+    #[command(skip)]
+    RemoveMachine(RemoveMachine),
     #[command(skip)]
     AddItems(AddItems),
     #[command(flatten)]
@@ -94,7 +97,7 @@ impl AnyVerb {
         let jam = Self::augment_subcommands(jam).about(about).long_about(None);
         jam.mut_subcommands(|command| match command.get_name() {
             "add" => AddItems::extend(command),
-            "cluster" => MachinesVerb::augment_subcommands(command),
+            "cluster" => RemoveMachine::extend(MachinesVerb::augment_subcommands(command)),
             _ => OrderVerb::extend(command),
         })
         .mut_subcommands(aliases::extend)
@@ -108,7 +111,11 @@ impl AnyVerb {
         {
             return Ok(verb);
         }
+        if let Some(removal) = RemoveMachine::read(matches) {
+            return Ok(Self::RemoveMachine(removal));
+        }
         match matches.subcommand() {
+            Some(("host", host)) => HostArgs::read(host).map(Self::Host),
             Some(("add", add)) if AddItems::is_meant(add) => {
                 AddItems::read(add).map(Self::AddItems)
             }
@@ -128,7 +135,7 @@ impl AnyVerb {
     pub fn changes_something(&self) -> bool {
         match self {
             Self::Host(_) => false,
-            Self::Machines(_) => true,
+            Self::Machines(_) | Self::RemoveMachine(_) => true,
             Self::AppPassword { verb } => !matches!(verb, None | Some(AppPasswordVerb::List)),
             Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),

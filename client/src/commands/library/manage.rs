@@ -14,7 +14,7 @@ use super::status;
 use crate::cli::{Options, SourceArgs};
 use crate::commands::catalog::{Catalog, is_id};
 use crate::commands::once;
-use crate::commands::people::prompt::confirm;
+use crate::commands::prompt::confirm;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::print::output::{Capture, Output};

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 
 use super::calls::{ask, change, is_id, only, person_json, person_text, short, show_all};
 use super::invites;
-use super::prompt::{Passwords, confirm};
 use crate::cli::{DeviceArgs, Options};
+use crate::commands::prompt::{Passwords, confirm};
 use crate::error::Failure;
 use crate::net::login::Login;
 use crate::print::dates::zoned;

@@ -204,9 +204,9 @@ pub fn need(path: &str) -> Need {
         Some(("Lyrics", "Get") | ("Listeners", "Watch")) => Need::Read,
         Some(("Podcasts", "List") | ("Order", "Show")) => Need::Read,
         Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
-        Some(("Radio", "Similar")) => Need::Read,
-        Some(("Cluster", "Inspect")) => Need::Monitor,
-        Some(("Cluster" | "ClusterSettings" | "Machines", _)) => Need::Operate,
+        Some(("Radio", "Similar") | ("Ratings", "List")) => Need::Read,
+        Some(("Cluster", "Inspect") | ("Failover", "Show")) => Need::Monitor,
+        Some(("Cluster" | "ClusterSettings" | "Failover" | "Machines", _)) => Need::Operate,
         _ => Need::Write,
     }
 }

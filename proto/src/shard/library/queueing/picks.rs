@@ -48,7 +48,7 @@ impl Shard {
         if let Some(log::StartStation { seed, title, now }) = pick.start.clone() {
             events.extend(self.end_background(code, by, times));
             events.extend(self.end_list(Act { code, by, times }));
-            events.extend(self.withdraw_picks(code, times));
+            events.extend(self.withdraw_picks(code, Some(entry), times));
             let room = &self.rooms[code];
             let current = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
             let play = if now { Command::Jump { entry } } else { Command::Play { entry: current } };
@@ -138,7 +138,7 @@ impl Shard {
         };
         let at = times.effective_in(room);
         if !radio.is_active(room, at) {
-            return self.withdraw_picks(code, times);
+            return self.withdraw_picks(code, None, times);
         }
         // An order has its picks last.
         if self.stored_order(code).is_some() {
@@ -157,19 +157,26 @@ impl Shard {
         if self.station(code).is_none() {
             return Vec::new();
         }
-        let events = self.withdraw_picks(code, times);
+        let events = self.withdraw_picks(code, None, times);
         let radio = self.library.radio.room_mut(code);
         // The new count refuses a pick that is on its way.
         (radio.station, radio.picks) = (None, radio.picks + 1);
         events
     }
 
-    fn withdraw_picks(&mut self, code: &RoomCode, times: Times) -> Vec<Event> {
+    fn withdraw_picks(
+        &mut self,
+        code: &RoomCode,
+        kept: Option<EntryId>,
+        times: Times,
+    ) -> Vec<Event> {
         let both = self.library.radio.room(code).zip(self.room(code));
         let waiting = both.map(|(radio, room)| radio.waiting(room, times.effective_in(room)));
         let removals = waiting.into_iter().flatten().map(|(_, entry)| EventKind::Removed { entry });
         let by = self.picker(code);
-        removals.map(|kind| self.append(code, kind, &by, times)).collect()
+        let mut events: Vec<_> = removals.map(|kind| self.append(code, kind, &by, times)).collect();
+        events.extend(self.drop_picks(code, kept, times));
+        events
     }
 
     /// Learns from a person's command, just before its event is appended.

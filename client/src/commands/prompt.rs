@@ -59,7 +59,7 @@ impl Passwords {
 }
 
 /// Asks a person at a terminal before what can't be undone.
-pub(in crate::commands) fn confirm(question: &str, is_sure: bool) -> Result<(), Failure> {
+pub(super) fn confirm(question: &str, is_sure: bool) -> Result<(), Failure> {
     if is_sure || !stdin().is_terminal() {
         return Ok(());
     }
