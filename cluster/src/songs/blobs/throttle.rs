@@ -127,6 +127,8 @@ struct Slices {
     offset: u64,
     /// Whether a room was playing when the transfer began.
     has_music: bool,
+    /// The cluster's members were set up by hand. Slices would keep a replaced node on a jittery route from ever voting.
+    is_between_servers: bool,
 }
 
 impl Blobs {
@@ -153,6 +155,7 @@ impl Blobs {
             id,
             offset,
             has_music,
+            is_between_servers: self.cluster.state().is_some_and(|state| !state.grows_by_tokens()),
         };
         let first = slices.take().await?;
         let rest = stream::try_unfold(slices, |mut slices| async move {
@@ -166,7 +169,9 @@ impl Blobs {
 impl Slices {
     async fn take(&mut self) -> Result<Bytes, SongError> {
         let lanes = self.lanes.clone();
-        let Some((mut link, urgency)) = lanes.turn(self.running.clone(), self.id).await else {
+        let turn = lanes.turn(self.running.clone(), self.id).await;
+        let turn = turn.filter(|it| it.1 == Urgency::Later || !self.is_between_servers);
+        let Some((mut link, urgency)) = turn else {
             return Ok(self.read(SLICE_BYTES_MAX).await.map_err(SongError::Relayed)?.0);
         };
         let asked = Instant::now();
