@@ -24,6 +24,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.ClusterSettings",
     "jam.v1.Catalog",
     "jam.v1.DataExport",
+    "jam.v1.Failover",
     "jam.v1.Library",
     "jam.v1.Listeners",
     "jam.v1.Lyrics",
@@ -35,6 +36,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.Podcasts",
     "jam.v1.Regions",
     "jam.v1.Radio",
+    "jam.v1.Ratings",
     "jam.v1.Sources",
     "jam.v1.Speakers",
     "jam.peer.v1.AppKeys",
@@ -44,6 +46,8 @@ const SERVICES: &[&str] = &[
     "jam.peer.v1.SongsHome",
     "jam.peer.v1.Clocks",
     "jam.peer.v1.Forward",
+    "jam.peer.v1.Inventory",
+    "jam.peer.v1.Votes",
 ];
 const PAGES: [&str; 7] = ["livez", "readyz", "metrics", "audio", "j", "web", "rest"];
 
