@@ -57,7 +57,8 @@ impl Clocks {
         // Days, and for one in eight a time of day that nobody ever set.
         let up_at_boot_ns = draws.within(SECOND_NS..=30 * 86_400 * SECOND_NS);
         let wall_off_ns = if draws.one_in(8) {
-            draws.within(-365 * 86_400 * SECOND_NS..=365 * 86_400 * SECOND_NS)
+            // A node refuses the guests of another whose date is 90 days behind its own.
+            draws.within(-40 * 86_400 * SECOND_NS..=40 * 86_400 * SECOND_NS)
         } else {
             draws.within(-SECOND_NS / 20..=SECOND_NS / 20)
         };
