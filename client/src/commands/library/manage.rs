@@ -85,6 +85,12 @@ pub(super) async fn source(
         }
         let done = if args.forget { "forgot" } else { "changed" };
         output.show(|| result, || format!("{done} the source {name}"));
+        if args.unrestrict
+            && let Ok(status) = status::read(options, &mut cluster).await
+            && status.sources.iter().any(|it| it.name == args.name && !it.moved.is_empty())
+        {
+            output.remark("songs that came from a restricted source stay restricted; --unrestrict-moved opens them too");
+        }
         return Ok(());
     }
     let sources = status::read(options, &mut cluster).await?.sources;

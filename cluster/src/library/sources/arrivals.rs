@@ -27,6 +27,8 @@ pub(super) struct Arrivals {
     suspects_all: bool,
     /// The names of the restricted sources that have candidates.
     restricted_names: BTreeSet<String>,
+    /// By fingerprint, the restrictions that songs of other sources have kept from a move.
+    kept: BTreeMap<u64, BTreeSet<SourceId>>,
 }
 
 impl Arrivals {
@@ -64,6 +66,9 @@ impl Arrivals {
                 found.suspects_all |= !item.restricted_by().is_empty();
                 continue;
             }
+            for id in item.restricted_by().iter().filter(|id| **id != to) {
+                found.kept.entry(item.details().fingerprint()).or_default().insert(*id);
+            }
             let (is_absent, is_limited) = (absent.contains(&from), library.is_limited(item));
             if !(is_absent || nearby.contains(&from) && (is_limited || !source.is_online)) {
                 continue;
@@ -83,10 +88,17 @@ impl Arrivals {
 
     /// Whether a new song must wait until it is known which songs have moved into its folder.
     pub fn may_be_restricted(&self, song: &ItemDetails) -> bool {
-        folders_of(song).any(|folder| {
-            let name = folder.file_name().unwrap_or_default().to_string_lossy();
-            self.suspects_all || self.restricted_names.contains(&*name)
-        })
+        self.restricting(song).next().is_some()
+            || folders_of(song).any(|folder| {
+                let name = folder.file_name().unwrap_or_default().to_string_lossy();
+                self.suspects_all || self.restricted_names.contains(&*name)
+            })
+    }
+
+    /// The restrictions that a new song shares with moved songs of the same sound. Its file may be the original, whose item followed
+    /// a copy while this folder was dropped.
+    pub fn restricting(&self, song: &ItemDetails) -> impl Iterator<Item = SourceId> {
+        self.kept.get(&song.fingerprint()).into_iter().flatten().copied()
     }
 
     /// Leaves out the candidates for `files` whose own file is still in its folder: those were copied, not moved.

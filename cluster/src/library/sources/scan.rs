@@ -303,7 +303,9 @@ impl<'a> Scan<'a> {
         let subfolders = self.changes.compute(move || Subfolders::of(&library, source)).await?;
         for songs in files {
             let Some((_, first)) = songs.first() else { continue };
-            self.batch.restrict_by(subfolders.restricting(first)).await?;
+            let mut earlier: BTreeSet<_> = self.arrivals.restricting(first).collect();
+            earlier.extend(subfolders.restricting(first).iter().copied());
+            self.batch.restrict_by(&Vec::from_iter(earlier)).await?;
             self.index(songs).await?;
         }
         self.batch.restrict_by(&[]).await

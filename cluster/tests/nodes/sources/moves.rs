@@ -87,6 +87,28 @@ async fn ids_and_restrictions_survive_a_rename_a_split_and_a_merge() {
 }
 
 #[tokio::test]
+async fn a_folder_that_returns_after_its_songs_followed_a_copy_is_still_restricted() {
+    let ann = Home::new("ann");
+    put(&ann, "Open/tide", 1);
+    put(&ann, "Vault/memo", 2);
+    put(&ann, "Private/diary", 3);
+    let running = host(&ann, &["Open", "Vault", "Private"]).await;
+    done(&ann, &["library", "source", "Private", "--restrict", "ann"]);
+    drop(running);
+    rename(&ann, "Private/diary.wav", "Vault/diary.wav");
+    drop(host(&ann, &["Open", "Vault"]).await);
+    put(&ann, "Open/diary", 3);
+    drop(host(&ann, &["Open"]).await);
+
+    let _running = host(&ann, &["Open", "Vault"]).await;
+    for name in ["Open", "Vault"] {
+        let source = done(&ann, &["library", "source", name]);
+        let kept = serde_json::json!([{"source": "Private", "songs": 1}]);
+        assert_eq!(source["moved"], kept, "{source}");
+    }
+}
+
+#[tokio::test]
 async fn a_dropped_folder_leaves_the_party_and_a_forgotten_one_returns_to_its_playlists() {
     let ann = Home::new("ann");
     put(&ann, "own/Songs/diary", 1);
