@@ -86,6 +86,17 @@ pub(super) fn songs_of(backup: &Path) -> PathBuf {
     backup.with_extension("uploads")
 }
 
+/// A likely backup to restore from a folder. The user chooses, because copying may have changed the files' times.
+pub(super) fn suggest(folder: &Path) -> Option<PathBuf> {
+    let entries = fs::read_dir(folder).ok()?.flatten();
+    let files = entries.filter(|it| it.path().extension().is_some_and(|it| it == "jam"));
+    let rank = |file: &fs::DirEntry| {
+        let is_latest = file.file_name().to_string_lossy().starts_with("latest-");
+        (is_latest, file.metadata().and_then(|it| it.modified()).ok(), file.file_name())
+    };
+    files.max_by_key(rank).map(|it| it.path())
+}
+
 /// Such as `2026-12-25`, in UTC.
 pub(super) fn day(unix: i64) -> String {
     let time = UNIX_EPOCH + Duration::from_secs(unix.clamp(0, u32::MAX.into()).unsigned_abs());

@@ -76,7 +76,14 @@ pub(super) async fn start(party: &Party<'_>) {
             let has_no_source = state.music.is_empty() && state.subsonic.is_none();
             if !is_reported && !status.scanning && (scanned > 0 || has_no_source) {
                 is_reported = true;
-                notice(&party.user, "library", &summary(&status, state.subsonic.is_some())).await;
+                let mut text = summary(&status, state.subsonic.is_some());
+                if has_no_source && status.sources.iter().any(|it| !it.online && !it.dropped) {
+                    let flag = if state.is_joined { " --rejoin" } else { "" };
+                    text += &format!(
+                        "\nIf that music is on this machine, quit and run `jam host{flag} DIR`."
+                    );
+                }
+                notice(&party.user, "library", &text).await;
             }
             Ok::<(), Failure>(())
         };
@@ -164,6 +171,9 @@ pub(super) async fn copy_everything(party: &Party<'_>) -> Result<(), Failure> {
             })
             .await?;
         party.folder.update(|state| state.copied_sources.push(source.name.clone()))?;
+        if !source.problem.is_empty() {
+            continue;
+        }
         let name = text::clean(&source.name);
         let text =
             format!("Copying {name} to all machines. `jam library status` shows the progress.");

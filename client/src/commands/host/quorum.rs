@@ -10,7 +10,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::folder::Folder;
-use super::{banner, node};
+use super::{banner, node, rejoin};
 use crate::cli::{HostArgs, Options, hosts};
 use crate::commands::people::invites;
 use crate::error::Failure;
@@ -96,6 +96,10 @@ pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> 
                 differs_since = None;
             } else if differs_since.get_or_insert_with(Instant::now).elapsed() >= SETTLE_TIME {
                 report(admin, reported.as_ref(), &now, &recover_command(admin, args, folder)).await;
+                if matches!(now, Condition::NoQuorum(_)) && rejoin::has_joined_successor(folder) {
+                    let text = "This machine has also joined a recovered copy of this party. To return to that one, quit and run `jam host --rejoin`.";
+                    banner::notice(admin, "waiting", text).await;
+                }
                 (reported, differs_since) = (Some(now), None);
             }
         }

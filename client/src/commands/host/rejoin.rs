@@ -44,6 +44,15 @@ pub(super) fn inherit_account(folder: &Folder, args: &HostArgs) -> Result<(), Fa
     Ok(())
 }
 
+/// Whether the host has the same account in a party that this machine joined, which was therefore made from this one.
+pub(super) fn has_joined_successor(folder: &Folder) -> bool {
+    let own = folder.state();
+    let joined = read_state(&folder.path.with_file_name("joined")).ok().flatten();
+    !own.is_joined
+        && !own.person.is_empty()
+        && joined.is_some_and(|it| it.is_joined && it.person == own.person)
+}
+
 /// A new node id, or a token for another room, is a new invitation. Nothing else lets a machine into a room that it has left.
 pub(super) fn note_membership(folder: &Folder, token: Option<&str>) -> Result<(), Failure> {
     let Some(node) = enrollment(&folder.node()).and_then(|it| it.id) else { return Ok(()) };

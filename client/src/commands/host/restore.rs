@@ -5,6 +5,7 @@ use std::io::BufReader;
 use std::path::Path;
 
 use jam_backup::SEED;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::people::{Actor, Kind, Person, Purpose};
 use jam_proto::room::Room;
 use jam_proto::rules::Role;
@@ -24,6 +25,13 @@ pub(super) async fn run(
     from: &BackupPlace,
     path: &Path,
 ) -> Result<Folder, Failure> {
+    if let BackupPlace::Path(given) = from
+        && !given.join("state.jam").exists()
+        && let Some(file) = backups::suggest(given)
+    {
+        let why = format!("name one backup in that folder, such as {}", text::path(&file));
+        return Err(Failure::refused(ErrorCode::Local, why));
+    }
     let folder = swap::open(path).await?;
     let staged = stage(typed, args, from, &folder).await;
     // What is left now is discarded by the next start.

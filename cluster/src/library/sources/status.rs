@@ -160,6 +160,9 @@ fn describe(state: &Shard, source: &Source, operates: bool, reports: &Reports) -
     let node = source.node;
     let report = match reports.get(&node) {
         Some(Ok(all)) => all.iter().find(|it| it.name == source.name && !source.is_dropped).cloned().ok_or_else(|| {
+            if source.is_restored && !source.is_dropped {
+                return "no machine has named its folder or server since the restore or recovery, so only copied songs play".to_owned();
+            }
             format!("node {node} runs without its --music flag or --subsonic URL; its songs keep their places in playlists, and return with the folder under any name")
         }),
         Some(Err(error)) => Err(error.to_string()),

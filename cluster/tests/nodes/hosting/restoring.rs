@@ -21,6 +21,7 @@ async fn an_automatic_backup_brings_the_party_to_a_new_computer() {
     host.end(Signal::TERM);
     let (_, cluster) = text(&daily["file"]).rsplit_once('-').expect("a name");
     let latest = ann.path(&format!("data/backups/latest-{cluster}")).display().to_string();
+    assert!(ann.refusal(&["--restore=data/backups"]).contains(&format!("latest-{cluster}")));
 
     for target in [None, Some("data"), Some("data/node")] {
         let new = Home::new("another-name");
