@@ -40,6 +40,8 @@ const UNSETTLED_ROUND_EVERY: Duration = Duration::from_millis(2500);
 const UNSETTLED_FOR: Duration = Duration::from_secs(15);
 /// The first round after Raft has started: two processes that started together meet here.
 const FIRST_ROUND_AFTER: Duration = Duration::from_secs(1);
+/// A superseded node asks early after this much silence from the leader, before `jam host` reports a lost quorum.
+const CUT_OFF_AFTER: Duration = Duration::from_secs(1);
 /// A process that is told that it stays over another one asks again at once, which tells the peer that it has read that.
 const ASK_AGAIN_MAX: usize = 4;
 
@@ -176,7 +178,8 @@ impl Asker {
         let mut pause = FIRST_ROUND_AFTER;
         loop {
             // So that nodes that started together do not ask together.
-            sleep(pause.mul_f64(rand::random_range(0.7..1.0))).await;
+            let jittered = pause.mul_f64(rand::random_range(0.7..1.0));
+            _ = timeout(jittered, self.until_cut_off(&raft)).await;
             let Some(addresses) = self.addresses_known_to(&raft) else { return };
             let concluded = self.round(addresses, TIMEOUT).await;
             let Some(handle) = raft.upgrade() else { return };
@@ -187,6 +190,20 @@ impl Asker {
             let unsettled = self.unique.lock().unsettled;
             let early = self.unique.began.elapsed() < UNSETTLED_FOR;
             pause = if unsettled && early { UNSETTLED_ROUND_EVERY } else { ROUND_EVERY };
+        }
+    }
+
+    /// Returns when the log has superseded this node and the leader has stopped calling. Until the peers confirm the removal, it
+    /// looks like a lost quorum.
+    async fn until_cut_off(&self, raft: &Weak<Handle<impl TypeConfig>>) {
+        let node = self.own.node.unwrap_or(self.own.place);
+        loop {
+            sleep(CUT_OFF_AFTER / 2).await;
+            let Some(handle) = raft.upgrade() else { return };
+            let silence = handle.heard.silent_for(Instant::now()).duration();
+            if silence >= CUT_OFF_AFTER && handle.state.read().shard.is_superseded(node) {
+                return;
+            }
         }
     }
 
