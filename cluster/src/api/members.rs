@@ -215,6 +215,12 @@ fn judge_staying(
         if report.applied < committed {
             return Err(ApiError::Unavailable(format!("node {other} is behind; try again")));
         }
+        if report.songs_missing > 0 && reports.iter().any(|it| it.songs_missing == 0) {
+            return Err(ApiError::TooFewCopies(format!(
+                "node {other} lacks songs that it needs as a voter, and is copying them; nothing was changed. Try again shortly, or \
+                 go on with fewer copies with --force"
+            )));
+        }
         if report.songs_missing > 0 {
             let named: Vec<String> =
                 titles(&report.tracks_missing).into_iter().take(TITLES_MAX).collect();
