@@ -79,7 +79,7 @@ async fn albums_of(songs: &[(&str, &str)]) -> Vec<String> {
 async fn discs_join_whatever_their_folders_are_called() {
     let albums = albums_of(&[
         ("Ann/Sun/01 a", "TALB=Sky|TPE1=Ann|TPOS=1"),
-        ("Ann/Moon/01 b", "TALB=Sky|TPE1=Ann|TPOS=2"),
+        ("Ann/Moon/01 b", "TALB=Sky|TPE1=The Ann|TPOS=2"),
         ("Ann/Sea/Ebb/01 c", "TALB=Sea|TPE1=Ann"),
         ("Ann/Sea/Ebb/02 d", "TALB=Sea|TPE1=Ann|TPE2=Ann"),
         ("Ann/Sea/Flood/01 e", "TALB=Sea|TPE1=Ann"),

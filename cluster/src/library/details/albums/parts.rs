@@ -7,7 +7,7 @@ use jam_files::names::natural_order;
 use jam_proto::library::Library;
 use jam_proto::wire::log::v1::Location;
 
-use super::song::Song;
+use super::song::{Song, artist_key};
 use crate::library::details::{path_of, paths};
 
 /// With more artists than this who have one song each, repeated numbers are those of a careless compilation.
@@ -45,7 +45,7 @@ pub(super) fn of<'a>(library: &Library, songs: Vec<Song<'a>>) -> Vec<Part<'a>> {
             ),
             None => first.own.location.unwrap_or_default(),
         };
-        let owner = first.tags.album_artists.first().map(|artist| artist.key);
+        let owner = first.tags.album_artists.first().map(artist_key);
         let is_mixed = owner.is_none()
             && first.tags.release_mbid.is_empty()
             && has_several_owners(&songs, location);

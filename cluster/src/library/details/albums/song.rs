@@ -2,7 +2,7 @@
 
 use jam_proto::library::Item;
 use jam_proto::shard::Shard;
-use jam_proto::wire::log::v1::{Grouping, ItemDetails};
+use jam_proto::wire::log::v1::{Credit, Grouping, ItemDetails};
 use jam_search::fold;
 
 use crate::library::details::hash;
@@ -30,6 +30,17 @@ pub(super) struct Song<'a> {
 
 pub(super) fn is_present(item: &Item) -> bool {
     !item.is_missing && !item.is_hidden
+}
+
+/// The key of an artist's name without "The", on which the rips of one album often disagree.
+pub(super) fn artist_key(artist: &Credit) -> u64 {
+    let is_article = |word: &str| word.eq_ignore_ascii_case("the");
+    match (artist.name.split_once(' '), artist.name.rsplit_once(", ")) {
+        (Some((word, name)), _) | (_, Some((name, word))) if is_article(word) => {
+            hash(&[b"artist", fold(name).as_bytes()])
+        }
+        _ => artist.key,
+    }
 }
 
 impl<'a> Song<'a> {
@@ -60,7 +71,7 @@ impl<'a> Song<'a> {
 
     /// The key of its first artist; 0: it has none.
     pub fn lead(&self) -> u64 {
-        self.tags.artists.first().map_or(0, |artist| artist.key)
+        self.tags.artists.first().map_or(0, artist_key)
     }
 
     /// Whether a song at the same position is the same recording. A wrong yes hides a song, so title, artist and length must agree.
