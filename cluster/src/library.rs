@@ -4,6 +4,7 @@ pub(crate) mod budget;
 pub(crate) mod catalog;
 pub(crate) mod changes;
 pub(crate) mod details;
+pub(crate) mod encodings;
 pub(crate) mod members;
 pub(crate) mod order;
 pub(crate) mod playlists;

@@ -9,6 +9,8 @@ use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::Credit;
 use jam_proto::wire::v1::{Link, Row, Track};
 
+use super::encodings;
+
 /// A playlist shows the first cover among so many of its songs.
 const COVER_CANDIDATES: usize = 8;
 
@@ -31,7 +33,11 @@ pub(crate) fn song(state: &Shard, item: &Item) -> Row {
         genres: links(GroupKind::Genre, details.genres),
         compilation: details.compilation,
         length_ms: details.length_ms.into(),
-        cover: if details.has_cover { item.id.to_string() } else { String::new() },
+        cover: if details.has_cover {
+            item.id.to_string()
+        } else {
+            encodings::sibling_cover(state, item)
+        },
         state: state.state_of(item).as_str().to_owned(),
         track: state.copy_of(item).map(|track| track.to_string()).unwrap_or_default(),
         source: source.map(|source| source.name.clone()).unwrap_or_default(),

@@ -2,7 +2,6 @@
 
 use jam_proto::event::Entry;
 use jam_proto::library::{GroupKind, Item, ItemId, Selection};
-use jam_proto::playlists::Subject;
 use jam_proto::wire::log::v1::{ItemDetails, ReplayGain};
 use jam_proto::wire::v1::{Link, Loudness};
 use jam_subsonic::Element;
@@ -12,7 +11,7 @@ use super::index::tags::{
     Album, Credited, NO_ALBUM, NO_ARTIST, album_id, album_key, artist_id, artist_key,
 };
 use super::view::View;
-use crate::library::rows;
+use crate::library::{encodings, rows};
 
 /// The loudness that ReplayGain 2.0 levels songs to.
 const REFERENCE_CENTI_LUFS: i32 = -1800;
@@ -44,6 +43,10 @@ pub(super) fn song(view: &View, item: &Item) -> Element {
     let or =
         |name: String, fallback: &str| if name.is_empty() { fallback.to_owned() } else { name };
     let song = Element::new().text("id", &id).flag("isDir", false).text("title", &details.title);
+    let cover = if details.has_cover { id } else { encodings::sibling_cover(&view.state, item) };
+    let rated = encodings::rated(&view.state, &view.viewer, view.ratings(), item.id);
+    let liked_unix = encodings::all(&view.state, item.id)
+        .find_map(|id| view.state.playlists().liked_unix(&view.user, id));
     with_file(song, view, item, &details)
         .text("albumId", album_id(album_key(&details)).to_string())
         .text("artistId", artist_id(artist_key(&details)).to_string())
@@ -56,11 +59,11 @@ pub(super) fn song(view: &View, item: &Item) -> Element {
         .number_if_any("discNumber", details.disc)
         .number_if_any("year", year(&details.date))
         .text_if_any("genre", details.genres.first().map_or("", |it| it.name.as_str()))
-        .text_if_any("coverArt", if details.has_cover { id } else { String::new() })
+        .text_if_any("coverArt", cover)
         .number("duration", seconds(details.length_ms.into()))
         .time("created", Some(item.added_unix))
-        .number_if_any("userRating", view.ratings().rating(Subject::Song(item.id)))
-        .time("starred", view.state.playlists().liked_unix(&view.user, item.id))
+        .number_if_any("userRating", view.ratings().rating(rated))
+        .time("starred", liked_unix)
         .number_if_any("playCount", played.count)
         .time("played", played.last_unix)
         .text("type", if details.spoken.is_some() { "audiobook" } else { "music" })

@@ -17,6 +17,7 @@ use super::index::folders::{self, Folders};
 use super::index::tags::{Album, Credited, Tags, artist_id, named};
 use super::index::{Index, Indexes};
 use crate::library::catalog::is_listed;
+use crate::library::encodings;
 use crate::people::Requester;
 
 pub(super) struct View {
@@ -218,6 +219,7 @@ impl View {
             }
             all
         });
+        let songs: Vec<_> = songs.iter().flat_map(|id| encodings::all(&self.state, *id)).collect();
         let imported = songs.iter().filter_map(|id| self.ratings().imported(Subject::Song(*id)));
         let imported = imported.map(|it| Played {
             count: it.plays.into(),

@@ -54,6 +54,13 @@ fn each_person_gets_each_song_once_in_the_best_encoding_that_they_may_play() -> 
         assert_eq!(site.jam(user, &format!("add {source} --item {album}"))?[0]["following"], 1);
     }
     assert_eq!(site.titles("olga", &format!("add Private --item {lossy}"))?, ["Anchor"]);
+
+    let lossless = site.text("olga", "search anchor", "id")?;
+    for (verb, id, likes) in [("like", &lossy, 1), ("like", &lossless, 1), ("unlike", &lossless, 0)]
+    {
+        site.jam("olga", &format!("{verb} {id}"))?;
+        assert_eq!(site.jam("olga", "likes")?.len(), likes, "{verb} {id}");
+    }
     Ok(())
 }
 

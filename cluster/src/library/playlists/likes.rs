@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use jam_proto::library::{PlaylistId, Selection};
+use jam_proto::ids::TrackId;
+use jam_proto::library::{ItemId, PlaylistId, Selection};
 use jam_proto::playlists::{LIKES, Mark, Marked};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1 as log;
@@ -29,11 +30,13 @@ impl Change for wire::LikeRequest {
         };
         let (song_ids, others): (Vec<_>, Vec<_>) = self.ids.into_iter().partition(is_song);
         let own = if others.is_empty() { Marks::new() } else { marks(reader) };
-        let mut set = log::SetLikes {
-            songs: Some(songs(reader, &song_ids)?),
-            marks: Vec::new(),
-            undo: self.undo,
-        };
+        let mut named = songs(reader, &song_ids)?;
+        if self.undo {
+            add_liked_encodings(reader, &mut named);
+        } else {
+            prefer_liked_encodings(reader, &mut named);
+        }
+        let mut set = log::SetLikes { songs: Some(named), marks: Vec::new(), undo: self.undo };
         for id in &others {
             let mark = parse_mark(reader, id)?;
             match own.get(&mark) {
@@ -42,6 +45,28 @@ impl Change for wire::LikeRequest {
             }
         }
         Ok((PlaylistId(rand::random()), log::playlist_change::Kind::Like(set)))
+    }
+}
+
+/// A song stays liked for as long as one of its encodings is.
+fn add_liked_encodings(reader: &Reader, named: &mut log::SongList) {
+    let tracks = named.tracks.iter().filter_map(|track| TrackId::from_wire(track).ok());
+    let copied = tracks.flat_map(|track| reader.state.library().items_of(track)).map(|it| it.id);
+    let ids = named.items.iter().copied().map(ItemId).chain(copied);
+    let others: Vec<_> =
+        ids.flat_map(|id| reader.liked_encodings(id).filter(move |it| *it != id)).collect();
+    named.items.extend(others.into_iter().map(|id| id.0));
+}
+
+/// Keeps a song from being listed twice, unless the liked file can't be played.
+fn prefer_liked_encodings(reader: &Reader, named: &mut log::SongList) {
+    let is_playable = |id: &ItemId| {
+        reader.usable(*id).is_some_and(|item| reader.state.state_of(item).is_playable())
+    };
+    for id in named.items.iter_mut().filter(|id| reader.usable(ItemId(**id)).is_some()) {
+        if let Some(liked) = reader.liked_encodings(ItemId(*id)).find(is_playable) {
+            *id = liked.0;
+        }
     }
 }
 

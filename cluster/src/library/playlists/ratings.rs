@@ -13,6 +13,7 @@ use super::edits::{Change, ForLog};
 use super::likes;
 use super::reader::{Reader, expect_one_page, not_an_id, page_size};
 use crate::error::api_error::ApiError;
+use crate::library::encodings;
 
 impl Change for wire::RateRequest {
     fn sender(&self) -> (&str, &str) {
@@ -21,7 +22,8 @@ impl Change for wire::RateRequest {
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
         expect_level(reader, "rate")?;
-        let id = subject(reader, &self.id)?.to_string();
+        let ratings = reader.state.ratings_of(&reader.user);
+        let id = rated(reader, &ratings, &self.id)?.to_string();
         Ok((PlaylistId(0), Kind::Rate(SetRating { id, rating: self.rating })))
     }
 }
@@ -47,7 +49,7 @@ pub(super) fn list(
     let all: Vec<Subject> = if asked.ids.is_empty() {
         ratings.subjects().into_iter().collect()
     } else {
-        let named = asked.ids.iter().filter_map(|id| subject(reader, id).ok());
+        let named = asked.ids.iter().filter_map(|id| rated(reader, &ratings, id).ok());
         named.filter(|it| ratings.rating(*it) != 0 || ratings.imported(*it).is_some()).collect()
     };
     let page = all.iter().skip(asked.offset as usize).take(page_size(asked.limit));
@@ -71,6 +73,14 @@ fn row(reader: &Reader, ratings: &Ratings, subject: Subject) -> wire::RatedRow {
         played_unix: it.played_unix.into(),
     });
     wire::RatedRow { row, rating: ratings.rating(subject), imported }
+}
+
+/// What holds the rating of `id`.
+fn rated(reader: &Reader, ratings: &Ratings, id: &str) -> Result<Subject, ApiError> {
+    Ok(match subject(reader, id)? {
+        Subject::Song(id) => encodings::rated(&reader.state, &reader.viewer, ratings, id),
+        other => other,
+    })
 }
 
 fn subject(reader: &Reader, id: &str) -> Result<Subject, ApiError> {

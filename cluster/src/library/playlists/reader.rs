@@ -10,7 +10,7 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::v1::{self as wire, Link, Row};
 
 use crate::error::api_error::ApiError;
-use crate::library::rows;
+use crate::library::{encodings, rows};
 use crate::people::{Requester, names};
 
 const PAGE_DEFAULT: usize = 50;
@@ -152,9 +152,13 @@ impl Reader {
     }
 
     pub(super) fn likes_song(&self, id: ItemId) -> bool {
-        self.state
-            .playlists()
-            .likes(&self.user, self.state.library().item(id).map_or(id, |item| item.id))
+        self.liked_encodings(id).next().is_some()
+    }
+
+    pub(super) fn liked_encodings(&self, id: ItemId) -> impl Iterator<Item = ItemId> {
+        let id = self.state.library().item(id).map_or(id, |item| item.id);
+        encodings::all(&self.state, id)
+            .filter(move |id| self.state.playlists().likes(&self.user, *id))
     }
 
     pub(super) fn is_guest(&self) -> bool {

@@ -27,6 +27,7 @@ use super::root::{Lane, Root, not_responding};
 use super::{Sources, stamp};
 use crate::error::api_error::ApiError;
 use crate::library::changes::operation;
+use crate::library::encodings;
 use crate::songs::blobs::Blobs;
 use crate::task::on_runtime::in_own_task;
 
@@ -37,8 +38,25 @@ const COPIED_TIMEOUT: Duration = Duration::from_secs(2);
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Sources {
-    /// The caller checks access. The source is asked first, since its files may be newer than the copy.
+    /// The caller checks access. A file without lyrics takes those of another encoding.
     pub async fn lyrics_of_item(
+        self: &Arc<Self>,
+        state: &Shard,
+        item: &Item,
+    ) -> Result<SongLyrics, ApiError> {
+        let mut lyrics = self.lyrics_of_file(state, item).await?;
+        for other in encodings::siblings(state, item) {
+            if !lyrics.lines.is_empty() {
+                break;
+            }
+            // The song's own file has answered, so the failure of another is no error.
+            lyrics = self.lyrics_of_file(state, other).await.unwrap_or_default();
+        }
+        Ok(lyrics)
+    }
+
+    /// The source is asked first, since its files may be newer than the copy.
+    async fn lyrics_of_file(
         self: &Arc<Self>,
         state: &Shard,
         item: &Item,

@@ -15,9 +15,11 @@ impl Reader {
         let heard: Vec<_> =
             self.own().filter(|(_, it)| it.counts() && it.is_within(&period)).collect();
         let mut sums = BTreeMap::<ItemId, (u64, u64)>::new();
+        let mut shown = BTreeMap::<u32, ItemId>::new();
         for (_, play) in &heard {
-            // Items that were merged since count as one.
+            // Items that were merged since count as one, and so do the encodings of a song.
             let id = self.state.library().item(play.item).map_or(play.item, |item| item.id);
+            let id = *shown.entry(self.state.library().song_key(id)).or_insert(id);
             let (plays, ms) = sums.entry(id).or_default();
             *plays += u64::from(play.listeners);
             *ms += play.heard_ms;

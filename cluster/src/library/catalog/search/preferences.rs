@@ -86,8 +86,13 @@ impl PlayCounts {
 }
 
 impl Preferences<'_> {
-    /// Higher is better.
+    /// That of its most preferred encoding. Higher is better.
     pub fn of_song(&self, item: ItemId) -> u64 {
+        let best = self.state.library().encodings_of(item).map(|id| self.of_file(id)).max();
+        best.unwrap_or_else(|| self.of_file(item))
+    }
+
+    fn of_file(&self, item: ItemId) -> u64 {
         let of = |counts: &Counts| counts.get(&item).copied().unwrap_or(0);
         let (lists, plays) = (self.state.playlists(), of(self.own));
         let own = plays
