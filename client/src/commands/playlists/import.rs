@@ -56,7 +56,12 @@ impl Service<'_> {
                 self.find(&Which { playlist: LIKES.to_owned() }).await?
             } else {
                 let name = args.name.clone().unwrap_or_else(|| name_for(&title, &args.file));
-                self.create(CreatePlaylistRequest { name, ids, ..Default::default() }).await?
+                self.create_unless_present(CreatePlaylistRequest {
+                    name,
+                    ids,
+                    ..Default::default()
+                })
+                .await?
             };
             let mut object = playlist_json(&list);
             (object["found"], object["not_found"]) = (found.into(), lacking.into());

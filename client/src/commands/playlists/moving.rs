@@ -36,7 +36,10 @@ impl Service<'_> {
         let export = sources::read(source, args, self.output).await?;
         let mut records = self.match_records(&export).await?;
         let listed = export.marked.len();
-        if records.is_empty() && listed > 0 {
+        if listed == 0 {
+            let message = "the source has no stars, ratings or play counts, so nothing was changed; check the file or the account";
+            return Err(Failure::refused(ErrorCode::NoSongs, message));
+        } else if records.is_empty() {
             let message = "none of these is in the library, so nothing was changed; add the music first, and import again";
             return Err(Failure::refused(ErrorCode::NoSongs, message));
         } else if records.len() > RATINGS_MAX {

@@ -55,6 +55,7 @@ async fn rows_are_matched_by_isrc_and_then_by_artist_title_and_length() {
     for file in [table.replace('|', ",").into_bytes(), excel, unicode] {
         assert_eq!(import(&ann, "list.csv", file), rows.map(|row| row.1));
     }
+    assert_eq!(ann.each("title", "playlist list"), ["list"]);
     assert_eq!(ann.last("playlist import list.csv --likes")["songs"], 5);
 }
 
@@ -117,6 +118,8 @@ async fn other_spellings_are_matched_and_other_artists_are_not() {
         ("1.mp3", "Rowing, Part II (Original)", "Elm vs. Oak"),
         ("2.mp3", "Elm - Low Sun", "Elm"),
         ("3.mp3", "Waltz", "Elm & His Band feat. Kit"),
+        ("4.mp3", "Home?", "Elm"),
+        ("5.mp3", "Home", "Elm"),
         ("Elm/Best Of/01 Rain.mp3", "Rain", "Elm"),
     ] {
         write_song(&stage.file(path), &[("TIT2", title), ("TPE1", artist)], 60);
@@ -124,6 +127,8 @@ async fn other_spellings_are_matched_and_other_artists_are_not() {
     ann.all("library scan --wait");
     let rows = [
         ("Rowin' (Pt. 2)|Oak", "1.mp3"),
+        ("Home?|Elm", "4.mp3"),
+        ("Home|Elm", "5.mp3"),
         ("Rowing, Pt. 3|Elm", "?"),
         ("Low Sun|Elm - Topic", "2.mp3"),
         ("Elm - Low Sun [Official HD Video]|ElmVEVO", "2.mp3"),
@@ -190,6 +195,7 @@ async fn an_itunes_library_gives_playlists_likes_ratings_and_plays() {
     for (broken, code) in [
         (xml[..xml.len() / 2].to_owned(), "invalid"),
         (xml.replace("<string>", "<string>X"), "no_songs"),
+        (xml.replace("<true/>", "<false/>").replace(played, "").replace(">80<", ">0<"), "no_songs"),
     ] {
         fs::write(ann.jam.path("broken.xml"), broken).expect("a file");
         assert_eq!(ann.refusal("import broken.xml"), code);

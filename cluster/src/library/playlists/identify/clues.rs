@@ -21,6 +21,8 @@ pub(super) struct Clues {
     /// The file's stem, then its folders from the innermost.
     path: Vec<String>,
     location: String,
+    /// As it is written.
+    title: String,
     artists: Artists,
     readings: Vec<Reading>,
     album: String,
@@ -58,6 +60,8 @@ pub(super) struct Fit {
     length_off_secs: Reverse<u64>,
     has_exact_artist: bool,
     has_exact_title: bool,
+    /// Tells apart the songs of one artist whose titles differ only in punctuation.
+    has_exact_spelling: bool,
 }
 
 impl Fit {
@@ -92,6 +96,7 @@ impl Clues {
             isrc: isrc(&song.isrc),
             path,
             location,
+            title: song.title.clone(),
             artists: Artists::of(&song.artist),
             readings,
             album,
@@ -174,6 +179,7 @@ impl Clues {
                 .iter()
                 .any(|(listed, own)| listed.artists.whole == own.artists.whole),
             has_exact_title: titled.iter().any(|(listed, own)| listed.title == own.title),
+            has_exact_spelling: has_artist && self.title == item.title,
         })
     }
 
