@@ -303,6 +303,10 @@ pub(super) async fn remove(service: &mut Service<'_>, name: &str) -> Result<(), 
     if service.store.keys()?.contains(key) {
         let _lock = service.store.lock(key, service.output).await?;
         service.store.remove(key)?;
+    } else if let Some(show) = index.shows.iter().find(|show| show.id == *id)
+        && let Some(advice) = elsewhere::advice(show, "unsubscribe")
+    {
+        service.output.warn(&advice);
     }
     let ids = Vec::from_iter((!id.starts_with("podcast-")).then(|| id.clone()));
     let removed = service.change(None, ids).await?.removed;

@@ -35,7 +35,12 @@ async fn a_show_that_moves_twice_neither_misses_nor_doubles_an_episode() {
     assert_eq!(ann.each("title", "podcast episodes"), ["Comets", "Moons"]);
 
     let (desk, machine) = (stage.person("ann"), jam_world::system::host_name().expect("a name"));
-    for words in ["podcast refresh", "podcast refresh night", "podcast export"] {
+    for words in [
+        "podcast refresh",
+        "podcast refresh night",
+        "podcast export",
+        "podcast unsubscribe Night Sky",
+    ] {
         let ran = Ran::of(&mut desk.with_words(words, Jam::command));
         assert!(
             ran.stderr.contains(&format!("Night Sky is on the machine '{machine}'")),
