@@ -71,7 +71,6 @@ skip() {
 }
 
 stage_check() { scripts/check --no-clippy; }
-stage_clippy() { check_clippy; }
 stage_format() { check_format; }
 stage_page() { node --test --test-reporter=spec chaos/tests/page/*.test.js; }
 
@@ -79,6 +78,17 @@ stage_build() {
     # Tests run the programs of other packages, which cargo does not build for them.
     cargo build --locked --workspace --bins --tests
     cargo nextest list --locked --workspace --tests --list-type binaries-only --message-format json >"$target/tests.json"
+}
+
+build_has_lints() { [[ ${RUSTC_WORKSPACE_WRAPPER:-} = */compile-and-lint ]]; }
+
+stage_clippy() {
+    build_has_lints || { check_clippy; return; }
+    # Cargo repeats the warnings of what it has already built.
+    cargo build --locked --workspace --bins --tests --examples --color never 2>&1 | tee "$target/lints.txt"
+    grep -q '^warning: .* generated' "$target/lints.txt" || return 0
+    ! is_checked_rust || die "fix the warnings above"
+    not_run "Rust lints as errors" "needs Rust ${checked_rust:?}"
 }
 
 stage_compat() { scripts/compat check; }
@@ -90,9 +100,9 @@ stage_fuzz_targets() {
         python3 -B scripts/test.d/fuzz_targets.py "$target/fuzz-targets"
 }
 
-simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --twice --keep "$target/sim" "${@:2}"; }
+simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --keep "$target/sim" "${@:2}"; }
 stage_sim() { simulate 5..8; }
-stage_seeds() { simulate 9..108 && simulate 1..20 --edges 2; }
+stage_seeds() { simulate 5..108 --twice && simulate 1..20 --twice --edges 2; }
 stage_unit() { tests -E "not ($realtime | $waiting)"; }
 stage_doc() { cargo test --locked --workspace --doc --no-fail-fast; }
 stage_processes() { tests --test-threads $((2 * $(nproc))) -E "($waiting) - ($realtime)"; }

@@ -26,7 +26,8 @@ use path::Network;
 use site::{SECOND, Site};
 
 /// Of each kind of network.
-const SEEDS: u64 = 700;
+const SEEDS: u64 = 120;
+const SEEDS_LONG: u64 = 700;
 /// Faults that are written out.
 const FAULTS_MAX: usize = 20;
 
@@ -38,12 +39,11 @@ fn run(seed: u64, network: Network) -> (Figures, Vec<String>) {
 }
 
 /// All seeds of a kind of network: what has to hold always does, and what is stated covers what is true.
-fn judge(network: Network) {
+fn judge(network: Network, seeds: u64) {
     let one = std::env::var("JAM_TIME_SEED").ok().and_then(|seed| seed.parse::<u64>().ok());
-    let seeds = one.map_or(1..=SEEDS, |seed| seed..=seed);
     let mut figures = Figures::default();
     let mut faults = Vec::new();
-    for seed in seeds {
+    for seed in one.map_or(1..=seeds, |seed| seed..=seed) {
         let (of_seed, found) = run(seed, network);
         for (name, _) in of_seed.stated().iter().filter(|(_, stated)| stated.in_bound() < 1.0) {
             eprintln!("{network:?}: seed {seed}: some of {name} are outside their bounds");
@@ -55,18 +55,18 @@ fn judge(network: Network) {
     let first = &faults[..faults.len().min(FAULTS_MAX)];
     assert!(faults.is_empty(), "{} faults: {first:#?}", faults.len());
     if one.is_none() {
-        covers(&figures);
+        covers(&figures, seeds);
     }
 }
 
-fn covers(figures: &Figures) {
+fn covers(figures: &Figures, seeds: u64) {
     assert!(
-        figures.stamps > 100 * SEEDS && figures.restarts > SEEDS / 4 && figures.pauses > SEEDS / 4
+        figures.stamps > 100 * seeds && figures.restarts > seeds / 4 && figures.pauses > seeds / 4
     );
-    assert!(figures.continued > SEEDS, "few leaders went on with time");
-    assert!(figures.adopted > SEEDS / 50, "few leaders went on with another node's time");
+    assert!(figures.continued > seeds, "few leaders went on with time");
+    assert!(figures.adopted > seeds / 50, "few leaders went on with another node's time");
     assert!(
-        figures.caught > SEEDS / 50 && figures.contradicted > SEEDS / 50,
+        figures.caught > seeds / 50 && figures.contradicted > seeds / 50,
         "few machines stood still"
     );
     for (name, coverage) in [
@@ -84,17 +84,25 @@ fn covers(figures: &Figures) {
 
 #[test]
 fn one_room() {
-    judge(Network::Near);
+    judge(Network::Near, SEEDS);
 }
 
 #[test]
 fn one_country() {
-    judge(Network::Far);
+    judge(Network::Far, SEEDS);
 }
 
 #[test]
 fn where_queues_are_long() {
-    judge(Network::Wild);
+    judge(Network::Wild, SEEDS);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn every_network_with_many_seeds() {
+    for network in [Network::Near, Network::Far, Network::Wild] {
+        judge(network, SEEDS_LONG);
+    }
 }
 
 #[test]
