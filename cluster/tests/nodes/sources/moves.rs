@@ -10,7 +10,7 @@ use super::folder::{Music, song};
 use super::node::{scan, until};
 use crate::cluster::{Cluster, wait};
 use crate::hosting::host::{Home, Host, text};
-use crate::jam::Jam;
+use crate::jam::{Jam, Ran};
 
 /// Its title is the name of its file.
 fn put(home: &Home, path: &str, sound: u32) {
@@ -204,4 +204,24 @@ async fn a_copy_that_differs_from_a_moved_file_is_set_aside() {
     let files = files.chain([edited(song(4, 6, "")), song(4, 6, "")]);
     let hashes: Vec<_> = files.map(|file| blake3::hash(&file).to_string()).collect();
     assert_eq!(Vec::from_iter(copies(&jam).into_values()), hashes);
+}
+
+#[tokio::test]
+async fn a_playlist_plays_on_without_the_songs_of_a_dropped_folder() {
+    let ann = Home::new("ann");
+    put(&ann, "Own/diary", 1);
+    put(&ann, "Party/tide", 2);
+    let running = host(&ann, &["Own", "Party"]).await;
+    let road = done(&ann, &["playlist", "create", "Road", "diary"]);
+    done(&ann, &["playlist", "add", "Road", "tide"]);
+    done(&ann, &["play", text(&road["id"])]);
+    done(&ann, &["repeat", "all"]);
+    drop(running);
+
+    let _running = host(&ann, &["Party"]).await;
+    let queue = Ran::of(ann.command().args(["queue", "--all"])).stdout;
+    assert!(
+        queue.contains("Road") && queue.contains("tide") && !queue.contains("diary"),
+        "{queue}"
+    );
 }

@@ -33,6 +33,18 @@ impl Shard {
         !all.any(|other| viewer.sees(other) && self.encoding_rank(other) > self.encoding_rank(item))
     }
 
+    /// The item itself or, while that can't be played, the best encoding of its song that can.
+    pub(in crate::shard) fn playable_encoding<'a>(
+        &'a self,
+        viewer: &Viewer,
+        item: &'a Arc<Item>,
+    ) -> &'a Arc<Item> {
+        let can_play = |item: &Item| self.state_of(item).is_playable();
+        let all = self.library.encodings_of(item.id).filter_map(|id| self.library.item(id));
+        let others = all.filter(|other| !can_play(item) && can_play(other) && viewer.sees(other));
+        others.max_by_key(|other| self.encoding_rank(other)).unwrap_or(item)
+    }
+
     fn encoding_rank(&self, item: &Item) -> (bool, bool, u32, Reverse<ItemId>) {
         let quality = self.library.albums.encodings.get(&item.id).map_or(0, |it| it.quality);
         let state = self.state_of(item);

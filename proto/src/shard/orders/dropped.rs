@@ -7,7 +7,7 @@ use crate::command::Rejection;
 use crate::event::EventKind;
 use crate::ids::{RoomCode, TrackId};
 use crate::library::ItemId;
-use crate::order::{Order, Row};
+use crate::order::{Order, Row, RowId};
 use crate::shard::{Applied, Shard, Times};
 use crate::time::SharedTime;
 
@@ -23,7 +23,7 @@ impl Shard {
             || room.queue_at(time).iter().any(|entry| self.is_dropped_track(entry.track))
     }
 
-    /// The whole library plays on without them. Any other list that has one ends.
+    /// A list plays on without them. It ends if it has no others, or more than can be removed from it.
     pub(in crate::shard) fn clear_dropped(
         &mut self,
         code: &RoomCode,
@@ -51,10 +51,10 @@ impl Shard {
         order.picks.retain(|row| !self.is_dropped_row(row));
         order.history.retain(|row| !self.is_dropped_row(row));
         order.version += 1;
-        self.renew_excerpt(code, &mut order);
-        if self.lists_dropped_songs(&order) {
+        if !self.remove_dropped_from_list(code, &mut order) {
             order.end_list();
         }
+        self.renew_excerpt(code, &mut order);
         self.orders.remove(code);
         self.cleared.remove(code);
         // The room would start its next entry by itself, so the order queues all of them anew.
@@ -70,6 +70,14 @@ impl Shard {
         events.extend(self.store_order(order, Cause::Edit(None), act));
         applied.events.push((code.clone(), events));
         Ok(())
+    }
+
+    /// False: the list can't go on.
+    fn remove_dropped_from_list(&self, code: &RoomCode, order: &mut Order) -> bool {
+        let Some(list) = order.list() else { return true };
+        let members = self.list_members(&self.list_viewer(code, list), list, false).into_iter();
+        let (dropped, kept): (Vec<_>, _) = members.partition(|it| self.is_dropped_item(it.item));
+        dropped.iter().all(|it| !kept.is_empty() && order.remove(RowId::List(it.key)).is_ok())
     }
 
     fn lists_dropped_songs(&self, order: &Order) -> bool {

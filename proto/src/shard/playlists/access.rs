@@ -63,6 +63,7 @@ impl Shard {
     ) -> Vec<Member<'_>> {
         let member = |entry: &Entry| {
             let item = self.library.item(entry.item).filter(|item| self.may_use(viewer, item))?;
+            let item = self.playable_encoding(viewer, item);
             (self.state_of(item) != ItemState::Missing)
                 .then_some(Member { key: entry.id.into(), item })
         };

@@ -6,6 +6,7 @@ mod steps;
 use jam_proto::error_code::ErrorCode::{
     Forbidden, Invalid, ItemUnknown, Limit, PersonUnknown, TrackGone,
 };
+use jam_proto::level::FeatureLevel;
 use jam_proto::playlists::{BATCH_MAX, ENTRIES_MAX, NAME_BYTES_MAX, OWN_PLAYLISTS_MAX};
 use jam_proto::shard::Outcome;
 use jam_proto::wire::log::v1 as log;
@@ -235,4 +236,22 @@ proptest! {
         }
         lists.assert_restorable();
     }
+}
+
+#[test]
+fn an_entry_whose_file_is_missing_plays_another_encoding() {
+    let mut lists = Lists::new();
+    lists.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::HOUSEHOLD.0 }));
+    lists.done(BOB, add(&[1, 3], 0));
+    let items = lists.0.shard.library().items().take(2).map(|item| {
+        let encoding = Some(log::Encoding { song: 1, quality: 1 });
+        let details = Some(log::ItemDetails { encoding, ..item.details() });
+        log::RegroupedItem { item: item.id.0, if_hash: item.details_hash(), details }
+    });
+    let regroup = log::RegroupItems { items: items.collect() };
+    lists.library(Library::RegroupItems(regroup));
+    let batches = lists.0.shard.library().sources().next().expect("a source").1.batches;
+    let scan = log::IndexFiles { source: 1, batches, missing: vec![1, 3], ..Default::default() };
+    lists.library(Library::IndexFiles(scan));
+    assert_eq!(lists.playable(BOB), [1]);
 }
