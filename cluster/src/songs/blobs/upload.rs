@@ -117,7 +117,10 @@ impl Blobs {
     /// The committed track, unless its bytes are lost or may be out of reach: then it is taken like a new one.
     pub(super) fn kept(&self, id: &TrackId) -> Option<Track> {
         let hash = ContentHash::from(*id);
-        if self.store.held(&hash).is_none() && (self.is_deferred(id) || self.is_gone(&hash)) {
+        // The log never marks a replaceable song as lost.
+        let is_gone =
+            self.is_gone(&hash) && self.cluster.state().is_some_and(|it| it.is_replaceable(*id));
+        if self.store.held(&hash).is_none() && (is_gone || self.is_deferred(id)) {
             return None;
         }
         self.cluster
