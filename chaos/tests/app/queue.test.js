@@ -115,7 +115,11 @@ step('other views play on in the order that they show', async () => {
   for (const [path, heading, name = heading] of views) {
     await ann.go(path);
     await ann.says('h1', heading);
-    await ann.says('.song-row:nth-child(5)');
+    // Only rows near the window exist, and an artist's albums come first.
+    await ann.waitFor('five songs', () => {
+      document.querySelector('.song-row')?.scrollIntoView({ block: 'center' });
+      return document.querySelector('.song-row:nth-child(5) b')?.textContent;
+    });
     const shown = await ann.run(() => [...document.querySelectorAll('.song-row b')].map((it) => it.textContent));
     await ann.tap('.song-row:nth-child(2) .main');
     await begins(ann, [`Next from ${name}`, ...shown.slice(2, 5)]);

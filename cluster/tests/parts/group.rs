@@ -127,10 +127,13 @@ fn a_node_that_lags_gets_a_snapshot_and_a_lost_one_is_replaced() {
     assert!(replacement > 3);
     cluster.start([3]).expect("it is waited for");
     wait("the new node to vote", || {
-        let members = cluster.nodes[&cluster.leader()].group.status().members;
-        let voters: Vec<_> =
-            members.iter().filter(|member| member.voter).map(|member| member.id).collect();
-        voters == [1, 2, replacement] && members.len() == 3
+        // The leader shows a membership before the others have it.
+        cluster.nodes.values().all(|node| {
+            let members = node.group.status().members;
+            let voters: Vec<_> =
+                members.iter().filter(|member| member.voter).map(|member| member.id).collect();
+            voters == [1, 2, replacement] && members.len() == 3
+        })
     });
     cluster.all_have(250);
 

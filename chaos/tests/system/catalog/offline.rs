@@ -59,9 +59,13 @@ fn a_download_fetches_only_what_changed_within_its_limit() -> Result<()> {
     site.jam("ann", "playlist create Trip anchor")?;
     assert_eq!(site.titles("ann", "download trip")?, ["Trip"], "lists share their files");
     site.jam("ann", "playlist add Trip secret")?;
+    // Only a copy can show that a changed file sounds the same. Queueing the song makes one, and later compares it.
+    site.jam("ann", "create Den")?;
+    site.jam("ann", "add --find anchor")?;
     site.write("Music/a/2.mp3", ["Anchor", "Søren", "Crossing", "2", "2002"])?;
     fs::remove_file(site.path("Music/a/1.mp3"))?;
     site.jam("ann", "library scan --wait")?;
+    site.jam("ann", "add --find anchor")?;
     assert_eq!(site.titles("ann", "download")?, ["Crossing", "Secret", "Trip"]);
     assert_eq!(audio_files(&site, "ann")?.len(), 3, "a missing song keeps its download");
 

@@ -1,4 +1,4 @@
-//! A mock S3 bucket behind a 0.5 Mbit/s uplink. Like some real stores, it does not implement conditional puts.
+//! A mock S3 bucket behind a 0.5 Mbit/s uplink. Like some real stores, it has no conditional puts and no bulk deletion.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -90,11 +90,9 @@ impl Bucket {
                 objects.insert(key, parts.into_values().flatten().collect());
                 "<ETag>1</ETag>".to_owned()
             }
-            "POST" if query.contains_key("delete") => {
-                let body = String::from_utf8_lossy(&body);
-                let key = body.split("Key>").nth(1).expect("a key").trim_end_matches("</");
-                objects.remove(key);
-                format!("<Deleted><Key>{key}</Key></Deleted>")
+            "DELETE" if !query.contains_key("uploadId") => {
+                objects.remove(&key);
+                return Ok(Vec::new());
             }
             _ => return Err(StatusCode::NOT_IMPLEMENTED),
         };
