@@ -44,9 +44,10 @@ pub(super) async fn notice(options: &Options, kind: &str, text: &str) {
 }
 
 /// A notice with further fields for programs. It is not repeated beside the QR code.
-pub(super) async fn event(options: &Options, kind: &str, text: &str, mut object: Value) {
-    for (name, value) in [("event", "notice"), ("kind", kind), ("message", text)] {
-        object[name] = value.into();
+pub(super) async fn event(options: &Options, kind: &str, text: &str, fields: Value) {
+    let mut object = json!({"event": "notice", "kind": kind, "message": text});
+    for (name, value) in fields.as_object().into_iter().flatten() {
+        object[name] = value.clone();
     }
     print(options, object, text.to_owned()).await;
 }

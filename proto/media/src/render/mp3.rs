@@ -13,6 +13,8 @@ use crate::refusal::unreadable;
 use crate::segments::RATE_MAX;
 use crate::{Decoder, Details, Limits, Refusal, Source, identify};
 
+type Encode<'a> = &'a dyn Fn(&[f32], u32) -> io::Result<Vec<u8>>;
+
 const PACKET_FRAMES: u64 = 1152;
 /// 15 s, which takes longer to encode than the encoder takes to start.
 const BLOCK_PACKETS: u64 = 625;
@@ -91,11 +93,7 @@ impl Mp3 {
     ///
     /// # Errors
     /// If the song can't be read, or the encoder fails.
-    pub fn read_at(
-        &mut self,
-        offset: u64,
-        encode: &dyn Fn(&[f32], u32) -> io::Result<Vec<u8>>,
-    ) -> Result<&[u8], Refusal> {
+    pub fn read_at(&mut self, offset: u64, encode: Encode<'_>) -> Result<&[u8], Refusal> {
         if offset >= self.bytes() {
             return Ok(&[]);
         }
