@@ -5,8 +5,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_proto::wire::v1::ShowOrderRequest;
 use jam_proto::wire::v1::order_client::OrderClient;
+use jam_proto::wire::v1::{OrderPage, ShowOrderRequest};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -20,6 +20,8 @@ const MARGIN_ROWS: usize = 40;
 /// The most that a node sends at once.
 const PAGE_ROWS_MAX: usize = 500;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(3);
+/// How often a read starts again because the order changed between two pages.
+const RESTARTS_MAX: usize = 5;
 /// Between the starts of two reads, so that a burst of events causes few.
 const GAP: Duration = Duration::from_millis(50);
 /// The wait doubles up to this while reads fail, or return an outdated order.
@@ -98,7 +100,6 @@ impl Need {
     }
 }
 
-/// If the order changes between two pages, the window has the older revision, and so is read again.
 async fn read(
     node: NodeClient,
     request: &ShowOrderRequest,
@@ -115,14 +116,59 @@ async fn read(
             Some(reply.ok()?.into_inner())
         }
     };
+    join_pages(show, wanted).await
+}
+
+/// Pages of two orders would drop or repeat rows, and the cursor would lose its song.
+/// If the order keeps changing, the window has the older revision, and so is read again.
+async fn join_pages<F: Future<Output = Option<OrderPage>>>(
+    mut show: impl FnMut(usize, usize) -> F,
+    wanted: &Range<usize>,
+) -> Option<OrderWindow> {
+    let version = |page: &OrderPage| (page.revision, page.requests, page.from_list, page.picks);
     let head_rows = if wanted.start <= MARGIN_ROWS { wanted.end } else { MARGIN_ROWS };
     let mut window = OrderWindow::new(show(0, head_rows).await?);
+    let mut restarts = 0;
     while let Some(from) = window.first_missing(wanted.clone()) {
-        let rows = show(from - window.first_waiting(), wanted.end - from).await?.rows;
-        if rows.is_empty() {
+        let page = show(from - window.first_waiting(), wanted.end - from).await?;
+        if version(&page) != version(&window.head) && restarts < RESTARTS_MAX {
+            restarts += 1;
+            window = OrderWindow::new(show(0, head_rows).await?);
+        } else if page.rows.is_empty() {
             break;
+        } else {
+            window.rows.extend((from..window.len()).zip(page.rows));
         }
-        window.rows.extend((from..window.len()).zip(rows));
     }
     Some(window)
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::wire::v1::OrderRow;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_jump_between_two_pages_gives_the_order_after_it() {
+        let mut orders = [(1, 0..1000), (2, 997..1000), (2, 997..1000)].into_iter();
+        let show = |offset: usize, limit: usize| {
+            std::future::ready(orders.next().map(|(revision, songs)| {
+                let mut rows =
+                    songs.map(|at: u32| OrderRow { row: format!("l{at}"), ..OrderRow::default() });
+                OrderPage {
+                    revision,
+                    current: rows.next(),
+                    from_list: rows.len() as u32,
+                    rows: rows.skip(offset).take(limit).collect(),
+                    ..OrderPage::default()
+                }
+            }))
+        };
+
+        let window = join_pages(show, &(950..1050)).await.expect("every page is answered");
+
+        let rows: Vec<&str> = window.rows.values().map(|it| it.row.as_str()).collect();
+        assert_eq!(rows, ["l997", "l998", "l999"]);
+    }
 }
