@@ -69,6 +69,7 @@ impl Shard {
             }
         }
         let follows_folders = self.level >= FeatureLevel::HOUSEHOLD;
+        let copied = if follows_folders { self.arrivals_from_copied(batch) } else { 0 };
         for (item, details) in files {
             let mut found = Item { source: Some(id), ..Item::new(item, details, batch.now_unix) };
             if follows_folders {
@@ -92,6 +93,7 @@ impl Shard {
         for merge in batch.doubles.iter().filter(|_| follows_folders) {
             self.merge_items(ItemId(merge.keep), ItemId(merge.drop), true);
         }
+        self.keep_copying(id, copied);
         Ok(answer)
     }
 

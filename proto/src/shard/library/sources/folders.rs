@@ -13,6 +13,9 @@ use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 use log::folder_change::Kind;
 
+/// So many songs that move at once are a part of a collection, whatever the size of their new source.
+const SPLIT_SONGS: usize = 100;
+
 impl Shard {
     pub(in crate::shard::library) fn change_folder(
         &mut self,
@@ -67,6 +70,27 @@ impl Shard {
         }
         self.put_source(id, source);
         Ok(Answer::of(id.0))
+    }
+
+    /// How many songs a batch takes from other sources that are copied as a whole.
+    pub(super) fn arrivals_from_copied(&self, batch: &log::IndexFiles) -> usize {
+        let merged = batch.merges.iter().chain(&batch.doubles).map(|merge| merge.keep);
+        let ids = batch.files.iter().map(|file| file.item).chain(merged);
+        ids.filter_map(|id| self.library.item(ItemId(id)))
+            .filter(|item| item.source != Some(SourceId(batch.source)))
+            .filter(|item| self.library.source_of(item).is_some_and(|it| it.copies_all))
+            .count()
+    }
+
+    /// A folder that was split off such a source is copied as a whole too. A few songs that move into another change nothing.
+    pub(super) fn keep_copying(&mut self, id: SourceId, arrivals: usize) {
+        let Some(source) = self.library.source(id).filter(|_| arrivals > 0).cloned() else {
+            return;
+        };
+        let songs = self.library.items().filter(|item| item.source == Some(id)).count();
+        if arrivals >= SPLIT_SONGS || 2 * arrivals > songs {
+            self.put_source(id, Source { copies_all: true, ..source });
+        }
     }
 
     /// Answers with the number of songs.

@@ -71,3 +71,16 @@ fn a_merge_keeps_a_differing_copy() {
     assert!(!catalog.is_collected(track(1)));
     assert_eq!(catalog.seen_by(BOB), SONGS as usize - 1);
 }
+
+#[test]
+fn a_split_off_folder_is_still_copied_and_a_single_move_changes_nothing() {
+    for (second, is_copied) in [((2, details(2)), true), ((0, details(98)), false)] {
+        let mut catalog = household();
+        let all = log::ConfigureLibrary { source: 1, copy_all: Some(true), ..Default::default() };
+        catalog.does(OPERATOR, Kind::Configure(all));
+        let found = files([(1, details(1)), second, (0, details(99))]);
+        catalog.does(NODE, Kind::IndexFiles(log::IndexFiles { source: 2, ..found }));
+        let (_, source) = catalog.0.shard.library().source_named("open").expect("claimed");
+        assert_eq!(source.copies_all, is_copied);
+    }
+}
