@@ -2,10 +2,13 @@
 //!
 //! The usual layouts are `Artist/Album/01 Title`, `Artist - Album/01 Title` and `Artist - Title`.
 
+mod releases;
+
 use std::path::{Component, Path};
 
 use unicode_normalization::UnicodeNormalization;
 
+use self::releases::{Scene, owner, vinyl_position};
 use crate::names::{self, caseless, words, words_of};
 
 /// Folders that hold anything. Those named after a file format do too.
@@ -22,6 +25,8 @@ const CONTAINERS: [&str; 9] = [
 ];
 /// Folders that stand where an artist would.
 const NO_ARTIST: [&str; 5] = ["compilations", "soundtracks", "va", "various", "various artists"];
+/// As in `Artist/Discography/Albums/Album/CD1`.
+const FOLDERS_MAX: usize = 5;
 const ROMAN: [&str; 10] = ["i", "ii", "iii", "iv", "v", "vi", "vii", "viii", "ix", "x"];
 /// A higher number that only a space sets off orders the song, but stays in its title, as in `99 Luftballons`.
 const BARE_NUMBER_MAX: u32 = 40;
@@ -51,24 +56,31 @@ pub struct Implied {
 impl Implied {
     /// `path` starts within a collection, so that its folders are named after music.
     pub fn by(path: &Path) -> Self {
-        let mut implied = Self::by_folders(path.parent().unwrap_or(Path::new("")));
+        let mut folders = folders_of(path);
+        let scene = folders.iter().take(2).enumerate().find_map(|(at, name)| {
+            let Scene { artist, album, year, group } = Scene::parse(name)?;
+            Some((at, format!("{artist} - {album} ({year})"), group.to_owned()))
+        });
+        if let Some((at, usual, _)) = &scene {
+            folders.truncate(*at);
+            folders.push(usual.clone());
+        }
+        let mut implied = Self::by_folders(folders);
         let name = names::display(path.file_name().unwrap_or_default());
         implied.read_name(&tidy(jam_media::title_from_file_name(&name)));
+        if implied.number > 0 && !name.contains(' ') {
+            implied.read_hyphens(scene.as_ref().map(|it| it.2.as_str()));
+        }
         implied
     }
 
-    fn by_folders(path: &Path) -> Self {
-        let folders = path.components().rev().map_while(|part| match part {
-            Component::Normal(name) if !names::is_litter(name) => Some(tidy(names::display(name))),
-            _ => None,
-        });
-        let folders = folders.filter(|name| !names::is_audio_extension(name.as_ref()));
-        let mut folders: Vec<_> = folders.take_while(|name| !is_container(name)).take(3).collect();
+    fn by_folders(mut folders: Vec<String>) -> Self {
+        let is_below_album = |all: &[String]| all.len() >= 3 && !owner(&all[1]).is_empty();
         let mut disc = 0;
         if let Some(own) = folders.first().cloned() {
             let (rest, number) = split_disc(&own).unwrap_or_else(|| match split_number(&own) {
                 // Below an artist and an album, a numbered folder is a part of that album.
-                Some((stem, number @ ..10)) if folders.len() == 3 || same(stem, "part") => {
+                Some((stem, number @ ..10)) if is_below_album(&folders) || same(stem, "part") => {
                     if starts_with(stem, folders.get(1).unwrap_or(&own)) {
                         (&*own, 0)
                     } else {
@@ -83,7 +95,8 @@ impl Implied {
             }
         }
         let (album, year) = split_year(folders.first().map_or("", String::as_str));
-        let above = folders.get(1).map_or("", String::as_str);
+        let above =
+            folders.iter().skip(1).map(|it| owner(it)).find(|it| !it.is_empty()).unwrap_or("");
         let (artist, album) = match album.split_once(DASH) {
             Some((artist, album)) if above.is_empty() || starts_with(artist, above) => {
                 (artist, album)
@@ -132,9 +145,36 @@ impl Implied {
         self.title = if parts.is_empty() { name.to_owned() } else { parts.join(DASH) };
     }
 
+    /// Reduces a title of the form `artist-title-group`. `group` is that of a scene release.
+    fn read_hyphens(&mut self, group: Option<&str>) {
+        let signed =
+            self.title.rsplit_once('-').filter(|it| group.is_some_and(|own| same(own, it.1)));
+        let mut title = signed.map_or(self.title.as_str(), |it| it.0);
+        let is_open = self.artist.is_empty() && group.is_some();
+        let mut splits = title.match_indices('-').map(|(at, _)| title.split_at(at));
+        if let Some((artist, rest)) = splits.find(|it| is_open || same(it.0, &self.artist)) {
+            title = rest.trim_start_matches(['-', ' ']);
+            if is_open {
+                self.artist = artist.trim().to_owned();
+            }
+        }
+        if !title.is_empty() {
+            self.title = title.to_owned();
+        }
+    }
+
     /// The disc and the number that one of the parts of a name starts with, and its rest.
     fn position<'a>(&self, parts: &[&'a str], at: usize) -> Option<(u32, u32, &'a str)> {
         let (part, is_last) = (parts[at], at + 1 == parts.len());
+        // Each side counts as a disc, as it does in tags. Outside an artist's album, `A1` may be anything.
+        if let Some(found) = vinyl_position(part)
+            && self.disc == 0
+            && !self.album_artist.is_empty()
+            && !starts_with(part, &self.album_artist)
+            && (!is_last || at == 0 && !found.2.is_empty())
+        {
+            return Some(found);
+        }
         let (text, rest) = digits(part.trim_start_matches(['(', '[']));
         let number = text.parse().ok().filter(|_| text.len() <= 3)?;
         let ends = |rest: &str| {
@@ -224,6 +264,20 @@ pub fn is_within_album(folder: &Path, album: &str, artist: &str) -> bool {
         || parent.parent().is_some_and(|it| is_named_after(it, artist))
 }
 
+/// The names of the folders that may say something about a song, its own first.
+fn folders_of(song: &Path) -> Vec<String> {
+    let folders = song.components().rev().skip(1).map_while(|part| match part {
+        Component::Normal(name) if !names::is_litter(name) => Some(tidy(names::display(name))),
+        _ => None,
+    });
+    let folders = folders.filter(|name| !names::is_audio_extension(name.as_ref()));
+    folders.take_while(|name| !is_container(name)).take(FOLDERS_MAX).collect()
+}
+
+fn is_year(text: &str) -> bool {
+    text.len() == 4 && text.parse().is_ok_and(|it: u32| (1900..2100).contains(&it))
+}
+
 fn same(one: &str, other: &str) -> bool {
     caseless(one) == caseless(other)
 }
@@ -257,9 +311,6 @@ fn tidy(name: String) -> String {
 
 /// An album folder's name without its year and its format, and that year.
 fn split_year(name: &str) -> (String, String) {
-    let is_year = |text: &str| {
-        text.len() == 4 && text.parse().is_ok_and(|it: u32| (1900..2100).contains(&it))
-    };
     let (mut rest, mut year) = (name, "");
     while let Some((before, note)) =
         rest.strip_suffix([')', ']']).and_then(|it| it.rsplit_once(['(', '[']))
