@@ -166,6 +166,11 @@ fn completed(mut song: ItemDetails, folder: &Path, path: &Path) -> ItemDetails {
         credits::split(&mut song);
     }
     song.album_key = paths::album_key(&song, folder);
+    // In a stored entry, album artists without this text are those that regrouping has added.
+    if song.album_artist.is_empty() {
+        let listed = Vec::from_iter(song.album_artists.iter().map(|it| it.name.as_str()));
+        song.album_artist = cut_tag(listed.join("; "));
+    }
     let mut song = spoken::classify(song, path);
     song.grouping = Some(Grouping {
         title_key: if song.album_key == 0 { 0 } else { hash(&[fold(&song.album).as_bytes()]) },

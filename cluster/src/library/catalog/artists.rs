@@ -1,5 +1,6 @@
 //! Whose an album is, which artists are browsed, and how names are sorted.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jam_proto::library::{Group, Item, Selection, Viewer};
@@ -47,7 +48,7 @@ pub(super) fn is_album_of(state: &Shard, viewer: &Viewer, album: Group, artist: 
 
 /// Finds the artists of an album from its songs: its album artists, or else those who are credited on more than half.
 #[derive(Default)]
-pub(super) struct AlbumCredit {
+pub(crate) struct AlbumCredit {
     tagged: Option<(String, Vec<Credit>)>,
     /// Those with an artist.
     songs: usize,
@@ -82,7 +83,8 @@ impl AlbumCredit {
         }
         let is_usual = |artist: &Credit| self.counts[&artist.key] * 2 > self.songs;
         let whole = self.credits.iter().filter(|(_, artists)| artists.iter().all(is_usual));
-        whole.rev().max_by_key(|(_, artists)| artists.len()).cloned().or_else(|| {
+        let fullest = whole.min_by_key(|(name, artists)| (Reverse(artists.len()), name.len()));
+        fullest.cloned().or_else(|| {
             let mut artists = self.credits.iter().flat_map(|(_, artists)| artists);
             // Duets are often credited as `Ann & Bo`, which is never split.
             let shortest = artists.clone().min_by_key(|artist| artist.name.len());

@@ -3,6 +3,7 @@
 //! A file's entry first gets the album that its own tags and folder imply. All songs with that album title are then compared, and the
 //! entries that come out differently are rewritten. The result depends only on the catalog, so any node may do this, and repeat it.
 
+mod artists;
 pub(crate) mod books;
 pub(crate) mod job;
 mod join;
@@ -16,24 +17,29 @@ use jam_proto::library::{DETAILS_BYTES_MAX, Item, ItemId, Library};
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
-use jam_proto::wire::log::v1::{Encoding, ItemDetails, RegroupItems, RegroupedItem};
+use jam_proto::wire::log::v1::{Credit, Encoding, ItemDetails, RegroupItems, RegroupedItem};
 use prost::Message;
 
 use self::song::Song;
 use super::hash;
 use crate::error::api_error::ApiError;
+use crate::library::catalog::AlbumCredit;
 use crate::library::changes::{Changes, operation};
 
 const BATCH_BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
 /// Bounds the comparisons among thousands of songs or folders with the same tags.
 const COMPARED_MAX: usize = 32;
 
-/// Regroups the albums whose songs have changed since `earlier`.
+/// Regroups the artists and albums whose songs have changed since `earlier`.
 pub(crate) async fn regroup(changes: &Changes, earlier: Library) -> Result<(), ApiError> {
     let state = changes.group.read(Shard::clone);
     if state.level() < FeatureLevel::HOUSEHOLD || state.library().revision() == earlier.revision() {
         return Ok(());
     }
+    let known = earlier.clone();
+    let merge = move || artists::merged(state.library(), &known);
+    commit(changes, changes.compute(merge).await?).await?;
+    let state = changes.group.read(Shard::clone);
     let find = move || {
         let titles = changed_titles(state.library(), &earlier).into_iter();
         titles.flat_map(|title| corrections(&state, title)).collect()
@@ -59,6 +65,7 @@ pub(crate) fn for_log(state: &Shard, id: Option<ItemId>, new: ItemDetails) -> It
 
 /// Whether a stored entry says all that a new one of its file does.
 pub(crate) fn is_current(stored: ItemDetails, new: &ItemDetails) -> bool {
+    let stored = artists::as_tagged(stored);
     *new == match stored.grouping {
         Some(own) => {
             ItemDetails { album_key: own.album_key, disc: own.disc, encoding: None, ..stored }
@@ -99,15 +106,26 @@ fn corrections(state: &Shard, title_key: u64) -> Vec<RegroupedItem> {
         if !taken.insert(album_key) {
             album_key = hash(&[&album_key.to_le_bytes(), &album[0].item.id.0.to_le_bytes()]);
         }
-        let encodings = encodings(&album);
-        for Song { item, tags, disc, .. } in album {
+        let (encodings, owners) = (encodings(&album), owners(&album));
+        for Song { item, mut tags, disc, implied_artists, .. } in album {
             let encoding = encodings.get(&item.id).copied();
-            if (tags.album_key, tags.disc, tags.encoding) != (album_key, disc, encoding) {
+            let implied = artists::implied(&tags, &owners);
+            if (tags.album_key, tags.disc, tags.encoding) != (album_key, disc, encoding)
+                || implied != implied_artists
+            {
+                tags.album_artists.extend(implied);
                 corrections.push(rewrite(item, ItemDetails { album_key, disc, encoding, ..*tags }));
             }
         }
     }
     corrections
+}
+
+/// The artists of an album. A compilation without an album artist has none.
+fn owners(album: &[Song]) -> Vec<Credit> {
+    let mut credit = AlbumCredit::default();
+    album.iter().filter(|song| song.is_present).for_each(|song| credit.add(&song.tags));
+    credit.finish().unwrap_or_default().1
 }
 
 /// Of the songs that an album has more than once. `album` is sorted by id.

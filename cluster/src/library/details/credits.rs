@@ -3,6 +3,8 @@
 //! Only what no name contains separates: a semicolon, a bullet, a slash between spaces, and "feat.". So AC/DC and
 //! Earth, Wind & Fire stay whole.
 
+use std::collections::BTreeSet;
+
 use jam_media::Artist;
 use jam_proto::convert::cut_tag;
 use jam_proto::library::DETAILS_BYTES_MAX;
@@ -47,6 +49,30 @@ pub(crate) fn without_guests<'a>(credited: &'a str, all: &'a [Credit]) -> (&'a s
     let Some((main, guests)) = split_guests(credited) else { return (credited, all) };
     let first_guest = all.iter().skip(1).position(|it| guests.contains(&it.name));
     (main, first_guest.map_or(all, |at| &all[..=at]))
+}
+
+/// The key of an artist in this spelling.
+pub(super) fn own_key(name: &str) -> u64 {
+    key("artist", name)
+}
+
+/// What the spellings of a name share: it is folded, and has neither "The" at an end nor "and" within.
+pub(crate) fn plain_name(name: &str) -> String {
+    without_article(&fold(name)).replace(" and ", " ")
+}
+
+/// The folded forms that other files may have of a name, and its own. Folding drops `&` and `+`.
+pub(super) fn spellings(name: &str) -> BTreeSet<String> {
+    let mut all = BTreeSet::new();
+    for folded in [fold(name), fold(&name.replace(['&', '+'], " and ")), plain_name(name)] {
+        let bare = without_article(&folded);
+        all.extend([bare.to_owned(), format!("the {bare}"), format!("{bare} the")]);
+    }
+    all
+}
+
+fn without_article(folded: &str) -> &str {
+    folded.strip_prefix("the ").or(folded.strip_suffix(" the")).unwrap_or(folded)
 }
 
 /// Rules out most names quickly.
@@ -117,7 +143,11 @@ fn after_mark(text: &str) -> Option<&str> {
 
 fn credit(kind: &str, name: &str) -> Credit {
     let name = cut_tag(name.to_owned());
-    Credit { key: hash(&[kind.as_bytes(), fold(&name).as_bytes()]), name, ..Credit::default() }
+    Credit { key: key(kind, &name), name, ..Credit::default() }
+}
+
+fn key(kind: &str, name: &str) -> u64 {
+    hash(&[kind.as_bytes(), fold(name).as_bytes()])
 }
 
 fn distinct(credits: impl Iterator<Item = Credit>) -> Vec<Credit> {

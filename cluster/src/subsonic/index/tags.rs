@@ -12,6 +12,7 @@ use jam_proto::wire::v1::{Link, Row};
 use jam_search::fold;
 
 use crate::library::catalog::{group_row, main_artists, sort_key};
+use crate::library::details::credits::plain_name;
 
 pub(crate) const NO_ALBUM: &str = "[No album]";
 pub(crate) const NO_ARTIST: &str = "[Unknown artist]";
@@ -135,7 +136,10 @@ impl Tags {
 /// The artist or the genre of a name, in any spelling that the library treats as the same.
 pub(crate) fn named<'a>(all: &'a BTreeMap<u64, Credited>, name: &str) -> Option<&'a Credited> {
     let (exact, folded) = (all.values().find(|it| it.credit.name == name), fold(name));
-    exact.or_else(|| all.values().find(|it| fold(&it.credit.name) == folded))
+    let plain = plain_name(name);
+    exact
+        .or_else(|| all.values().find(|it| fold(&it.credit.name) == folded))
+        .or_else(|| all.values().find(|it| plain_name(&it.credit.name) == plain))
 }
 
 pub(crate) fn album_key(details: &ItemDetails) -> u64 {

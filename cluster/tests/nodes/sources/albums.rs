@@ -138,6 +138,26 @@ async fn guests_and_duets_make_no_compilation() {
 }
 
 #[tokio::test]
+async fn a_compilation_that_is_filed_by_artist_is_one_album() {
+    let albums = albums_of(&[
+        ("Cy/Film/01 a", "TALB=Film|TPE1=Cy|TDRC=1994"),
+        ("Ann/Film/02 b", "TALB=Film|TPE1=Ann|TDRC=1994"),
+        ("Bo/Film/05 c", "TALB=Film|TPE1=Bo|TDRC=1994"),
+        ("Di/Film/03 d", "TALB=Film|TPE1=Di|TDRC=2001"),
+        ("Ann/Best/01 e", "TALB=Best|TPE1=Ann|TDRC=1994"),
+        ("Bo/Best/01 f", "TALB=Best|TPE1=Bo|TDRC=1994"),
+        ("Cy/Best/02 g", "TALB=Best|TPE1=Cy|TDRC=1994"),
+        ("Ann/Live/01 h", ""),
+        ("Bo/Live/04 i", ""),
+        ("Cy/Live/07 j", ""),
+    ]);
+    assert_eq!(
+        albums.await.join(", "),
+        "abc by Various Artists, d by Di, e by Ann, f by Bo, g by Cy, h by Ann, i by Bo, j by Cy"
+    );
+}
+
+#[tokio::test]
 async fn lists_of_names_are_split() {
     let cases = [
         ("Ann;Bo Featuring Cy", "Ann|Bo|Cy"),

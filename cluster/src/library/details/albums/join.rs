@@ -6,8 +6,11 @@ use std::mem::take;
 use jam_proto::wire::log::v1::Location;
 
 use super::COMPARED_MAX;
-use super::parts::Part;
+use super::parts::{Part, divided};
 use super::song::{Position, Song};
+
+/// Two artists may well have albums of one title and year.
+const SCATTERED_ARTISTS_MIN: usize = 3;
 
 /// What two parts share, the closest first.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
@@ -79,7 +82,35 @@ pub(super) fn albums(mut parts: Vec<Part<'_>>) -> Vec<Vec<Song<'_>>> {
             }
         }
     }
-    albums.into_iter().map(|album| album.songs).filter(|songs| !songs.is_empty()).collect()
+    albums.retain(|album| !album.songs.is_empty());
+    join_scattered(albums)
+}
+
+/// Joins the compilations that are filed as `Artist/Album`, without a tag that says what they are.
+fn join_scattered(albums: Vec<Album<'_>>) -> Vec<Vec<Song<'_>>> {
+    let (excerpts, whole): (Vec<_>, Vec<_>) = albums.into_iter().partition(Album::may_be_excerpt);
+    let mut joined: Vec<_> = whole.into_iter().map(|album| album.songs).collect();
+    for group in divided(excerpts, |album| album.songs[0].year()) {
+        if is_one_compilation(&group) {
+            joined.push(group.into_iter().flat_map(|album| album.songs).collect());
+        } else {
+            joined.extend(group.into_iter().map(|album| album.songs));
+        }
+    }
+    joined
+}
+
+/// For excerpts of one year. No number may repeat, and without a year none may be left out.
+fn is_one_compilation(excerpts: &[Album]) -> bool {
+    let artists: BTreeSet<u64> = excerpts.iter().map(|album| album.artist).collect();
+    let all: BTreeSet<Position> =
+        excerpts.iter().flat_map(|album| &album.songs).map(Song::position).collect();
+    let is_complete =
+        all.iter().all(|&(disc, number)| number == 1 || all.contains(&(disc, number - 1)));
+    let mut taken = BTreeSet::new();
+    artists.len() >= SCATTERED_ARTISTS_MIN
+        && excerpts.iter().flat_map(|album| album.positions.keys()).all(|it| taken.insert(*it))
+        && (is_complete || excerpts[0].songs[0].year().is_some())
 }
 
 fn root(joined: &[usize], mut part: usize) -> usize {
@@ -105,6 +136,13 @@ impl<'a> Album<'a> {
         };
         songs.into_iter().for_each(|song| album.push(song));
         album
+    }
+
+    fn may_be_excerpt(&self) -> bool {
+        self.owner.is_none()
+            && self.release.is_empty()
+            && self.location.named
+            && self.songs.iter().all(|song| song.tags.number > 0 && song.tags.spoken.is_none())
     }
 
     fn links(&self) -> [(Link, u64); 6] {

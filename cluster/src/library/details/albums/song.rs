@@ -5,6 +5,8 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Credit, Grouping, ItemDetails};
 use jam_search::fold;
 
+use super::artists::take_implied;
+use crate::library::details::credits::plain_name;
 use crate::library::details::hash;
 
 /// Encoders pad, and rips differ in their gaps.
@@ -18,8 +20,10 @@ pub(super) type Position = (u32, u64);
 
 pub(super) struct Song<'a> {
     pub item: &'a Item,
-    /// As they are stored.
+    /// As they are stored, but without `implied_artists`.
     pub tags: Box<ItemDetails>,
+    /// The album artists that the last regrouping gave it.
+    pub implied_artists: Vec<Credit>,
     pub own: Grouping,
     /// In the album that it is being grouped into.
     pub disc: u32,
@@ -32,20 +36,15 @@ pub(super) fn is_present(item: &Item) -> bool {
     !item.is_missing && !item.is_hidden
 }
 
-/// The key of an artist's name without "The", on which the rips of one album often disagree.
+/// The same for all spellings of an artist's name, on which the rips of one album often disagree.
 pub(super) fn artist_key(artist: &Credit) -> u64 {
-    let is_article = |word: &str| word.eq_ignore_ascii_case("the");
-    match (artist.name.split_once(' '), artist.name.rsplit_once(", ")) {
-        (Some((word, name)), _) | (_, Some((name, word))) if is_article(word) => {
-            hash(&[b"artist", fold(name).as_bytes()])
-        }
-        _ => artist.key,
-    }
+    hash(&[plain_name(&artist.name).as_bytes()])
 }
 
 impl<'a> Song<'a> {
     pub fn new(state: &Shard, item: &'a Item) -> Option<Self> {
-        let tags = Box::new(item.details());
+        let mut tags = Box::new(item.details());
+        let implied_artists = take_implied(&mut tags);
         let bytes = match &tags.file {
             // The size of an image says nothing about one of its tracks.
             Some(file) if (file.cue_start, file.cue_end) != (0, 0) => 0,
@@ -54,7 +53,15 @@ impl<'a> Song<'a> {
         };
         let kbps = bytes.saturating_mul(8) / u64::from(tags.length_ms.max(1));
         let (own, kbps) = (tags.grouping?, kbps.min(u16::MAX.into()) as u32);
-        Some(Self { item, own, disc: own.disc, is_present: is_present(item), kbps, tags })
+        Some(Self {
+            item,
+            own,
+            disc: own.disc,
+            is_present: is_present(item),
+            kbps,
+            tags,
+            implied_artists,
+        })
     }
 
     pub fn position(&self) -> Position {
