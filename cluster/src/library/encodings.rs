@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jam_proto::library::{Item, ItemId, Viewer};
+use jam_proto::library::{Item, ItemId, Source, Viewer};
 use jam_proto::playlists::{Ratings, Subject};
 use jam_proto::shard::Shard;
 
@@ -19,14 +19,24 @@ pub(crate) fn rated(state: &Shard, viewer: &Viewer, ratings: &Ratings, id: ItemI
     Subject::Song(found.filter(|_| is_usable(id)).unwrap_or(id))
 }
 
-/// The other encodings in an item's source, which everybody who sees the item sees too.
+/// The other encodings that everybody who sees an item sees too.
 pub(crate) fn siblings<'a>(state: &'a Shard, item: &Item) -> Vec<&'a Arc<Item>> {
     let others = all(state, item.id).skip(1).filter_map(|id| state.library().item(id));
     others
-        .filter(|it| it.source.is_some() && it.source == item.source)
-        .filter(|it| it.regions == item.regions && it.restricted_by() == item.restricted_by())
+        // An upload can be used without access to the library.
+        .filter(|it| item.source.is_some() && (it.source == item.source || is_open(state, it)))
+        .filter(|it| it.regions.is_empty() || it.regions == item.regions)
+        .filter(|it| it.restricted_by().iter().all(|id| item.restricted_by().contains(id)))
         .filter(|it| !it.is_hidden && !it.is_missing)
         .collect()
+}
+
+/// Whether an item can be read now, and its source excludes nobody. Equal restrictions are not enough, since each source is opened
+/// to a room's guests separately.
+fn is_open(state: &Shard, item: &Item) -> bool {
+    let is_open = |it: &Source| it.accounts.is_none() && it.regions.is_empty() && !it.is_dropped;
+    state.state_of(item).is_playable()
+        && item.source.is_none_or(|id| state.library().source(id).is_some_and(is_open))
 }
 
 /// The id of a sibling that has a cover; empty if there is none.

@@ -65,6 +65,74 @@ fn each_person_gets_each_song_once_in_the_best_encoding_that_they_may_play() -> 
 }
 
 #[test]
+fn covers_and_lyrics_pass_to_other_sources_unless_theirs_is_restricted() -> Result<()> {
+    let site = Collection::start(1)?;
+    let claim = wait_until("a claim", || Ok(fs::read_to_string(site.path("node1/claim")).ok()))?;
+    site.jam("olga", &format!("register --invite {claim}"))?;
+    site.jam("bob", &format!("register --invite {}", site.text("olga", "people invite", "link")?))?;
+    put_wav(&site, "Music/Søren/Diary/01 Secret.wav")?;
+    put(&site, "Private/1.gif", PICTURE)?;
+    put(&site, "Private/1.lrc", b"hush")?;
+    site.jam("olga", "library scan --wait")?;
+    assert_eq!(site.text("bob", "search secret", "source")?, "Music");
+    let lyrics = format!("lyrics {}", site.text("bob", "search secret", "id")?);
+    for is_shown in [true, false] {
+        for search in ["search secret", "search diary --type album"] {
+            assert_eq!(!site.text("bob", search, "cover")?.is_empty(), is_shown, "{search}");
+        }
+        assert_eq!(site.jam("bob", &lyrics)?[0]["lines"][0]["text"] == "hush", is_shown);
+        site.jam("olga", "library source Private --restrict")?;
+    }
+    Ok(())
+}
+
+#[test]
+fn an_artist_has_the_joint_songs_of_their_own_album() -> Result<()> {
+    let site = Collection::start(1)?;
+    site.write("Music/Hill/1.mp3", ["a", "Pia & Bo", "Hill", "1", ""])?;
+    site.write("Music/Hill/2.mp3", ["b", "Cy with Pia", "Hill", "2", ""])?;
+    site.write("Music/Hill/3.mp3", ["c", "Pia", "Hill", "3", ""])?;
+    site.write("Music/Dale/1.mp3", ["d", "Pia & Zed", "Dale", "1", ""])?;
+    site.jam("host", "library scan --wait")?;
+    assert_eq!(site.titles("host", "songs --artist pia")?, ["a", "b", "c"]);
+    site.write("Music/Hill/3.mp3", ["c", "Pia", "Elsewhere", "3", ""])?;
+    site.jam("host", "library scan --wait")?;
+    assert_eq!(site.titles("host", "songs --artist pia")?, ["c"]);
+    Ok(())
+}
+
+#[test]
+fn spellings_of_an_artist_merge_and_keep_their_ids_and_followers() -> Result<()> {
+    let mut site = Collection::start(1)?;
+    site.cluster.kill(1)?;
+    fs::remove_dir_all(site.path("node1"))?;
+    let names = ["Owls & Bo, The", "The Owls and Bo", "Owls & Bo"];
+    for (title, name) in ["a", "b", "c"].into_iter().zip(names) {
+        site.write(&format!("Music/{title}.mp3"), [title, name, "", "", ""])?;
+    }
+    site.cluster.start_node_with(1, &["--level-max=11"])?;
+    site.cluster.wait_for_all()?;
+    site.jam("host", "library scan --wait")?;
+    let owls = |site: &Collection| site.jam("host", "search owls --type artist");
+    let old = owls(&site)?;
+    let ids = Vec::from_iter(old.iter().filter_map(|artist| artist["id"].as_str()));
+    assert_eq!(ids.len(), 3);
+    for id in &ids {
+        site.jam("host", &format!("follow {id}"))?;
+    }
+    site.cluster.kill(1)?;
+    site.cluster.start_node(1)?;
+    wait_until("one artist", || Ok(owls(&site).ok().filter(|all| all.len() == 1)))?;
+    site.write("Music/d.mp3", ["d", "Owls and Bo", "", "", ""])?;
+    site.jam("host", "library scan --wait")?;
+    for id in ids {
+        assert_eq!(site.titles("host", &format!("songs --artist {id}"))?, ["a", "b", "c", "d"]);
+    }
+    assert_eq!(site.titles("host", "follow --type artist")?, ["The Owls and Bo"]);
+    Ok(())
+}
+
+#[test]
 fn browsing_lists_album_artists_and_shows_appearances_apart() -> Result<()> {
     let site = Collection::start(1)?;
     site.write("own/Hill/1.mp3", ["Up", "The Owls ft. Søren; Zed", "Hill", "1", ""])?;

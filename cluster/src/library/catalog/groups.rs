@@ -9,6 +9,7 @@ use jam_proto::wire::log::v1::{Credit, ItemDetails};
 use jam_proto::wire::v1::Row;
 
 use super::artists::AlbumCredit;
+use crate::library::encodings::sibling_cover;
 use crate::library::rows::links;
 
 /// Smaller groups are summed for each request.
@@ -87,10 +88,15 @@ pub(crate) fn group_row(state: &Shard, viewer: &Viewer, group: Group) -> Option<
         row.songs += 1;
         row.length_ms += u64::from(details.length_ms);
         row.added_unix = row.added_unix.min(item.added_unix);
-        if details.has_cover && row.cover.is_empty() {
-            row.cover = item.id.to_string();
+        if row.cover.is_empty() {
+            row.cover =
+                if details.has_cover { item.id.to_string() } else { sibling_cover(state, item) };
         }
         if let Some(credit) = credit(&details, group) {
+            // Any other spelling reads better.
+            if row.title.ends_with(", The") {
+                row.title.clear();
+            }
             fill(&mut row.title, &credit.name);
             fill(&mut row.sort_name, &credit.sort_name);
             fill(&mut row.musicbrainz_id, &credit.mbid);
