@@ -7,7 +7,7 @@ use std::time::Duration;
 use jam_link::Address;
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
-use jam_proto::shard::{Outcome, VACANT};
+use jam_proto::shard::{Outcome, Shard, VACANT};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{AddNode, RemoveNode};
 use jam_proto::wire::v1::{
@@ -143,13 +143,17 @@ impl ClusterService {
         reports.retain(|report| report.stall.is_none());
         // The log rejects a removal that relies on a replaced node.
         self.group.read(|shard| reports.retain(|report| !shard.is_superseded(report.id)));
-        // If one of them has every file, the others need only what a vote needs.
-        if reports.iter().any(|report| report.songs_missing == 0) {
+        // They need only what a vote needs if the rest can still be copied: from one of them, or from the folders that stay.
+        let state = self.group.read(Shard::clone);
+        let keeps_folders = state.library().sources().all(|(_, it)| it.node != request.node);
+        if keeps_folders || reports.iter().any(|report| report.songs_missing == 0) {
             for report in reports.iter_mut().filter(|report| report.songs_missing > 0) {
                 let Some(voter) = voters.iter().find(|it| it.id == report.id) else { continue };
                 let essential = self.rebalancer().report_of(voter, committed).await;
                 report.songs_missing =
                     essential.map_or(report.songs_missing, |it| it.songs_missing);
+                let is_spare = |id| state.is_deferred(&id) && !state.is_essential(id);
+                report.tracks_missing.retain(|id| !TrackId::from_wire(id).is_ok_and(is_spare));
             }
         }
         judge_staying(request, &voters, &reports, committed, |tracks| self.titles(tracks))?;
