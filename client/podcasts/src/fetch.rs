@@ -28,15 +28,18 @@ const STALL_MAX: Duration = Duration::from_secs(20);
 pub struct Limits {
     pub(crate) mib: u64,
     pub(crate) time: Duration,
+    /// The user gave a feed's URL and can correct it. The others are the publisher's.
+    pub(crate) is_feed: bool,
 }
 
 impl Limits {
     /// For a feed.
-    pub const FEED: Self = Self { mib: 32, time: Duration::from_secs(60) };
+    pub const FEED: Self = Self { mib: 32, time: Duration::from_secs(60), is_feed: true };
     /// For an episode's audio.
-    pub const EPISODE: Self = Self { mib: 1024, time: Duration::from_secs(30 * 60) };
+    pub const EPISODE: Self =
+        Self { mib: 1024, time: Duration::from_secs(30 * 60), is_feed: false };
     /// For chapters and pictures.
-    pub const EXTRA: Self = Self { mib: 8, time: Duration::from_secs(20) };
+    pub const EXTRA: Self = Self { mib: 8, time: Duration::from_secs(20), is_feed: false };
 }
 
 /// What a server needs to tell that a resource has not changed.
@@ -112,7 +115,8 @@ impl Request<'_> {
                     let advice = match status.as_u16() {
                         401 | 403 => "check the password or token in the feed's URL",
                         408 | 429 | 500.. => "try again later",
-                        _ => "check the feed's URL",
+                        _ if self.limits.is_feed => "check the feed's URL",
+                        _ => "the publisher's link to this file is broken; refresh later",
                     };
                     return Err(failed(&url, format!("it answered {status}; {advice}")));
                 }

@@ -128,10 +128,18 @@ fn matches(fresh: &[Known], known: &[Known]) -> BTreeMap<usize, usize> {
     if shifted.len() < 2 {
         shifted.retain(is_moved);
     }
+    // A bulletin's feed has one entry, which each edition overwrites.
+    let mut revised = agreeing(&[Guid, Title], |_, _| true);
+    revised.retain(|pair| {
+        let (new, old) = (&fresh[pair.0], &known[pair.1]);
+        let is_shifted = is_moved(pair) && new.date.abs_diff(old.date) <= SHIFT_SECS_MAX;
+        let is_next = old.date != 0 && new.date > old.date && new.file != old.file;
+        fresh.len() > 1 || is_shifted || !is_next
+    });
     let rounds = [
         agreeing(&[Guid, Title, Date], |_, _| true),
         agreeing(&[Title, Date, File], |_, _| true),
-        agreeing(&[Guid, Title], |_, _| true),
+        revised,
         agreeing(&[Title, Date], |new, _| new.date != 0),
         agreeing(&[Guid, Date], |new, _| new.date != 0),
         agreeing(&[Guid, File], |_, _| true),

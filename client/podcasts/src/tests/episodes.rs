@@ -75,6 +75,24 @@ fn a_new_episode_is_not_taken_for_an_old_one() {
 }
 
 #[test]
+fn the_only_entry_of_a_feed_is_a_new_episode_with_a_later_date_and_another_file() {
+    let (first, second) = ("x News 02 a", "x News 02T01:00 b");
+    for (later, identity) in [
+        (&[second][..], 1),
+        (&[second, second], 1),
+        (&[second, first], 0),
+        (&[second, "x News 03 c"], 2),
+        (&["x News 03 a"], 0),
+        (&["x News 02 b"], 0),
+        (&["x News 01 b"], 0),
+        (&["x News 02T05:00 /moved.example/b"], 0),
+    ] {
+        assert_eq!(identities(&[&[first], later].concat()), [identity], "{later:?}");
+    }
+    assert_eq!(identities(&["b B 04 b, a A 01 a", "b B 09 fixed, a A 01 a"]), [1, 0]);
+}
+
+#[test]
 fn ambiguous_dates_stay_unknown() {
     for text in ["03/05/2024", "mar, 02 abr 2024 10:00", "soon", "31 Feb 2024", "5 May 2024 99:00"]
     {

@@ -9,7 +9,7 @@ use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
 use crate::Error;
 use crate::fetch::{Limits, Request, Version};
 
-const LIMITS: Limits = Limits { mib: 1, time: Duration::from_secs(60) };
+const LIMITS: Limits = Limits { mib: 1, ..Limits::FEED };
 
 struct Server {
     address: String,
@@ -121,4 +121,11 @@ async fn a_compressed_body_is_unpacked_within_the_limit() {
     assert!(refusal(&large.address, LIMITS).await.contains("larger than 1 MiB"));
     let cut = packed("gzip", &mut GzEncoder::new(text, level).take(14));
     assert!(refusal(&cut.address, LIMITS).await.contains("is damaged"));
+}
+
+#[tokio::test]
+async fn a_missing_episode_is_not_blamed_on_the_feed() {
+    let server = serve(&["404 No\r\n\r\n"]);
+    assert!(refusal(&server.address, Limits::FEED).await.contains("check the feed's URL"));
+    assert!(refusal(&server.address, Limits::EPISODE).await.contains("the publisher's link"));
 }

@@ -218,7 +218,9 @@ async fn adopt(
         known.recognize(&key, &mut feed.episodes);
         Ok((known, feed))
     });
-    (show.known, show.feed) = recognizing.await?;
+    let (known, feed) = recognizing.await?;
+    show.known = known;
+    show.replace_feed(feed);
     Ok(())
 }
 
@@ -240,16 +242,25 @@ async fn deliver(
         (show.cluster, show.delivered) = (cluster, BTreeSet::new());
     }
     let mut held = held(service, show).await?;
+    for own in &held {
+        if let Err(failure) = transfer::rename(service, show, own).boxed_local().await {
+            service.skip(&format!("{}, {}", show.feed.title, own.row.title), failure)?;
+        }
+    }
     let count = usize::from(show.latest.unwrap_or(LATEST_DEFAULT));
     let latest: Vec<_> = show.feed.episodes.iter().take(count).cloned().collect();
     let (mut fetched, mut is_complete) = (0, latest.len() == count);
-    for episode in latest.iter().filter(|it| held.iter().all(|own| own.episode.key != it.key)) {
-        if show.delivered.contains(&episode.key) || service.unplayable.contains(&episode.key) {
+    for episode in &latest {
+        let is_held = held.iter().any(|own| own.episode.key == episode.key);
+        let is_current = (is_held || show.delivered.contains(&episode.key))
+            && !show.reissued.contains(&episode.key);
+        if is_current || service.unplayable.contains(&episode.key) {
             continue;
         }
         match transfer::fetch(service, show, episode).boxed_local().await {
             Ok(kept) => {
-                show.delivered.insert(episode.key.clone());
+                show.delivered.extend((!is_held).then(|| episode.key.clone()));
+                show.reissued.remove(&episode.key);
                 service.store.write(show)?;
                 service.output.show(|| kept.json(), || text::table(&[kept.cells()]));
                 fetched += 1;
@@ -300,19 +311,21 @@ pub(super) async fn remove(service: &mut Service<'_>, name: &str) -> Result<(), 
         let why = "this is part of the shared library; use `jam library remove`";
         return Err(Failure::refused(ErrorCode::Forbidden, why));
     }
+    let mut what = text::clean(title);
     if service.store.keys()?.contains(key) {
         let _lock = service.store.lock(key, service.output).await?;
         service.store.remove(key)?;
     } else if let Some(show) = index.shows.iter().find(|show| show.id == *id)
-        && let Some(advice) = elsewhere::advice(show, "unsubscribe")
+        && let Some(advice) = elsewhere::how_to_unsubscribe(show)
     {
         service.output.warn(&advice);
+        what = format!("the episodes of {what}");
     }
     let ids = Vec::from_iter((!id.starts_with("podcast-")).then(|| id.clone()));
     let removed = service.change(None, ids).await?.removed;
     service.output.show(
         || json!({"id": id, "title": title, "removed": removed}),
-        || format!("removed {}", text::clean(title)),
+        || format!("removed {what}"),
     );
     Ok(())
 }

@@ -1,13 +1,13 @@
 //! One person's subscriptions on this machine: a file for each, which only its owner can read.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use jam_podcasts::feed::Feed;
+use jam_podcasts::feed::{Episode, Feed};
 use jam_podcasts::fetch::Version;
 use jam_podcasts::known::KnownEpisodes;
 use rustix::fs::{FlockOperation, flock};
@@ -40,12 +40,32 @@ pub(super) struct Subscription {
     pub delivered: BTreeSet<String>,
     /// The id of the cluster that got those, in hex.
     pub cluster: String,
+    /// The keys of episodes that were published again. A refresh replaces their audio, even if they are in `delivered`.
+    pub reissued: BTreeSet<String>,
 }
 
 impl Subscription {
+    /// Takes a feed whose episodes have their lasting keys, and notes which were reissued.
+    pub fn replace_feed(&mut self, feed: Feed) {
+        let earlier: BTreeMap<_, _> = self.feed.episodes.iter().map(|it| (&it.key, it)).collect();
+        let reissued = feed.episodes.iter().filter(|new| {
+            self.reissued.contains(&new.key)
+                || earlier.get(&new.key).is_some_and(|old| is_reissue(new, old))
+        });
+        self.reissued = reissued.map(|it| it.key.clone()).collect();
+        self.feed = feed;
+    }
+
     pub fn has_had(&self, url: &str) -> bool {
         self.url == url || self.former_urls.iter().any(|former| former == url)
     }
+}
+
+/// Some feeds change their dates, or the queries of their URLs, with every request.
+fn is_reissue(new: &Episode, old: &Episode) -> bool {
+    let is_same_file = new.audio_url.split('?').next() == old.audio_url.split('?').next();
+    (1..new.published_unix).contains(&old.published_unix)
+        && (!is_same_file || new.title != old.title)
 }
 
 pub(in crate::commands) struct Store(PathBuf);

@@ -8,6 +8,7 @@ use jam_podcasts::chapters::{self, Chapter};
 use jam_podcasts::feed::{Episode, redact_chapters};
 use jam_podcasts::fetch::{Limits, Request, Version};
 use jam_podcasts::joined;
+use jam_proto::convert::cut_tag;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::wire::v1::NewEpisode;
@@ -49,7 +50,37 @@ pub(super) async fn fetch(
         chapters = linked.unwrap_or_else(|| episode.chapters.clone());
     }
     redact_chapters(&mut chapters, &[show.url.as_str(), url]);
-    let new = NewEpisode {
+    let new = NewEpisode { chapters: wire_chapters(&chapters), ..described(show, episode) };
+    match keep(service, &path, new.clone()).boxed_local().await {
+        Err(refusal) if refusal.code() == ErrorCode::UnsupportedSong => {
+            let unified = blocking(move || unify(&path)).await?.ok_or(refusal)?;
+            keep(service, &unified, new).boxed_local().await
+        }
+        outcome => outcome,
+    }
+}
+
+/// Gives an episode in the cluster the title that the feed has now. It keeps its audio, id and position.
+pub(super) async fn rename(
+    service: &mut Service<'_>,
+    show: &Subscription,
+    held: &Listed,
+) -> Result<(), Failure> {
+    if let Some(entry) = show.feed.episodes.iter().find(|it| it.key == held.episode.key)
+        && cut_tag(jam_media::clean(&entry.title)) != held.row.title
+        && !held.row.track.is_empty()
+        && !show.reissued.contains(&entry.key)
+    {
+        let (track, chapters) = (held.row.track.clone(), held.episode.chapters.clone());
+        let new = NewEpisode { track, chapters, ..described(show, entry) };
+        service.change(Some(new), Vec::new()).await?;
+    }
+    Ok(())
+}
+
+/// Without its track and chapters.
+fn described(show: &Subscription, episode: &Episode) -> NewEpisode {
+    NewEpisode {
         show_key: show.key.clone(),
         key: episode.key.clone(),
         show: show.feed.title.clone(),
@@ -57,17 +88,9 @@ pub(super) async fn fetch(
         title: episode.title.clone(),
         published_unix: episode.published_unix,
         notes: episode.notes.clone(),
-        chapters: wire_chapters(&chapters),
         explicit: episode.explicit,
         subscribed_on: jam_world::system::host_name().unwrap_or_default(),
         ..NewEpisode::default()
-    };
-    match keep(service, &path, new.clone()).boxed_local().await {
-        Err(refusal) if refusal.code() == ErrorCode::UnsupportedSong => {
-            let unified = blocking(move || unify(&path)).await?.ok_or(refusal)?;
-            keep(service, &unified, new).boxed_local().await
-        }
-        outcome => outcome,
     }
 }
 
