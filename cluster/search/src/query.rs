@@ -8,7 +8,7 @@ use levenshtein_automata::{DFA, LevenshteinAutomatonBuilder};
 use crate::dictionary::Dictionary;
 use crate::fold::{is_letter, plain};
 use crate::numbers::alternatives;
-use crate::posting::Posting;
+use crate::posting::{Field, Posting};
 use crate::rank::{Reading, cost};
 use crate::words::{Words, is_unspaced};
 
@@ -117,6 +117,13 @@ impl Query {
         all
     }
 
+    /// Adds possessives to the readings. In a full match they are typos, or an album's songs would outrank its misspelled title song.
+    pub(crate) fn add_possessives(&self, dictionary: &Dictionary, all: &mut [Vec<Reading>]) {
+        for (word, readings) in self.words.iter().zip(all).rev().skip(1) {
+            readings.extend(word.owner(dictionary));
+        }
+    }
+
     /// Adds the other spellings of numbers to the readings. Returns whether any of them occurs.
     pub(crate) fn add_numbers(&self, dictionary: &Dictionary, all: &mut [Vec<Reading>]) -> bool {
         let mut has_any = false;
@@ -179,6 +186,17 @@ impl Word {
             );
         }
         all
+    }
+
+    /// As the possessive of an artist or a composer. In a title, the "s" remains a typo.
+    fn owner<'a>(&self, dictionary: &Dictionary) -> Option<Reading<'a>> {
+        let name = self.text.strip_suffix('s').filter(|_| self.one_edit.is_some())?;
+        let postings = dictionary.exact(name);
+        // A single's album repeats its title, which comes first among a document's postings.
+        let documents = postings.chunk_by(|one, other| one.slot() == other.slot());
+        let owners = documents.filter(|it| it[0].mask() & Field::TITLE.mask() == 0);
+        let postings = Cow::Owned(owners.flatten().copied().collect());
+        Some(Reading { postings, cost: cost::POSSESSIVE, continues: false })
     }
 
     /// As two adjacent words whose space was left out.

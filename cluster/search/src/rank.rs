@@ -20,6 +20,8 @@ pub(crate) mod cost {
     pub const SPACING: u16 = 40;
     /// A number that is written differently, in a close match.
     pub const NUMBER: u16 = 15;
+    /// A name that was typed with an added "s", in a close match.
+    pub const POSSESSIVE: u16 = 5;
     /// On top of [`IN_ALBUM`].
     pub const KEYWORD: u16 = 1;
     /// The beginning of a word that is still being typed.

@@ -83,7 +83,8 @@ pub fn is_picture(name: &OsStr) -> bool {
     has_extension(name, PICTURES) && !is_litter(name)
 }
 
-pub(crate) fn is_audio_extension(word: &OsStr) -> bool {
+/// Whether this is the extension of an audio format, without its dot.
+pub fn is_audio_extension(word: &OsStr) -> bool {
     AUDIO.iter().any(|known| word.eq_ignore_ascii_case(known))
 }
 

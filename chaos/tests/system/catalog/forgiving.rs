@@ -42,6 +42,8 @@ fn genres_decades_folders_and_shows_are_found() -> Result<()> {
         site.jam("host", line)?;
     }
     assert_eq!(site.titles("host", "search 90s folk")?, ["Secret", "Diary"]);
+    assert_eq!(site.titles("host", "search soren 1999 --type album")?, ["Diary"]);
+    assert_eq!(site.text("host", "search 01 Anchor.mp3", "title")?, "Anchor");
     assert_eq!(site.titles("host", "search wedding")?, ["Toast"]);
     assert_eq!(site.text("host", "search folk --type all", "type")?, "genre");
     assert_eq!(site.text("host", "add --find folk --dry-run", "type")?, "genre");

@@ -154,10 +154,11 @@ impl<'a> Search<'a> {
         count
     }
 
-    /// The documents that have two words, or the only one; and all that may be close. Adds the other spellings of numbers.
+    /// The documents that have two words, or the only one; and all that may be close. Adds the readings of close matches.
     fn close_candidates(&mut self) -> Option<(Slots, Slots)> {
         let closeness = Some(self.options.closeness).filter(|it| *it != Closeness::Full)?;
         let has_numbers = self.query.add_numbers(&self.index.dictionary, &mut self.readings);
+        self.query.add_possessives(&self.index.dictionary, &mut self.readings);
         let required = self.query.words.iter().filter(|word| !word.is_optional).count();
         if self.query.words.len() == 1 && !has_numbers {
             return None;

@@ -81,6 +81,25 @@ fn a_further_or_differing_word_gives_a_close_match() {
 }
 
 #[test]
+fn a_possessive_names_the_composer() {
+    let mut index = Index::default();
+    let songs = [
+        ["Cloud 9", "Cloud 9"],
+        ["Nine", ""],
+        ["Symphony No. 5 in C minor, Op. 67", "Symphonies Ludwig van Beethoven"],
+        ["Symphony No. 9 in D minor, Op. 125", "Symphonies Ludwig van Beethoven"],
+        ["Symphony No. 9 in D major", "Symphonies Gustav Mahler"],
+    ];
+    for (key, [title, album]) in (0..).zip(songs) {
+        index.put(id(key), &Document { title, artist: "Tern", album, class: 0 });
+    }
+    for (words, key) in [("beethoven's 9th", 3), ("beethovens fifth", 2), ("Mahler’s ninth", 4)] {
+        let found = index.search_with(&Query::new(words), options(Closeness::Loose));
+        assert_eq!(found.hits[0].id, id(key), "{words}");
+    }
+}
+
+#[test]
 fn little_in_common_is_no_match() {
     for query in [
         "zebra",

@@ -138,7 +138,7 @@ impl Searcher {
         self.run(asker, words, [Closeness::Full, Closeness::Loose], &[], pages)
     }
 
-    /// Without a full match, it tries again with more typos, and then with the second closeness.
+    /// Without a full match, it tries the words as a file name, then with more typos, and then with the second closeness.
     fn run<const N: usize>(
         &mut self,
         Asker { state, viewer, name, now }: Asker,
@@ -183,8 +183,15 @@ impl Searcher {
         };
         let has_full =
             |all: &[Found; N]| all.iter().flat_map(|it| &it.hits).any(|it| !it.is_close());
-        let query = Query::new(words);
-        let found = Some(find(&query, below_full))
+        let (mut words, mut query) = (words, Query::new(words));
+        let mut found = find(&query, below_full);
+        for title in texts::titles_in_file_name(words) {
+            if !has_full(&found) {
+                (words, query) = (title, Query::new(title));
+                found = find(&query, below_full);
+            }
+        }
+        let found = Some(found)
             .filter(has_full)
             .or_else(|| Some(find(&Query::lenient(words), below_full)).filter(has_full))
             .unwrap_or_else(|| find(&query, alone));

@@ -1,5 +1,6 @@
 //! What a song is found by, besides its title and artist.
 
+use jam_files::names::is_audio_extension;
 use jam_proto::wire::log::v1::ItemDetails;
 
 /// Folders further out usually hold the whole collection.
@@ -21,12 +22,23 @@ pub(super) fn context(details: &ItemDetails) -> String {
     text
 }
 
-/// Its decade and genres.
+/// Its year, decade and genres.
 pub(super) fn keywords(details: &ItemDetails) -> String {
-    let year = details.date.get(..4).and_then(|year| year.parse().ok());
-    let mut text = year.map(jam_search::decade).unwrap_or_default();
+    let year: Option<u32> = details.date.get(..4).and_then(|year| year.parse().ok());
+    let mut text =
+        year.map(|year| format!("{year} {}", jam_search::decade(year))).unwrap_or_default();
     text.extend(details.genres.iter().flat_map(|genre| [" ", &genre.name]));
     text
+}
+
+/// If the words are the name of an audio file: that without its extension, and then without its track number too.
+pub(super) fn titles_in_file_name(words: &str) -> Vec<&str> {
+    let parts = words.trim().rsplit_once('.').filter(|it| is_audio_extension(it.1.as_ref()));
+    let Some((stem, _)) = parts else { return Vec::new() };
+    let rest = stem.trim_start_matches(|it: char| it.is_ascii_digit() || it == '-');
+    let title = rest.trim_start_matches([' ', '.', '-', '_']);
+    let is_numbered = stem[..stem.len() - title.len()].ends_with(|it: char| !it.is_ascii_digit());
+    if is_numbered && !title.is_empty() { vec![stem, title] } else { vec![stem] }
 }
 
 /// The details do not say which of them were taken from the path.
@@ -35,4 +47,23 @@ fn seems_untagged(details: &ItemDetails, file_name: &str) -> bool {
         || details.album.is_empty()
         || (details.genres.is_empty() || details.date.is_empty())
             && file_name.replace('_', " ").contains(&details.title)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::titles_in_file_name;
+
+    #[test]
+    fn a_file_name_is_read_with_and_without_its_number() {
+        for (name, titles) in [
+            ("01 Pier.mp3", &["01 Pier", "Pier"][..]),
+            ("2-03. 1979.FLAC", &["2-03. 1979", "1979"]),
+            ("01-tern-pier.ogg", &["01-tern-pier", "tern-pier"]),
+            ("1979.mp3", &["1979"]),
+            ("4ever.mp3", &["4ever"]),
+            ("01 Mr.Big", &[]),
+        ] {
+            assert_eq!(titles_in_file_name(name), titles);
+        }
+    }
 }
