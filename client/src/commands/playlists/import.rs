@@ -39,6 +39,8 @@ impl Service<'_> {
         self.depend_on(&content);
         let known =
             self.find_songs(&all.songs, args.file.parent().unwrap_or(Path::new(""))).await?;
+        // A library is imported again for the few playlists that have changed.
+        let is_library = itunes::detect(&content);
         let mut has_imported = false;
         for (title, songs) in all.lists {
             let mut ids = Vec::new();
@@ -56,12 +58,12 @@ impl Service<'_> {
                 self.find(&Which { playlist: LIKES.to_owned() }).await?
             } else {
                 let name = args.name.clone().unwrap_or_else(|| name_for(&title, &args.file));
-                self.create_unless_present(CreatePlaylistRequest {
-                    name,
-                    ids,
-                    ..Default::default()
-                })
-                .await?
+                let asked = CreatePlaylistRequest { name, ids, ..Default::default() };
+                if is_library {
+                    self.create_unless_present(asked).await?
+                } else {
+                    self.create(asked).await?
+                }
             };
             let mut object = playlist_json(&list);
             (object["found"], object["not_found"]) = (found.into(), lacking.into());

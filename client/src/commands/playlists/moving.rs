@@ -11,7 +11,7 @@ use std::time::Duration;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::{IMPORT_BATCH_MAX, RATINGS_MAX};
 use jam_proto::wire::v1::ratings_client::RatingsClient;
-use jam_proto::wire::v1::{ImportRatingsRequest, ImportedRecord};
+use jam_proto::wire::v1::{ImportRatingsRequest, ImportedRecord, ListRatingsRequest};
 use serde_json::json;
 
 use self::sources::{Export, Marked, Subject};
@@ -22,15 +22,17 @@ use crate::error::Failure;
 use crate::print::text;
 
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
+/// So many rows with the largest tags fit into one answer.
+const PAGE_RATINGS: u32 = 200;
 
 impl Service<'_> {
     pub(super) async fn move_in(&mut self, args: &MoveInArgs) -> Result<(), Failure> {
         let Some(source) = &args.source else {
+            let undone = self.has_import().await?;
             self.send_records(&[]).await?;
-            self.output.show(
-                || json!({"type": "import", "undone": true}),
-                || "removed what was imported".to_owned(),
-            );
+            let line =
+                if undone { "removed what was imported" } else { "there is no import to undo" };
+            self.output.show(|| json!({"type": "import", "undone": undone}), || line.to_owned());
             return Ok(());
         };
         let export = sources::read(source, args, self.output).await?;
@@ -61,6 +63,26 @@ impl Service<'_> {
                 .remark(&format!("the file also has {lists}; use `jam playlist import` for that"));
         }
         Ok(())
+    }
+
+    async fn has_import(&mut self) -> Result<bool, Failure> {
+        let user = self.user.clone();
+        let mut asked = ListRatingsRequest { limit: PAGE_RATINGS, user, ..Default::default() };
+        loop {
+            self.catalog.cluster.extend(self.options.deadline);
+            let page = self
+                .catalog
+                .cluster
+                .ask("the ratings", async |node, _| {
+                    node.service(RatingsClient::new).list(asked.clone()).await
+                })
+                .await?;
+            let has_any = page.rows.iter().any(|row| row.imported.is_some());
+            asked.offset += PAGE_RATINGS;
+            if has_any || asked.offset >= page.total {
+                return Ok(has_any);
+            }
+        }
     }
 
     /// The records of what the library has. Prints the rest.
@@ -108,11 +130,14 @@ impl Service<'_> {
         Ok(counts.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default().0)
     }
 
-    /// Empty unless exactly one artist has this name.
-    async fn artist_named(&mut self, name: &str) -> Result<String, Failure> {
+    /// Empty unless exactly one artist has this name. Other servers list "Ann feat. Bo" as an artist, whose songs are Ann's here.
+    async fn artist_named(&mut self, credit: &str) -> Result<String, Failure> {
+        let name = without_guests(credit);
         let words: String = name.chars().take(200).collect();
         let mut found = self.catalog.search(&words, "artist", 0, 0).await?.rows;
-        found.retain(|row| letters(&row.title) == letters(name));
+        let has_exact = found.iter().any(|row| letters(&row.title) == letters(&name));
+        let key = if has_exact { letters } else { artist_letters };
+        found.retain(|row| key(&row.title) == key(&name));
         Ok(if let [only] = &found[..] { only.id.clone() } else { String::new() })
     }
 
@@ -171,4 +196,38 @@ impl Service<'_> {
 fn letters(name: &str) -> String {
     let letters = name.to_lowercase().replace(|it: char| !it.is_alphanumeric(), "");
     if letters.is_empty() { name.trim().to_owned() } else { letters }
+}
+
+/// The library shows one spelling of names that differ only in "The" and "&".
+fn artist_letters(name: &str) -> String {
+    let name = name.to_lowercase().replace('&', "and");
+    letters(name.strip_prefix("the ").or(name.strip_suffix(", the")).unwrap_or(&name))
+}
+
+/// A mark counts only between two names, so Little Feat stays whole.
+fn without_guests(credit: &str) -> String {
+    let words: Vec<_> = credit.split_whitespace().collect();
+    let is_mark = |word: &str| matches!(letters(word).as_str(), "feat" | "ft" | "featuring");
+    let is_name = |word: &str| !is_mark(word) && !matches!(word, "&" | "and");
+    let last = words.windows(3).position(|it| is_mark(it[1]) && is_name(it[2]));
+    words[..last.map_or(words.len(), |at| at + 1)].join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_starred_credit_names_its_main_artist() {
+        for (credit, artist) in [
+            ("Night Ferry Feat. Kit & Elm", "Night Ferry"),
+            ("Owls, The (ft. Kit)", "The Owls"),
+            ("Elm and Oak", "Elm & Oak"),
+            ("Little Feat", "Little Feat"),
+            ("Little Feat feat. Kit", "Little Feat"),
+            ("Little Feat & Kit", "Little Feat & Kit"),
+        ] {
+            assert_eq!(artist_letters(&without_guests(credit)), artist_letters(artist));
+        }
+    }
 }

@@ -55,7 +55,7 @@ async fn rows_are_matched_by_isrc_and_then_by_artist_title_and_length() {
     for file in [table.replace('|', ",").into_bytes(), excel, unicode] {
         assert_eq!(import(&ann, "list.csv", file), rows.map(|row| row.1));
     }
-    assert_eq!(ann.each("title", "playlist list"), ["list"]);
+    assert_eq!(ann.each("title", "playlist list"), ["list"; 3]);
     assert_eq!(ann.last("playlist import list.csv --likes")["songs"], 5);
 }
 
@@ -179,7 +179,10 @@ async fn an_itunes_library_gives_playlists_likes_ratings_and_plays() {
         tracks.concat(),
         items.concat()
     );
-    assert_eq!(import(&ann, "all.xml", &xml), [INTRO, "?", HARBOUR]);
+    for _ in 0..2 {
+        assert_eq!(import(&ann, "all.xml", &xml), [INTRO, "?", HARBOUR]);
+    }
+    assert_eq!(ann.each("title", "playlist list"), ["Sea"]);
 
     let lines = ann.all("import all.xml --dry-run");
     assert_eq!(lines[0]["artist"], "Somebody Else");
@@ -201,6 +204,7 @@ async fn an_itunes_library_gives_playlists_likes_ratings_and_plays() {
         assert_eq!(ann.refusal("import broken.xml"), code);
         assert_eq!(ann.all("likes").len(), 2);
     }
-    ann.all("import --undo");
+    assert_eq!(ann.last("import --undo")["undone"], true);
+    assert_eq!(ann.text("import --undo").trim(), "there is no import to undo");
     assert_eq!(ann.each("title", "likes"), ["Zebra"]);
 }

@@ -52,6 +52,10 @@ const VERSIONS: [&str; 6] = ["live", "remix", "edit", "acoustic", "instrumental"
 const FEATURING: [&str; 5] = [" feat. ", " feat ", " featuring ", " ft. ", " ft "];
 const JOINERS: [&str; 10] =
     [" / ", " vs. ", " vs ", " versus ", " x ", " × ", " + ", " with ", " meets ", " and the "];
+/// YouTube's, in base64url.
+const VIDEO_ID_BYTES: usize = 11;
+/// A slash beside fewer letters is part of a name, as in AC/DC.
+const NAME_LETTERS_MIN: usize = 3;
 pub(super) const DASHES: [&str; 3] = [" - ", " – ", " — "];
 
 /// Without case, accents, spaces and punctuation. A name of punctuation alone stays as it is.
@@ -83,11 +87,33 @@ pub(super) fn title_keys(title: &str) -> [String; 2] {
 
 fn without_additions(title: &str) -> String {
     let separators = DASHES.iter().chain(&[" / ", " | "]);
-    let marked = separators.fold(title.to_lowercase(), |text, it| text.replace(it, "("));
+    let marked =
+        separators.fold(without_video_id(title).to_lowercase(), |text, it| text.replace(it, "("));
     let parts = marked.split(['(', ')', '[', ']', ';']).map(str::trim).filter(|it| !it.is_empty());
     let kept = parts.enumerate().filter(|(index, part)| *index == 0 || !is_neutral(part));
     let kept: Vec<_> = kept.map(|(_, part)| before_guests(part)).collect();
     if kept.is_empty() { title.to_owned() } else { kept.join(" ") }
+}
+
+/// Downloaders append the id in square brackets. Unlike words, it keeps changing between cases and digits.
+fn without_video_id(title: &str) -> &str {
+    let parts = title.trim_end().strip_suffix(']').and_then(|it| it.rsplit_once(" ["));
+    let Some((name, id)) = parts else { return title };
+    let has_form = id.len() == VIDEO_ID_BYTES
+        && id.bytes().all(|it| it.is_ascii_alphanumeric() || matches!(it, b'-' | b'_'));
+    let is_break = |at: &usize| {
+        matches!(
+            id.as_bytes()[*at..],
+            [b'a'..=b'z', b'A'..=b'Z' | b'0'..=b'9', ..]
+                | [b'0'..=b'9', b'a'..=b'z' | b'A'..=b'Z', ..]
+                | [b'A'..=b'Z', b'0'..=b'9', ..]
+                | [b'A'..=b'Z', b'A'..=b'Z', b'a'..=b'z', ..]
+        )
+    };
+    let has_word = id.split(|it: char| !it.is_ascii_lowercase()).any(|run| run.len() >= 3);
+    let is_random = (0..id.len()).filter(is_break).count() >= 2 + usize::from(has_word);
+    let is_version = VERSIONS.iter().any(|word| id.to_ascii_lowercase().contains(word));
+    if has_form && is_random && !is_version { name } else { title }
 }
 
 fn is_neutral(addition: &str) -> bool {
@@ -112,6 +138,8 @@ pub(super) struct Artists {
     pub whole: String,
     /// The names in that, in order.
     main: Vec<String>,
+    /// The first name, if a slash follows it that may or may not separate two artists.
+    before_slash: Option<String>,
     /// With guests, and with names that contain a comma or an ampersand.
     pub all: BTreeSet<String>,
 }
@@ -126,6 +154,7 @@ impl Artists {
             let listed = joiners.fold(text.to_owned(), |text, word| text.replace(word, ";"));
             listed
                 .split(separators)
+                .flat_map(split_at_slashes)
                 .map(artist_key)
                 .filter(|it| !it.is_empty() && it != "the")
                 .collect()
@@ -134,7 +163,9 @@ impl Artists {
         let whole = artist_key(main);
         let all = (1..=separators.len()).flat_map(|count| names(&credit, &separators[..count]));
         let all = all.chain([whole.clone()]).filter(|name| !name.is_empty()).collect();
-        Self { whole, main: names(main, &separators), all }
+        let before_slash =
+            main.split_once('/').filter(|_| may_be_list(main)).map(|it| artist_key(it.0));
+        Self { whole, main: names(main, &separators), before_slash, all }
     }
 
     /// One of these keys may be the artist's.
@@ -155,13 +186,73 @@ impl Artists {
 
     pub fn have_lead_of(&self, other: &Self) -> bool {
         other.main.first().is_some_and(|lead| match self.main.first() {
-            Some(own) => own == lead,
+            Some(own) => {
+                own == lead
+                    || self.before_slash.as_ref() == Some(lead)
+                    || other.before_slash.as_ref() == Some(own)
+            }
             None => self.all.contains(lead),
         })
     }
 }
 
+/// ID3v2.3 separates artists by slashes. Between single words, as in Love/Hate, a slash may as well be part of one name.
+fn split_at_slashes(credit: &str) -> impl Iterator<Item = &str> {
+    let is_list =
+        may_be_list(credit) && credit.trim().contains(' ') && !credit.contains([',', '&']);
+    credit.split(move |it: char| is_list && it == '/')
+}
+
+fn may_be_list(credit: &str) -> bool {
+    let is_name = |part: &str| part.trim().chars().count() >= NAME_LETTERS_MIN;
+    credit.split('/').all(is_name)
+}
+
 pub(super) fn artist_key(name: &str) -> String {
     let name = name.trim().to_lowercase();
     key(name.strip_prefix("the ").filter(|rest| *rest != "the").unwrap_or(&name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_video_id_is_no_part_of_a_title() {
+        let is_ignored =
+            |id: &str| title_keys(&format!("Pier (Official Video) [{id}]")) == title_keys("Pier");
+        for id in ["FTQbiNvZqaY", "dQw4w9WgXcQ", "-tJYN-eG1zk", "9bZkp7q19f0"] {
+            assert!(is_ignored(id), "{id}");
+        }
+        for words in [
+            "Alternative",
+            "ALTERNATIVE",
+            "Re-Recorded",
+            "ClubMix2011",
+            "LiveAtBBC71",
+            "1977-05-08a",
+            "Überlänge",
+        ] {
+            assert!(!is_ignored(words), "{words}");
+        }
+    }
+
+    #[test]
+    fn a_slash_separates_artists_unless_it_is_part_of_a_name() {
+        for (one, other, agree, have_lead) in [
+            ("Night Ferry/Kit", "Night Ferry", true, true),
+            ("Night Ferry/Kit", "Kit & Night Ferry", true, false),
+            ("Night Ferry/Kit", "Gold Coast/Kit", false, false),
+            ("Love/Hate", "Love", false, true),
+            ("Love/Hate feat. Kit", "Hate", false, false),
+            ("Love/Hate & Kit", "Love", false, true),
+            ("AC/DC", "AC", false, false),
+            ("Kit & AC/DC", "DC", false, false),
+            ("Kit & AC/DC", "AC/DC", true, false),
+        ] {
+            let (a, b) = (Artists::of(one), Artists::of(other));
+            assert_eq!([a.agree_with(&b), b.agree_with(&a)], [agree; 2], "{one}, {other}");
+            assert_eq!([a.have_lead_of(&b), b.have_lead_of(&a)], [have_lead; 2], "{one}, {other}");
+        }
+    }
 }
