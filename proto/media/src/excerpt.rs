@@ -103,7 +103,8 @@ impl Format {
             &self.frame_bytes().to_le_bytes(),
             &(8 * self.sample_bytes).to_le_bytes(),
         ];
-        let chunks = [chunk(b"fmt ", &format.concat()), chunk(b"id3 ", &id3_tag(details))].concat();
+        let chunks =
+            [chunk(b"fmt ", &format.concat()), chunk(b"id3 ", &id3_tag(details, "0"))].concat();
         let data = frames.saturating_mul(self.frame_bytes().into());
         let all = i32::try_from(data.saturating_add(data % 2 + chunks.len() as u64 + 12))
             .map_err(|_| Refusal::OutOfBounds("a track of more than 2 GiB".to_owned()))?;
@@ -134,15 +135,18 @@ fn chunk(name: &[u8; 4], body: &[u8]) -> Vec<u8> {
 }
 
 /// An ID3v2.4 tag. It is written here because its bytes are part of the track's id, which must not change with a library.
-pub(crate) fn id3_tag(details: &Details) -> Vec<u8> {
+///
+/// `unknown` is written for a missing track or disc number. Empty text leaves the frame out; the ids of excerpts depend on "0".
+pub(crate) fn id3_tag(details: &Details, unknown: &str) -> Vec<u8> {
+    let number = |value: u32| if value == 0 { unknown.to_owned() } else { value.to_string() };
     let size = |bytes: usize| [21, 14, 7, 0].map(|shift| (bytes >> shift & 0x7f) as u8);
     let fields = [
         (b"TIT2", &details.title),
         (b"TPE1", &details.artist),
         (b"TALB", &details.album),
         (b"TPE2", &details.album_artist),
-        (b"TRCK", &details.number.to_string()),
-        (b"TPOS", &details.disc.to_string()),
+        (b"TRCK", &number(details.number)),
+        (b"TPOS", &number(details.disc)),
         (b"TCON", &details.genres.join("\0")),
         (b"TDRC", &details.date),
         (b"TSRC", &details.isrc),
@@ -152,5 +156,21 @@ pub(crate) fn id3_tag(details: &Details) -> Vec<u8> {
         // No flags, and UTF-8.
         frames.extend([&name[..], &size(text.len() + 1), &[0, 0, 3], text.as_bytes()].concat());
     }
+    // The format allows no tag without a frame.
+    if frames.is_empty() {
+        return frames;
+    }
     [&b"ID3\x04\0\0"[..], &size(frames.len()), &frames].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Details, id3_tag};
+
+    #[test]
+    fn an_unknown_disc_can_be_left_out_of_a_tag() {
+        let details = Details { number: 7, ..Details::default() };
+        assert!(id3_tag(&details, "").ends_with(b"TRCK\0\0\0\x02\0\0\x037"));
+        assert!(id3_tag(&details, "0").ends_with(b"TPOS\0\0\0\x02\0\0\x030"));
+    }
 }

@@ -65,7 +65,7 @@ impl Mp3 {
             let (frames, kbps) = (end - first_frame, LADDER_KBPS[bitrate_index(kbps) - 1]);
             let packets =
                 (frames + ENCODER_DELAY_FRAMES + DECODER_DELAY_FRAMES).div_ceil(PACKET_FRAMES);
-            let tags = id3_tag(&Details::of(demux.tags, &demux.fields));
+            let tags = id3_tag(&Details::of(demux.tags, &demux.fields), "");
             Ok(Self {
                 readers: [reader()?, reader()?],
                 headers: [tags, info_packet(kbps, packets, frames)].concat(),
