@@ -218,9 +218,9 @@ error_codes! {
     SessionDamaged = "session_damaged", Refused;
     /// `jam`: too many commands of one user are under way on this machine.
     TooManySessions = "too_many_sessions", Refused;
-    /// A file, or the data of an export, changed while it was read.
+    /// A file, a playlist, a queue or the data of an export changed while it was read, or another import began. Try again.
     Changed = "changed", Refused;
-    /// `jam`: there are no songs in the folder.
+    /// There are no songs to use: the folder, list or room has none, or an import found none in the library.
     NoSongs = "no_songs", Refused;
     /// `jam`: a feed or an episode is at a private host that was not allowed.
     PrivateHost = "private_host", Refused;
