@@ -1,6 +1,7 @@
 //! The address at which other machines on the local network reach this one.
 
 use std::net::IpAddr;
+use std::sync::Once;
 
 /// Name prefixes of interfaces that lead to containers, virtual machines and VPNs, where phones are not.
 const VIRTUAL: &str =
@@ -8,9 +9,21 @@ const VIRTUAL: &str =
 
 /// This machine's most likely LAN address, if it has a network. A socket on `0.0.0.0` needs `with_ipv6` to be false.
 pub(crate) fn address(with_ipv6: bool) -> Option<IpAddr> {
-    let interfaces = if_addrs::get_if_addrs().ok()?;
+    let interfaces = if_addrs::get_if_addrs().inspect_err(warn_once).ok()?;
     let usable = interfaces.iter().filter(|it| it.is_oper_up() && (with_ipv6 || it.ip().is_ipv4()));
     best(usable.map(|it| (it.name.as_str(), it.is_p2p(), it.ip())))
+}
+
+/// A node polls its address for as long as it runs.
+fn warn_once(error: &std::io::Error) {
+    static WARNED: Once = Once::new();
+    WARNED.call_once(|| {
+        tracing::warn!(
+            %error,
+            "can't list the network interfaces, so links work only on this machine; set --advertise, or add AF_NETLINK to \
+             RestrictAddressFamilies in the systemd unit"
+        );
+    });
 }
 
 /// Takes each interface's name, whether it is point-to-point, and its address. The first of equals wins.

@@ -19,6 +19,21 @@ fn the_settings_of_the_package_are_in_order() {
 }
 
 #[test]
+fn a_node_that_may_not_list_interfaces_names_what_the_unit_allows() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let mut strace = Command::new("strace");
+    strace.args(["-o", "trace", "-e", "inject=socket:error=EAFNOSUPPORT"]);
+    strace.arg(env!("CARGO_BIN_EXE_jamd")).current_dir(folder.path());
+    let ran =
+        Ran::of(strace.args(["--found", "--insecure-listen", "--data=data", "--check-config"]));
+    assert_eq!((ran.code, ran.stderr.matches("AF_NETLINK").count()), (0, 1), "{ran:?}");
+
+    let unit = include_str!("../../../scripts/package.d/jamd.service");
+    let allowed = unit.lines().find(|line| line.starts_with("RestrictAddressFamilies="));
+    assert!(allowed.expect("a restriction").contains("AF_NETLINK"));
+}
+
+#[test]
 fn a_node_says_that_it_is_ready_and_then_that_it_lives() {
     let folder = tempfile::tempdir().expect("a folder");
     let systemd = UnixDatagram::bind(folder.path().join("notify")).expect("a socket");
