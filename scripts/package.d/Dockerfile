@@ -1,23 +1,31 @@
 # jamd and jam in one image. From the top of the tree:
-#   docker build -f scripts/package.d/Dockerfile -t jam .
+#   docker build -f scripts/package.d/Dockerfile -t localhost/jam .
+# To take the programs from an unpacked release instead of compiling them, add: --build-context programs=FOLDER
+ARG BASE=docker.io/library/debian:bookworm-slim
+
 FROM docker.io/library/rust:1-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends libasound2-dev libopus-dev
 WORKDIR /src
 COPY . .
 ARG JAM_COMMIT
-RUN cargo build --locked --release -p jam-cluster -p jam-client --bins && strip target/release/jamd target/release/jam
+RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target,sharing=locked \
+    cargo build --locked --profile dist -p jam-cluster -p jam-client --bins \
+    && install -Ds -t /out/bin target/dist/jamd target/dist/jam
 
-FROM docker.io/library/debian:bookworm-slim
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl libasound2 libopus0 \
+FROM scratch AS programs
+COPY --from=build /out /
+
+FROM $BASE
+# Any user may write to a new volume. The node makes its own files private.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl ffmpeg iproute2 libasound2 libopus0 \
     && rm -rf /var/lib/apt/lists/* \
     && useradd --system --uid 7701 --home-dir /var/lib/jam jam \
-    && install -d -o jam -m 700 /var/lib/jam
-COPY --from=build /src/target/release/jamd /src/target/release/jam /usr/bin/
+    && install -d -o jam -m 1777 /var/lib/jam
+COPY --from=programs / /usr/
+COPY --chmod=755 scripts/package.d/entrypoint scripts/package.d/healthcheck /usr/local/bin/
 USER jam
 VOLUME /var/lib/jam
-ENV JAM_DATA=/var/lib/jam
-EXPOSE 7701
-# Liveness only: a restart would not bring a quorum back. The certificate is not for this address, hence --insecure.
-HEALTHCHECK --interval=30s --timeout=10s CMD at="${JAM_LISTEN:-127.0.0.1:7701}/livez"; \
-    curl -fsg --noproxy '*' "http://$at" || curl -fsg --noproxy '*' --insecure "https://$at" || exit 1
-ENTRYPOINT ["jamd"]
+ENV JAM_DATA=/var/lib/jam HOME=/var/lib/jam
+EXPOSE 7701 7801
+HEALTHCHECK --interval=30s --timeout=10s CMD ["healthcheck"]
+ENTRYPOINT ["entrypoint"]

@@ -1,4 +1,4 @@
-# One node, which only this machine reaches. In this folder:
+# One node, which only this machine reaches. For phones, use compose.yml instead. In this folder:
 #   (umask 077; openssl rand -hex 32 >peer-token)
 #   sudo chown 7701 peer-token    # the image's user; Compose keeps a secret's owner and mode
 #   MUSIC=~/Music docker compose -f compose.one.yml up    # user 7701 must be able to read it; default: two bundled tunes
