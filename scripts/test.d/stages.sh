@@ -193,6 +193,25 @@ stage_bench() {
     JAM_BIN=$bin scripts/bench smoke
 }
 
+stage_release() {
+    local out=$target/test-release
+    rm -rf "$out"
+    scripts/release --profile dev --out "$out" "$(uname -m)-linux"
+    python3 scripts/test.d/archive.py "$out" "$(uname -m)-linux"
+    scripts/test.d/release "$out"
+    scripts/test.d/image "$out"
+}
+
+stage_manifests() {
+    local tools=$target/tools/manifests file
+    [ -x "$tools/bin/actionlint" ] || micromamba create -qy -p "$tools" -c conda-forge actionlint docker-compose ||
+        die "could not install actionlint and Compose with micromamba"
+    "$tools/bin/actionlint" .github/workflows/*.yml
+    for file in scripts/package.d/compose*.yml; do
+        JAM_PUBLIC_URL=http://192.0.2.1:7701 "$tools/bin/docker-compose" -f "$file" config --quiet
+    done
+}
+
 stage_monitoring() { JAM_BIN=$bin scripts/monitoring; }
 stage_package() { JAM_BIN=$bin scripts/package; }
 stage_install() { JAM_BIN=$bin scripts/test.d/install; }
