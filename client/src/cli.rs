@@ -30,6 +30,7 @@ pub use config_file::{Keys, ScreenTables, at_home};
 pub use entries::Entries;
 use jam_cli::{Program, is_json_asked_for, time_span};
 use jam_proto::ids::check_user_name;
+use jam_world::system;
 pub use position::SeekTo;
 pub(crate) use position::with_plain_offsets;
 pub use tls::{Server, Servers, TlsArgs};
@@ -263,7 +264,7 @@ impl Options {
             return Ok(login.saved().name.clone());
         }
         let login = || {
-            ["USER", "LOGNAME"]
+            system::USER_VARIABLES
                 .iter()
                 .find_map(|name| std::env::var(name).ok())
                 .filter(|name| !name.is_empty())
@@ -358,14 +359,9 @@ pub(crate) fn home_folder(
     below_home: &str,
     flag: &str,
 ) -> Result<PathBuf, Failure> {
-    let absolute =
-        |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    absolute(variable)
-        .or_else(|| absolute("HOME").map(|home| home.join(below_home)))
-        .map(|base| base.join("jam"))
-        .ok_or_else(|| {
-            Failure::Usage(format!("neither HOME nor {variable} is set; pass {flag} DIR"))
-        })
+    system::jam_folder(variable, below_home).ok_or_else(|| {
+        Failure::Usage(format!("neither HOME nor {variable} is set; pass {flag} DIR"))
+    })
 }
 
 #[cfg(test)]

@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    jam_client::run(option_env!("JAM_COMMIT"))
+    jam_world::system::run_main(|| jam_client::run(option_env!("JAM_COMMIT")))
 }

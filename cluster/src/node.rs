@@ -30,8 +30,8 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
+use jam_world::system::{Signal, interrupts, terminations};
 use jam_world::{LostLines, World};
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 
@@ -212,7 +212,7 @@ fn why_ended(group: &Group, task: Result<(), JoinError>) -> anyhow::Error {
 
 /// Returns when the process is told to end.
 pub async fn terminated() {
-    match (signal(SignalKind::terminate()), signal(SignalKind::interrupt())) {
+    match (terminations(), interrupts()) {
         (Ok(mut terminate), Ok(mut interrupt)) => {
             tokio::select! {
                 _ = terminate.recv() => {}

@@ -196,6 +196,8 @@ fn choose(
     let (_, sample_rate, range) = best.ok_or_else(|| AudioError::NoFormat(name.to_owned()))?;
     let wanted = buffer_frames * sample_rate.div_ceil(BUFFER_RATE);
     let frames = match range.buffer_size() {
+        // WASAPI reports its period as the only size, but accepts a longer buffer.
+        SupportedBufferSize::Range { min, .. } if cfg!(windows) => wanted.max(*min),
         SupportedBufferSize::Range { min, max } => wanted.clamp(*min, (*max).max(*min)),
         SupportedBufferSize::Unknown => wanted,
     };

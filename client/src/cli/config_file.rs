@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Command;
+use jam_world::system;
 use serde::Deserialize;
 use toml::{Table, Value};
 
@@ -68,10 +69,7 @@ fn read() -> Result<Option<(PathBuf, String)>, Failure> {
 
 /// `$XDG_CONFIG_HOME/jam/config.toml`, or the same below `~/.config`.
 fn path() -> Option<PathBuf> {
-    let folder =
-        |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|at| at.is_absolute());
-    let base = folder("XDG_CONFIG_HOME").or_else(|| Some(folder("HOME")?.join(".config")))?;
-    Some(base.join("jam").join("config.toml"))
+    Some(system::jam_folder("XDG_CONFIG_HOME", ".config")?.join("config.toml"))
 }
 
 fn with_defaults(mut command: Command, text: &str, path: &Path) -> Result<Command, Failure> {
@@ -107,7 +105,7 @@ fn with_line(error: &toml::de::Error, text: &str) -> String {
 
 /// Puts the home folder in the place of `~/` at the beginning.
 pub fn at_home(text: String) -> String {
-    let home = std::env::var("HOME").ok().filter(|home| !home.is_empty());
+    let home = std::env::var(system::HOME_VARIABLE).ok().filter(|home| !home.is_empty());
     match (home, text.strip_prefix("~/")) {
         (Some(home), Some(below)) => format!("{home}/{below}"),
         _ => text,

@@ -3,12 +3,12 @@
 //! Each host keeps a locked file in the state folder, with the path of its login. A file without a lock does not count: another
 //! cluster may use that port by now, and must not get the token.
 
-use std::ffi::OsString;
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, File};
 use std::io::{self, Write};
-use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
+
+use jam_world::system::{self, is_locked};
 
 const FOLDER: &str = "hosts";
 /// In the data folder of a host that has no quorum: the address of its node.
@@ -21,29 +21,26 @@ pub(crate) fn register(state_dir: &Path, login: &Path) -> io::Result<File> {
     let folder = state_dir.join(FOLDER);
     fs::create_dir_all(&folder)?;
     // Keeps two hosts that start at once from removing each other's new file.
-    let guard = File::open(&folder)?;
-    guard.lock()?;
+    let guard = system::open_to_lock(&folder)?;
+    system::lock(&guard)?;
     entries(state_dir).iter().filter(|path| !is_locked(path)).try_for_each(fs::remove_file)?;
     let started_ns = UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos();
     let mut file = File::create(folder.join(format!("{started_ns:020}")))?;
-    file.write_all(login.as_os_str().as_bytes())?;
-    file.lock()?;
+    file.write_all(login.as_os_str().as_encoded_bytes())?;
+    system::lock(&file)?;
     Ok(file)
 }
 
 /// The login files of the running hosts, in the order in which these started.
 pub(crate) fn logins(state_dir: &Path) -> Vec<PathBuf> {
     let running = entries(state_dir).into_iter().filter(|path| is_locked(path));
-    running.filter_map(|path| Some(OsString::from_vec(fs::read(path).ok()?).into())).collect()
+    running.filter_map(|path| Some(system::os_str(&fs::read(path).ok()?).into())).collect()
 }
 
 fn entries(state_dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(state_dir.join(FOLDER)).into_iter().flatten().flatten();
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
+    paths.retain(|path| !path.ends_with(system::FOLDER_LOCK));
     paths.sort();
     paths
-}
-
-pub(crate) fn is_locked(path: &Path) -> bool {
-    File::open(path).is_ok_and(|it| matches!(it.try_lock_shared(), Err(TryLockError::WouldBlock)))
 }

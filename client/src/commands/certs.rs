@@ -1,14 +1,14 @@
 //! `jam cluster certs`: the CA of a private cluster, and the certificates of its nodes, as files in a folder.
 
 use std::collections::BTreeMap;
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use jam_certs::{Authority, Contents, Issued, NotMade, PemPair, certificates};
 use jam_proto::limits::PLACE_MAX;
+use jam_world::system;
 use serde_json::json;
 
 use crate::cli::CertsArgs;
@@ -192,7 +192,7 @@ fn write(path: &Path, text: &str, mode: u32, replace: bool) -> Result<(), Failur
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&new)?;
+        let mut file = system::create_with_mode(&new, mode)?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
         fs::rename(&new, path)

@@ -4,7 +4,6 @@
 //! the same command resumes after a crash at any point.
 
 mod account;
-mod awake;
 mod backups;
 mod banner;
 mod folder;

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
+use jam_world::system::is_in_foreground;
 use tokio::sync::mpsc;
-
-use super::screen::is_in_foreground;
 
 /// How long one look at the keyboard takes at most, and so the thread's end.
 const LOOK: Duration = Duration::from_millis(250);

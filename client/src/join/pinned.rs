@@ -5,6 +5,8 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use jam_world::system;
+
 use super::screen;
 use crate::print::text;
 
@@ -28,7 +30,7 @@ struct Pinned {
 /// Replaces the code. False: it can't be shown at the moment.
 pub(crate) fn pin(code: &str, caption: String) -> bool {
     *lock() = Some(Pinned::new(code, caption));
-    screen::is_in_foreground() && !lines(STATUS_ROWS).is_empty()
+    system::is_in_foreground() && !lines(STATUS_ROWS).is_empty()
 }
 
 /// Shows a notice beside the code for a while.

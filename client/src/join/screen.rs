@@ -8,16 +8,14 @@ mod frames;
 mod paint;
 
 use std::io::{self, IsTerminal, Write};
-use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use crossterm::terminal;
-use jam_world::LogLines;
+use jam_world::{LogLines, system};
 use ratatui::layout::Rect;
-use rustix::process::{Signal, kill_current_process_group};
 use serde_json::json;
 
 use crate::print::output::Output;
@@ -88,7 +86,7 @@ impl Screen {
     pub fn come_alive(&mut self) -> bool {
         if !self.is_live()
             && self.may_be_live
-            && is_in_foreground()
+            && system::is_in_foreground()
             && let Some(place) = self.take_terminal()
         {
             self.place = place;
@@ -110,8 +108,7 @@ impl Screen {
     /// again, or in the background with plain lines.
     pub async fn suspend(&mut self) {
         self.close();
-        // Where no shell could let it go on, the system does not stop it.
-        let _ = kill_current_process_group(Signal::TSTP);
+        system::suspend_job();
         tokio::time::sleep(STOP_TIMEOUT).await;
         if !self.come_alive() {
             self.place = Place::Lines(lines(self.output));
@@ -155,13 +152,17 @@ fn is_for_terminal(output: Output) -> bool {
 
 /// Whether there is a terminal that tells its size, and whose cursor can go anywhere.
 pub(super) fn can_be_full(output: Output) -> bool {
-    let is_capable = std::env::var("TERM").is_ok_and(|name| !["", "dumb"].contains(&&*name));
-    is_for_terminal(output) && is_capable && !area().is_empty()
+    is_for_terminal(output) && system::can_move_cursor() && !area().is_empty()
 }
 
 /// All cells of the terminal; none if it does not tell.
 pub(super) fn area() -> Rect {
-    terminal::window_size().map_or(Rect::ZERO, |size| Rect::new(0, 0, size.columns, size.rows))
+    // crossterm has no `window_size` on Windows, and elsewhere its `size` guesses.
+    let size = match cfg!(windows) {
+        true => terminal::size(),
+        false => terminal::window_size().map(|size| (size.columns, size.rows)),
+    };
+    size.map_or(Rect::ZERO, |(columns, rows)| Rect::new(0, 0, columns, rows))
 }
 
 fn lines(output: Output) -> LogLines {
@@ -171,9 +172,9 @@ fn lines(output: Output) -> LogLines {
         false => lines_lost(count),
     };
     // Not by the standard library's buffer: it keeps what could not be written, and would write it later.
-    match io::stdout().as_fd().try_clone_to_owned() {
-        Ok(out) => LogLines::new(std::fs::File::from(out), notice),
-        Err(_) => LogLines::new(io::stdout(), notice),
+    match system::unbuffered_stdout() {
+        Some(out) => LogLines::new(out, notice),
+        None => LogLines::new(io::stdout(), notice),
     }
 }
 
@@ -223,12 +224,6 @@ impl<P> Drop for Terminal<P> {
         }
         let _ = terminal::disable_raw_mode();
     }
-}
-
-/// Whether the terminal is this process's, and not that of a shell that runs it in the background.
-pub(crate) fn is_in_foreground() -> bool {
-    let group = rustix::termios::tcgetpgrp(io::stdin());
-    group.is_ok_and(|group| group == rustix::process::getpgrp())
 }
 
 /// Columns of the terminal.

@@ -3,8 +3,7 @@
 use std::io;
 use std::task::Poll;
 
-use jam_world::system::is_signal_ignored;
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use jam_world::system::{Signal, end_signals};
 
 /// Interrupt, termination and hang-up, save those that this process was started to ignore: by `nohup`, or by a shell that
 /// starts it in the background.
@@ -16,9 +15,7 @@ impl EndSignals {
     /// # Errors
     /// If the system refuses.
     pub fn listen() -> io::Result<Self> {
-        let ends = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
-        let ends = ends.into_iter().filter(|kind| !is_signal_ignored(kind.as_raw_value()));
-        ends.map(signal).collect::<io::Result<_>>().map(Self)
+        end_signals().map(Self)
     }
 
     /// Waits for one. May be called off at any time.

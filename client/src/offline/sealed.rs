@@ -4,8 +4,7 @@
 //! bound to its file's name and its index.
 
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
-use std::os::unix::fs::FileExt;
+use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -78,7 +77,8 @@ impl Reader {
         if self.index != Some(index) {
             let start = index * CHUNK_BYTES;
             let mut sealed = vec![0; stored_bytes(CHUNK_BYTES.min(self.bytes - start)) as usize];
-            self.file.read_exact_at(&mut sealed, stored_bytes(start))?;
+            self.file.seek(SeekFrom::Start(stored_bytes(start)))?;
+            self.file.read_exact(&mut sealed)?;
             self.chunk = self.key.open(&label(&self.name, index), &mut sealed)?;
             self.index = Some(index);
         }
@@ -156,7 +156,8 @@ impl Writer {
 
     fn write_chunk(&mut self, count: usize) -> io::Result<()> {
         let sealed = self.key.seal(&label(&self.name, self.index), &self.pending[..count])?;
-        self.file.write_all_at(&sealed, stored_bytes(self.index * CHUNK_BYTES))?;
+        self.file.seek(SeekFrom::Start(stored_bytes(self.index * CHUNK_BYTES)))?;
+        self.file.write_all(&sealed)?;
         self.pending.drain(..count);
         self.index += 1;
         Ok(())

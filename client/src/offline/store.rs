@@ -1,13 +1,12 @@
 //! The folder of one login's downloads. All methods block.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use jam_world::{World, replace_secret};
+use jam_world::{World, replace_secret, system};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -56,9 +55,9 @@ impl Store {
     /// Opens the folder, and gives it a key if it has none.
     pub fn create(folder: &Path) -> Result<Self, Failure> {
         let create = || -> io::Result<()> {
-            DirBuilder::new().recursive(true).mode(0o700).create(folder.join(SONGS))?;
-            let guard = File::open(folder)?;
-            guard.lock()?;
+            system::create_private_folder(&folder.join(SONGS))?;
+            let guard = system::open_to_lock(folder)?;
+            system::lock(&guard)?;
             if !Self::exists(folder) {
                 replace(&folder.join(KEY), &rand::random::<[u8; 32]>())?;
             }

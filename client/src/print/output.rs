@@ -3,12 +3,11 @@
 mod capture;
 
 use std::io::{self, Write};
-use std::os::fd::AsFd;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use jam_cli::spoken;
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use jam_world::system::{AsStream, wait_until_writable};
 use serde_json::{Value, json};
 
 use crate::error::Failure;
@@ -70,7 +69,7 @@ impl Output {
 
     /// The last result of something that has to end also when nobody reads it: a reader that is behind gets a second.
     pub fn show_last(self, object: impl FnOnce() -> Value, text: impl FnOnce() -> String) {
-        if takes_more(&io::stdout()) {
+        if wait_until_writable(&io::stdout(), READER_TIMEOUT_SECS) {
             self.show(object, text);
         } else {
             let _ = UNWRITTEN
@@ -117,7 +116,7 @@ static LOST_REMARKS: AtomicUsize = AtomicUsize::new(0);
 
 /// Writes a remark if it can be written. A full disk or a pipe that nobody reads neither fails nor holds up a command; what
 /// was lost is said before the next remark.
-fn remark_to(stderr: &mut (impl Write + AsFd), text: &str) {
+fn remark_to(stderr: &mut (impl Write + AsStream), text: &str) {
     let lost = LOST_REMARKS.load(Ordering::Relaxed);
     let lines = match lost {
         0 => text.to_owned(),
@@ -126,17 +125,13 @@ fn remark_to(stderr: &mut (impl Write + AsFd), text: &str) {
             count(lost, "remark")
         ),
     };
-    let is_written = takes_more(stderr) && write_line(stderr, &lines).is_ok();
+    let is_written =
+        wait_until_writable(stderr, READER_TIMEOUT_SECS) && write_line(stderr, &lines).is_ok();
     LOST_REMARKS.store(if is_written { 0 } else { lost + 1 }, Ordering::Relaxed);
 }
 
 /// How long a reader that is behind is waited for.
-const READER_TIMEOUT: Timespec = Timespec { tv_sec: 1, tv_nsec: 0 };
-
-/// Whether a line can be written without waiting for longer than a moment. What can't be asked is tried.
-fn takes_more(to: &impl AsFd) -> bool {
-    !matches!(poll(&mut [PollFd::new(to, PollFlags::OUT)], Some(&READER_TIMEOUT)), Ok(0))
-}
+const READER_TIMEOUT_SECS: u16 = 1;
 
 /// `{"error": {"code", "message"}}`
 pub fn error_json(failure: &Failure) -> Value {

@@ -14,6 +14,7 @@ use jam_proto::convert::cut_tag;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX, SONG_SECS_MAX};
+use jam_world::system;
 use tempfile::NamedTempFile;
 
 use super::locate::names_in;
@@ -200,7 +201,7 @@ fn own_picture(song: &Path) -> Option<Bytes> {
 
 /// The cover of the song's folder.
 fn cover_beside(song: &Path, tags: &Details) -> Option<Bytes> {
-    let folder = song.parent()?.join(".").canonicalize().ok()?;
+    let folder = system::real_path(&song.parent()?.join(".")).ok()?;
     let is_disc = folder.file_name().and_then(names::disc_number).is_some()
         || layout::is_within_album(&folder, &tags.album, &tags.artist);
     // The only picture in a home folder is no cover.

@@ -12,9 +12,9 @@ use anyhow::{Context, anyhow};
 use jam_certs::{Contents, NodeName, Pair, certificates};
 use jam_link::tls::{Acceptor, Connector, NodeConfigs, NodeIdentity, server_config};
 use jam_world::World;
+use jam_world::system::Signal;
 use prometheus::{GaugeVec, Opts};
 use rustls::ServerConfig;
-use tokio::signal::unix::Signal;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 

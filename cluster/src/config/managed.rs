@@ -8,7 +8,7 @@ use clap::parser::ValueSource;
 use jam_certs::ClusterName;
 use jam_link::Address;
 use jam_proto::wire::log::v1::Machine;
-use jam_world::{Disk, exists};
+use jam_world::{Disk, exists, system};
 
 use super::join_token::JoinToken;
 use super::node_file::{self, CA, FOUNDER, IDENTITY, NODE, NodeFile};
@@ -98,12 +98,10 @@ pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>,
         flags.push(format!("--listen={listen}"));
     }
     if data.is_none() {
-        let variable = |name| std::env::var(name).ok().filter(|path| path.starts_with('/'));
-        let home = variable("XDG_DATA_HOME").or_else(|| Some(variable("HOME")? + "/.local/share"));
-        flags.push(format!(
-            "--data={}/jam/node",
-            home.ok_or("HOME is not set; name a folder with --data")?
-        ));
+        let home = system::jam_folder("XDG_DATA_HOME", ".local/share");
+        let data = home.and_then(|it| it.join("node").into_os_string().into_string().ok());
+        let data = data.ok_or("HOME is not set; name a folder with --data")?;
+        flags.push(format!("--data={data}"));
     }
     // Wi-Fi often stalls for longer than the default election timeout.
     if !has("election_ms") {
@@ -245,6 +243,9 @@ fn machine_name(name: &str) -> Result<String, &'static str> {
 }
 
 fn host_name(disk: &dyn Disk) -> Option<String> {
+    if cfg!(windows) {
+        return machine_name(&system::host_name()?).ok();
+    }
     let name = disk.read(Path::new("/proc/sys/kernel/hostname")).ok()?;
     machine_name(str::from_utf8(&name).ok()?).ok()
 }

@@ -1,7 +1,6 @@
 //! The flags of the music folders that a node indexes.
 
 use std::ffi::{OsStr, OsString};
-use std::os::unix::ffi::OsStrExt;
 use std::time::Duration;
 
 use clap::Args;
@@ -9,6 +8,7 @@ use clap::builder::{OsStringValueParser, TypedValueParser};
 use jam_files::names;
 use jam_proto::ids::check_text;
 use jam_proto::library::{ITEMS_MAX, SOURCES_MAX};
+use jam_world::system;
 
 use super::subsonic::SubsonicFlags;
 use super::values::grace;
@@ -90,9 +90,12 @@ pub(super) fn folder(name: &str, path: std::path::PathBuf) -> MusicFolder {
 
 /// A `=` after a `/` is part of the path.
 fn parse(value: OsString) -> Result<MusicFolder, String> {
-    let bytes = value.as_bytes();
-    let split = bytes.iter().position(|byte| b"=/".contains(byte)).filter(|at| bytes[*at] == b'=');
-    let path = std::path::absolute(OsStr::from_bytes(&bytes[split.map_or(0, |at| at + 1)..]));
+    let bytes = value.as_encoded_bytes();
+    let split = bytes
+        .iter()
+        .position(|&byte| byte == b'=' || std::path::is_separator(byte.into()))
+        .filter(|at| bytes[*at] == b'=');
+    let path = std::path::absolute(system::os_str(&bytes[split.map_or(0, |at| at + 1)..]));
     let path = path.map_err(|_| "write the path of a folder, or NAME=DIR")?;
     let name = match split {
         Some(at) => String::from_utf8_lossy(&bytes[..at]).into_owned(),

@@ -7,8 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use jam_world::World;
-use rustix::io::Errno;
+use jam_world::{World, system};
 use tokio::time::sleep;
 
 use crate::disk::space::{START_BYTES, advice_if_full};
@@ -101,7 +100,5 @@ impl DiskWait {
 /// Whether an error comes from a disk that is full or fails. Wrong rights or a wrong path need an operator at once.
 fn may_pass(error: &(dyn Error + 'static)) -> bool {
     let causes = std::iter::successors(Some(error), |&error| error.source());
-    let mut codes =
-        causes.filter_map(|cause| Errno::from_io_error(cause.downcast_ref::<io::Error>()?));
-    codes.any(|code| [Errno::NOSPC, Errno::DQUOT, Errno::IO].contains(&code))
+    causes.filter_map(|cause| cause.downcast_ref::<io::Error>()).any(system::is_disk_fault)
 }

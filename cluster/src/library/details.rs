@@ -6,8 +6,6 @@ pub(crate) mod paths;
 pub(super) mod replay_gain;
 pub(crate) mod spoken;
 
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -18,7 +16,7 @@ use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::wire::log::v1::{Grouping, ItemDetails};
 use jam_proto::wire::v1::Track;
 use jam_search::fold;
-use jam_world::{Cursor, File};
+use jam_world::{Cursor, File, system};
 
 pub(super) const LIMITS: Limits = Limits { secs_max: SONG_SECS_MAX };
 
@@ -110,7 +108,7 @@ pub(super) fn set_album_key(song: &mut ItemDetails, album_key: u64) {
 
 /// Within its source; empty for an upload.
 pub(super) fn path_of(song: &ItemDetails) -> &Path {
-    Path::new(OsStr::from_bytes(song.file.as_ref().map_or(&[][..], |file| &file.path[..])))
+    Path::new(system::os_str(song.file.as_ref().map_or(&[][..], |file| &file.path[..])))
 }
 
 /// What a header says, and no more.

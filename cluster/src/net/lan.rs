@@ -16,7 +16,6 @@ pub(crate) fn address(with_ipv6: bool) -> Option<IpAddr> {
 /// Takes each interface's name, whether it is point-to-point, and its address. The first of equals wins.
 fn best<'a>(interfaces: impl Iterator<Item = (&'a str, bool, IpAddr)>) -> Option<IpAddr> {
     let ranked = interfaces.filter_map(|(name, is_tunnel, ip)| {
-        let is_virtual = is_tunnel || VIRTUAL.split(' ').any(|prefix| name.starts_with(prefix));
         let rank = match ip {
             _ if ip.is_loopback() => return None,
             // A URL can't name the interface that such an address needs.
@@ -26,14 +25,31 @@ fn best<'a>(interfaces: impl Iterator<Item = (&'a str, bool, IpAddr)>) -> Option
             IpAddr::V4(_) => 1,
             IpAddr::V6(_) => 2,
         };
-        Some(((is_virtual, rank), ip))
+        Some(((is_tunnel || is_virtual(name, ip), rank), ip))
     });
     ranked.min_by_key(|(rank, _)| *rank).map(|(_, ip)| ip)
+}
+
+fn is_virtual(name: &str, ip: IpAddr) -> bool {
+    /// Parts of the names that Windows shows. Any other Hyper-V switch may be the machine's way to the LAN.
+    const ADAPTERS: &str =
+        "(Default Switch),(WSL,(nat),Docker,NordLynx,Tailscale,VirtualBox,VMware,VPN,ZeroTier";
+    // On Windows, VirtualBox's adapter has a name such as "Ethernet 2".
+    cfg!(windows) && ip == IpAddr::from([192, 168, 56, 1])
+        || VIRTUAL.split(' ').any(|prefix| name.starts_with(prefix))
+        || ADAPTERS.split(',').any(|part| name.contains(part))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_virtual_adapters_of_windows_are_known() {
+        let names = ["vEthernet (WSL)", "vEthernet (Default Switch)", "vEthernet (LAN)", "Wi-Fi"];
+        let found = names.map(|name| is_virtual(name, IpAddr::from([172, 20, 0, 1])));
+        assert_eq!(found, [true, true, false, false]);
+    }
 
     #[test]
     fn wifi_is_preferred_to_containers_tunnels_and_loopback() {

@@ -5,8 +5,7 @@
 use std::io;
 use std::path::Path;
 
-use jam_world::{Database, World};
-use rustix::fs::{CWD, RenameFlags, renameat_with};
+use jam_world::{Database, World, system};
 
 use super::journal::FILE_BYTES;
 use super::layout;
@@ -40,7 +39,7 @@ fn rewrite(world: &World, folder: &Path, opened: Opened) -> io::Result<Option<u6
         .and_then(|copy| copy_live(db.as_ref(), copy.as_ref(), purged));
     drop(db);
     if copied.is_ok() {
-        renameat_with(CWD, &other, CWD, &sled, RenameFlags::EXCHANGE)?;
+        system::exchange_databases(&other, &sled)?;
         world.disk.sync_folder(folder)?;
     }
     // The old store, or a copy that failed.

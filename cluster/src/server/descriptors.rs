@@ -1,9 +1,6 @@
 //! File descriptors: each connection takes one.
 
-use std::io::stderr;
-
-use rustix::io::fcntl_dupfd_cloexec;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use jam_world::system::{open_files_limit, raise_open_files_limit, reserve_open_files};
 
 use super::slots::{NODES_MAX, STRANGERS_MAX};
 
@@ -18,18 +15,15 @@ const RESERVED: u64 = 16_384;
 /// whenever it is full, and a process with threads waits for an RCU grace period each time (`expand_fdtable` in `fs/file.c`): a crowd of
 /// newcomers would hold up the thread that serves everybody.
 pub fn reserve_descriptors() {
-    let maximum = getrlimit(Resource::Nofile).maximum;
-    let current = maximum.into_iter().chain(jam_world::system::OPEN_FILES_MAX).min();
     // If either fails the node works all the same, and says so when it can't accept a connection.
-    let _ = setrlimit(Resource::Nofile, Rlimit { current, maximum });
-    let highest = current.map_or(RESERVED, |most| most.min(RESERVED)) as i32 - 1;
-    let _ = fcntl_dupfd_cloexec(stderr(), highest);
+    raise_open_files_limit();
+    reserve_open_files(open_files_limit().map_or(RESERVED, |most| most.min(RESERVED)));
 }
 
 /// Validates a cap on client connections against the limit that [`reserve_descriptors`] has set.
 pub(crate) fn check_descriptors(clients_max: usize) -> Result<(), String> {
     let needed = clients_max as u64 + OVERHEAD;
-    match getrlimit(Resource::Nofile).current {
+    match open_files_limit() {
         Some(limit) if limit < needed => Err(format!(
             "--max-connections {clients_max} needs {needed} open files, and the limit is {limit}; raise it \
              (`ulimit -Hn`, or LimitNOFILE in systemd), or lower --max-connections"
@@ -44,8 +38,7 @@ pub(crate) fn reserve_for_clients(clients_max: usize) {
     if let Err(reason) = check_descriptors(clients_max) {
         tracing::warn!(%reason, "this node can't reach its connection limit");
     } else if needed > RESERVED {
-        // If this fails, the table grows on demand.
-        let _ = fcntl_dupfd_cloexec(stderr(), needed as i32 - 1);
+        reserve_open_files(needed);
     }
 }
 
@@ -64,7 +57,7 @@ mod tests {
         let status = String::from_utf8_lossy(&status);
         let size =
             status.lines().find_map(|line| line.strip_prefix("FDSize:")?.trim().parse().ok());
-        let allowed = getrlimit(Resource::Nofile).current.unwrap_or(RESERVED);
+        let allowed = open_files_limit().unwrap_or(RESERVED);
         assert!(size >= Some(allowed.min(RESERVED)), "{status}");
     }
 }

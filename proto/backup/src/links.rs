@@ -1,12 +1,12 @@
 //! Shares songs between folders by hard links. A song's file is never changed in place.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, File};
+use std::fs;
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
 use jam_proto::ids::ContentHash;
+use jam_world::system;
 
 use crate::error::{At, BackupError};
 use crate::songs;
@@ -30,7 +30,7 @@ pub fn link_songs(
             changed.extend(folders.map(Path::to_owned));
         }
     }
-    changed.iter().try_for_each(|it| File::open(it).and_then(|folder| folder.sync_all()).at(it))
+    changed.iter().try_for_each(|it| system::sync_path(it).at(it))
 }
 
 /// Removes all other songs from a folder that [`link_songs`] has filled.
@@ -46,12 +46,12 @@ pub fn retain_songs(folder: &Path, ids: &[ContentHash]) -> Result<(), BackupErro
 
 fn link(source: &Path, target: &Path) -> io::Result<()> {
     if let Some(folder) = target.parent() {
-        DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+        system::create_private_folder(folder)?;
     }
     fs::hard_link(source, target).or_else(|_| {
         let part = target.with_extension("part");
         fs::copy(source, &part)?;
-        File::open(&part)?.sync_all()?;
+        system::sync_path(&part)?;
         fs::rename(part, target)
     })
 }

@@ -1,13 +1,13 @@
 //! Writes a backup: first the songs, then the state. It goes on where an earlier attempt broke off.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, File, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io::{self, Seek, SeekFrom, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use jam_proto::ids::ContentHash;
 use jam_proto::wire::v1::BackupPiece;
+use jam_world::system;
 
 use crate::STATE_FILE;
 use crate::error::{At, BackupError, Flaw};
@@ -67,7 +67,7 @@ impl Writer {
             }
         }
         let mut unfinished = private_file(&part).at(&part)?;
-        match unfinished.try_lock() {
+        match system::try_lock(&unfinished) {
             Err(TryLockError::WouldBlock) => return Err(BackupError::InUse(path)),
             locked => locked.map_err(io::Error::from).at(&part)?,
         }
@@ -147,7 +147,7 @@ impl Writer {
 }
 
 fn is_folder(path: &Path) -> bool {
-    path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/")
+    path.is_dir() || path.to_string_lossy().ends_with(std::path::is_separator)
 }
 
 /// A node that restarts on an empty disk founds a new cluster, whose nightly backup must not replace the old cluster's.
@@ -199,7 +199,7 @@ fn unfinished_name(path: &Path) -> PathBuf {
 
 /// A backup holds hashes of passwords, so only its owner may read it.
 fn private_file(path: &Path) -> io::Result<File> {
-    File::options().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)
+    system::open_private(File::options().read(true).write(true).create(true).truncate(false), path)
 }
 
 /// Makes a folder whose name survives a power cut.
@@ -208,13 +208,13 @@ fn make_folder(folder: &Path) -> io::Result<()> {
         return Ok(());
     }
     make_folder(parent(folder))?;
-    DirBuilder::new().mode(0o700).create(folder)?;
-    File::open(parent(folder))?.sync_all()
+    system::create_private_folder(folder)?;
+    system::sync_path(parent(folder))
 }
 
 fn rename(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
-    File::open(parent(to))?.sync_all()
+    system::sync_path(parent(to))
 }
 
 fn parent(path: &Path) -> &Path {

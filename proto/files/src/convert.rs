@@ -8,7 +8,6 @@ mod mp3;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Read};
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::mpsc;
@@ -16,6 +15,7 @@ use std::time::Duration;
 
 pub use jam_media::Convertible;
 use jam_media::{Cover, Header, Limits, Refusal, clean};
+use jam_world::system;
 use tempfile::NamedTempFile;
 
 /// For one conversion. A CD in the slowest mode of Monkey's Audio takes minutes.
@@ -46,15 +46,10 @@ pub fn explain(refusal: &Refusal) -> String {
 impl Ffmpeg {
     /// Finds ffmpeg in the absolute folders of `PATH`. Its output will go to temporary files in `scratch`.
     pub fn find(scratch: &Path) -> Option<Self> {
-        let is_program = |path: &PathBuf| {
-            path.is_absolute()
-                && path
-                    .metadata()
-                    .is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
-        };
         let folders = std::env::var_os("PATH")?;
-        let program =
-            std::env::split_paths(&folders).map(|folder| folder.join("ffmpeg")).find(is_program)?;
+        let program = std::env::split_paths(&folders)
+            .filter(|folder| folder.is_absolute())
+            .find_map(|folder| system::program_in(&folder, "ffmpeg"))?;
         Some(Self { program, scratch: scratch.to_owned(), time_limit: TIME_LIMIT })
     }
 

@@ -1,9 +1,9 @@
 //! The paths that an entry of a playlist may mean.
 
-use std::ffi::{OsStr, OsString};
-use std::os::unix::ffi::OsStringExt;
+use std::ffi::OsStr;
 use std::path::PathBuf;
 
+use jam_world::system;
 use percent_encoding::percent_decode_str;
 use unicode_normalization::UnicodeNormalization;
 
@@ -22,7 +22,10 @@ pub fn spellings(location: &str) -> Vec<PathBuf> {
     let bare = unquoted(location);
     let url = file_url_path(bare);
     let slashed = url.unwrap_or(bare).replace('\\', "/");
-    let decoded = PathBuf::from(OsString::from_vec(percent_decode_str(&slashed).collect()));
+    let bytes: Vec<u8> = percent_decode_str(&slashed).collect();
+    let name = system::os_str(&bytes);
+    let decoded =
+        PathBuf::from(if name.len() == bytes.len() { name } else { OsStr::new(&slashed) });
     let mut paths = match url {
         Some(_) => vec![decoded, slashed.into()],
         None => vec![location.into(), bare.into(), slashed.into(), decoded],
@@ -39,7 +42,7 @@ pub fn fold(name: &OsStr) -> String {
 fn file_url_path(location: &str) -> Option<&str> {
     let (scheme, rest) = location.split_once(':')?;
     let path = rest.strip_prefix("//localhost").or_else(|| rest.strip_prefix("//"));
-    scheme.eq_ignore_ascii_case("file").then(|| path.unwrap_or(rest))
+    scheme.eq_ignore_ascii_case("file").then(|| system::from_url_path(path.unwrap_or(rest)))
 }
 
 fn unquoted(location: &str) -> &str {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use jam_world::system::from_url_path;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 
@@ -95,7 +96,7 @@ impl FromStr for StoreUrl {
         let wrong = || format!("'{text}' must look like s3://bucket/prefix or file:///folder");
         let (scheme, rest) = text.split_once("://").ok_or_else(wrong)?;
         let kind = match scheme {
-            "file" if rest.starts_with('/') => StoreKind::Folder(PathBuf::from(rest)),
+            "file" if rest.starts_with('/') => StoreKind::Folder(from_url_path(rest).into()),
             "s3" => of_bucket(rest).ok_or_else(wrong)??,
             _ => return Err(wrong()),
         };

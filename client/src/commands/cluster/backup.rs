@@ -6,7 +6,7 @@ use jam_backup::{BackupName, BackupStore, Contents, Maker, State, Writer};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Kind;
 use jam_proto::wire::v1::NoteBackupRequest;
-use rustix::fs::Mode;
+use jam_world::system;
 use serde_json::{Value, json};
 
 use super::download;
@@ -68,7 +68,7 @@ async fn back_up(
         }
         BackupPlace::Store(url, _) => {
             // The store may be a folder, and a backup holds hashes of passwords.
-            rustix::process::umask(Mode::RWXG | Mode::RWXO);
+            system::restrict_umask();
             let store = BackupStore::open(url)?;
             let mut upload = store.begin(state, with_songs, Maker::Manual).await?;
             let sent = match with_songs {
@@ -167,7 +167,7 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
          The new cluster will not overwrite a backup of the old one: rename that file, or `state.jam` in a backup folder.",
         data.display()
     );
-    if rustix::process::geteuid().is_root() {
+    if system::is_root() {
         steps += &format!(
             "\nWarning: these files belong to root. If jamd runs as the user jam, as in the package, run: chown -R jam: {}",
             data.display()

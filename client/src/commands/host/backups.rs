@@ -12,12 +12,12 @@ use std::time::{Duration, UNIX_EPOCH};
 use jam_backup::{State, Writer};
 use jam_proto::error_code::ErrorKind;
 use jam_proto::ids::{ContentHash, TrackId};
-use jam_world::World;
+use jam_world::{World, system};
 use serde_json::json;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use super::folder::{BACKUPS, NODE, private_folder, unusable};
+use super::folder::{BACKUPS, NODE, unusable};
 use super::{banner, quorum, swap};
 use crate::cli::Options;
 use crate::commands::cluster::download;
@@ -164,7 +164,7 @@ async fn write(admin: &Options, data: &Path, file: &Path) -> Result<(), Failure>
 }
 
 fn store(state: State, data: &Path, file: &Path) -> Result<(), Failure> {
-    private_folder(&data.join(BACKUPS)).map_err(|error| unusable(data, error))?;
+    system::create_private_folder(&data.join(BACKUPS)).map_err(|error| unusable(data, error))?;
     let has_file = |track: TrackId| {
         state.shard.library().items_of(track).any(|it| it.source.is_some() && !it.is_missing)
     };
@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn backups_rotate_by_number_whatever_their_dates() {
         let data = tempfile::tempdir().expect("a folder");
-        private_folder(&data.path().join(BACKUPS)).expect("a folder");
+        system::create_private_folder(&data.path().join(BACKUPS)).expect("a folder");
         let [own, other] = [1, 2].map(|id| Backups::new(data.path(), &[id; 16]));
         let make = |backups: &Backups, year: u32| {
             let file = backups.due(&format!("{year}-01-01"), Duration::ZERO).expect("it is due");

@@ -2,16 +2,15 @@
 
 use std::cell::RefCell;
 use std::ffi::OsString;
-use std::fs::{self, DirBuilder, File, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use jam_backup::SEED;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
-use jam_world::{World, replace_secret};
+use jam_world::{World, replace_secret, system};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -29,7 +28,7 @@ pub(super) const SONGS: &str = "songs";
 pub(super) const SUBSONIC_PASSWORD: &str = "subsonic-password";
 const PARTY: &str = "node/party";
 /// What an unused folder may hold: it may be a mount point, or the first write may have been interrupted.
-const LEFTOVERS: [&str; 2] = ["lost+found", "host.tmp"];
+const LEFTOVERS: [&str; 3] = ["lost+found", "host.tmp", system::FOLDER_LOCK];
 
 /// What one run leaves for the next. Random values are saved before they are used.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -149,9 +148,9 @@ fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> 
 impl Folder {
     pub fn open(path: &Path) -> Result<Self, Failure> {
         let failed = |error| unusable(path, error);
-        private_folder(path).map_err(failed)?;
-        let lock = File::open(path).map_err(failed)?;
-        lock.try_lock().map_err(|error| match error {
+        system::create_private_folder(path).map_err(failed)?;
+        let lock = system::open_to_lock(path).map_err(failed)?;
+        system::try_lock(&lock).map_err(|error| match error {
             TryLockError::Error(error) => failed(error),
             TryLockError::WouldBlock => Failure::refused(
                 ErrorCode::Local,
@@ -232,10 +231,6 @@ pub(super) fn read_state(path: &Path) -> Result<Option<State>, Failure> {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(unusable(path, error)),
     }
-}
-
-pub(super) fn private_folder(path: &Path) -> io::Result<()> {
-    DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
 fn first_state(path: &Path) -> Result<State, Failure> {

@@ -3,14 +3,12 @@
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
-use std::os::unix::fs::OpenOptionsExt;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
-use jam_world::World;
+use jam_world::{World, system};
 use tokio::time::{sleep, timeout};
 
 use super::folder::{Folder, unusable};
@@ -46,9 +44,11 @@ impl Node {
         let log = folder.path.join(LOG);
         let stderr = open_log(&log).map_err(|error| unusable(&folder.path, error))?;
         let listen = free_port(args.listen)?;
-        let own = std::env::current_exe().and_then(fs::canonicalize);
-        let jamd =
-            own.map_err(|error| Failure::local("can't find jamd", error))?.with_file_name("jamd");
+        let own = std::env::current_exe().and_then(|path| system::real_path(&path));
+        let jamd = own
+            .map_err(|error| Failure::local("can't find jamd", error))?
+            .with_file_name("jamd")
+            .with_extension(std::env::consts::EXE_EXTENSION);
         let mut command = command(&jamd, folder, args, listen);
         command.arg("--data").arg(data).args(sources.flags(folder)?);
         command.arg(format!("--machine-name={}", machine_name(typed, folder)?));
@@ -145,24 +145,21 @@ fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) ->
         command.args(["--insecure-listen", "--mdns", &state.name]);
     }
     command.args(args.public_url.iter().map(|url| format!("--public-url={url}")));
-    // In a group of its own it gets neither Ctrl-C, so that the player stops first, nor Ctrl-Z.
-    command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::null());
+    // It gets neither Ctrl-C, so that the player stops first, nor Ctrl-Z.
+    system::detach(&mut command).stdin(Stdio::piped()).stdout(Stdio::null());
     command
 }
 
-/// Waits for the node of an earlier run, which inherited the lock on its log.
+/// Waits for the node of an earlier run, which inherited its log.
 pub(super) async fn stopped(data: &Path) -> io::Result<()> {
-    if let Ok(previous) = File::open(data.join(LOG)) {
-        let stopped = async {
-            while previous.try_lock().is_err() {
-                sleep(POLL_INTERVAL).await;
-            }
-        };
-        let stuck =
-            |_| io::Error::other("the jamd of an earlier run still uses it; stop that process");
-        timeout(STOP_TIMEOUT, stopped).await.map_err(stuck)?;
-    }
-    Ok(())
+    let log = data.join(LOG);
+    let stopped = async {
+        while system::is_log_in_use(&log) {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    let stuck = |_| io::Error::other("the jamd of an earlier run still uses it; stop that process");
+    timeout(STOP_TIMEOUT, stopped).await.map_err(stuck)
 }
 
 /// Starts a new log, and keeps the previous one.
@@ -170,8 +167,8 @@ fn open_log(path: &Path) -> io::Result<File> {
     if path.exists() {
         fs::rename(path, path.with_extension("log.old"))?;
     }
-    let log = File::options().create(true).append(true).mode(0o600).open(path)?;
-    log.lock()?;
+    let log = system::open_private(File::options().create(true).append(true), path)?;
+    system::mark_log_in_use(&log)?;
     Ok(log)
 }
 

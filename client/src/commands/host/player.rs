@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::OptionFuture;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_world::system;
 use serde_json::json;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::folder::Folder;
@@ -55,7 +55,7 @@ impl<'a> Player<'a> {
 
     /// Plays until a key, a signal or `--for` ends it. Only a wrong command line is an error.
     pub async fn run(&mut self, end: &mut EndSignals) -> Result<Stop, Failure> {
-        let mut terminated = signal(SignalKind::terminate())
+        let mut terminated = system::terminations()
             .map_err(|error| Failure::local("can't listen for signals", error))?;
         let mut pause = Duration::ZERO;
         while let Err(failure) = self.attempt(pause, end).await {

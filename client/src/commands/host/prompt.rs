@@ -6,13 +6,14 @@ use std::time::Duration;
 use crossterm::event::{Event, KeyCode};
 use crossterm::terminal::{disable_raw_mode, enable_raw_mode};
 use jam_proto::error_code::ErrorCode;
+use jam_world::system;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::banner;
 use crate::cli::{OnQuit, Options};
 use crate::error::Failure;
-use crate::join::{keys, screen};
+use crate::join::keys;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The player's thread reads keys for up to 250 ms after the player has ended.
@@ -38,7 +39,7 @@ pub(super) async fn confirm(options: &Options, cost: &str, is_sure: bool) -> Res
 }
 
 pub(super) fn is_attended(options: &Options) -> bool {
-    !options.json && stdout().is_terminal() && screen::is_in_foreground()
+    !options.json && stdout().is_terminal() && system::is_in_foreground()
 }
 
 /// `None`: nobody is there to answer.
@@ -56,6 +57,7 @@ pub(super) async fn end_or_leave(options: &Options, question: &str) -> Option<On
 fn choice(event: &Event) -> Option<OnQuit> {
     let Event::Key(key) = event else { return None };
     match key.code {
+        _ if key.is_release() => None,
         KeyCode::Char('e' | 'E') | KeyCode::Enter => Some(OnQuit::End),
         KeyCode::Char('l' | 'L') => Some(OnQuit::Leave),
         _ => keys::is_interrupt(key).then_some(OnQuit::Leave),

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
+use jam_world::system;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
@@ -13,7 +14,7 @@ use super::folder::{self, Folder};
 use super::node::{self, Node};
 use super::sources::Sources;
 use super::{banner, prompt, quorum, swap, takeover};
-use crate::cli::{HostArgs, Options, hosts};
+use crate::cli::{HostArgs, Options};
 use crate::commands::cluster::recover::last_state;
 use crate::error::Failure;
 use crate::print::text;
@@ -34,7 +35,7 @@ pub(super) async fn run(
     if let Some(last_run) = &saved.last_run {
         last_run.fill_in(args);
     }
-    let (folder, state) = match saved.last_run.filter(|_| hosts::is_locked(path)) {
+    let (folder, state) = match saved.last_run.filter(|_| system::is_locked(path)) {
         Some(running) => {
             let admin = node::admin(&node::options(typed, running.listen)?, path);
             let state = confirmed_state(&admin, args, Duration::ZERO).await?;

@@ -10,9 +10,10 @@ use jam_proto::people::{Actor, Kind, Person, Purpose};
 use jam_proto::room::Room;
 use jam_proto::rules::Role;
 use jam_proto::shard::Shard;
+use jam_world::system;
 use serde_json::json;
 
-use super::folder::{Folder, PASSWORD, SONGS, State, private_folder, unusable};
+use super::folder::{Folder, PASSWORD, SONGS, State, unusable};
 use super::{account, backups, banner, party, prompt, swap};
 use crate::cli::{BackupPlace, HostArgs, Options, hosts};
 use crate::commands::cluster::backup;
@@ -79,7 +80,7 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
     let (node, failed) = (folder.node(), |error| unusable(&folder.path, error));
     let seed = node.join(SEED);
     if folder.path.join(SEED).exists() && jam_backup::expect_empty(&node).is_ok() {
-        private_folder(&node).map_err(failed)?;
+        system::create_private_folder(&node).map_err(failed)?;
         for name in [SONGS, SEED] {
             swap::unless_missing(swap::rename(&folder.path.join(name), &node.join(name)))
                 .map_err(failed)?;

@@ -3,10 +3,10 @@
 use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::io::ErrorKind;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use jam_proto::error_code::ErrorCode;
+use jam_world::system;
 
 use super::folder::{Folder, SUBSONIC_PASSWORD, Server};
 use super::subsonic;
@@ -104,11 +104,14 @@ impl Sources {
 impl MusicFolder {
     /// A `=` after a `/` is part of the path.
     fn split(word: &OsStr) -> Self {
-        let bytes = word.as_bytes();
-        let at = bytes.iter().position(|byte| b"=/".contains(byte)).filter(|at| bytes[*at] == b'=');
+        let bytes = word.as_encoded_bytes();
+        let at = bytes
+            .iter()
+            .position(|&byte| byte == b'=' || std::path::is_separator(byte.into()))
+            .filter(|at| bytes[*at] == b'=');
         Self {
-            name: at.map(|at| OsStr::from_bytes(&bytes[..at]).to_owned()),
-            path: OsStr::from_bytes(&bytes[at.map_or(0, |at| at + 1)..]).into(),
+            name: at.map(|at| system::os_str(&bytes[..at]).to_owned()),
+            path: system::os_str(&bytes[at.map_or(0, |at| at + 1)..]).into(),
         }
     }
 
@@ -138,7 +141,7 @@ fn validate(folder: &Path) -> Result<PathBuf, Failure> {
     let name = text::clean(&folder.to_string_lossy());
     let unreadable = |error| Failure::local(format!("can't read the music folder {name}"), error);
     let problem = match fs::read_dir(folder).map(|mut entries| entries.next().is_some()) {
-        Ok(true) => return fs::canonicalize(folder).map_err(unreadable),
+        Ok(true) => return system::real_path(folder).map_err(unreadable),
         Ok(false) => "is empty; put songs into it, mount its drive, or name another folder",
         Err(error) => match error.kind() {
             ErrorKind::NotFound => "does not exist; check the path, or mount its drive",

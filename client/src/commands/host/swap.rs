@@ -3,13 +3,13 @@
 //! The new data is prepared in `next`. Writing `next/host.json` commits the swap: before that a crash changes nothing, and after it
 //! the next start finishes the renames. The old data ends up in `old-N`, which is itself a data folder of `jam host`.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use super::folder::{
-    Folder, NODE, PASSWORD, STATE, SUBSONIC_PASSWORD, State, private_folder, unusable,
-};
+use jam_world::system::{create_private_folder, sync_path};
+
+use super::folder::{Folder, NODE, PASSWORD, STATE, SUBSONIC_PASSWORD, State, unusable};
 use super::node;
 use crate::error::Failure;
 
@@ -26,7 +26,7 @@ pub(super) async fn open(path: &Path) -> Result<Folder, Failure> {
 /// Returns an empty folder for the new node.
 pub(super) fn begin(folder: &Folder) -> Result<PathBuf, Failure> {
     let node = folder.path.join(NEXT).join(NODE);
-    private_folder(&node).map_err(|error| unusable(&folder.path, error))?;
+    create_private_folder(&node).map_err(|error| unusable(&folder.path, error))?;
     Ok(node)
 }
 
@@ -34,12 +34,12 @@ pub(super) fn begin(folder: &Folder) -> Result<PathBuf, Failure> {
 pub(super) fn commit(folder: &Folder, state: &State) -> Result<Option<PathBuf>, Failure> {
     let old = folder.path.join(NEXT).join("old");
     let keep = || {
-        private_folder(&old)?;
+        create_private_folder(&old)?;
         for name in [STATE, PASSWORD, SUBSONIC_PASSWORD] {
             let copied = fs::copy(folder.path.join(name), old.join(name));
-            unless_missing(copied.and_then(|_| sync(&old.join(name))))?;
+            unless_missing(copied.and_then(|_| sync_path(&old.join(name))))?;
         }
-        sync(&old).and_then(|()| sync(&folder.path))?;
+        sync_path(&old).and_then(|()| sync_path(&folder.path))?;
         Ok::<_, io::Error>(serde_json::to_string(state)?)
     };
     let text = keep().map_err(|error| unusable(&folder.path, error))?;
@@ -81,13 +81,9 @@ pub(super) fn describe(kept: Option<&Path>) -> String {
 /// Renames durably.
 pub(super) fn rename(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
-    [to, from].into_iter().filter_map(Path::parent).try_for_each(sync)
+    [to, from].into_iter().filter_map(Path::parent).try_for_each(sync_path)
 }
 
 pub(super) fn unless_missing(result: io::Result<()>) -> io::Result<()> {
     result.or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
-}
-
-fn sync(path: &Path) -> io::Result<()> {
-    File::open(path)?.sync_all()
 }

@@ -4,11 +4,11 @@ use std::fs::File;
 use std::path::Path;
 use std::time::Duration;
 
+use jam_world::system::is_locked;
 use tokio::time::{Instant, sleep};
 
 use super::folder::{Folder, unusable};
 use super::swap;
-use crate::cli::hosts::is_locked;
 use crate::error::Failure;
 
 const REQUEST: &str = "takeover.lock";

@@ -4,9 +4,9 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use jam_proto::wire::v1 as wire;
+use jam_world::system::Awake;
 use tokio::time::{Instant, sleep};
 
-use super::awake::Awake;
 use super::party::{Link, Party};
 use super::{banner, music};
 use crate::cli::Options;

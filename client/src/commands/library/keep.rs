@@ -12,6 +12,7 @@ use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::{KeepRequest, Row};
+use jam_world::system;
 
 use crate::cli::Options;
 use crate::commands::catalog::Catalog;
@@ -175,13 +176,14 @@ async fn keep(
 
 /// The same however the path was typed, since it decides which songs form an album.
 fn folder_of(song: &Path) -> String {
-    let folder = song.parent().and_then(|folder| folder.join(".").canonicalize().ok());
+    let folder = song.parent().and_then(|folder| system::real_path(&folder.join(".")).ok());
     text::path(&folder.unwrap_or_default())
 }
 
 /// The end of a song's path that may name its artist and album. The folders of a single file count only if it has a track number.
 fn naming_path(song: &Path, named: &[PathBuf]) -> String {
-    let folder = song.parent().and_then(|it| it.join(".").canonicalize().ok()).unwrap_or_default();
+    let folder =
+        song.parent().and_then(|it| system::real_path(&it.join(".")).ok()).unwrap_or_default();
     let roots = [std::env::home_dir(), Some(std::env::temp_dir())];
     let below = roots.iter().flatten().find_map(|root| folder.strip_prefix(root).ok());
     let name = song.file_name().unwrap_or_default();
@@ -189,6 +191,7 @@ fn naming_path(song: &Path, named: &[PathBuf]) -> String {
     let path = below.map_or_else(|| folder.iter().skip(2).collect(), Path::to_owned).join(name);
     let is_single = named.iter().any(|it| it == song) && Implied::by(&path).number == 0;
     names::display(if is_single { name } else { path.as_os_str() })
+        .replace(std::path::MAIN_SEPARATOR, "/")
 }
 
 fn show(row: &Row, bytes_sent: u64, output: Output) {

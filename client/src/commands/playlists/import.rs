@@ -10,6 +10,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::playlists::{ENTRIES_MAX, LIKES, NAME_BYTES_MAX};
 use jam_proto::wire::v1::{CreatePlaylistRequest, IdentifyRequest, ListedSong};
+use jam_world::system;
 use prost::Message;
 use serde_json::json;
 
@@ -241,7 +242,8 @@ fn as_listed(song: &ListedSong, folder: &Path) -> Option<ListedSong> {
             .min_by_key(|path| path.as_os_str().len())
             .cloned()
     };
-    let path = local.and_then(|path| path.canonicalize().ok()).or_else(decoded).unwrap_or_default();
+    let path =
+        local.and_then(|path| system::real_path(&path).ok()).or_else(decoded).unwrap_or_default();
     Some(ListedSong { path: path.to_string_lossy().into_owned(), ..song.clone() })
 }
 

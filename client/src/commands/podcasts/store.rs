@@ -1,17 +1,15 @@
 //! One person's subscriptions on this machine: a file for each, which only its owner can read.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use jam_podcasts::feed::Feed;
 use jam_podcasts::fetch::Version;
 use jam_podcasts::known::KnownEpisodes;
-use rustix::fs::{FlockOperation, flock};
-use rustix::io::Errno;
+use jam_world::system;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
@@ -95,7 +93,7 @@ impl Store {
             file.write_all(&serde_json::to_vec(subscription)?)?;
             file.as_file().sync_all()?;
             file.persist(self.path(&subscription.key))?;
-            File::open(&self.0)?.sync_all()
+            system::sync_path(&self.0)
         };
         write().map_err(|error| self.failed(error))
     }
@@ -107,14 +105,14 @@ impl Store {
 
     /// Waits until no other process works on a subscription. Closing the file unlocks it.
     pub(super) async fn lock(&self, key: &str, mut output: Output) -> Result<File, Failure> {
-        let made = DirBuilder::new().recursive(true).mode(0o700).create(&self.0);
+        let made = system::create_private_folder(&self.0);
         let file = made.and_then(|()| File::create(self.path(key).with_extension("lock")));
         let file = file.map_err(|error| self.failed(error))?;
         loop {
-            match flock(&file, FlockOperation::NonBlockingLockExclusive) {
+            match system::try_lock(&file) {
                 Ok(()) => return Ok(file),
-                Err(error) if error == Errno::WOULDBLOCK => {}
-                Err(error) => return Err(self.failed(error.into())),
+                Err(TryLockError::WouldBlock) => {}
+                Err(TryLockError::Error(error)) => return Err(self.failed(error)),
             }
             output.remark("waiting for another refresh of this podcast");
             output = Output::silent();

@@ -30,7 +30,10 @@ pub(super) fn read(line: &str) -> Result<Asked, String> {
     if ["q", "quit"].contains(&line.trim()) {
         return Ok(Asked::Quit);
     }
-    let words = shlex::split(line).ok_or("a quote is not closed; add the other one")?;
+    // On Windows a backslash separates folders, and escapes nothing.
+    let escaped = cfg!(windows).then(|| line.replace('\\', r"\\"));
+    let words = shlex::split(escaped.as_deref().unwrap_or(line))
+        .ok_or("a quote is not closed; add the other one")?;
     let words = ["jam".to_owned()].into_iter().chain(words).map(cli::at_home).map(OsString::from);
     let mut command = AnyVerb::extend(Line::command());
     let matches = command.try_get_matches_from_mut(crate::cli::with_plain_offsets(words.clone()));

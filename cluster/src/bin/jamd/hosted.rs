@@ -3,8 +3,8 @@
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 
+use jam_world::system;
 use mdns_sd::{IfKind, ServiceDaemon, ServiceInfo};
-use rustix::process::{Signal, getpid, kill_process};
 
 /// Answers mDNS queries for `NAME.local` while the process runs, and follows address changes. A node on loopback sends nothing.
 pub fn announce(name: &str, listen: SocketAddr) {
@@ -31,9 +31,9 @@ fn register(name: &str, listen: SocketAddr) -> mdns_sd::Result<()> {
 /// Stops the node as SIGTERM does, once standard input closes. A pipe closes however its writer ends.
 pub fn exit_with_stdin() -> io::Result<()> {
     let wait = || {
-        // An error ends the input too, and a process may always signal itself.
+        // An error ends the input too.
         let _ = io::copy(&mut io::stdin(), &mut io::sink());
-        let _ = kill_process(getpid(), Signal::TERM);
+        system::terminate_self();
     };
     std::thread::Builder::new().name("jamd-stdin".into()).spawn(wait).map(drop)
 }

@@ -4,10 +4,11 @@ mod allocator;
 mod hosted;
 mod network_folder;
 mod settings;
+#[cfg(unix)]
 mod systemd;
 mod tools;
 
-use std::io::Write;
+use std::io::{ErrorKind, Write};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -21,12 +22,9 @@ use jam_cluster::node::observer::NodeObserver;
 use jam_cluster::node::record::Recorder;
 use jam_cluster::people::claim;
 use jam_cluster::server;
-use jam_world::{LogLines, World};
-use rustix::fs::Mode;
-use rustix::io::Errno;
+use jam_world::{LogLines, World, system};
 use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
-use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
 const FAILURE: u8 = 1;
@@ -44,9 +42,13 @@ fn main() -> ExitCode {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_as_told();
     allocator::give_back_early();
+    system::run_main(start)
+}
+
+fn start() -> ExitCode {
     server::reserve_descriptors();
     // The store holds hashes of passwords.
-    rustix::process::umask(Mode::RWXG | Mode::RWXO);
+    system::restrict_umask();
     if tools::is_asked_for() {
         return tools::run(&JAMD);
     }
@@ -91,11 +93,10 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
         hosted::exit_with_stdin().context("can't watch standard input").map_err(failed)?;
     }
     let runtime = runtime(config.workers).context("can't start").map_err(failed)?;
-    let hangups = runtime.block_on(async { signal(SignalKind::hangup()) });
+    let hangups = runtime.block_on(async { system::hangups() });
     let hangups = hangups.context("can't handle SIGHUP").map_err(failed)?;
     let stop = Box::pin(node::terminated());
-    let running =
-        node::run_with_reload(startup, world, observer, Some(log.lost()), Some(hangups), stop);
+    let running = node::run_with_reload(startup, world, observer, Some(log.lost()), hangups, stop);
     let ended = runtime.block_on(running);
     // What still runs (a song being decoded, a peer that does not answer) must not hold the exit up.
     runtime.shutdown_background();
@@ -112,6 +113,7 @@ fn observer(world: &World, record: Option<&Path>) -> anyhow::Result<NodeObserver
     // Not into the log, which holds no secrets. If nobody reads this, the data folder has the claim.
     observer.claim =
         Arc::new(|secret| drop(writeln!(std::io::stdout(), "{}", claim::advice(secret))));
+    #[cfg(unix)]
     systemd::notify_from(&mut observer);
     Ok(observer)
 }
@@ -119,8 +121,9 @@ fn observer(world: &World, record: Option<&Path>) -> anyhow::Result<NodeObserver
 /// An earlier release made it readable for all. A new folder is not there yet.
 fn make_store_private(data: &Path) {
     let raft = data.join(identity::RAFT);
-    match rustix::fs::chmod(&raft, Mode::RWXU) {
-        Ok(()) | Err(Errno::NOENT | Errno::NOTDIR) => {}
+    match system::restrict_folder(&raft) {
+        Ok(()) => {}
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {}
         Err(error) => tracing::warn!(
             "can't make {} private: {error}; it holds password hashes, so give it mode 700",
             raft.display()

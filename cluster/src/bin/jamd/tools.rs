@@ -1,6 +1,5 @@
 //! `jamd claim` and `jamd compact`: what is done to a data folder from outside its node.
 
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -12,7 +11,7 @@ use jam_cluster::config::refuse_legacy_mode;
 use jam_cluster::disk::identity::{Folder, place_of};
 use jam_cluster::people::claim::{self, State};
 use jam_cluster::raft::compact::compact;
-use jam_world::World;
+use jam_world::{World, system};
 
 /// A node that runs looks for a claim each second.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(6);
@@ -68,11 +67,9 @@ fn expect_own(world: &World, data: &Path) -> anyhow::Result<u64> {
             data.display()
         )
     })?;
-    let owner = data.join(jam_cluster::disk::identity::FILE).metadata()?.uid();
-    ensure!(
-        owner == rustix::process::geteuid().as_raw(),
-        "run this as the user that runs the node: sudo -u '#{owner}' jamd …"
-    );
+    if let Some(owner) = system::other_owner(&data.join(jam_cluster::disk::identity::FILE))? {
+        bail!("run this as the user that runs the node: sudo -u '#{owner}' jamd …");
+    }
     Ok(place)
 }
 

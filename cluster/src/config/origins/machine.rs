@@ -2,13 +2,16 @@
 
 use std::path::Path;
 
-use jam_world::Disk;
+use jam_world::{Disk, system};
 
 /// Domains that mDNS and routers append, and that nobody can register on the internet.
 const PRIVATE_DOMAINS: [&str; 6] = ["local", "lan", "home", "home.arpa", "internal", "localdomain"];
 
 /// The host name alone, in the private domains, and in the machine's DNS search domains.
 pub(in crate::config) fn names(disk: &dyn Disk) -> Vec<String> {
+    if cfg!(windows) {
+        return names_of(&system::host_name().unwrap_or_default(), "");
+    }
     let read = |path: &str| {
         String::from_utf8_lossy(&disk.read(Path::new(path)).unwrap_or_default()).into_owned()
     };

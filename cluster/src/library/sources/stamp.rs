@@ -3,12 +3,10 @@
 //! The low half hashes the file's size and times. The high half hashes the cover and the cue sheets beside it. Times are only compared
 //! for equality, so preserved and future times mislead nothing.
 
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use jam_proto::wire::log::v1::ItemFile;
-use jam_world::Stat;
+use jam_world::{Stat, system};
 
 use crate::library::details::hash;
 
@@ -18,7 +16,7 @@ pub(super) fn of(stat: &Stat, companions: u32) -> u64 {
 
 pub(super) fn with_path(path: &Path, stat: &Stat) -> u64 {
     let [modified, changed] = [stat.modified_ns, stat.changed_ns].map(i64::to_le_bytes);
-    hash(&[path.as_os_str().as_bytes(), &stat.len.to_le_bytes(), &modified, &changed])
+    hash(&[path.as_os_str().as_encoded_bytes(), &stat.len.to_le_bytes(), &modified, &changed])
 }
 
 pub(super) fn companions(file: &ItemFile) -> u32 {
@@ -32,5 +30,5 @@ pub(super) fn is_current(file: &ItemFile, stat: &Stat) -> bool {
 
 /// A path as the catalog stores it.
 pub(super) fn path(bytes: &[u8]) -> &Path {
-    Path::new(OsStr::from_bytes(bytes))
+    Path::new(system::os_str(bytes))
 }

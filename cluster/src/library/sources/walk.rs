@@ -137,7 +137,7 @@ impl Walk {
         listed.sort_by(|one, other| names::natural_order(&one.0, &other.0));
         let (mut files, mut folders) = (Vec::new(), Vec::new());
         for (name, stat) in listed {
-            let path = folder.path.join(name);
+            let path = child(&folder.path, &name);
             match stat.map(|stat| (stat.kind, stat)) {
                 Ok((FileKind::File, stat)) => files.push((path, stat)),
                 Ok((FileKind::Folder, _)) if self.data.as_ref() == Some(&path) => {}
@@ -230,6 +230,14 @@ impl Walk {
 
     fn skip(&mut self, path: PathBuf, reason: String) {
         self.unindexed.insert(path, Unindexed { stamp: None, reason: Some(reason) });
+    }
+}
+
+/// Joins with `/` on every system, since nodes of any system read the catalog's paths.
+fn child(folder: &Path, name: &OsStr) -> PathBuf {
+    match folder.as_os_str() {
+        root if root.is_empty() => name.into(),
+        folder => [folder, name].join(OsStr::new("/")).into(),
     }
 }
 

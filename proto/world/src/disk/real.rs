@@ -1,17 +1,15 @@
 //! The operating system's files, and sled.
 
 use std::ffi::OsString;
-use std::fs::{self, OpenOptions};
+use std::fs::{self, OpenOptions, TryLockError};
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use rustix::fs::{FlockOperation, flock, statvfs};
-
 use super::{Database, Disk, File, Meta, Open, Stat, tree};
+use crate::system;
 
 /// This machine's file systems.
 #[derive(Debug)]
@@ -25,7 +23,12 @@ impl Disk for FileSystem {
             Open::Read | Open::Change => {}
             Open::Make => drop(options.create(true)),
             Open::Anew => drop(options.create(true).truncate(true)),
-            Open::Secret => drop(options.create(true).truncate(true).mode(0o600)),
+            Open::Secret => {
+                return Ok(Arc::new(system::open_private(
+                    options.create(true).truncate(true),
+                    path,
+                )?));
+            }
         }
         Ok(Arc::new(options.open(path)?))
     }
@@ -43,7 +46,7 @@ impl Disk for FileSystem {
         for entry in fs::read_dir(folder)? {
             let entry = entry?;
             if let Ok(name) = entry.file_name().into_string() {
-                match entry.metadata() {
+                match system::entry_metadata(&entry) {
                     Ok(known) => found.push((name, meta(&known)?)),
                     // Removed since.
                     Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -73,7 +76,7 @@ impl Disk for FileSystem {
     }
 
     fn make_folder(&self, folder: &Path) -> io::Result<()> {
-        fs::create_dir_all(folder)
+        system::create_folder(folder)
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -91,32 +94,28 @@ impl Disk for FileSystem {
     fn sync_folder(&self, folder: &Path) -> io::Result<()> {
         // A relative path of one name is in the working folder.
         let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
-        fs::File::open(folder)?.sync_all()
+        system::sync_path(folder)
     }
 
     fn lock(&self, path: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
         let file = OpenOptions::new().write(true).create(true).truncate(false).open(path)?;
-        match flock(&file, FlockOperation::NonBlockingLockExclusive) {
+        match system::try_lock(&file) {
             Ok(()) => {}
-            Err(rustix::io::Errno::WOULDBLOCK) => return Ok(None),
-            Err(errno) => return Err(errno.into()),
+            Err(TryLockError::WouldBlock) => return Ok(None),
+            Err(TryLockError::Error(error)) => return Err(error),
         }
         // Between our opening and our locking it, whoever had it may have given it another name: then the
         // name is not locked.
-        let locked = file.metadata()?;
-        let is_it =
-            |named: &fs::Metadata| (named.dev(), named.ino()) == (locked.dev(), locked.ino());
-        match fs::metadata(path) {
-            Ok(named) if is_it(&named) => Ok(Some(Box::new(file))),
-            Ok(_) => Ok(None),
+        match system::is_named(&file, path) {
+            Ok(true) => Ok(Some(Box::new(file))),
+            Ok(false) => Ok(None),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
         }
     }
 
     fn free_bytes(&self, folder: &Path) -> io::Result<u64> {
-        let disk = statvfs(folder)?;
-        Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
+        system::free_bytes(folder)
     }
 
     fn rewrite_database(&self, folder: &Path) -> io::Result<()> {
@@ -142,18 +141,22 @@ impl Disk for FileSystem {
 
 impl File for fs::File {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        FileExt::read_at(self, buffer, offset)
+        system::read_at(self, buffer, offset)
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.write_all_at(bytes, offset)
+        system::write_all_at(self, bytes, offset)
     }
 
     /// In small pieces. Linux caches a large write as large folios, and each later write and sync walks all blocks of its folio.
     fn write_zeros(&self, range: Range<u64>) -> io::Result<()> {
         const PIECE: &[u8] = &[0; 16 << 10];
         range.clone().step_by(PIECE.len()).try_for_each(|at| {
-            self.write_all_at(&PIECE[..(range.end - at).min(PIECE.len() as u64) as usize], at)
+            system::write_all_at(
+                self,
+                &PIECE[..(range.end - at).min(PIECE.len() as u64) as usize],
+                at,
+            )
         })
     }
 

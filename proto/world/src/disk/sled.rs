@@ -16,6 +16,7 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use super::{Database, Entries};
+use crate::system;
 
 #[derive(Debug)]
 pub(super) struct Sled {
@@ -39,6 +40,8 @@ impl Drop for Released {
 
 impl Sled {
     pub(super) fn open(folder: &Path, cache_bytes: u64) -> io::Result<Self> {
+        #[cfg(windows)]
+        system::finish_exchange(folder)?;
         let fresh = !folder.join("db").try_exists()?;
         std::fs::create_dir_all(folder)?;
         remove_unfinished(folder)?;
@@ -49,14 +52,14 @@ impl Sled {
         let db = opened.map_err(plain)?;
         let path = folder.join("db");
         let released = Released(File::open(&path)?);
-        let this = Self { db, file: Mutex::new(File::open(&path)?), _released: released };
+        let this = Self { db, file: Mutex::new(system::open_to_sync(&path)?), _released: released };
         if fresh {
             // Makes the files themselves, and their names, survive a power cut: sled never does.
             this.sync()?;
             for path in [&path, &folder.join("conf"), folder] {
-                File::open(path)?.sync_all()?;
+                system::sync_path(path)?;
             }
-            folder.parent().map_or(Ok(()), |above| File::open(above)?.sync_all())?;
+            folder.parent().map_or(Ok(()), system::sync_path)?;
         }
         Ok(this)
     }

@@ -1,12 +1,11 @@
 //! Reading folders that other programs write: names in any encoding, symbolic links and special files.
 
 use std::ffi::OsString;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path};
 use std::time::SystemTime;
 use std::{fs, io};
 
-use rustix::fs::{Mode, OFlags, open, openat};
+use crate::system::{entry_metadata, file_times_ns, open_beneath};
 
 /// What a name in a folder refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,13 +49,8 @@ impl Stat {
             kind if kind.is_symlink() => FileKind::Link,
             _ => FileKind::Special,
         };
-        let nanos = |secs: i64, nanos| secs.wrapping_mul(1_000_000_000).wrapping_add(nanos);
-        Self {
-            kind,
-            len: meta.len(),
-            modified_ns: nanos(meta.mtime(), meta.mtime_nsec()),
-            changed_ns: nanos(meta.ctime(), meta.ctime_nsec()),
-        }
+        let (modified_ns, changed_ns) = file_times_ns(&meta);
+        Self { kind, len: meta.len(), modified_ns, changed_ns }
     }
 }
 
@@ -64,7 +58,7 @@ pub(super) fn entries(folder: &Path) -> io::Result<Vec<(OsString, io::Result<Sta
     let mut found = Vec::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        found.push((entry.file_name(), entry.metadata().map(Stat::of)));
+        found.push((entry.file_name(), entry_metadata(&entry).map(Stat::of)));
     }
     found.sort_by(|one, other| one.0.cmp(&other.0));
     Ok(found)
@@ -72,26 +66,15 @@ pub(super) fn entries(folder: &Path) -> io::Result<Vec<(OsString, io::Result<Sta
 
 pub(super) fn open_within(root: &Path, path: &Path) -> io::Result<(fs::File, Stat)> {
     expect_relative(path)?;
-    let file = open_without_links(root, path).or_else(|_| {
+    let file = open_beneath(root, path).or_else(|_| {
         let (root, target) = (root.canonicalize()?, root.join(path).canonicalize()?);
-        open_without_links(&root, target.strip_prefix(&root).map_err(|_| leads_out())?)
+        open_beneath(&root, target.strip_prefix(&root).map_err(|_| leads_out())?)
     })?;
     let stat = Stat::of(file.metadata()?);
     if stat.kind != FileKind::File {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file"));
     }
     Ok((file, stat))
-}
-
-/// One component at a time, so that a link which appears meanwhile is not followed either.
-fn open_without_links(root: &Path, path: &Path) -> io::Result<fs::File> {
-    // Without NONBLOCK, opening a pipe waits for a writer.
-    let flags = OFlags::RDONLY | OFlags::CLOEXEC | OFlags::NONBLOCK | OFlags::NOCTTY;
-    let mut opened = open(root, flags, Mode::empty())?;
-    for name in path {
-        opened = openat(&opened, name, flags | OFlags::NOFOLLOW, Mode::empty())?;
-    }
-    Ok(opened.into())
 }
 
 pub(super) fn expect_relative(path: &Path) -> io::Result<()> {

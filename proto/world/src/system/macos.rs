@@ -1,8 +1,7 @@
 //! macOS. `scripts/cross macos` checks that this compiles; no test runs it.
 #![allow(unsafe_code, reason = "rustix has none of these calls for macOS")]
 
-use std::ffi::{CStr, OsStr};
-use std::io;
+use std::ffi::CStr;
 use std::path::Path;
 use std::ptr::{null, null_mut};
 
@@ -88,25 +87,4 @@ pub fn network_file_system(path: &Path) -> Option<&'static str> {
     let kind = found.f_fstypename.map(i8::cast_unsigned);
     let kind = CStr::from_bytes_until_nul(&kind).ok()?;
     NETWORK_FILE_SYSTEMS.iter().find(|(known, _)| *known == kind).map(|(_, name)| *name)
-}
-
-/// Can't exist here: macOS watches whole trees.
-#[derive(Debug)]
-pub struct FolderWatches(std::convert::Infallible);
-
-impl FolderWatches {
-    /// Fails with `Unsupported`.
-    pub fn new() -> io::Result<Self> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-
-    /// As on Linux.
-    pub fn add(&self, _folder: &Path) -> io::Result<()> {
-        match self.0 {}
-    }
-
-    /// As on Linux.
-    pub fn take_changes(&self, _matters: fn(&OsStr) -> bool) -> bool {
-        match self.0 {}
-    }
 }

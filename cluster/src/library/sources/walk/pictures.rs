@@ -70,8 +70,8 @@ fn entries(root: &Root, folder: &Path) -> (Vec<File>, Vec<PathBuf>) {
     let (mut files, mut folders) = (Vec::new(), Vec::new());
     for (name, stat) in listed {
         match stat.map(|stat| (stat.kind, stat)) {
-            Ok((FileKind::File, stat)) => files.push((folder.join(name), stat)),
-            Ok((FileKind::Folder, _)) => folders.push(folder.join(name)),
+            Ok((FileKind::File, stat)) => files.push((super::child(folder, &name), stat)),
+            Ok((FileKind::Folder, _)) => folders.push(super::child(folder, &name)),
             _ => {}
         }
     }

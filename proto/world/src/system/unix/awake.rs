@@ -11,9 +11,11 @@ const INHIBITORS: [(&str, &[&str]); 3] = [
 ];
 
 /// The machine stays awake until this is dropped.
-pub(super) struct Awake(Vec<Child>);
+#[derive(Debug)]
+pub struct Awake(Vec<Child>);
 
 impl Awake {
+    /// Does nothing if the system refuses.
     pub fn keep() -> Self {
         let start = |(program, args): (&str, &[&str])| {
             let mut command = Command::new(program);

@@ -1,0 +1,26 @@
+//! For systems that watch whole trees instead of single folders.
+
+use std::ffi::OsStr;
+use std::io;
+use std::path::Path;
+
+/// Can't exist here.
+#[derive(Debug)]
+pub struct FolderWatches(std::convert::Infallible);
+
+impl FolderWatches {
+    /// Fails with `Unsupported`.
+    pub fn new() -> io::Result<Self> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// As on Linux.
+    pub fn add(&self, _folder: &Path) -> io::Result<()> {
+        match self.0 {}
+    }
+
+    /// As on Linux.
+    pub fn take_changes(&self, _matters: fn(&OsStr) -> bool) -> bool {
+        match self.0 {}
+    }
+}
