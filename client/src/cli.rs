@@ -3,6 +3,7 @@
 mod awaited;
 mod complete;
 mod config_file;
+pub(crate) mod double_click;
 mod downloads;
 mod entries;
 mod finding;
@@ -215,15 +216,13 @@ pub(crate) fn read<V>(
     let is_full = std::env::args_os().any(|word| word == "--help" || word == "help");
     let with_help = if is_full { help::with_groups } else { help::with_overview };
     let mut command = with_help(program.prepare(command));
-    let read = command.try_get_matches_from_mut(with_plain_offsets(std::env::args_os())).and_then(
-        |matches| {
-            let is_room_typed =
-                matches.value_source("default_room") == Some(ValueSource::CommandLine);
-            Options::from_arg_matches(&matches)
-                .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))
-                .map_err(|error| error.format(&mut command))
-        },
-    );
+    let words = std::env::args_os().chain(double_click::has_happened().then(|| "host".into()));
+    let read = command.try_get_matches_from_mut(with_plain_offsets(words)).and_then(|matches| {
+        let is_room_typed = matches.value_source("default_room") == Some(ValueSource::CommandLine);
+        Options::from_arg_matches(&matches)
+            .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))
+            .map_err(|error| error.format(&mut command))
+    });
     read.map_err(|mut error| {
         // To clap, a variable such as JAM_SERVERS is an argument, so `jam` alone would get no help.
         if std::env::args_os().len() == 1 && error.kind() == ErrorKind::MissingSubcommand {

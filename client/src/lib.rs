@@ -76,6 +76,13 @@ use print::output::{self, Output};
 
 /// The `jam` command: reads the command line, does what it says, and returns the exit code. `commit`: what it was built from.
 pub fn run(commit: Option<&'static str>) -> ExitCode {
+    match cli::double_click::has_happened() {
+        true => cli::double_click::offer(|| run_command(commit)),
+        false => run_command(commit),
+    }
+}
+
+fn run_command(commit: Option<&'static str>) -> ExitCode {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_as_told();
     let program = cli::program(commit);

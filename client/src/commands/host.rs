@@ -9,6 +9,7 @@ mod banner;
 mod folder;
 mod music;
 mod node;
+mod offer;
 mod party;
 mod player;
 mod prompt;
@@ -36,6 +37,8 @@ pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failu
     args.validate()?;
     let output = args.output.as_deref().map(OutputSpec::parse).transpose();
     output.map_err(|error| Failure::Usage(error.to_string()))?;
+    let offered = offer::music_folder(typed, &args)?;
+    args.folders.extend(offered);
     let sources = Sources::ask(&args)?;
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;

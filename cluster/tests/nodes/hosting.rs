@@ -3,6 +3,7 @@
 pub mod host;
 mod lan;
 mod machines;
+mod offer;
 mod restoring;
 
 use std::fs;

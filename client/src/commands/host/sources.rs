@@ -137,7 +137,7 @@ fn pair(name: impl AsRef<OsStr>, value: impl AsRef<OsStr>) -> OsString {
 }
 
 /// Returns the absolute path of a music folder.
-fn validate(folder: &Path) -> Result<PathBuf, Failure> {
+pub(super) fn validate(folder: &Path) -> Result<PathBuf, Failure> {
     let name = text::clean(&folder.to_string_lossy());
     let unreadable = |error| Failure::local(format!("can't read the music folder {name}"), error);
     let problem = match fs::read_dir(folder).map(|mut entries| entries.next().is_some()) {

@@ -1,0 +1,58 @@
+//! Offers the system's music folder to a person who starts a first party without naming one.
+
+use std::io::{IsTerminal, stderr, stdin};
+use std::path::{Path, PathBuf};
+
+use jam_world::system;
+
+use super::{folder, prompt, sources};
+use crate::cli::{HostArgs, Options, double_click};
+use crate::error::Failure;
+use crate::print::text;
+
+/// A script may run at a terminal with nobody to answer.
+const ANSWER_TIMEOUT_SECS: u16 = 30;
+
+/// The folder that the user chose, if they were asked. Blocks, so call it before Ctrl-C is handled.
+pub(super) fn music_folder(options: &Options, args: &HostArgs) -> Result<Option<PathBuf>, Failure> {
+    let names_music = !args.folders.is_empty() || args.subsonic.is_some();
+    let has_party = args.join.is_some() || args.rejoin || args.recover || args.restore.is_some();
+    let is_scripted = args.headless || args.yes || args.stay.is_some() || options.quiet;
+    let can_ask = prompt::is_attended(options) && stderr().is_terminal();
+    if names_music || has_party || is_scripted || !can_ask {
+        return Ok(None);
+    }
+    let found = system::music_folder().filter(|path| sources::validate(path).is_ok());
+    // After a double click, this question is the only way to name a folder.
+    let is_clicked = double_click::has_happened();
+    let is_due = match folder::read_state(&folder::path(options, args)?)? {
+        None => is_clicked || found.is_some(),
+        Some(it) => is_clicked && it.music.is_empty() && it.subsonic.is_none() && !it.is_joined,
+    };
+    Ok(if is_due { ask(found.as_deref(), is_clicked) } else { None })
+}
+
+fn ask(found: Option<&Path>, mut is_present: bool) -> Option<PathBuf> {
+    loop {
+        match found.map(|path| text::clean(&path.to_string_lossy())) {
+            Some(name) => eprint!("Play the music in {name}? [Y/n, or another folder] "),
+            None => eprint!("Drag your music folder here, or leave this empty, and press Enter: "),
+        }
+        if !is_present && !system::wait_for_input(ANSWER_TIMEOUT_SECS) {
+            eprintln!("\nNo answer; starting without a music folder.");
+            return None;
+        }
+        is_present = true;
+        let line = stdin().lines().next()?.ok()?;
+        // Terminals quote the path of a folder that is dropped on them.
+        let answer = line.trim().trim_matches(['"', '\'']);
+        match answer.to_lowercase().as_str() {
+            "" | "y" | "yes" => return found.map(Path::to_owned),
+            "n" | "no" => return None,
+            _ => match sources::validate(Path::new(&crate::cli::at_home(answer.to_owned()))) {
+                Ok(path) => return Some(path),
+                Err(failure) => eprintln!("jam: {failure}"),
+            },
+        }
+    }
+}
