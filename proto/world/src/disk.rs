@@ -173,7 +173,9 @@ pub fn exists(disk: &dyn Disk, path: &Path) -> io::Result<bool> {
 /// If it can't be made, or its name can't be kept.
 pub fn make_lasting_folder(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
     disk.make_folder(folder)?;
-    for above in folder.ancestors().skip(1) {
+    // On Windows, syncing a folder syncs those above it, and syncing the root would flush every open file of the volume.
+    let levels = if cfg!(windows) { 1 } else { usize::MAX };
+    for above in folder.ancestors().skip(1).take(levels) {
         match disk.sync_folder(above) {
             // Folders that we may not open, or can't be synced as such, are none that we made.
             Err(error)
