@@ -3,6 +3,7 @@
 mod awaited;
 mod complete;
 mod config_file;
+pub(crate) mod double_click;
 mod downloads;
 mod entries;
 mod finding;
@@ -30,6 +31,7 @@ pub use config_file::{Keys, ScreenTables, at_home};
 pub use entries::Entries;
 use jam_cli::{Program, is_json_asked_for, time_span};
 use jam_proto::ids::check_user_name;
+use jam_world::system;
 pub use position::SeekTo;
 pub(crate) use position::with_plain_offsets;
 pub use tls::{Server, Servers, TlsArgs};
@@ -214,15 +216,13 @@ pub(crate) fn read<V>(
     let is_full = std::env::args_os().any(|word| word == "--help" || word == "help");
     let with_help = if is_full { help::with_groups } else { help::with_overview };
     let mut command = with_help(program.prepare(command));
-    let read = command.try_get_matches_from_mut(with_plain_offsets(std::env::args_os())).and_then(
-        |matches| {
-            let is_room_typed =
-                matches.value_source("default_room") == Some(ValueSource::CommandLine);
-            Options::from_arg_matches(&matches)
-                .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))
-                .map_err(|error| error.format(&mut command))
-        },
-    );
+    let words = std::env::args_os().chain(double_click::has_happened().then(|| "host".into()));
+    let read = command.try_get_matches_from_mut(with_plain_offsets(words)).and_then(|matches| {
+        let is_room_typed = matches.value_source("default_room") == Some(ValueSource::CommandLine);
+        Options::from_arg_matches(&matches)
+            .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))
+            .map_err(|error| error.format(&mut command))
+    });
     read.map_err(|mut error| {
         // To clap, a variable such as JAM_SERVERS is an argument, so `jam` alone would get no help.
         if std::env::args_os().len() == 1 && error.kind() == ErrorKind::MissingSubcommand {
@@ -263,7 +263,7 @@ impl Options {
             return Ok(login.saved().name.clone());
         }
         let login = || {
-            ["USER", "LOGNAME"]
+            system::USER_VARIABLES
                 .iter()
                 .find_map(|name| std::env::var(name).ok())
                 .filter(|name| !name.is_empty())
@@ -358,14 +358,9 @@ pub(crate) fn home_folder(
     below_home: &str,
     flag: &str,
 ) -> Result<PathBuf, Failure> {
-    let absolute =
-        |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    absolute(variable)
-        .or_else(|| absolute("HOME").map(|home| home.join(below_home)))
-        .map(|base| base.join("jam"))
-        .ok_or_else(|| {
-            Failure::Usage(format!("neither HOME nor {variable} is set; pass {flag} DIR"))
-        })
+    system::jam_folder(variable, below_home).ok_or_else(|| {
+        Failure::Usage(format!("neither HOME nor {variable} is set; pass {flag} DIR"))
+    })
 }
 
 #[cfg(test)]

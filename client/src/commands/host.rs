@@ -4,12 +4,12 @@
 //! the same command resumes after a crash at any point.
 
 mod account;
-mod awake;
 mod backups;
 mod banner;
 mod folder;
 mod music;
 mod node;
+mod offer;
 mod party;
 mod player;
 mod prompt;
@@ -37,6 +37,8 @@ pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failu
     args.validate()?;
     let output = args.output.as_deref().map(OutputSpec::parse).transpose();
     output.map_err(|error| Failure::Usage(error.to_string()))?;
+    let offered = offer::music_folder(typed, &args)?;
+    args.folders.extend(offered);
     let sources = Sources::ask(&args)?;
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
