@@ -104,6 +104,10 @@ impl ClusterConnection {
         self.deadline = Instant::now() + patience;
     }
 
+    pub(crate) fn time_left(&self) -> Duration {
+        self.deadline.saturating_duration_since(Instant::now())
+    }
+
     /// Lets one attempt take until the deadline, as copying a song may. Keep-alive pings still detect a node that has stopped.
     pub(crate) fn allow_slow_answers(&mut self) {
         self.attempt_timeout = Duration::MAX;

@@ -1,9 +1,12 @@
 //! The commands that change a member. Each may be asked for again when an answer is lost.
 
+use std::time::Duration;
+
 use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{AddRequest, DrainRequest, MoveRequest, PromoteRequest, RemoveRequest};
 use serde_json::json;
+use tokio::time::{Instant, sleep};
 
 use super::survey::Survey;
 use crate::cli::Options;
@@ -11,6 +14,10 @@ use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::print::output::Output;
 use crate::print::text::{clean, count};
+
+/// While a library is being copied, some voter often lacks the newest song for a moment. A removal waits so long for it.
+const COPY_WAIT: Duration = Duration::from_secs(15);
+const COPY_POLL: Duration = Duration::from_millis(250);
 
 pub(super) async fn add(
     cluster: &mut ClusterConnection,
@@ -122,10 +129,17 @@ pub(super) async fn remove(
 ) -> Result<(), Failure> {
     let mut maybe_applied = false;
     cluster.allow_slow_answers();
-    let asked = cluster.edit("the removal", &mut maybe_applied, async |door, _| {
-        door.cluster().remove(request).await
-    });
-    let (node, reply) = (request.node, asked.await?);
+    let (node, until) = (request.node, Instant::now() + COPY_WAIT.min(cluster.time_left() / 2));
+    let reply = loop {
+        let asked = cluster.edit("the removal", &mut maybe_applied, async |door, _| {
+            door.cluster().remove(request).await
+        });
+        match asked.await {
+            Err(why) if why.code() == ErrorCode::TooFewCopies && Instant::now() < until => {}
+            outcome => break outcome?,
+        }
+        sleep(COPY_POLL).await;
+    };
     let mut said = format!(
         "node {node} is removed, and will exit; the cluster has {}",
         count(reply.voters.len(), "voter")
