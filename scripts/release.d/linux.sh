@@ -48,7 +48,9 @@ linux_build() {
     need_standard_library "$triple"
     need_sysroot "$1"
     libraries=$sysroot/link/usr/lib/$1-linux-gnu
-    PATH=${venv:?}/bin:$PATH OPUS_LIB_STATIC=true OPUS_LIB_DIR=$libraries \
+    # Debian's ALSA refers to a newer glibc, but the programs load that of the user's system.
+    RUSTFLAGS="${RUSTFLAGS:-} -C link-arg=-Wl,--allow-shlib-undefined" \
+        PATH=${venv:?}/bin:$PATH OPUS_LIB_STATIC=true OPUS_LIB_DIR=$libraries \
         PKG_CONFIG_SYSROOT_DIR=$sysroot/link PKG_CONFIG_LIBDIR=$libraries/pkgconfig CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
         cargo zigbuild --target "$triple.$glibc_baseline" --profile "$2" --config scripts/cross.d/profile.toml \
         --target-dir "$target_dir" "${both_programs[@]:?}" >&2
