@@ -12,6 +12,7 @@ LICENCE_FILE = re.compile(r"(licen[cs]e|copying|copyright|notice|unlicense)(?!.*
 INTRODUCTION = """\
 Jam contains Rust's standard library (MIT OR Apache-2.0) and these unmodified packages, with the C libraries in them.
 The source of each one is on crates.io, under its name and version. The licence texts follow the list.
+A package that ships no text is under the standard text of the licence that it names.
 """
 
 

@@ -35,8 +35,9 @@ connect() {
     on "$1" ip link set eth0 up
 }
 
-is_off() { [ -z "$(ip netns pids "jam-$$-$1")" ]; }
-signal() { ip netns pids "jam-$$-$1" | xargs -r kill "-$2" 2>/dev/null || true; }
+processes() { ip netns pids "jam-$$-$1"; }
+is_off() { [ -z "$(processes "$1")" ]; }
+signal() { processes "$1" | xargs -r kill "-$2" 2>/dev/null || true; }
 shut_down() { signal "$1" TERM; await "the $1 to stop" is_off "$1"; }
 
 remove_machines() {
