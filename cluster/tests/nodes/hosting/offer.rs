@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::Write;
 use std::process::{Command, Stdio};
 
+use rustix::process::{Pid, Signal, kill_process};
+
 use super::host::Home;
 use crate::cluster::wait;
 use crate::jam::Running;
@@ -13,7 +15,7 @@ const QUESTION: &str = "Music? [Y/n";
 /// Types `answers`, waits for the party, and quits. Returns how often it asked, and how many folders the party has.
 async fn host_at_terminal(home: &Home, flags: &str, answers: &str) -> (usize, usize) {
     let (jam, mut script) = (home.host(&[]), Command::new("/usr/bin/script"));
-    let line = format!("exec \"$PROGRAM\" host --output=none {flags}");
+    let line = format!("echo $$ >pid; exec \"$PROGRAM\" host --output=none {flags}");
     script.args(["--quiet", "--flush", "--command", &line, "/dev/null"]);
     script.env_clear().envs(jam.get_envs().filter_map(|(name, value)| Some((name, value?))));
     script.env("PROGRAM", jam.get_program()).current_dir(home.path(""));
@@ -25,7 +27,8 @@ async fn host_at_terminal(home: &Home, flags: &str, answers: &str) -> (usize, us
         keys.write_all(answers.as_bytes()).expect("it reads");
     }
     wait("the link", async || home.read("out").contains("http://").then_some(())).await;
-    keys.write_all(b"\x03").expect("it reads");
+    let pid = home.read("pid").trim().parse().ok().and_then(Pid::from_raw);
+    kill_process(pid.expect("a pid"), Signal::TERM).expect("it runs");
     terminal.0.wait().expect("it ends");
     let state: serde_json::Value = home.read("data/host.json").parse().expect("JSON");
     (home.read("out").matches(QUESTION).count(), state["music"].as_array().expect("a list").len())
