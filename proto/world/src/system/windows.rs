@@ -23,6 +23,12 @@ pub use terminal::*;
 /// cpal's name for the default audio backend.
 pub const AUDIO_HOST: &str = "wasapi";
 
+// The stack protector of the bundled libopus needs this with MinGW. The full name picks the archive over the DLL.
+#[cfg(target_env = "gnu")]
+#[link(name = "libssp.a", modifiers = "+verbatim")]
+#[link(name = "advapi32")]
+unsafe extern "C" {}
+
 /// For calls that return zero on failure.
 fn check(result: windows_sys::core::BOOL) -> io::Result<()> {
     if result == 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
