@@ -216,7 +216,7 @@ pub(crate) fn read<V>(
     let is_full = std::env::args_os().any(|word| word == "--help" || word == "help");
     let with_help = if is_full { help::with_groups } else { help::with_overview };
     let mut command = with_help(program.prepare(command));
-    let words = std::env::args_os().chain(double_click::has_happened().then(|| "host".into()));
+    let words = double_click::command_line();
     let read = command.try_get_matches_from_mut(with_plain_offsets(words)).and_then(|matches| {
         let is_room_typed = matches.value_source("default_room") == Some(ValueSource::CommandLine);
         Options::from_arg_matches(&matches)

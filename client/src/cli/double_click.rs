@@ -1,11 +1,20 @@
 //! A double click on `jam.exe` gives it no arguments, and a window that closes when it ends. It stands for `jam host`.
 
+use std::ffi::OsString;
 use std::io::stdin;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// Whether this process was started that way.
+/// Whether this process was started that way, or by dropping folders on it.
 pub(crate) fn has_happened() -> bool {
-    jam_world::system::has_own_window() && std::env::args_os().len() == 1
+    let mut dropped = std::env::args_os().skip(1).map(PathBuf::from);
+    jam_world::system::has_own_window() && dropped.all(|path| path.is_absolute())
+}
+
+/// The process's arguments, with `host` if that is implied.
+pub(super) fn command_line() -> impl Iterator<Item = OsString> {
+    let mut words = std::env::args_os();
+    words.next().into_iter().chain(has_happened().then(|| "host".into())).chain(words)
 }
 
 /// Runs `host` if the user agrees, and keeps the window open after an error or a panic.
