@@ -104,7 +104,8 @@ impl CpalDevice {
             let (config, format) = choose(offered.iter().copied(), &name, buffer_frames)?;
             CpalStream::start(machine.clone(), &device, config, format, gain).map_err(failed)
         };
-        let is_server = is_server(&device) || pulse::is_plugin(&device);
+        // WASAPI mixes in a service, as a sound server does.
+        let is_server = cfg!(windows) || is_server(&device) || pulse::is_plugin(&device);
         let (mut stream, mut line) =
             start(if is_server { LONG_BUFFER_FRAMES } else { BUFFER_FRAMES })?;
         if !is_server && stream.has_long_steps(&line) {
@@ -196,8 +197,8 @@ fn choose(
     let (_, sample_rate, range) = best.ok_or_else(|| AudioError::NoFormat(name.to_owned()))?;
     let wanted = buffer_frames * sample_rate.div_ceil(BUFFER_RATE);
     let frames = match range.buffer_size() {
-        // WASAPI reports its period as the only size, but accepts a longer buffer.
-        SupportedBufferSize::Range { min, .. } if cfg!(windows) => wanted.max(*min),
+        // WASAPI reports its period as the only size, but accepts more. The size is that of both buffers together.
+        SupportedBufferSize::Range { min, .. } if cfg!(windows) => (2 * wanted).max(*min),
         SupportedBufferSize::Range { min, max } => wanted.clamp(*min, (*max).max(*min)),
         SupportedBufferSize::Unknown => wanted,
     };
