@@ -234,7 +234,8 @@ pub(crate) fn width() -> usize {
 /// Prints lines from outside the listener. A live block is erased, and drawn again below them. Blocks.
 pub(crate) fn print_above(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    let lines = match terminal::is_raw_mode_enabled()? {
+    // On Windows, this query fails without a console.
+    let lines = match terminal::is_raw_mode_enabled().unwrap_or(false) {
         true => {
             let erase = terminal::Clear(terminal::ClearType::FromCursorDown);
             format!("{erase}{}\r\n", text.replace('\n', "\r\n"))
