@@ -64,7 +64,8 @@ fn is_silent(id: &cpal::DeviceId) -> bool {
 
 /// Whether it is a sound server's sink, reached without ALSA.
 pub(super) fn is_server(device: &cpal::Device) -> bool {
-    device.id().is_ok_and(|id| pulse::is_host(id.host()))
+    // WASAPI is one too: it mixes in a service.
+    cfg!(windows) || device.id().is_ok_and(|id| pulse::is_host(id.host()))
 }
 
 fn is_alsa(host: cpal::HostId) -> bool {
@@ -104,8 +105,7 @@ impl CpalDevice {
             let (config, format) = choose(offered.iter().copied(), &name, buffer_frames)?;
             CpalStream::start(machine.clone(), &device, config, format, gain).map_err(failed)
         };
-        // WASAPI mixes in a service, as a sound server does.
-        let is_server = cfg!(windows) || is_server(&device) || pulse::is_plugin(&device);
+        let is_server = is_server(&device) || pulse::is_plugin(&device);
         let (mut stream, mut line) =
             start(if is_server { LONG_BUFFER_FRAMES } else { BUFFER_FRAMES })?;
         if !is_server && stream.has_long_steps(&line) {
