@@ -196,6 +196,6 @@ stage_bench() {
 stage_monitoring() { JAM_BIN=$bin scripts/monitoring; }
 stage_package() { JAM_BIN=$bin scripts/package; }
 stage_install() { JAM_BIN=$bin scripts/test.d/install; }
-stage_cross() { scripts/cross macos; scripts/cross aarch64; }
+stage_cross() { scripts/cross macos; scripts/cross aarch64; scripts/cross windows; }
 stage_planted() { scripts/planted; scripts/planted --real; }
 stage_fuzz() { scripts/fuzz 10; }
