@@ -113,6 +113,8 @@ def host_kill_and_resume(linux_jam: Path) -> None:
     expect_song("the resumed host", record_host)
     succeed("cluster", "backup", "backup\\")
     succeed("cluster", "backup", "check", "backup")
+    Path("store").mkdir()
+    succeed("cluster", "backup", "check", jam("cluster", "backup", "file:///C:/store")["backup"])
     host.send_signal(signal.SIGINT)
     assert host.wait(TIMEOUT_SECS) == 0
     assert "stopping" in (DATA / "jamd.log").read_text()

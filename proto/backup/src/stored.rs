@@ -51,7 +51,9 @@ impl BackupStore {
 
     /// The URL of one backup.
     pub fn url_of(&self, name: &BackupName) -> PathBuf {
-        self.url.join(name.to_string())
+        // `join` would put a backslash into the URL on Windows.
+        let url = self.url.to_string_lossy();
+        format!("{}/{name}", url.strip_suffix('/').unwrap_or(&url)).into()
     }
 
     /// All backups, also unfinished ones. Those of one cluster are in the order of its log.
