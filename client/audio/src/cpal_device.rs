@@ -64,7 +64,8 @@ fn is_silent(id: &cpal::DeviceId) -> bool {
 
 /// Whether it is a sound server's sink, reached without ALSA.
 pub(super) fn is_server(device: &cpal::Device) -> bool {
-    device.id().is_ok_and(|id| pulse::is_host(id.host()))
+    // WASAPI is one too: it mixes in a service.
+    cfg!(windows) || device.id().is_ok_and(|id| pulse::is_host(id.host()))
 }
 
 fn is_alsa(host: cpal::HostId) -> bool {
@@ -196,8 +197,8 @@ fn choose(
     let (_, sample_rate, range) = best.ok_or_else(|| AudioError::NoFormat(name.to_owned()))?;
     let wanted = buffer_frames * sample_rate.div_ceil(BUFFER_RATE);
     let frames = match range.buffer_size() {
-        // WASAPI reports its period as the only size, but accepts a longer buffer.
-        SupportedBufferSize::Range { min, .. } if cfg!(windows) => wanted.max(*min),
+        // WASAPI reports its period as the only size, but accepts more. The size is that of both buffers together.
+        SupportedBufferSize::Range { min, .. } if cfg!(windows) => (2 * wanted).max(*min),
         SupportedBufferSize::Range { min, max } => wanted.clamp(*min, (*max).max(*min)),
         SupportedBufferSize::Unknown => wanted,
     };
