@@ -7,6 +7,7 @@ use std::ops::Range;
 
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{FolderChange, folder_change};
 use serde::{Deserialize, Serialize};
 
 use super::replay::Replay;
@@ -59,6 +60,9 @@ fn had_outage(replay: &Replay<'_>, room: &str, records: Range<usize>) -> bool {
         let Some(Op::Library(change)) = &step.op else { continue };
         match &change.kind {
             Some(Kind::SetSource(source)) => is_offline = !source.online,
+            Some(Kind::Folder(FolderChange { kind: Some(folder_change::Kind::Claim(claim)) })) => {
+                is_offline = claim.set.as_ref().is_some_and(|source| !source.online);
+            }
             Some(Kind::ChangeOrder(change)) if change.room == room => {
                 lacks_songs = change.excerpt.as_ref().map_or(lacks_songs, |it| it.unavailable > 0);
             }
