@@ -22,7 +22,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
-pub(crate) use self::artists::{AlbumCredit, IGNORED_ARTICLES, main_artists, sort_key};
+pub(crate) use self::artists::{IGNORED_ARTICLES, main_artists, sort_key};
 pub(crate) use self::groups::{changes_lists, group_row, is_listed};
 use self::lists::{ListKey, Lists};
 pub(crate) use self::lists::{expect_sortable, sorted_songs};

@@ -1,5 +1,6 @@
 //! Turns a song's tags and path into its catalog entry. What depends on other files is left to [`albums`].
 
+pub(super) mod album_credit;
 pub(crate) mod albums;
 pub(crate) mod credits;
 pub(crate) mod paths;

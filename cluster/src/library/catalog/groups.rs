@@ -8,7 +8,7 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Credit, ItemDetails};
 use jam_proto::wire::v1::Row;
 
-use super::artists::AlbumCredit;
+use crate::library::details::album_credit::AlbumCredit;
 use crate::library::encodings::sibling_cover;
 use crate::library::rows::links;
 

@@ -21,9 +21,9 @@ use jam_proto::wire::log::v1::{Credit, Encoding, ItemDetails, RegroupItems, Regr
 use prost::Message;
 
 use self::song::Song;
+use super::album_credit::AlbumCredit;
 use super::hash;
 use crate::error::api_error::ApiError;
-use crate::library::catalog::AlbumCredit;
 use crate::library::changes::{Changes, operation};
 
 const BATCH_BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
