@@ -40,11 +40,12 @@ def record() -> set[str]:
             entries |= {f"metric {prefix}{it}" for it in re.findall(r'\(\s*"(\w+)",', function)}
     for path, method in re.findall(r'\.route\(\s*"([^"]+)",\s*(\w+)', node):
         entries.add(f"route {method.upper()} " + re.sub(r"\w+\}", "}", path))
-    # A variable whose name differs between systems is read through a constant.
+    # A variable whose name differs between systems is read through a constant, as HOME is by `jam_folder`.
     constants = re.findall(r"pub const (\w+_VARIABLES?):.*= (.*);", rust_source("proto"))
     for part in PARTS:
         source = rust_source(part)
-        used = "".join(value for name, value in constants if name in source)
+        named = source.replace("jam_folder(", "HOME_VARIABLE")
+        used = "".join(value for name, value in constants if name in named)
         entries |= {f"env {part} {it}" for it in re.findall(VARIABLE, source) + re.findall(r'"(\w+)"', used)}
     for file in Path("proto/wire").rglob("*.proto"):
         entries.update(protobuf(file.read_text()))
