@@ -103,7 +103,9 @@ impl Sources {
     ) -> Result<(), ApiError> {
         let bytes = lyrics.encode_to_vec();
         let hash = (!bytes.is_empty()).then(|| ContentHash(blake3::hash(&bytes).into()));
-        if hash == self.changes.group.read(|state| Blobs::derived(state.track(&track)?, name)) {
+        let named = self.changes.group.read(|state| Blobs::derived(state.track(&track)?, name));
+        // After a restore without songs, the log names lyrics that no node has.
+        if hash == named && hash.is_none_or(|hash| !self.blobs.missing().contains(&hash)) {
             return Ok(());
         }
         let set = SetLyrics {
