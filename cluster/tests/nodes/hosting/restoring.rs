@@ -6,6 +6,7 @@ use rustix::process::Signal;
 
 use super::host::{Home, text};
 use super::playing;
+use crate::cluster::wait;
 
 #[tokio::test]
 async fn an_automatic_backup_brings_the_party_to_a_new_computer() {
@@ -74,5 +75,27 @@ async fn a_restore_counts_only_when_typed_and_keeps_the_old_data() {
         steps[done..].iter().rev().for_each(|(from, to)| rename(to, from));
         assert!(!has_road(&[]).await, "{done}");
         assert!(data.join("old-1/node/raft").exists() && !data.join("next").exists());
+    }
+}
+
+#[tokio::test]
+async fn lyrics_are_copied_again_after_a_restore_without_songs() {
+    const LINE: &str = "the water keeps its own time";
+    let [old, new] = ["ann", "ann"].map(Home::new);
+    let backup = old.path("saved.jam").display().to_string();
+    for (home, words) in [(&old, &["Music"][..]), (&new, &["Music", "--restore", &backup][..])] {
+        fs::write(home.path("Music/slow-tide.lrc"), format!("[00:01.00]{LINE}")).expect("a file");
+        let _host = home.silent(words).await;
+        wait("a stored copy of the lyrics", async || {
+            let folders = fs::read_dir(home.path("data/node/songs")).ok()?.flatten();
+            let files = folders.filter_map(|it| fs::read_dir(it.path()).ok()).flatten().flatten();
+            let mut contents = files.filter_map(|it| fs::read(it.path()).ok());
+            contents
+                .find(|bytes| bytes.len() < 1000 && String::from_utf8_lossy(bytes).contains(LINE))
+        })
+        .await;
+        // This returns once the log names them.
+        home.jam(&["lyrics", "slow tide"]);
+        home.jam(&["cluster", "backup", "saved.jam"]);
     }
 }
