@@ -127,8 +127,16 @@ fn remove(home: &mut Home, friend: usize) -> Result<()> {
     if !home.friends[friend].is_member {
         join(home, friend)?;
     }
+    let words = ["cluster", "remove", home.friends[friend].name];
+    if let Err(refusal) = home.ann.jam(&words) {
+        // A machine that crashed keeps its vote, so the removal would end the quorum.
+        let other = &home.friends[1 - friend];
+        let is_advised = refusal.to_string().contains("start the others first");
+        ensure!(is_advised && other.is_member && !other.is_on(), "{refusal}");
+        join(home, 1 - friend)?;
+        home.ann.jam(&words)?;
+    }
     let laptop = &mut home.friends[friend];
-    home.ann.jam(&["cluster", "remove", laptop.name])?;
     laptop.is_member = false;
     laptop.quit()
 }
