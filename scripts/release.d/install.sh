@@ -63,6 +63,8 @@ main() {
     while [ $# -gt 0 ]; do
         case $1 in
         -h | --help) show_help; exit ;;
+        --from=?*) from=${1#*=}; shift; continue ;;
+        --prefix=?*) prefix=${1#*=}; shift; continue ;;
         --from) from=${2:-} ;;
         --prefix) prefix=${2:-} ;;
         *) die "unknown argument $1; see: sh install.sh --help" 2 ;;
@@ -73,6 +75,7 @@ main() {
     from=${from:-$(dirname "$0")}
     from=${from%/}
     name=jam-$version-$(target)
+    from=${from%/"$name".tar.gz}
     # Not in /tmp, where programs may be forbidden to run.
     work=$(mkdir -p "$prefix" && mktemp -d "$prefix/.jam.XXXXXX") || die "can't write to $prefix; choose another --prefix"
     trap 'rm -rf "$work"' EXIT
@@ -85,7 +88,8 @@ main() {
     check_runs "$work/$name"
     move_files "$work/$name"
     echo "Installed $("$prefix/bin/jam" --version) in $prefix/bin. To start a party, run:"
-    [ "$(command -v jam)" = "$prefix/bin/jam" ] || echo "  export PATH=\"$prefix/bin:\$PATH\""
+    quoted=$(printf '%s\n' "$prefix" | sed 's/["$`\\]/\\&/g')
+    [ "$(command -v jam)" = "$prefix/bin/jam" ] || printf '%s\n' "  export PATH=\"$quoted/bin:\$PATH\""
     echo "  jam host ~/Music"
 }
 
