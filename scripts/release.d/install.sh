@@ -59,6 +59,7 @@ move_files() {
 }
 
 main() {
+    umask 022
     if [ "$(id -u)" -eq 0 ]; then prefix=/usr/local; else prefix=$HOME/.local; fi
     while [ $# -gt 0 ]; do
         case $1 in

@@ -106,6 +106,8 @@ guest_hears() {
 # open_party LOG WORD: Ann takes over a new server with the setup code in its log, and plays that song for a guest.
 open_party() {
     await "the setup code" grep -e --invite "$1"
+    # The code may be from an earlier start.
+    await "the server" on guest curl -fs --noproxy '*' http://192.0.2.1:7701
     jam_of ann --servers 192.0.2.1:7701 register --invite "$(sed -n 's/.*--invite //p' "$1")" <<<'correct horse'
     jam_of ann create Party
     await "the library" jam_of ann add --find "$2" --now
