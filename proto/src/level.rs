@@ -56,8 +56,10 @@ impl FeatureLevel {
     pub const LISTS: Self = Self(12);
     /// Machines that come and go, folders that move, limits on what guests see; regrouped albums, ratings and imported counts.
     pub const HOUSEHOLD: Self = Self(12);
+    /// Followers and inboxes; wish lists, the last song and recaps; approved devices and OpenID Connect identities.
+    pub const DAILY: Self = Self(13);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(12);
+    pub const CURRENT: Self = Self(13);
 }
 
 impl fmt::Display for FeatureLevel {
