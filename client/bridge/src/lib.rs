@@ -1,0 +1,1 @@
+//! Passes a room's sound on to network speakers.

@@ -1,0 +1,1 @@
+//! Logins through an OpenID Connect provider.
