@@ -4,30 +4,15 @@ import assert from 'node:assert/strict';
 import { launch } from './browsers.js';
 import { writeCollection } from './collection.js';
 import { Server } from './server.js';
-import { SIZES, Tab } from './tab.js';
+import { shoot as save } from './shots.js';
+import { Tab } from './tab.js';
 import { subscribe, writeLyrics } from './words.js';
 
 const [folder, pattern = ''] = process.argv.slice(2);
 const server = new Server();
 const browser = await launch('chromium');
 
-async function shoot(tab, view) {
-  if (!view.match(pattern)) return;
-  for (const [size, viewport] of Object.entries(SIZES)) {
-    await tab.page.setViewport(viewport);
-    await tab.waitFor('the covers', async () => {
-      const count = () => document.images.length;
-      const before = count();
-      await new Promise((done) => setTimeout(done, 600));
-      return before === count();
-    });
-    for (const value of ['light', 'dark']) {
-      await tab.page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value }]);
-      await tab.audit(`${view}-${size}-${value}`);
-      await tab.page.screenshot({ path: `${folder}/${view}-${size}-${value}.png` });
-    }
-  }
-}
+const shoot = (tab, view) => view.match(pattern) && save(tab, view, folder);
 
 try {
   writeCollection(server.music, 300, 8);

@@ -1,4 +1,5 @@
 // The modules that a guest does not need before the first sound.
+// `styled('NAME', import(…))` from ui/styles.js also loads styles/NAME.css.
 
 export const lazy = {
   queue: () => import('./room/queue.js'),
