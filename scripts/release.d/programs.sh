@@ -43,15 +43,23 @@ copy_programs() {
     for name in "${names[@]}"; do mv -f "$1/.$name" "$1/$name"; done
 }
 
+# write_pages FOLDER COMMAND JAM...: the manual page of a command, and those of its subcommands.
+write_pages() {
+    local page=$1/jam${2:+-$2}.1 command
+    "${@:3}" man ${2:+"$2"} >"$page"
+    # The subcommands of `help` repeat all others.
+    [[ $2 != *help ]] || return 0
+    sed -n 's/\\//g; s/^jam-\([a-z-]*\)(1)$/\1/p' "$page" | while read -r command; do
+        write_pages "$1" "$command" "${@:3}"
+    done
+}
+
 # write_manuals PREFIX [EMULATOR...]: the manual pages and completions of the programs in PREFIX/bin.
 write_manuals() {
     # Help shows the values of JAM_* variables, and the builder's must not be shipped.
-    local run=(env -i "PATH=$PATH" "${@:2}") share=$1/share command
+    local run=(env -i "PATH=$PATH" "${@:2}") share=$1/share
     mkdir -p "$share"/{man/man1,bash-completion/completions,fish/vendor_completions.d,zsh/site-functions}
-    "${run[@]}" "$1/bin/jam" man >"$share/man/man1/jam.1"
-    sed -n 's/\\//g; s/^jam-\([a-z-]*\)(1)$/\1/p' "$share/man/man1/jam.1" | while read -r command; do
-        "${run[@]}" "$1/bin/jam" man "$command" >"$share/man/man1/jam-$command.1"
-    done
+    write_pages "$share/man/man1" '' "${run[@]}" "$1/bin/jam"
     {
         printf '%s\n' '.TH jamd 1' '.SH NAME' 'jamd \- a Jam node' '.SH DESCRIPTION'
         "${run[@]}" "$1/bin/jamd" --help | awk '{

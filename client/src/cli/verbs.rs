@@ -204,7 +204,9 @@ pub enum Verb {
         shell: Shell,
     },
     /// Print the manual page of a command
-    #[command(after_help = "Examples:\n  jam man | man -l -\n  jam man add | man -l -")]
+    #[command(
+        after_help = "Examples:\n  jam man | man -l -\n  jam man add | man -l -\n  jam man cluster-backup | man -l -"
+    )]
     Man {
         /// The command [default: `jam` itself]
         command: Option<String>,

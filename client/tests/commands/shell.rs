@@ -55,5 +55,22 @@ async fn each_command_has_a_manual_page() {
     let user = User::of(&[&node]);
     assert!(user.text(&["man"]).await.contains("Friday night"));
     assert!(user.text(&["man", "seek"]).await.contains("position"));
+    let nested = user.text(&["man", "cluster-backup"]).await;
+    assert!(nested.contains("jam cluster backup") && nested.contains("[OPTIONS]"), "{nested}");
     assert_eq!(user.jam(&["man", "frobnicate"]).await.code(), 2);
+}
+
+#[test]
+fn bash_completes_a_path_with_an_escaped_space() {
+    let folder = tempfile::tempdir().expect("a folder");
+    std::fs::create_dir_all(folder.path().join("My Songs/Live")).expect("created");
+    let script = r#"PATH=${0%/*}:$PATH; . <(jam completions bash)
+        compopt() { echo "$*"; }
+        COMP_WORDS=(jam host 'My\ Songs/L') COMP_CWORD=2
+        _jam_complete jam "${COMP_WORDS[2]}" host; echo "${COMPREPLY[@]}"; complete -p jam"#;
+    let mut bash = std::process::Command::new("bash");
+    bash.current_dir(&folder).args(["-c", script, env!("CARGO_BIN_EXE_jam")]);
+    let said = String::from_utf8(bash.output().expect("bash runs").stdout).expect("UTF-8");
+    assert!(said.contains("-o filenames\nMy Songs/Live/\n"), "{said}");
+    assert!(said.contains("-F _jam_complete jam"), "{said}");
 }

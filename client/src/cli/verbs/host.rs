@@ -44,7 +44,7 @@ pub(crate) struct HostArgs {
     /// Start from a backup; any current data is moved aside
     #[arg(long, value_name = "FILE", hide_env = true)]
     pub restore: Option<BackupPlace>,
-    /// Do not ask before --recover or --restore; all three count only on the command line
+    /// Do not ask for a music folder, or before --recover or --restore; all three count only on the command line
     #[arg(long, hide_env = true)]
     pub yes: bool,
     /// What quitting does to a party with other machines [default: ask at a terminal, else leave]

@@ -49,10 +49,32 @@ fn ask(found: Option<&Path>, mut is_present: bool) -> Option<PathBuf> {
         match answer.to_lowercase().as_str() {
             "" | "y" | "yes" => return found.map(Path::to_owned),
             "n" | "no" => return None,
-            _ => match sources::validate(Path::new(&crate::cli::at_home(answer.to_owned()))) {
+            _ => match typed_folder(answer) {
                 Ok(path) => return Some(path),
                 Err(failure) => eprintln!("jam: {failure}"),
             },
+        }
+    }
+}
+
+/// Some terminals escape a dropped path with backslashes, which may also be part of a path.
+fn typed_folder(answer: &str) -> Result<PathBuf, Failure> {
+    let validate = |path: &str| sources::validate(Path::new(&crate::cli::at_home(path.to_owned())));
+    validate(answer).or_else(|failure| match shlex::split(answer).as_deref() {
+        Some([unescaped]) => validate(unescaped).map_err(|_| failure),
+        _ => Err(failure),
+    })
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    #[test]
+    fn a_folder_is_found_with_or_without_escapes() {
+        let home = tempfile::tempdir().expect("a folder");
+        std::fs::create_dir(home.path().join("Ann's Songs")).expect("created");
+        for typed in ["Ann's Songs", r"Ann\'s\ Songs"] {
+            let found = super::typed_folder(&format!("{}/{typed}", home.path().display()));
+            assert!(found.is_ok_and(|path| path.ends_with("Ann's Songs")), "{typed}");
         }
     }
 }
