@@ -84,6 +84,11 @@ impl Startup {
         self
     }
 
+    /// The local folders that `--music` names.
+    pub fn music_folders(&self) -> impl Iterator<Item = &std::path::Path> {
+        self.music.iter().filter(|it| it.server.is_none()).map(|it| it.path.as_path())
+    }
+
     /// The configuration without the certificates that the node obtains itself, which may not exist before it has run.
     pub fn given_config(&self) -> Config {
         let mut config = self.config.clone();

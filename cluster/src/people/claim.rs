@@ -4,7 +4,7 @@
 //! renames the file to `claim`. If the cluster has an operator, it removes the file.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,6 +51,11 @@ pub fn state(disk: &dyn Disk, data: &Path, secret: InviteSecret) -> io::Result<S
         }
     }
     Ok(State::Refused)
+}
+
+/// The data folder, if its node has ever committed a claim. Blocks.
+pub(super) fn folder_with_claim(disk: &dyn Disk, data: &Path) -> io::Result<Option<PathBuf>> {
+    Ok(read(disk, &data.join(COMMITTED))?.map(|_| data.to_owned()))
 }
 
 /// Says how to use a claim.

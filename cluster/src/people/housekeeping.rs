@@ -21,6 +21,7 @@ pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>)
     {
         tracing::warn!(%error, "could not write the first setup code; `jamd claim` makes one");
     }
+    let mut may_remind = founder.is_none();
     loop {
         if let Err(error) = directory.load_admin_token().await {
             tracing::debug!(%error, "there is no admin token yet");
@@ -32,7 +33,25 @@ pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>)
             Ok(None) => {}
             Err(error) => tracing::debug!(%error, "a setup code is not committed yet"),
         }
+        may_remind = may_remind && !remind_of_setup(&directory).await;
     }
+}
+
+/// After a restart, the first setup code may have expired or left the log. Returns whether the question is settled.
+async fn remind_of_setup(directory: &Directory) -> bool {
+    let has_operator = || directory.group.read(|shard| shard.people().has_operator());
+    if has_operator() {
+        return true;
+    }
+    let Ok(Some(data)) = directory.in_folder(claim::folder_with_claim).await else { return true };
+    let is_current = directory.catch_up().await.is_ok();
+    if is_current && !has_operator() {
+        tracing::info!(
+            "this cluster has no operator yet; for a new setup code, run as this node's user: jamd claim --data {}",
+            data.display()
+        );
+    }
+    is_current
 }
 
 /// After somebody was forgotten, replaces the snapshot and the log entries that have the name.

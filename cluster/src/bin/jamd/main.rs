@@ -83,10 +83,18 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
     network_folder::refuse(&config.data).map_err(|sentence| (FAILURE, sentence))?;
     if only_checks {
         node::check(&startup.given_config(), &world).map_err(failed)?;
+        for folder in startup.music_folders() {
+            if let Err(error) = std::fs::read_dir(folder) {
+                eprintln!(
+                    "warning: can't read the music folder {}: {error}; check the path, or mount its drive",
+                    folder.display()
+                );
+            }
+        }
         println!("The settings of node {} are valid.", config.place);
         return Ok(());
     }
-    let observer = observer(&world, record.as_deref()).map_err(failed)?;
+    let observer = observer(&world, record.as_deref(), page_url(config)).map_err(failed)?;
     make_store_private(&config.data);
     mdns.inspect(|name| hosted::announce(name, config.listen));
     if exits_with_stdin {
@@ -103,7 +111,16 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
     ended.map_err(failed)
 }
 
-fn observer(world: &World, record: Option<&Path>) -> anyhow::Result<NodeObserver> {
+fn page_url(config: &jam_cluster::config::Config) -> String {
+    let scheme = if config.access.tls.clients.is_some() { "https" } else { "http" };
+    match &config.access.people.public_url {
+        Some(url) => url.clone(),
+        None if config.advertise.contains("://") => config.advertise.clone(),
+        None => format!("{scheme}://{}", config.advertise),
+    }
+}
+
+fn observer(world: &World, record: Option<&Path>, url: String) -> anyhow::Result<NodeObserver> {
     let mut observer = match record {
         None => NodeObserver::default(),
         Some(path) => Recorder::open(world, path)
@@ -111,8 +128,10 @@ fn observer(world: &World, record: Option<&Path>) -> anyhow::Result<NodeObserver
             .observer(),
     };
     // Not into the log, which holds no secrets. If nobody reads this, the data folder has the claim.
-    observer.claim =
-        Arc::new(|secret| drop(writeln!(std::io::stdout(), "{}", claim::advice(secret))));
+    observer.claim = Arc::new(move |secret| {
+        let address = format!("The web page is at {url}\nFor a terminal: export JAM_SERVERS={url}");
+        drop(writeln!(std::io::stdout(), "{address}\n{}", claim::advice(secret)));
+    });
     #[cfg(unix)]
     systemd::notify_from(&mut observer);
     Ok(observer)
