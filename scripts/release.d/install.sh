@@ -52,8 +52,11 @@ check_runs() {
 
 # Renaming also replaces a program that is running.
 move_files() {
+    (cd "$1" && find . -type f) | sed 's,/[^/]*$,,; s,^\./,,' | sort -u | while read -r folder; do
+        { mkdir -p "$prefix/$folder" 2>/dev/null && [ -w "$prefix/$folder" ]; } ||
+            die "can't write to $prefix/$folder, so nothing was installed; choose another --prefix"
+    done
     (cd "$1" && find . -type f) | while read -r file; do
-        [ -d "$prefix/${file%/*}" ] || mkdir -p "$prefix/${file%/*}"
         mv -f "$1/$file" "$prefix/$file"
     done
 }
