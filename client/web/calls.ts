@@ -76,6 +76,7 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
     { songs: { track: string; title: string; artist: string; length_ms: number }[]; more: boolean }
   >;
   '/web/session': Call<SessionRequest, { login: Login | null; needs_login: boolean; lapsed?: boolean }>;
+  '/web/ticket': Call<{ song: string }, { ticket: string | null }>;
   '/web/wall': Call<{ room: string; key: string; create?: boolean }, { secret: string | null }>;
 };
 

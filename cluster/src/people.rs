@@ -13,6 +13,7 @@ pub mod names;
 mod passwords;
 mod renewal;
 mod requester;
+mod song_tickets;
 pub(crate) mod ticket;
 pub mod tokens;
 

@@ -20,6 +20,7 @@ mod room;
 mod rooms;
 mod session;
 mod socket;
+mod song_ticket;
 mod uploads;
 mod view;
 mod wall;
@@ -102,6 +103,7 @@ impl Web {
             .route("/web/qr", post(calls::qr))
             .route("/web/rooms", post(library::rooms))
             .route("/web/search", post(library::search))
+            .route("/web/ticket", post(song_ticket::issue))
             .route("/web/songs", post(library::upload))
             .route("/web/uploads/{key}/{bytes}/{offset}", post(uploads::piece))
             .route("/web/account", post(account::account))

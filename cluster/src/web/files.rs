@@ -86,9 +86,10 @@ fn content_policy(origins: &[String], cdn: Option<&str>) -> String {
         .iter()
         .map(|origin| format!(" {origin} {}", origin.replacen("http", "ws", 1)))
         .collect();
+    let media = origins.join(" ");
     format!(
-        "default-src 'self'; connect-src 'self'{nodes}{cdn}; img-src 'self' blob:; media-src blob:; base-uri 'none'; \
-         form-action 'none'; frame-ancestors 'none'"
+        "default-src 'self'; connect-src 'self'{nodes}{cdn}; img-src 'self' blob:; media-src 'self' blob: {media}; \
+         base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     )
 }
 
@@ -181,9 +182,12 @@ mod tests {
 
     #[test]
     fn the_page_is_small_and_makes_no_markup_of_text() {
+        let document = String::from_utf8_lossy(&DOCUMENTS[0].bytes);
         let is_linked = |file: &&File| {
-            ["boot.js", "main.js"].contains(&file.name) || file.name.ends_with(".css")
+            (file.name.ends_with(".js") || file.name.ends_with(".css"))
+                && document.contains(&format!("web/app/{}\"", file.name))
         };
+        assert!(FILES.iter().filter(is_linked).count() >= 5, "the document's links were not found");
         let mut loaded: Vec<_> = FILES.iter().filter(is_linked).chain(DOCUMENTS.first()).collect();
         let mut read = 0;
         while let Some(file) = loaded.get(read) {

@@ -51,6 +51,12 @@ impl Pass {
             let secs_left = people.check_address(token.as_bytes(), track)?;
             return Ok(Self::Address { track, secs_left });
         }
+        if let Some(song) = request.uri().path().strip_prefix("/web/sound/")
+            && let Some(query) = request.uri().query()
+            && let Some(ticket) = query.split('&').find_map(|pair| pair.strip_prefix("ticket="))
+        {
+            return people?.song_listener(ticket, song).map(Self::Own);
+        }
         let Some(header) = presented(request.headers()) else { return Ok(Self::Shared) };
         if let (Ok(people), Some(known)) = (&people, last.recall(header))
             && people.still_trusts(&known)

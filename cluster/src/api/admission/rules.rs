@@ -184,6 +184,7 @@ pub fn need(path: &str) -> Need {
         return match path.strip_prefix("/web/") {
             _ if path == METRICS_PATH => Need::Monitor,
             None | Some("rooms" | "search" | "qr" | "queue" | "members" | "address") => Need::Read,
+            Some("ticket") => Need::Read,
             Some(path) if path.starts_with("covers/") || path.starts_with("sound/") => Need::Read,
             Some(_) => Need::Write,
         };
