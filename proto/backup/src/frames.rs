@@ -54,6 +54,11 @@ pub(crate) fn begin(to: &mut impl Write) -> io::Result<()> {
     to.write_all(&[&MAGIC[..], &[FORMAT]].concat())
 }
 
+/// The bytes that [`write()`] writes for a piece.
+pub(crate) fn length(piece: &BackupPiece) -> u64 {
+    (LENGTH_BYTES + piece.encoded_len() + CHECKSUM_BYTES) as u64
+}
+
 /// Writes a frame at `position`, and moves that behind it.
 pub(crate) fn write(
     to: &mut impl Write,

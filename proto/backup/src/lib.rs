@@ -4,13 +4,14 @@
 //! the state as such a file, `state.jam`, and each song as `songs/ab/<hash>`, as a node does. The state is written last and gets
 //! its name by a rename. So a backup that has its name is whole, and one that broke off can be continued.
 //!
-//! An object store holds many backups, which share their songs: [`BackupStore`].
+//! An object store holds many backups, which share their songs: [`BackupStore`]. A node sends a file to a browser as a [`Download`].
 //!
 //! `jam` writes backups with a [`Writer`], and has [`check`] and [`restore`] read them. A restored data folder holds the songs and
 //! the file [`SEED`]. The node that founds a cluster on that folder reads it with [`read_state`].
 //!
 //! All that works on files blocks.
 
+mod download;
 mod error;
 pub mod frames;
 mod links;
@@ -21,6 +22,7 @@ mod state;
 mod stored;
 mod write;
 
+pub use download::Download;
 pub use error::{BackupError, Flaw};
 pub use links::{link_songs, retain_songs};
 pub use read::{Contents, check, read_state};

@@ -1,6 +1,7 @@
 //! Backups as files and folders: whole ones are read, all others are refused, and one that broke off is continued.
 #![allow(missing_docs)]
 
+mod downloads;
 mod stores;
 
 use std::fs;
