@@ -14,6 +14,7 @@ mod library;
 mod links;
 mod messages;
 pub(crate) mod nodes;
+pub(crate) mod operator;
 mod probes;
 mod relay;
 mod room;

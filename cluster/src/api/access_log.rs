@@ -6,6 +6,7 @@ use jam_proto::error_code;
 use tokio::time::Instant;
 use tracing::field::display;
 
+use super::app_paths::{BACKUP_PATH, JOIN_TOKEN_PATH};
 use crate::server::Who;
 use crate::task::request::{self, RequestIds};
 
@@ -104,6 +105,7 @@ pub(super) fn shown(path: &str) -> &str {
         (Some(service), Some(method), None) if SERVICES.contains(&service) && is_name(method) => {
             path
         }
+        _ if matches!(path, BACKUP_PATH | JOIN_TOKEN_PATH) => path,
         (Some(page), rest, _) if PAGES.contains(&page) => match rest {
             None => path,
             Some(_) => &path[..=page.len()],

@@ -2,6 +2,7 @@
 
 mod base_path;
 mod client;
+mod download;
 mod entrance;
 mod exposure;
 mod rules;
@@ -23,6 +24,7 @@ use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use self::client::Pass;
+pub(crate) use self::download::download_cookie;
 pub(crate) use self::entrance::{Entered, Entrance};
 pub(crate) use self::exposure::Proxied;
 use self::exposure::{has_forwarding_header, legacy_mode_allows};
@@ -249,6 +251,7 @@ async fn check_origin<F: Future<Output = Response>>(
 ) -> Response {
     let redirect = base_path::strip(&mut request, &admission.web_origins);
     admission.mark_if_proxied(&mut request);
+    download::present_token(&mut request);
     let verdict = origins::check(&request, &admission.host_names, || admission.origins());
     let origin = request.headers().get(header::ORIGIN).filter(|_| verdict.is_ok()).cloned();
     let is_web = origins::is_for_pages(request.uri().path());

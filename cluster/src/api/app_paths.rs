@@ -1,5 +1,9 @@
 //! The URLs of the web app's views. All of them serve the same public document, whose script reads the path.
 
+/// For operators. These two are below `/web/session`, so that browsers send the login's cookie.
+pub(crate) const BACKUP_PATH: &str = "/web/session/backup";
+pub(crate) const JOIN_TOKEN_PATH: &str = "/web/session/join-token";
+
 /// The first segment of each view's path.
 pub const APP_SECTIONS: [&str; 21] = [
     "account",

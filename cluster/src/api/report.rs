@@ -119,9 +119,10 @@ impl Reporter {
         let look = async {
             let turn = self.looking.clone().lock_owned().await;
             let (disk, data) = (self.world.disk.clone(), self.data.clone());
+            let songs_bytes = self.blobs.stored_bytes();
             let look = move || {
                 let _turn = turn;
-                look_at(disk.as_ref(), &data)
+                look_at(disk.as_ref(), &data, songs_bytes)
             };
             self.world.try_blocking(look).await
         };
@@ -131,7 +132,7 @@ impl Reporter {
 }
 
 /// Blocks.
-fn look_at(disk: &dyn Disk, data: &Path) -> io::Result<DiskReport> {
+fn look_at(disk: &dyn Disk, data: &Path, songs_bytes: u64) -> io::Result<DiskReport> {
     // The songs may be on another disk.
     let free_bytes =
         disk.free_bytes(data)?.min(disk.free_bytes(&data.join(SONGS)).unwrap_or(u64::MAX));
@@ -140,6 +141,8 @@ fn look_at(disk: &dyn Disk, data: &Path) -> io::Result<DiskReport> {
         is_full: free_bytes < FLOOR_BYTES,
         log_bytes: bytes_below(disk, &data.join(RAFT))?,
         last_backup_unix: last_backup::read(disk, data),
+        last_download_unix: last_backup::read_download(disk, data),
+        songs_bytes: Some(songs_bytes),
     })
 }
 

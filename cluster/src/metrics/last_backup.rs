@@ -7,6 +7,8 @@ use jam_world::{Disk, replace_secret};
 
 /// In the data folder: seconds since 1970, as text.
 const FILE: &str = "last-backup";
+/// The same for the last one that was sent to a browser, which does not say whether it saved the file.
+const DOWNLOAD_FILE: &str = "last-download";
 
 /// Writes the time down. Blocks.
 pub fn note(disk: &dyn Disk, data: &Path, now_unix: i64) -> io::Result<()> {
@@ -15,5 +17,19 @@ pub fn note(disk: &dyn Disk, data: &Path, now_unix: i64) -> io::Result<()> {
 
 /// `None`: this node knows of no backup. Blocks.
 pub fn read(disk: &dyn Disk, data: &Path) -> Option<i64> {
-    String::from_utf8(disk.read(&data.join(FILE)).ok()?).ok()?.trim().parse().ok()
+    read_time(disk, &data.join(FILE))
+}
+
+/// Blocks.
+pub(crate) fn note_download(disk: &dyn Disk, data: &Path, now_unix: i64) -> io::Result<()> {
+    replace_secret(disk, &data.join(DOWNLOAD_FILE), format!("{now_unix}\n").as_bytes())
+}
+
+/// Blocks.
+pub(crate) fn read_download(disk: &dyn Disk, data: &Path) -> Option<i64> {
+    read_time(disk, &data.join(DOWNLOAD_FILE))
+}
+
+fn read_time(disk: &dyn Disk, file: &Path) -> Option<i64> {
+    String::from_utf8(disk.read(file).ok()?).ok()?.trim().parse().ok()
 }

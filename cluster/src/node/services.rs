@@ -86,7 +86,8 @@ impl Parts {
             cluster_id: cluster_id.clone(),
         };
         self.schedule_backups(&cluster, tasks)?;
-        let (machines, enrollment) = self.enrollment(&cluster);
+        let machines = self.enrollment(&cluster);
+        let enrollment = EnrollmentServer::new(machines.clone());
         let accounts =
             AccountsService { directory: people.clone(), encoder: rooms.encoder.clone() };
         let auth = AuthServer::new(AuthService(people.clone()));
@@ -97,6 +98,13 @@ impl Parts {
             web::Settings { origins, needs_login, grows: !matches!(self.setup, Setup::Manual) };
         let web = Web::new(settings, rooms.clone(), time.clone(), people.clone(), blobs.clone());
         tasks.spawn(web.clone().relay());
+        let operator = web::operator::router(
+            web.clone(),
+            machines.clone(),
+            &self.music,
+            self.backups.as_ref(),
+        );
+        let machines = MachinesServer::new(machines);
         let time = TimeServer::new(time).max_decoding_message_size(limit);
         let library = self.open_library(joined, rooms.clone(), tasks)?;
         let listeners = ListenersServer::new(rooms.clone()).max_decoding_message_size(limit);
@@ -117,10 +125,10 @@ impl Parts {
             .add_service(
                 ClusterSettingsServer::new(cluster.clone()).max_decoding_message_size(limit),
             )
-            .add_service(machines)
+            .add_service(machines.max_decoding_message_size(enrollment::REQUEST_BYTES_MAX))
             .add_service(self.open_failover(&cluster, tasks))
             .add_service(VotesServer::new(cluster.rebalancer()))
-            .add_service(enrollment)
+            .add_service(enrollment.max_decoding_message_size(enrollment::REQUEST_BYTES_MAX))
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))
             .add_service(ForwardServer::new(forward))
             .add_service(blobs::peer_service(blobs.clone()))
@@ -135,6 +143,7 @@ impl Parts {
             .merge(router(pages.clone()))
             .merge(library.http.into_iter().fold(web.router(), axum::Router::merge))
             .merge(web::nodes::router(cluster))
+            .merge(operator)
             .fallback(unknown_path);
         Ok(Services { router, pages })
     }
@@ -152,19 +161,10 @@ impl Parts {
         FailoverServer::new(service.clone()).max_decoding_message_size(REQUEST_BYTES_MAX)
     }
 
-    fn enrollment(
-        &self,
-        cluster: &ClusterService,
-    ) -> (MachinesServer<EnrollmentService>, EnrollmentServer<EnrollmentService>) {
+    fn enrollment(&self, cluster: &ClusterService) -> EnrollmentService {
         let origins = &self.web_origins;
         let is_https = origins.is_tls || origins.named.iter().any(|it| it.starts_with("https:"));
-        let service =
-            EnrollmentService { cluster: cluster.clone(), setup: self.setup.clone(), is_https };
-        let limit = enrollment::REQUEST_BYTES_MAX;
-        (
-            MachinesServer::new(service.clone()).max_decoding_message_size(limit),
-            EnrollmentServer::new(service).max_decoding_message_size(limit),
-        )
+        EnrollmentService { cluster: cluster.clone(), setup: self.setup.clone(), is_https }
     }
 
     fn schedule_backups(&self, source: &ClusterService, tasks: &mut JoinSet<()>) -> io::Result<()> {

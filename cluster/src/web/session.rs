@@ -185,7 +185,7 @@ fn cookie_name(web: &Web) -> String {
     format!("jam-{}", &blake3::hash(&web.rooms.cluster_id).to_hex()[..8])
 }
 
-fn token_in(web: &Web, headers: &HeaderMap) -> Option<RefreshToken> {
+pub(super) fn token_in(web: &Web, headers: &HeaderMap) -> Option<RefreshToken> {
     let start = format!("{}=", cookie_name(web));
     let lines = headers.get_all(header::COOKIE).into_iter().filter_map(|line| line.to_str().ok());
     let value =

@@ -4,6 +4,7 @@ use http::HeaderMap;
 use jam_proto::people::rights::Principal;
 
 use super::client::Pass;
+use crate::api::app_paths::{BACKUP_PATH, JOIN_TOKEN_PATH};
 
 /// Marks a request that needs credentials because it came through a proxy.
 #[derive(Clone, Copy, Debug)]
@@ -24,6 +25,7 @@ pub(super) fn legacy_mode_allows(path: &str, pass: Pass) -> bool {
         Some(("Auth" | "Accounts" | "DataExport", _)) => false,
         Some(("Cluster", "Status" | "Inspect" | "Transfer" | "Replace" | "Snapshot")) => true,
         Some(("Cluster", _)) => pass == Pass::Own(Principal::Admin),
+        _ if matches!(path, BACKUP_PATH | JOIN_TOKEN_PATH) => false,
         _ if path.starts_with("/web/api/DataExport/") => false,
         _ => !matches!(path, "/web/accept" | "/web/invites" | "/web/account" | "/web/wall"),
     }

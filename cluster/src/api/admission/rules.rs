@@ -2,7 +2,7 @@
 
 use jam_proto::people::rights::Need;
 
-use crate::api::app_paths::is_app_path;
+use crate::api::app_paths::{BACKUP_PATH, JOIN_TOKEN_PATH, is_app_path};
 use crate::config::origins::is_for_apps;
 use crate::error::api_error::ApiError;
 use crate::server::Who;
@@ -183,6 +183,8 @@ pub fn need(path: &str) -> Need {
     else {
         return match path.strip_prefix("/web/") {
             _ if path == METRICS_PATH => Need::Monitor,
+            _ if matches!(path, BACKUP_PATH | JOIN_TOKEN_PATH) => Need::Operate,
+            Some("installation") => Need::Read,
             None | Some("rooms" | "search" | "qr" | "queue" | "members" | "address") => Need::Read,
             Some("ticket") => Need::Read,
             Some(path) if path.starts_with("covers/") || path.starts_with("sound/") => Need::Read,

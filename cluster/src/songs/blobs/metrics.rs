@@ -38,6 +38,10 @@ impl BlobMetrics {
 }
 
 impl Blobs {
+    pub(crate) fn stored_bytes(&self) -> u64 {
+        self.store.total().1
+    }
+
     /// Writes what this node holds, lacks, found and mended.
     pub fn tell(&self, page: &mut Page) {
         let (songs, bytes) = self.store.total();
