@@ -3,6 +3,7 @@
 /// The files whose messages are also those of the web API, in JSON.
 const JSON_FILES: &[&str] = &[
     "app_passwords.proto",
+    "bridges.proto",
     "catalog.proto",
     "export.proto",
     "library.proto",

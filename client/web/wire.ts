@@ -25,6 +25,8 @@ export type Outgoing =
 
 export type Methods = {
   'AppPasswords/Manage': { request: Input<AppPasswordsRequest>; reply: AppPasswordsReply };
+  'Bridges/Change': { request: Input<ChangeBridgeRequest>; reply: BridgeList };
+  'Bridges/List': { request: Input<ListBridgesRequest>; reply: BridgeList };
   'Catalog/Get': { request: Input<GetRequest>; reply: Listing };
   'Catalog/List': { request: Input<ListRequest>; reply: Listing };
   'Catalog/Search': { request: Input<SearchRequest>; reply: Listing };
@@ -90,6 +92,11 @@ export type AppPassword = { id: string; name: string; created_unix: number; };
 export type AppPasswordsReply = { passwords: AppPassword[]; user: string; password: string; id: string; public_url: string; };
 export type AppPasswordsRequest = { create: string | null; revoke: string | null; request: string; };
 export type AttachSpeakerRequest = { speaker: string; name: string; room: string; sounds: boolean; volume: number; muted: boolean; revision: number; };
+export type Bridge = { id: string; name: string; devices: BridgeDevice[]; attached: number; streams: BridgeStream[]; };
+export type BridgeDevice = { id: string; name: string; kind: string; in_step: boolean; on: boolean; state: string; volume: number | null; delay_ms: number | null; problem: string; };
+export type BridgeList = { bridges: Bridge[]; attached: number; };
+export type BridgeStream = { format: string; url: string; };
+export type ChangeBridgeRequest = { room: string; user: string; bridge: string; device: string; action: string; value: number; request: string; };
 export type ChangeEpisodesReply = { kept: Episode | null; removed: number; };
 export type ChangeEpisodesRequest = { keep: NewEpisode; remove: string[]; user: string; };
 export type ChangePlaylistRequest = { playlist: string; name: string | null; description: string | null; visibility: string | null; add_editors: string[]; remove_editors: string[]; request: string; user: string; };
@@ -128,6 +135,7 @@ export type LikedReply = { ids: string[]; };
 export type LikedRequest = { ids: string[]; user: string; };
 export type LikesRequest = { type: string; offset: number; limit: number; user: string; };
 export type Link = { id: string; name: string; };
+export type ListBridgesRequest = { room: string; user: string; };
 export type ListEpisodesRequest = { id: string; offset: number; limit: number; user: string; };
 export type ListPlaylistsRequest = { public: boolean; owner: string; offset: number; limit: number; user: string; };
 export type ListRatingsRequest = { ids: string[]; offset: number; limit: number; user: string; };

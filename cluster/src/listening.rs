@@ -2,6 +2,7 @@
 //!
 //! The state is replicated: see [`jam_proto::speakers`] and [`jam_proto::plays`].
 
+pub(crate) mod bridges;
 pub(crate) mod heartbeats;
 pub(crate) mod offline;
 pub(crate) mod plays;

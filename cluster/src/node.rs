@@ -6,6 +6,7 @@
 mod acme;
 mod applied;
 mod apps;
+mod bridges;
 mod enroll;
 mod folder;
 mod joined;

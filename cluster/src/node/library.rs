@@ -104,6 +104,7 @@ impl Parts {
         routes.http.push(json);
         let sources =
             self.open_sources(&changes, &joined.blobs, (&mut routes.grpc, &mut routes.http), tasks);
+        routes.http.push(self.open_bridges(&changes, &mut routes.grpc, tasks));
         routes.http.push(self.open_podcasts(&changes, &joined.blobs, &mut routes.grpc, tasks));
         let (plays, json) = self.open_listening(&changes, &joined.blobs, &mut routes.grpc, tasks);
         routes.http.extend(json);

@@ -204,7 +204,7 @@ pub fn need(path: &str) -> Need {
         Some(("Speakers", "List" | "Watch") | ("Plays", "Recent" | "Stats" | "ListeningNow")) => {
             Need::Read
         }
-        Some(("Lyrics", "Get") | ("Listeners", "Watch")) => Need::Read,
+        Some(("Lyrics", "Get") | ("Listeners", "Watch") | ("Bridges", "List")) => Need::Read,
         Some(("Podcasts", "List") | ("Order", "Show")) => Need::Read,
         Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
         Some(("Radio", "Similar") | ("Ratings", "List")) => Need::Read,
