@@ -16,6 +16,7 @@ const JSON_FILES: &[&str] = &[
     "radio.proto",
     "ratings.proto",
     "regions.proto",
+    "social.proto",
     "sources.proto",
     "speakers.proto",
 ];

@@ -102,6 +102,11 @@ pub fn needed(op: &Op) -> FeatureLevel {
         {
             FeatureLevel::LISTS
         }
+        Op::Playlists(change)
+            if matches!(change.kind, Some(log::playlist_change::Kind::Social(_))) =>
+        {
+            FeatureLevel::DAILY
+        }
         Op::Playlists(change) if is_rating(change) => FeatureLevel::HOUSEHOLD,
         Op::Library(change)
             if matches!(change.kind, Some(log::library_change::Kind::RegroupItems(_))) =>

@@ -33,6 +33,7 @@ use crate::time::SharedTime;
 pub use app_passwords::AppPassword;
 pub use change::{Actor, Change, NewDevice, Purpose, Request};
 pub use invite_table::Invite;
+pub(crate) use joining::may_invite;
 pub use person::{Device, Kind, Membership, Name, Person};
 
 /// All people of a cluster. A clone shares all that it holds.

@@ -5,6 +5,7 @@
 
 mod entries;
 mod ids;
+mod inbox;
 mod playlist;
 mod ratings;
 mod wire;
@@ -15,11 +16,13 @@ use imbl::{OrdMap, OrdSet};
 
 pub use self::entries::{Entries, Entry};
 pub use self::ids::{Mark, Visibility};
+pub use self::inbox::INBOX_SECS;
 pub use self::playlist::Playlist;
 pub use self::ratings::{IMPORT_BATCH_MAX, Imported, RATINGS_MAX, Ratings, STARS_MAX, Subject};
 use crate::author::Author;
 pub use crate::author::User;
 use crate::library::{ItemId, PlaylistId};
+use crate::wire::log::v1::{EditRun, StoredInbox};
 use crate::wire::v1::SavedPlayQueue;
 
 /// What a caller may say instead of the id of their list of liked songs.
@@ -42,7 +45,7 @@ pub const NAME_BYTES_MAX: usize = 400;
 pub const DESCRIPTION_BYTES_MAX: usize = 2_000;
 /// Playlists in the cluster, and also people who have a collection.
 pub const PLAYLISTS_MAX: usize = 100_000;
-/// Entries, marks, editors, ratings, imported records and songs of saved play queues in the cluster.
+/// Entries, marks, editors, ratings, imported records, records of inboxes and songs of saved play queues in the cluster.
 pub const RECORDS_MAX: usize = 5_000_000;
 
 /// Everybody's playlists, likes and follows. A clone shares all of it.
@@ -58,6 +61,8 @@ pub struct Playlists {
     pub(crate) uploads: OrdMap<(ItemId, PlaylistId), usize>,
     /// The marks of playlists and people, which must go when those do.
     followers: OrdSet<(Mark, User)>,
+    inboxes: OrdMap<User, Arc<StoredInbox>>,
+    edit_runs: OrdMap<PlaylistId, Arc<[EditRun]>>,
 }
 
 /// What one person owns, edits, likes and follows.

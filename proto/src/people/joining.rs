@@ -103,7 +103,7 @@ impl Applying<'_> {
 }
 
 /// Nobody gives a higher role than their own. `None`: an unverified person, who could be any owner without a login.
-fn may_invite(person: Option<&Person>, room: &Room, role: Role) -> Result<(), Denial> {
+pub(crate) fn may_invite(person: Option<&Person>, room: &Room, role: Role) -> Result<(), Denial> {
     let own = match person {
         Some(person) => person.role_in(room)?,
         None if room.owner().is_some_and(|owner| owner.id().is_none()) => Role::Owner,

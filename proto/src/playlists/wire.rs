@@ -26,7 +26,13 @@ impl Playlists {
             person: user.to_string(),
             queue: Some((**queue).clone()),
         });
+        let edits = self
+            .edit_runs
+            .iter()
+            .map(|(id, runs)| log::StoredPlaylistEdits { playlist: id.0, runs: runs.to_vec() });
         log::PlaylistsSnapshot {
+            inboxes: self.inboxes().map(|inbox| (**inbox).clone()).collect(),
+            edits: edits.collect(),
             play_queues: play_queues.collect(),
             playlists: self.iter().map(|list| list.to_wire()).collect(),
             collections: self.collections.iter().map(collection).collect(),
@@ -63,6 +69,12 @@ impl Playlists {
         for stored in &wire.play_queues {
             let queue = stored.queue.clone().unwrap_or_default();
             all.put_play_queue(&user(&stored.person)?, Arc::new(queue));
+        }
+        for stored in &wire.inboxes {
+            all.edit_inbox(&user(&stored.person)?, |inbox| inbox.clone_from(stored));
+        }
+        for stored in &wire.edits {
+            all.put_edit_runs(PlaylistId(stored.playlist), stored.runs.clone());
         }
         Ok(all)
     }

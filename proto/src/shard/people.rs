@@ -302,7 +302,7 @@ impl Shard {
         person.rooms.get(code).filter(|_| is_ended).map(|came| came.invite)
     }
 
-    fn give_role(
+    pub(super) fn give_role(
         &mut self,
         code: &RoomCode,
         person: &Author,

@@ -5,6 +5,8 @@
 mod access;
 mod entries;
 mod imports;
+mod inbox;
+mod invitations;
 mod likes;
 mod mirrors;
 mod play_queue;
@@ -63,7 +65,7 @@ impl Shard {
         change: &log::PlaylistChange,
         times: Times,
     ) -> Applied {
-        self.answer_once(change.caller.as_ref(), times, |shard, sender, _| {
+        self.answer_once(change.caller.as_ref(), times, |shard, sender, applied| {
             let edit = Edit {
                 id: PlaylistId(change.playlist),
                 user: match &change.kind {
@@ -89,7 +91,13 @@ impl Shard {
                 Kind::Rate(set) => shard.rate(set, &edit).map(|()| 0),
                 Kind::ImportRatings(batch) => shard.import_ratings(batch, &edit),
                 Kind::Mirror(mirror) => shard.mirror_playlist(mirror, &edit).map(|()| 0),
+                Kind::Social(social) => {
+                    shard.change_social(social, &edit, times, applied).map(|()| 0)
+                }
             };
+            if let Ok(value) = &value {
+                shard.record_entry_edit(kind, *value as u32, &edit);
+            }
             // Apps save their queue every few seconds, which must wake no watcher.
             shard.playlists.revision -=
                 u64::from(value.is_err() || matches!(kind, Kind::SavePlayQueue(_)));
@@ -111,10 +119,11 @@ impl Shard {
         Ok(())
     }
 
-    /// Deletes a person's playlists, likes, ratings and follows. What they added to others' playlists stays, without their name.
+    /// Deletes a person's playlists, likes, ratings, follows and inbox. What they added to others' playlists stays, without their name.
     pub(super) fn forget_in_playlists(&mut self, person: &Author) {
         let user = User::of(person);
         self.playlists.put_play_queue(&user, Arc::default());
+        self.playlists.forget_inbox(&user);
         let (own, followed) =
             (self.playlists.collections.get(&user).cloned(), Mark::Person(user.clone()));
         if own.is_none() && self.playlists.followers(followed.clone()).next().is_none() {

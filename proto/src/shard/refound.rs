@@ -28,6 +28,9 @@ impl Shard {
         for source in wire.library.iter_mut().flat_map(|library| &mut library.sources) {
             (source.online, source.restored) = (false, true);
         }
+        for inbox in wire.playlists.iter_mut().flat_map(|lists| &mut lists.inboxes) {
+            inbox.invitations.clear();
+        }
         wire.speakers.iter_mut().for_each(|speakers| speakers.accounts.clear());
         if let Some(people) = &mut wire.people {
             (people.invites, people.keys, people.app_passwords) = Default::default();

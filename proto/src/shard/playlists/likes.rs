@@ -105,7 +105,7 @@ impl Shard {
             }
             Mark::Group(group) => Err(Rejection::item_unknown(group)),
             Mark::Person(user) if *user == edit.user => Err(invalid("you can't follow yourself")),
-            Mark::Person(user) => self.expect_person(user),
+            Mark::Person(user) => self.expect_reachable(user, &edit.user),
             Mark::Playlist(id) => match self.playlist_for(&edit.user, *id)?.visibility {
                 Visibility::Private => Err(invalid(
                     "a private playlist has no followers, and you have this one already",

@@ -49,13 +49,14 @@ impl Shard {
         let (mut added, removed) =
             (people(&settings.add_editors)?, people(&settings.remove_editors)?);
         added.retain(|user| !list.has_member(user));
-        added.iter().try_for_each(|user| self.expect_person(user))?;
+        added.iter().try_for_each(|user| self.expect_reachable(user, &edit.user))?;
         expect_at_most(
             list.editors.difference(&removed).count() + added.len(),
             EDITORS_MAX,
             "editors of a playlist",
         )?;
         self.expect_records(added.len(), &added)?;
+        let is_renamed = settings.name.as_ref().is_some_and(|name| *name != list.name);
         let list = described(list.clone(), settings)?;
 
         if list.visibility == Visibility::Private {
@@ -65,6 +66,11 @@ impl Shard {
         self.playlists.lists.insert(edit.id, Playlist { revision, changed_unix, ..list }.into());
         added.iter().for_each(|user| self.playlists.add_editor(edit.id, user));
         removed.iter().for_each(|user| self.playlists.remove_editor(edit.id, user));
+        added.iter().for_each(|user| self.announce_editor(user, edit));
+        removed.iter().for_each(|user| self.end_editor_invitation(user, edit.id));
+        if is_renamed {
+            self.record_edit(edit, |run| run.renamed = true);
+        }
         Ok(())
     }
 
@@ -87,6 +93,7 @@ impl Shard {
             self.playlists.collection_mut(&list.owner).owned.remove(&id);
         }
         self.playlists.lists.remove(&id);
+        self.playlists.put_edit_runs(id, Vec::new());
     }
 
     /// A retry gets another random id.

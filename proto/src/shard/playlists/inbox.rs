@@ -1,0 +1,159 @@
+//! Reading and dismissing what an inbox shows, blocking people, and recording the edits of shared playlists.
+
+use super::{Edit, expect_at_most, invalid};
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::ids::check_text;
+use crate::level::FeatureLevel;
+use crate::playlists::{Mark, Playlist, User};
+use crate::shard::{Applied, Shard, Times};
+use crate::wire::log::v1 as log;
+use crate::wire::v1 as wire;
+use log::playlist_change::Kind as Change;
+use log::social_change::Kind;
+
+/// More than an inbox shows. The oldest dismissal gives way.
+const DISMISSED_MAX: usize = 500;
+const ID_BYTES_MAX: usize = 40;
+const BLOCKED_MAX: usize = 1_000;
+/// The people whose latest edits a playlist remembers.
+const RUNS_MAX: usize = 8;
+/// After so long a break, a person's edits are counted from zero.
+const RUN_BREAK_SECS: i64 = 3600;
+
+impl Shard {
+    pub(super) fn change_social(
+        &mut self,
+        change: &log::SocialChange,
+        edit: &Edit,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<(), Rejection> {
+        edit.user.id().ok_or(Denial::NeedsLogin)?;
+        match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
+            Kind::MarkRead(position) => {
+                let revision = position.revision.min(self.playlists.revision);
+                let item = position.item.min(self.library.last_item);
+                self.playlists.edit_inbox(&edit.user, |inbox| {
+                    inbox.read_revision = inbox.read_revision.max(revision);
+                    inbox.read_item = inbox.read_item.max(item);
+                });
+                Ok(())
+            }
+            Kind::Invite(asked) => self.invite_account(asked, edit),
+            Kind::Answer(asked) => match asked.action.as_str() {
+                "accept" => self.accept_invitation(&asked.id, edit, times, applied),
+                "dismiss" => self.dismiss_in_inbox(asked, &edit.user),
+                "restore" => {
+                    self.playlists.edit_inbox(&edit.user, |inbox| {
+                        inbox.dismissed.retain(|it| it.id != asked.id);
+                    });
+                    Ok(())
+                }
+                _ => Err(invalid("the action must be accept, dismiss or restore")),
+            },
+            Kind::Restrict(asked) => self.restrict_person(asked, &edit.user),
+        }
+    }
+
+    /// Whether `sender` may follow a person, invite them or make them an editor.
+    pub(super) fn expect_reachable(&self, user: &User, sender: &User) -> Result<(), Rejection> {
+        self.expect_person(user)?;
+        if self.playlists.blocks(user, sender) {
+            let name = self.name_of(user);
+            let message = format!("you can't follow or invite {name}; only they can change that");
+            return Err(Rejection::other(ErrorCode::Forbidden, message));
+        }
+        Ok(())
+    }
+
+    /// Notes an applied change of a playlist's entries for the others who have it.
+    pub(super) fn record_entry_edit(&mut self, change: &Change, count: u32, edit: &Edit) {
+        let add = |sum: &mut u32| *sum = sum.saturating_add(count);
+        match change {
+            _ if count == 0 => {}
+            Change::Add(_) => self.record_edit(edit, |run| add(&mut run.added)),
+            Change::Remove(_) => self.record_edit(edit, |run| add(&mut run.removed)),
+            Change::Move(_) => self.record_edit(edit, |run| add(&mut run.moved)),
+            _ => {}
+        }
+    }
+
+    /// A full cluster leaves the edit out of inboxes rather than refusing it.
+    pub(super) fn record_edit(&mut self, edit: &Edit, note: impl FnOnce(&mut log::EditRun)) {
+        let is_shared = |list: &Playlist| {
+            !list.editors.is_empty()
+                || self.playlists.followers(Mark::Playlist(list.id)).next().is_some()
+        };
+        if self.level < FeatureLevel::DAILY
+            || !self.playlists.lists.get(&edit.id).is_some_and(|list| is_shared(list))
+            || self.expect_records(1, []).is_err()
+        {
+            return;
+        }
+        let (person, mut runs) =
+            (edit.user.to_string(), self.playlists.edit_runs(edit.id).to_vec());
+        let own = runs.iter().position(|run| run.person == person).map(|at| runs.remove(at));
+        let own = own.filter(|run| edit.now_unix.saturating_sub(run.at_unix) < RUN_BREAK_SECS);
+        let (revision, at_unix) = (self.playlists.revision, edit.now_unix);
+        let mut run = log::EditRun { person, revision, at_unix, ..own.unwrap_or_default() };
+        note(&mut run);
+        runs.push(run);
+        runs.drain(..runs.len().saturating_sub(RUNS_MAX));
+        self.playlists.put_edit_runs(edit.id, runs);
+        self.playlists.ensure_inbox(&edit.user);
+    }
+
+    fn dismiss_in_inbox(
+        &mut self,
+        asked: &wire::InboxAnswerRequest,
+        user: &User,
+    ) -> Result<(), Rejection> {
+        if asked.serial == 0 || check_text("an id", ID_BYTES_MAX, &asked.id).is_err() {
+            return Err(invalid("give the id and the serial of an item in your inbox"));
+        }
+        self.expect_records(1, [])?;
+        self.playlists.edit_inbox(user, |inbox| {
+            let serial = inbox.dismissed_up_to(&asked.id).max(asked.serial);
+            let all = &mut inbox.dismissed;
+            all.retain(|it| it.id != asked.id);
+            all.push(log::StoredDismissal { id: asked.id.clone(), serial });
+            all.drain(..all.len().saturating_sub(DISMISSED_MAX));
+        });
+        Ok(())
+    }
+
+    fn restrict_person(
+        &mut self,
+        asked: &wire::RestrictPersonRequest,
+        user: &User,
+    ) -> Result<(), Rejection> {
+        let other = User::parse(&asked.person).ok_or(Denial::PersonUnknown)?;
+        let id = other.to_string();
+        match asked.action.as_str() {
+            _ if other == *user => return Err(invalid("choose somebody other than yourself")),
+            "remove_follower" => {}
+            "block" if self.playlists.blocks(user, &other) => {}
+            "block" => {
+                self.expect_person(&other)?;
+                if other.id().is_none() && !self.playlists.collections.contains_key(&other) {
+                    return Err(Denial::PersonUnknown.into());
+                }
+                let blocked = self.playlists.inbox(user).blocked.len();
+                expect_at_most(blocked + 1, BLOCKED_MAX, "blocked people")?;
+                self.expect_records(1, [])?;
+                self.playlists.edit_inbox(user, |inbox| inbox.blocked.push(id));
+                self.playlists.ensure_inbox(&other);
+            }
+            "unblock" => {
+                self.playlists.edit_inbox(user, |inbox| inbox.blocked.retain(|it| *it != id));
+                return Ok(());
+            }
+            _ => return Err(invalid("the action must be remove_follower, block or unblock")),
+        }
+        self.playlists.unmark(&other, &Mark::Person(user.clone()));
+        Ok(())
+    }
+}

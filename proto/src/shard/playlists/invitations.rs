@@ -1,0 +1,231 @@
+//! Invitations of an account to a room or a playlist.
+//!
+//! One check decides whether an invitation may be sent, shown and accepted, so it ends with its sender's right. One that was withdrawn
+//! or dismissed counts against its sender for a day, so sending it again and again notifies nobody.
+
+use super::{Edit, expect_at_most, invalid};
+use crate::command::Rejection;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::ids::RoomCode;
+use crate::level::FeatureLevel;
+use crate::library::{PlaylistId, Selection};
+use crate::people::{Person, may_invite};
+use crate::playlists::{EDITORS_MAX, INBOX_SECS, User, Visibility};
+use crate::rules::Role;
+use crate::settings::Cap;
+use crate::shard::{Applied, Shard, Times, weight};
+use crate::wire::log::v1::{SetLikes, StoredInvitation};
+use crate::wire::v1::InvitationRequest;
+
+const INVITATIONS_MAX: usize = 100;
+const FROM_ONE_SENDER_MAX: usize = 5;
+const RESEND_AFTER_SECS: i64 = 24 * 3600;
+const EDITOR: &str = "editor";
+
+/// What an invitation gives.
+enum Offer {
+    Room(RoomCode, Role),
+    Editor(PlaylistId),
+    Follower(PlaylistId),
+}
+
+impl Offer {
+    fn of(invitation: &StoredInvitation) -> Result<Self, Rejection> {
+        let role = invitation.role.as_str();
+        if let Some(Selection::Playlist(id)) = Selection::parse(&invitation.target) {
+            return match role {
+                EDITOR => Ok(Self::Editor(id)),
+                "follower" => Ok(Self::Follower(id)),
+                _ => Err(invalid("the role for a playlist must be editor or follower")),
+            };
+        }
+        let code = RoomCode::parse(&invitation.target).map_err(|why| invalid(why.to_string()))?;
+        let role = Role::parse(role).filter(|role| Role::INVITED.contains(role));
+        role.map(|role| Self::Room(code, role))
+            .ok_or_else(|| invalid("the role for a room must be listener, guest or dj"))
+    }
+}
+
+impl Shard {
+    /// Whether its recipient can still accept an invitation.
+    pub fn is_invitation_open(&self, to: &User, it: &StoredInvitation, now_unix: i64) -> bool {
+        !it.withdrawn
+            && now_unix.saturating_sub(it.sent_unix) < INBOX_SECS
+            && self.check_invitation(to, it).is_ok()
+    }
+
+    pub(super) fn invite_account(
+        &mut self,
+        asked: &InvitationRequest,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
+        let to = User::parse(&asked.person).ok_or(Denial::PersonUnknown)?;
+        let new = self.new_invitation(asked.target.clone(), &asked.role, edit);
+        if !asked.withdraw {
+            return self.deliver_invitation(&to, new);
+        }
+        if let Some(at) =
+            self.playlists.inbox(&to).invitations.iter().position(|it| repeats(it, &new))
+        {
+            self.playlists.edit_inbox(&to, |inbox| inbox.invitations[at].withdrawn = true);
+        }
+        Ok(())
+    }
+
+    /// Tells somebody that the owner has made them an editor.
+    pub(super) fn announce_editor(&mut self, editor: &User, edit: &Edit) {
+        if self.level >= FeatureLevel::DAILY {
+            let notice = self.new_invitation(edit.id.to_string(), EDITOR, edit);
+            // They are an editor even if they have no inbox, or no space in it.
+            let _ = self.deliver_invitation(editor, StoredInvitation { granted: true, ..notice });
+        }
+    }
+
+    /// An editor who leaves or is removed can't return by an earlier invitation.
+    pub(super) fn end_editor_invitation(&mut self, editor: &User, id: PlaylistId) {
+        let (inbox, target) = (self.playlists.inbox(editor), id.to_string());
+        if let Some(at) =
+            inbox.invitations.iter().position(|it| it.target == target && it.role == EDITOR)
+        {
+            self.playlists.edit_inbox(editor, |inbox| inbox.invitations[at].withdrawn = true);
+        }
+    }
+
+    pub(super) fn accept_invitation(
+        &mut self,
+        id: &str,
+        edit: &Edit,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<(), Rejection> {
+        let (user, inbox) = (&edit.user, self.playlists.inbox(&edit.user));
+        let found = inbox.invitations.iter().find(|it| it.id() == id);
+        let found = found.filter(|it| self.is_invitation_open(user, it, edit.now_unix));
+        let found = found.ok_or(Denial::InviteVoid)?;
+        match Offer::of(found)? {
+            Offer::Room(code, role) => self.join_invited(user, code, role, times, applied)?,
+            Offer::Editor(_) if found.granted => {}
+            Offer::Editor(id) => {
+                let editors = self.playlists.lists[&id].editors.len();
+                expect_at_most(editors + 1, EDITORS_MAX, "editors of a playlist")?;
+                self.expect_records(0, [user])?;
+                self.playlists.add_editor(id, user);
+            }
+            Offer::Follower(id) => {
+                let follow = SetLikes { marks: vec![id.to_string()], ..SetLikes::default() };
+                self.set_likes(&follow, edit)?;
+            }
+        }
+        self.playlists.edit_inbox(user, |inbox| {
+            inbox.invitations.retain(|it| it.target != found.target || it.role != found.role);
+        });
+        Ok(())
+    }
+
+    /// A member keeps their role, and a visitor loses nothing.
+    fn join_invited(
+        &mut self,
+        user: &User,
+        code: RoomCode,
+        role: Role,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<(), Rejection> {
+        let author = self.invitation_party(user)?.author.clone();
+        let room = self.room(&code).ok_or(Denial::RoomUnknown)?;
+        if room.member_role(&author).is_some() {
+            return Ok(());
+        }
+        room.expect_place_for(&author, self.settings.cap(Cap::Members))?;
+        if let Some(full) = self.is_full(weight::ENTRY_BYTES) {
+            return Err(full);
+        }
+        let role = room.role_of(&author).map_or(role, |has| has.max(role));
+        self.mark_used(&code, times);
+        let event = self.give_role(&code, &author, role, &author, times.without_lead());
+        applied.events.push((code, vec![event]));
+        Ok(())
+    }
+
+    fn new_invitation(&self, target: String, role: &str, edit: &Edit) -> StoredInvitation {
+        StoredInvitation {
+            revision: self.playlists.revision,
+            sender: edit.user.to_string(),
+            target,
+            role: role.to_owned(),
+            sent_unix: edit.now_unix,
+            ..StoredInvitation::default()
+        }
+    }
+
+    fn deliver_invitation(&mut self, to: &User, new: StoredInvitation) -> Result<(), Rejection> {
+        let (sender, inbox) = (self.check_invitation(to, &new)?, self.playlists.inbox(to));
+        let mut all = inbox.invitations.clone();
+        all.retain(|it| {
+            new.sent_unix.saturating_sub(it.sent_unix) < RESEND_AFTER_SECS
+                || !repeats(it, &new)
+                    && inbox.dismissed_up_to(&it.id()) == 0
+                    && self.is_invitation_open(to, it, new.sent_unix)
+        });
+        if let Some(old) = all.iter_mut().find(|it| repeats(it, &new)) {
+            *old = StoredInvitation { revision: old.revision, sent_unix: old.sent_unix, ..new };
+        } else {
+            let own = all.iter().filter(|it| it.sender == new.sender).count();
+            if own >= FROM_ONE_SENDER_MAX || all.len() >= INVITATIONS_MAX {
+                let message = format!(
+                    "an inbox holds {INVITATIONS_MAX} invitations, and {FROM_ONE_SENDER_MAX} from one person; send {} a link instead",
+                    self.name_of(to)
+                );
+                return Err(Rejection::other(ErrorCode::Limit, message));
+            }
+            self.expect_records(1, [])?;
+            all.push(new);
+        }
+        self.playlists.edit_inbox(to, |inbox| inbox.invitations = all);
+        self.playlists.ensure_inbox(&sender);
+        Ok(())
+    }
+
+    /// Returns the sender.
+    fn check_invitation(&self, to: &User, it: &StoredInvitation) -> Result<User, Rejection> {
+        let sender = User::parse(&it.sender).ok_or(Denial::PersonUnknown)?;
+        let (inviter, invited) = (self.invitation_party(&sender)?, self.invitation_party(to)?);
+        if sender == *to {
+            return Err(invalid("you can't invite yourself"));
+        }
+        self.expect_reachable(to, &sender)?;
+        match Offer::of(it)? {
+            Offer::Room(code, role) => {
+                let room = self.room(&code).ok_or(Denial::RoomUnknown)?;
+                may_invite(Some(inviter), room, role)?;
+                if room.role_of(&invited.author) == Err(Denial::Banned) {
+                    return Err(Denial::UnbanFirst.into());
+                }
+            }
+            Offer::Editor(id) => {
+                let edit =
+                    Edit { id, user: sender.clone(), viewer: Default::default(), now_unix: 0 };
+                if self.expect_owner(&edit)?.has_member(to) != it.granted {
+                    return Err(invalid("they are an editor of this playlist already"));
+                }
+            }
+            Offer::Follower(id) => {
+                if self.playlist_for(&sender, id)?.visibility == Visibility::Private
+                    || self.playlist_for(to, id).is_err()
+                {
+                    return Err(invalid("they can't follow this playlist; share it by link first"));
+                }
+            }
+        }
+        Ok(sender)
+    }
+
+    fn invitation_party(&self, user: &User) -> Result<&Person, Denial> {
+        user.id().and_then(|id| self.people.get(id)).ok_or(Denial::PersonUnknown)
+    }
+}
+
+fn repeats(one: &StoredInvitation, other: &StoredInvitation) -> bool {
+    one.sender == other.sender && one.target == other.target
+}
