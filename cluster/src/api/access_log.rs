@@ -39,6 +39,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.Regions",
     "jam.v1.Radio",
     "jam.v1.Ratings",
+    "jam.v1.Social",
     "jam.v1.Sources",
     "jam.v1.Speakers",
     "jam.peer.v1.AppKeys",

@@ -5,7 +5,7 @@ pub(crate) const BACKUP_PATH: &str = "/web/session/backup";
 pub(crate) const JOIN_TOKEN_PATH: &str = "/web/session/join-token";
 
 /// The first segment of each view's path.
-pub const APP_SECTIONS: [&str; 21] = [
+pub const APP_SECTIONS: [&str; 23] = [
     "account",
     "album",
     "artist",
@@ -13,11 +13,13 @@ pub const APP_SECTIONS: [&str; 21] = [
     "episode",
     "genre",
     "history",
+    "inbox",
     "j",
     "library",
     "login",
     "lyrics",
     "mix",
+    "people",
     "playlist",
     "podcasts",
     "register",

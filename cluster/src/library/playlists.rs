@@ -6,6 +6,7 @@ mod likes;
 mod ratings;
 mod reader;
 mod room_songs;
+pub(crate) mod social;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,16 +1,18 @@
-//! Wires the services for playlists, likes and ratings.
+//! Wires the services for playlists, likes, ratings and inboxes.
 
 use std::sync::Arc;
 
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::playlists_server::{Playlists, PlaylistsServer};
 use jam_proto::wire::v1::ratings_server::{Ratings, RatingsServer};
+use jam_proto::wire::v1::social_server::{Social, SocialServer};
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
 use super::joined::Joined;
 use crate::library::changes::Changes;
 use crate::library::playlists::PlaylistService;
+use crate::library::playlists::social::SocialService;
 use crate::web::json::JsonRoutes;
 
 impl Parts {
@@ -52,6 +54,24 @@ impl Parts {
             .with("Rate", |it, asked| it.rate(asked))
             .with("List", |it, asked| Ratings::list(it, asked))
             .with("Import", |it, asked| it.import(asked));
-        (service, json.router.merge(ratings.router))
+        let social = open_social(service.clone(), grpc);
+        (service, json.router.merge(ratings.router).merge(social))
     }
+}
+
+fn open_social(playlists: Arc<PlaylistService>, grpc: &mut RoutesBuilder) -> axum::Router {
+    let service = Arc::new(SocialService::new(playlists));
+    grpc.add_service(
+        SocialServer::from_arc(service.clone()).max_decoding_message_size(REQUEST_BYTES_MAX),
+    );
+    let json = JsonRoutes::new("Social", &service)
+        .with("People", |it, asked| it.people(asked))
+        .with("Profile", |it, asked| it.profile(asked))
+        .with("Popular", |it, asked| it.popular(asked))
+        .with("Inbox", |it, asked| it.inbox(asked))
+        .with("MarkRead", |it, asked| it.mark_read(asked))
+        .with("Invite", |it, asked| it.invite(asked))
+        .with("Answer", |it, asked| it.answer(asked))
+        .with("Restrict", |it, asked| it.restrict(asked));
+    json.router
 }

@@ -129,7 +129,11 @@ pub(super) async fn privacy(
     };
     let rows = [
         row("history", now.history, "the cluster records your plays"),
-        row("listening-now", now.listening_now, "other accounts see the song that you hear"),
+        row(
+            "listening-now",
+            now.listening_now,
+            "other accounts see the song that you hear, and your plays count in Popular",
+        ),
     ];
     options.output().show(|| json!(now), || text::table(&rows));
     Ok(())

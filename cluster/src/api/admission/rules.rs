@@ -207,6 +207,7 @@ pub fn need(path: &str) -> Need {
         Some(("Lyrics", "Get") | ("Listeners", "Watch") | ("Bridges", "List")) => Need::Read,
         Some(("Podcasts", "List") | ("Order", "Show")) => Need::Read,
         Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
+        Some(("Social", "People" | "Profile" | "Popular" | "Inbox")) => Need::Read,
         Some(("Radio", "Similar") | ("Ratings", "List")) => Need::Read,
         Some(("Cluster", "Inspect") | ("Failover", "Show")) => Need::Monitor,
         Some(("Cluster" | "ClusterSettings" | "Failover" | "Machines", _)) => Need::Operate,

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use tonic::Status;
 
 use super::{Caller, ExportService};
+use crate::library::playlists::social;
 use crate::people::Requester;
 
 impl ExportService {
@@ -34,6 +35,7 @@ impl ExportService {
         let region = state.viewer(who.person(), who.operates(&state), None).region().to_string();
         let account = if who.is_guest()? { None } else { who.person() };
         let speakers = account.map(|person| state.speaker_list(person).speakers);
+        let name = user();
         let encode = move || {
             let mut fields = person(me);
             fields.extend([
@@ -43,6 +45,7 @@ impl ExportService {
                 ("invites", invites.iter().map(invite).collect()),
                 ("mixes", json!(radio.mixes)),
                 ("skips", json!(radio.skipped)),
+                ("social", social::export(state, &who, &name)),
             ]);
             fields.extend(speakers.map(|all| ("speakers", all.iter().map(speaker).collect())));
             format!("{{\n{}", fields.into_iter().map(field).collect::<String>())

@@ -54,7 +54,7 @@ async fn an_account_has_every_field_in_the_shape_of_its_listing() {
     assert_eq!(
         fields.join(" "),
         "app_passwords complete devices episodes follows guest_of invites kind likes mixes name \
-         person play_queue playlists plays positions privacy ratings region rooms skips speakers uploads"
+         person play_queue playlists plays positions privacy ratings region rooms skips social speakers uploads"
     );
     for (list, command) in [
         (&all["devices"], "devices"),
