@@ -4,6 +4,7 @@
 const JSON_FILES: &[&str] = &[
     "app_passwords.proto",
     "bridges.proto",
+    "browse.proto",
     "catalog.proto",
     "export.proto",
     "library.proto",
@@ -54,6 +55,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".jam.log.v1.LogEntry.op.playlists")
         .boxed(".jam.log.v1.LogEntry.op.speakers")
         .boxed(".jam.log.v1.LogEntry.op.plays")
+        .boxed(".jam.log.v1.ListPlan.arrangement")
+        .boxed(".jam.v1.QueueRequest.arrangement")
         .boxed(".jam.v1.RoomSnapshot.rules")
         .compile_fds(descriptors)?;
     Ok(())

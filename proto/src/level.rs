@@ -95,6 +95,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         {
             FeatureLevel::HOUSEHOLD
         }
+        Op::Library(change) if starts_arranged_list(change) => FeatureLevel::DAILY,
         Op::AddNode(add) if add.is_edge => FeatureLevel::LIBRARY,
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
         Op::Library(change)
@@ -191,6 +192,12 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
 fn is_rating(change: &log::PlaylistChange) -> bool {
     use log::playlist_change::Kind;
     matches!(change.kind, Some(Kind::Rate(_) | Kind::ImportRatings(_)))
+}
+
+fn starts_arranged_list(change: &log::LibraryChange) -> bool {
+    let Some(log::library_change::Kind::ChangeOrder(order)) = &change.kind else { return false };
+    let Some(log::change_order::Kind::StartList(start)) = &order.kind else { return false };
+    start.plan.as_ref().is_some_and(|plan| plan.arrangement.is_some())
 }
 
 fn has_album_artist(register: &log::RegisterTrack) -> bool {

@@ -24,6 +24,7 @@ const SERVICES: &[&str] = &[
     "jam.v1.Segments",
     "jam.v1.Cluster",
     "jam.v1.ClusterSettings",
+    "jam.v1.Browse",
     "jam.v1.Catalog",
     "jam.v1.DataExport",
     "jam.v1.Failover",

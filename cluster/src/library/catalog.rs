@@ -1,9 +1,10 @@
 //! The `Catalog` service: search and browsing, from this node's own state.
 //!
 //! The search index and the sorted lists are derived from the replicated library. Each request first brings them up to date, so no
-//! answer is older than the state. One search and one listing run at a time, which bounds what they take from the music.
+//! answer is older than the state. One search and two listings run at a time, which bounds what they take from the music.
 
 mod artists;
+mod browse;
 pub(crate) mod extras;
 mod groups;
 mod lists;
@@ -18,14 +19,13 @@ use jam_proto::library::{Selection, Viewer};
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::catalog_server::Catalog;
 use jam_proto::wire::v1::{GetRequest, ListRequest, Listing, Row, SearchRequest};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 pub(crate) use self::artists::{IGNORED_ARTICLES, main_artists, sort_key};
 pub(crate) use self::groups::{changes_lists, group_row, is_listed};
-use self::lists::{ListKey, Lists};
-pub(crate) use self::lists::{expect_sortable, sorted_songs};
+pub(crate) use self::lists::{Lists, Query};
 use self::search::{Asker, Searcher};
 use super::changes::{Changes, browsing_viewer};
 use super::rows;
@@ -35,17 +35,21 @@ use crate::people::Requester;
 const ROWS_DEFAULT: usize = 50;
 const ROWS_MAX: usize = 500;
 const WORDS_BYTES_MAX: usize = 1000;
+/// With two, a slow listing does not hold up the quick ones.
+const LISTINGS_MAX: usize = 2;
 const FOLLOW_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(crate) struct CatalogService {
     changes: Changes,
     searcher: Arc<Mutex<Searcher>>,
-    lists: Arc<Mutex<Lists>>,
+    pub lists: Arc<Lists>,
+    listings: Arc<Semaphore>,
 }
 
 impl CatalogService {
     pub fn new(changes: Changes) -> Arc<Self> {
-        Arc::new(Self { changes, searcher: Arc::default(), lists: Arc::default() })
+        let listings = Arc::new(Semaphore::new(LISTINGS_MAX));
+        Arc::new(Self { changes, listings, searcher: Arc::default(), lists: Arc::default() })
     }
 
     /// Indexes changes as they come, so that the next search has little left to do.
@@ -57,7 +61,7 @@ impl CatalogService {
                 indexed = revision;
                 let searcher =
                     self.with(&self.searcher, |it, state| it.follow(state.library())).await;
-                let lists = self.with(&self.lists, |it, state| it.follow(state.library())).await;
+                let lists = self.with_lists(|it, state| it.follow(state.library())).await;
                 if let Err(error) = searcher.and(lists) {
                     tracing::warn!(%error, "can't update the search index");
                 }
@@ -80,6 +84,20 @@ impl CatalogService {
             it.search_types(asker, &words, pages).map(|listing| listing.rows)
         })
         .await
+    }
+
+    /// Works off the threads that serve clients. The work holds its permit, since it goes on when the caller hangs up.
+    async fn with_lists<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Lists, &Shard) -> T + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let permit = self.listings.clone().acquire_owned().await;
+        let (lists, state) = (self.lists.clone(), self.changes.group.read(Shard::clone));
+        let work = move || {
+            let _permit = permit;
+            work(&lists, &state)
+        };
+        self.changes.compute(work).await
     }
 
     /// Works on a view, off the threads that serve clients. The state is read under the lock, so a view never moves backwards.
@@ -117,12 +135,14 @@ impl Catalog for CatalogService {
 
     async fn list(&self, request: Request<ListRequest>) -> Result<Response<Listing>, Status> {
         let (who, request) = (Requester::of(request.extensions()), request.into_inner());
-        let key = ListKey::parse(&request)?;
+        let query = Query::of_request(&request)?;
         let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
         let page = page(request.offset, request.limit);
-        let listing =
-            self.with(&self.lists, move |lists, state| lists.list(state, &viewer, key, page));
-        Ok(Response::new(listing.await?))
+        let found = self
+            .with_lists(move |lists, state| lists.page(state, &viewer, "", &query, page))
+            .await?;
+        let rows = found.entries.into_iter().filter_map(|entry| entry.row).collect();
+        Ok(Response::new(Listing { rows, total: found.total }))
     }
 
     async fn get(&self, request: Request<GetRequest>) -> Result<Response<Listing>, Status> {
@@ -131,7 +151,7 @@ impl Catalog for CatalogService {
             return Err(invalid(format!("ask for {ROWS_MAX} ids at most")));
         }
         let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
-        let rows = self.with(&self.lists, move |lists, state| {
+        let rows = self.with_lists(move |lists, state| {
             let ids = request.ids.iter().filter_map(|id| Selection::parse(id));
             let rows: Vec<_> =
                 ids.clone().filter_map(|id| row(lists, state, &who, &viewer, id)).collect();
@@ -144,7 +164,7 @@ impl Catalog for CatalogService {
 }
 
 fn row(
-    lists: &mut Lists,
+    lists: &Lists,
     state: &Shard,
     who: &Requester,
     viewer: &Viewer,

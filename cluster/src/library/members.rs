@@ -6,10 +6,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use jam_proto::ids::RoomCode;
 use jam_proto::library::{Library, Viewer};
 use jam_proto::order::{List, Slot};
+use jam_proto::playlists::User;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ListPlan;
 
-use super::catalog::{changes_lists, sorted_songs};
+use super::catalog::{Lists, changes_lists};
 use super::rows::playlist_of;
 
 /// Each takes 8 bytes a song.
@@ -19,7 +20,10 @@ const CACHED_SONGS_MIN: usize = 200;
 
 /// Except for [`Self::generation`], its methods may look at every item: call them off the threads that serve clients.
 #[derive(Default)]
-pub(crate) struct Members(Mutex<Cache>);
+pub(crate) struct Members {
+    cache: Mutex<Cache>,
+    lists: Arc<Lists>,
+}
 
 #[derive(Default)]
 struct Cache {
@@ -33,6 +37,8 @@ struct Cache {
 struct Key {
     plan: ListPlan,
     viewer: Viewer,
+    /// Whose likes and ratings it is filtered by.
+    user: Option<User>,
     playlist_revision: u64,
 }
 
@@ -43,6 +49,10 @@ struct Songs {
 }
 
 impl Members {
+    pub fn new(lists: Arc<Lists>) -> Self {
+        Self { cache: Mutex::default(), lists }
+    }
+
     /// A room's list with all of its songs that can be played.
     pub fn whole(&self, state: &Shard, room: &RoomCode, list: &List) -> List {
         state.whole_list(list, &self.of(state, room, list, list.seed == 0), false)
@@ -58,6 +68,7 @@ impl Members {
         let key = Key {
             plan: ListPlan { title: String::new(), ..list.plan.clone() },
             viewer,
+            user: filtering_user(list),
             playlist_revision,
         };
         let mut cache = self.follow(state.library());
@@ -67,7 +78,9 @@ impl Members {
             return cache.put(key, songs);
         }
         drop(cache);
-        let sorted = is_ordered.then(|| sorted_songs(state, &key.viewer, &list.plan)).flatten();
+        // A shuffle needs no order, but it does need the filters.
+        let is_ordered = is_ordered || list.plan.arrangement.is_some();
+        let sorted = is_ordered.then(|| self.lists.songs(state, &key.viewer, list)).flatten();
         let slots = sorted.unwrap_or_else(|| state.list_members(&key.viewer, list, is_ordered));
         let (songs, mut cache) = (Songs { slots: slots.into(), is_ordered }, self.lock());
         if cache.generation == generation && songs.slots.len() >= CACHED_SONGS_MIN {
@@ -96,7 +109,7 @@ impl Members {
     }
 
     fn lock(&self) -> MutexGuard<'_, Cache> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -109,7 +122,13 @@ impl Cache {
     }
 }
 
-/// 0 unless the list is a playlist that its author can still read.
+/// 0 unless the list is a playlist that its author can still read, or is filtered by their likes or ratings.
 pub(super) fn playlist_revision(state: &Shard, room: &RoomCode, list: &List) -> u64 {
-    playlist_of(state, room, list).map_or(0, |playlist| playlist.revision)
+    let own = filtering_user(list).map_or(0, |user| state.playlists().revision_for(&user));
+    own + playlist_of(state, room, list).map_or(0, |playlist| playlist.revision)
+}
+
+fn filtering_user(list: &List) -> Option<User> {
+    let how = list.plan.arrangement.as_ref()?;
+    (how.liked || how.rating_min > 0).then(|| User::of(&list.by))
 }

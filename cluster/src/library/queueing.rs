@@ -164,6 +164,10 @@ impl Start {
         let queue = QueueItem { room: request.room.clone(), next, now, ..QueueItem::default() };
         let one = |queue| Self { attempts: vec![attempt(queue)], ..Self::default() };
         let (needed, in_force) = (FeatureLevel::LISTS, state.level());
+        if request.arrangement.is_some() && in_force < FeatureLevel::DAILY {
+            let (command, needed) = ("a sorted or filtered list", FeatureLevel::DAILY);
+            return Err(ApiError::LevelNeeded { command, needed, in_force });
+        }
         let several = || several::start(state, members, viewer, request, &queue);
         if !request.ids.is_empty() {
             let too_low =

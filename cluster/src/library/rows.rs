@@ -3,6 +3,7 @@
 use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection, Viewer};
 use jam_proto::order::List;
+use jam_proto::people::Kind;
 use jam_proto::playlists::{LIKES, Playlist};
 use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
@@ -50,6 +51,13 @@ pub(crate) fn song(state: &Shard, item: &Item) -> Row {
         explicit: details.explicit,
         ..Row::default()
     }
+}
+
+/// Where a song's file is within its source. Empty for an upload, and for a guest.
+pub(crate) fn path(state: &Shard, viewer: &Viewer, item: &Item) -> String {
+    let person = viewer.person().and_then(|id| state.people().get(id));
+    let file = item.details().file.filter(|_| person.is_none_or(|it| it.kind != Kind::Guest));
+    file.map(|file| String::from_utf8_lossy(&file.path).into_owned()).unwrap_or_default()
 }
 
 /// A song by its track alone: an upload that is not in the catalog, or an entry whose item the caller does not see.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::Router;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::SearchRequest;
+use jam_proto::wire::v1::browse_server::{Browse, BrowseServer};
 use jam_proto::wire::v1::catalog_server::{Catalog, CatalogServer};
 use jam_proto::wire::v1::data_export_server::{DataExport, DataExportServer};
 use jam_proto::wire::v1::library_server::{Library, LibraryServer};
@@ -23,6 +24,7 @@ use crate::api::sources::SourcesService;
 use crate::library::budget::Copies;
 use crate::library::catalog::CatalogService;
 use crate::library::changes::Changes;
+use crate::library::members::Members;
 use crate::library::order::OrderService;
 use crate::library::order::fill::FillOrders;
 use crate::library::queueing::Queueing;
@@ -80,6 +82,15 @@ impl LibraryRoutes {
             .with("Get", |s, r| s.get(r));
         self.http.push(json.router);
         self.grpc.add_service(CatalogServer::from_arc(catalog.clone()));
+        let json = JsonRoutes::new("Browse", &catalog)
+            .with("Page", |s, r| s.page(r))
+            .with("TopSongs", |s, r| s.top_songs(r))
+            .with("Files", |s, r| s.files(r))
+            .with("Duplicates", |s, r| s.duplicates(r));
+        self.http.push(json.router);
+        self.grpc.add_service(
+            BrowseServer::from_arc(catalog.clone()).max_decoding_message_size(REQUEST_BYTES_MAX),
+        );
         catalog
     }
 }
@@ -110,7 +121,8 @@ impl Parts {
         routes.http.extend(json);
         let (app_passwords, relay) =
             self.open_apps(&changes, &sources, (&mut routes.grpc, &mut routes.http), tasks);
-        let queueing = Queueing { changes, sources, members: Arc::default() };
+        let members = Arc::new(Members::new(catalog.lists.clone()));
+        let queueing = Queueing { changes, sources, members };
         let recommender = Recommender::new(queueing.clone());
         self.open_radio(joined, &queueing.changes, &recommender, &mut routes, tasks);
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));

@@ -2,6 +2,7 @@
 
 mod access;
 mod albums;
+mod browsing;
 mod copies;
 mod disk;
 mod edits;

@@ -1,13 +1,14 @@
 //! Albums, artists and genres, as sums of the songs that a viewer sees.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use jam_proto::library::{Group, GroupKind, Item, Scope, Viewer};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Credit, ItemDetails};
 use jam_proto::wire::v1::Row;
 
+use super::artists::{is_album_of, main_artists_of};
 use crate::library::details::album_credit::AlbumCredit;
 use crate::library::encodings::sibling_cover;
 use crate::library::rows::links;
@@ -15,24 +16,26 @@ use crate::library::rows::links;
 /// Smaller groups are summed for each request.
 const CACHED_SONGS_MIN: u32 = 50;
 const CACHED_ROWS_MAX: usize = 4096;
-const VARIOUS_ARTISTS: &str = "Various Artists";
+pub(super) const VARIOUS_ARTISTS: &str = "Various Artists";
 
 /// The rows of large groups. Its owner replaces it after a change that [`changes_lists`].
 #[derive(Default)]
-pub(super) struct GroupRows(BTreeMap<(Group, Scope), Row>);
+pub(super) struct GroupRows(Mutex<BTreeMap<(Group, Scope), Row>>);
 
 impl GroupRows {
-    pub fn row(&mut self, state: &Shard, viewer: &Viewer, group: Group) -> Option<Row> {
+    pub fn row(&self, state: &Shard, viewer: &Viewer, group: Group) -> Option<Row> {
         let key = (group, viewer.scope().clone());
-        if let Some(row) = self.0.get(&key) {
+        let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(row) = lock().get(&key) {
             return Some(row.clone());
         }
         let row = group_row(state, viewer, group)?;
         if row.songs >= CACHED_SONGS_MIN {
-            if self.0.len() == CACHED_ROWS_MAX {
-                self.0.clear();
+            let mut rows = lock();
+            if rows.len() == CACHED_ROWS_MAX {
+                rows.clear();
             }
-            self.0.insert(key, row.clone());
+            rows.insert(key, row.clone());
         }
         Some(row)
     }
@@ -83,6 +86,7 @@ pub(crate) fn group_row(state: &Shard, viewer: &Viewer, group: Group) -> Option<
     let seen = state.library().items_in(group).filter(|item| viewer.sees(item) && is_listed(item));
     let (mut items, mut album_credit) = (Vec::from_iter(seen), AlbumCredit::default());
     state.keep_best_encodings(&mut items);
+    let mut own_albums = BTreeMap::new();
     for item in items {
         let details = item.details();
         row.songs += 1;
@@ -91,6 +95,19 @@ pub(crate) fn group_row(state: &Shard, viewer: &Viewer, group: Group) -> Option<
         if row.cover.is_empty() {
             row.cover =
                 if details.has_cover { item.id.to_string() } else { sibling_cover(state, item) };
+            // The cover of a compilation, or of somebody else's album, would show the wrong artist.
+            if group.kind == GroupKind::Artist && !row.cover.is_empty() {
+                let is_own = match details.album_group().filter(|_| details.album_artist.is_empty())
+                {
+                    Some(album) => *own_albums
+                        .entry(album)
+                        .or_insert_with(|| is_album_of(state, viewer, album, group)),
+                    None => main_artists_of(std::iter::once(&**item)).contains(&group.key),
+                };
+                if !is_own {
+                    row.cover.clear();
+                }
+            }
         }
         if let Some(credit) = credit(&details, group) {
             // Any other spelling reads better.

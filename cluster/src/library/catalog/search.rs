@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use jam_proto::author::Author;
-use jam_proto::library::{Group, GroupKind, Item, ItemId, Library, Regions, SourceId, Viewer};
+use jam_proto::library::{
+    Group, GroupKind, Item, ItemId, Library, Regions, Selection, SourceId, Viewer,
+};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::v1::{Listing, Row, SearchRequest};
@@ -136,6 +138,16 @@ impl Searcher {
     ) -> [Listing; N] {
         let pages = pages.map(|(kind, page)| (vec![kind], page));
         self.run(asker, words, [Closeness::Full, Closeness::Loose], &[], pages)
+    }
+
+    /// The songs of a group that have likes or plays, each with their sum.
+    pub fn popular_songs<'a>(&mut self, asker: Asker<'a>, group: Group) -> Vec<(u64, &'a Item)> {
+        let Asker { state, viewer, name, now } = asker;
+        self.plays.follow(state, now);
+        let preferences = self.plays.of(state, &Author::new(viewer.person(), name));
+        let members = state.members(viewer, Selection::Group(group), false).into_iter();
+        let songs = members.map(|it| (preferences.plays_of(it.item.id), &**it.item));
+        songs.filter(|(plays, _)| *plays > 0).collect()
     }
 
     /// Without a full match, it tries the words as a file name, then with more typos, and then with the second closeness.

@@ -169,10 +169,7 @@ impl Reader {
     }
 
     fn entry(&self, list: &Playlist, entry: &Entry) -> wire::PlaylistEntry {
-        let file = self
-            .usable(entry.item)
-            .filter(|_| !self.is_guest())
-            .and_then(|item| item.details().file);
+        let path = self.usable(entry.item).map(|item| rows::path(&self.state, &self.viewer, item));
         let added_by = list
             .added_by(entry)
             .map_or(jam_proto::author::FORGOTTEN_NAME, |user| self.state.name_of(user));
@@ -182,9 +179,7 @@ impl Reader {
             added_by: added_by.to_owned(),
             added_unix: entry.added_unix,
             liked: self.likes_song(entry.item),
-            path: file
-                .map(|file| String::from_utf8_lossy(&file.path).into_owned())
-                .unwrap_or_default(),
+            path: path.unwrap_or_default(),
         }
     }
 }

@@ -12,11 +12,11 @@ use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{
     ChangeOrder, ListPlan, QueueItem, RequestGroup, RequestSongs, StartList, change_order,
 };
-use jam_proto::wire::v1::{QueueReply, QueueRequest};
+use jam_proto::wire::v1::{Arrangement, QueueReply, QueueRequest};
 
 use super::{ATTEMPTS_MAX, Start, expect_playable, no_songs, not_in, parse_id, seed, title};
 use crate::error::api_error::ApiError;
-use crate::library::catalog::expect_sortable;
+use crate::library::catalog::Query;
 use crate::library::members::Members;
 
 /// `queue` has the room, and when the songs are to play.
@@ -27,7 +27,7 @@ pub(super) fn start(
     request: &QueueRequest,
     queue: &QueueItem,
 ) -> Result<Start, ApiError> {
-    let (code, by) = (RoomCode::parse(&request.room)?, Author::new(viewer.person(), ""));
+    let (code, by) = (RoomCode::parse(&request.room)?, Author::new(viewer.person(), &request.user));
     state.may_enter(by.id(), &code)?;
     let seed = if request.shuffle { seed(&request.request) } else { 0 };
     let mut list = List::new(plan(request)?, by, seed, 0);
@@ -39,6 +39,9 @@ pub(super) fn start(
     let some = all.first().and_then(item).ok_or_else(|| no_songs(state, viewer, selection))?;
     if let Some(selection) = selection {
         list.plan.title = title(state, viewer, selection, some);
+        if request.arrangement.as_deref().is_some_and(has_filter) {
+            list.plan.title.push_str(" (filtered)");
+        }
     }
     let list = List::new(list.plan, list.by, seed, first);
     let songs = list.play_order(all.to_vec());
@@ -73,6 +76,11 @@ pub(super) fn start(
     })
 }
 
+fn has_filter(how: &Arrangement) -> bool {
+    Arrangement { order: String::new(), reverse: false, seed: 0, ..how.clone() }
+        != Arrangement::default()
+}
+
 /// Explains why a list lacks the chosen song, or all songs, if the room's guests are the reason.
 fn expect_offered(
     state: &Shard,
@@ -96,9 +104,18 @@ fn expect_offered(
 fn plan(request: &QueueRequest) -> Result<ListPlan, ApiError> {
     if request.ids.is_empty() {
         let (selection, sort) = (parse_id(&request.id)?.to_string(), request.order.clone());
-        let plan =
-            ListPlan { selection, sort, sort_seed: request.order_seed, ..ListPlan::default() };
-        return expect_sortable(&plan).map(|()| plan);
+        let arrangement = request.arrangement.clone();
+        let plan = ListPlan {
+            selection,
+            sort,
+            sort_seed: request.order_seed,
+            arrangement,
+            ..ListPlan::default()
+        };
+        return Query::of_plan(&plan).map(|_| plan);
+    }
+    if request.arrangement.is_some() {
+        return Err(ApiError::Invalid("`arrangement` can't be used with `ids`".to_owned()));
     }
     if request.ids.len() > List::CHOSEN_MAX {
         let limit = List::CHOSEN_MAX;

@@ -34,10 +34,13 @@ impl Shard {
     }
 
     /// All songs of a list. With `is_ordered` they are in the order of their selection, which takes longer. A plan's `sort` needs
-    /// Unicode tables, so it is left to the node.
+    /// Unicode tables, so it is left to the node. So is an `arrangement`, of which this knows only the excerpt.
     pub fn list_members(&self, viewer: &Viewer, list: &List, is_ordered: bool) -> Vec<Slot> {
         if list.is_stopped {
             return list.playable().collect();
+        }
+        if list.plan.arrangement.is_some() {
+            return list.playable().filter(|it| self.item_for(viewer, it.item).is_ok()).collect();
         }
         let Some(selection) = Selection::parse(&list.plan.selection) else {
             let chosen = (1..).zip(&list.plan.items).filter_map(|(key, id)| {

@@ -92,6 +92,12 @@ impl Preferences<'_> {
         best.unwrap_or_else(|| self.of_file(item))
     }
 
+    /// As [`Self::of_song`], but the plays of others count as much as the person's own.
+    pub fn plays_of(&self, item: ItemId) -> u64 {
+        let preference = self.of_song(item);
+        (preference >> 32) + (preference & u64::from(u32::MAX))
+    }
+
     fn of_file(&self, item: ItemId) -> u64 {
         let of = |counts: &Counts| counts.get(&item).copied().unwrap_or(0);
         let (lists, plays) = (self.state.playlists(), of(self.own));

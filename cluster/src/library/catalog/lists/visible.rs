@@ -1,0 +1,43 @@
+//! The songs behind a list that one viewer sees. All orders and filters of the list share them.
+
+use std::collections::BTreeSet;
+
+use jam_proto::library::{GroupKind, Selection, Viewer};
+use jam_proto::order::Slot;
+use jam_proto::shard::Shard;
+
+use super::query::Contents;
+use crate::library::catalog::artists::{is_album_of, main_artists_of};
+use crate::library::catalog::groups::is_listed;
+
+pub(super) struct Visible {
+    pub slots: Vec<Slot>,
+    /// The keys of the album artists, or of an artist's own albums. Empty unless the list asks for a role.
+    pub main: BTreeSet<u64>,
+    pub is_likes: bool,
+}
+
+impl Visible {
+    pub fn new(state: &Shard, viewer: &Viewer, contents: Contents) -> Self {
+        let mut members = state.members(viewer, contents.within, contents.is_ordered);
+        let playlist = match contents.within {
+            Selection::Playlist(id) => state.playlist_seen_by(viewer, id),
+            _ => None,
+        };
+        // A playlist may have uploads that were never shared.
+        members.retain(|member| playlist.is_some() || is_listed(member.item));
+        let items = members.iter().map(|member| &**member.item);
+        let main = match (contents.is_main, contents.kind, contents.within) {
+            (None, ..) => BTreeSet::new(),
+            (_, Some(GroupKind::Album), Selection::Group(artist)) => {
+                let artist = state.library().resolve(artist);
+                let albums = BTreeSet::from_iter(items.filter_map(|it| it.details().album_group()));
+                let own = albums.into_iter().filter(|it| is_album_of(state, viewer, *it, artist));
+                own.map(|album| album.key).collect()
+            }
+            _ => main_artists_of(items),
+        };
+        let slots = members.iter().map(|it| Slot::new(it.key as u32, it.item.id)).collect();
+        Self { slots, main, is_likes: playlist.is_some_and(|list| list.is_likes) }
+    }
+}
