@@ -11,6 +11,7 @@ const JSON_FILES: &[&str] = &[
     "lyrics.proto",
     "offline.proto",
     "order.proto",
+    "party.proto",
     "playlists.proto",
     "plays.proto",
     "podcasts.proto",

@@ -17,6 +17,7 @@ mod listening;
 mod look;
 mod once;
 mod order;
+mod party;
 mod people;
 mod play;
 mod playlists;
@@ -105,6 +106,7 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::Collection(verb) => {
             Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
         }
+        AnyVerb::Party(verb) => party::run(&typed.logged_in(), verb, output).boxed_local().await,
         AnyVerb::Radio(verb) => Box::pin(radio::run(&typed.logged_in(), verb, output)).await,
         AnyVerb::Catalog(verb) => library::run(&typed.logged_in(), verb, output).await,
         AnyVerb::Listening(verb) => listening::run(&typed.logged_in(), verb, for_join()).await,

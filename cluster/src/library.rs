@@ -7,6 +7,7 @@ pub(crate) mod details;
 pub(crate) mod encodings;
 pub(crate) mod members;
 pub(crate) mod order;
+pub(crate) mod party;
 pub(crate) mod playlists;
 pub(crate) mod queueing;
 pub(crate) mod radio;

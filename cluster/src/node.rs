@@ -15,6 +15,7 @@ mod listening;
 mod managed;
 pub mod observer;
 mod parts;
+mod party;
 mod playlists;
 mod podcasts;
 pub(crate) mod ports;

@@ -96,6 +96,11 @@ pub fn needed(op: &Op) -> FeatureLevel {
             FeatureLevel::HOUSEHOLD
         }
         Op::Library(change) if starts_arranged_list(change) => FeatureLevel::DAILY,
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::ChangeParty(_))) =>
+        {
+            FeatureLevel::DAILY
+        }
         Op::AddNode(add) if add.is_edge => FeatureLevel::LIBRARY,
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
         Op::Library(change)

@@ -8,6 +8,7 @@ mod answers;
 mod commands;
 mod deferred;
 mod derived;
+mod evenings;
 mod eviction;
 mod library;
 mod lifetimes;
@@ -31,6 +32,7 @@ mod tracks;
 mod uses;
 pub mod weight;
 mod wire;
+mod wishes;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -86,6 +88,8 @@ pub struct Shard {
     sessions: Sessions,
     people: People,
     parties: parties::Parties,
+    evenings: evenings::Evenings,
+    wishes: wishes::WishLists,
     library: Library,
     orders: Orders,
     /// Each room's order as it was before its last clear.
@@ -241,6 +245,7 @@ impl Shard {
 
     /// Gives a room its next event, and keeps true all that is counted of rooms.
     fn append(&mut self, code: &RoomCode, kind: EventKind, by: &Author, times: Times) -> Event {
+        self.follow_evening(code, &kind, times);
         self.follow_event(code, &kind, times);
         let room = Arc::make_mut(self.rooms.get_mut(code).expect("the caller has found the room"));
         let (before, mut turnover) = (weight::of(room), Turnover::default());

@@ -14,6 +14,7 @@ mod listen;
 pub(super) mod listening;
 mod look;
 mod order;
+pub(super) mod party;
 pub(super) mod people;
 pub(super) mod playlists;
 pub(super) mod podcasts;

@@ -110,6 +110,7 @@ impl Parts {
             people: joined.people.clone(),
         };
         let mut routes = LibraryRoutes::default();
+        routes.http.push(super::party::open(&changes, &mut routes.grpc));
         let catalog = routes.add_catalog(&changes, tasks);
         let (playlists, json) = self.open_playlists(joined, &changes, &mut routes.grpc);
         routes.http.push(json);

@@ -46,6 +46,8 @@ pub struct Limits {
     pub commands: Limit<PersonId>,
     /// Changes of the library and of what builds on it. All unverified people count as one.
     pub(crate) library: Limit<Option<PersonId>>,
+    /// Reactions, by the text form of a `User`.
+    pub(crate) reactions: Limit<String>,
     /// What looks through all rooms, whoever asks.
     pub walks: Limit<()>,
     /// The same, by one person.
@@ -76,6 +78,7 @@ impl Default for Limits {
             account: Limit::new("account requests", count("account"), 60, 500),
             commands: Limit::new("commands of one person", count("commands"), 2000, 1),
             library: Limit::new("changes of the library", count("library"), 2000, 10),
+            reactions: Limit::new("reactions", count("reactions"), 8, 1000),
             walks: Limit::new("renames, exports and deletions", count("walks"), 10, 5000),
             own_walks: Limit::new("renames and exports by you", count("walks"), 6, 60_000),
             guesses: Limit::new("logins under this name", count("name"), 30, 2000),
@@ -138,6 +141,7 @@ impl Limits {
         self.device.limiter.retain_recent();
         self.account.limiter.retain_recent();
         self.commands.limiter.retain_recent();
+        self.reactions.limiter.retain_recent();
         self.own_walks.limiter.retain_recent();
         self.guesses.limiter.retain_recent();
     }

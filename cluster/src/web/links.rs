@@ -10,6 +10,7 @@ use jam_proto::ids::{InviteId, PersonId};
 use jam_proto::people::secrets::{InviteSecret, RefreshToken};
 use jam_proto::people::{Actor, Denial, Purpose, Request};
 use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::Admit;
 use jam_proto::wire::log::v1::people_change::Kind;
 use serde::Deserialize;
@@ -44,7 +45,7 @@ pub async fn preview(
             directory.catch_up().await?;
         }
         if directory.is_invite_open(id) {
-            found = describe(&directory.group.read(Shard::clone), id);
+            found = describe(&directory.group.read(Shard::clone), id, web.rooms.clock.now());
         }
     }
     Ok(respond(&json!({
@@ -54,7 +55,7 @@ pub async fn preview(
     })))
 }
 
-fn describe(shard: &Shard, id: InviteId) -> Option<Value> {
+fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
     let invite = shard.people().invite(id)?;
     let mut found = json!({"purpose": invite.purpose.as_str(), "uses_left": invite.uses_left});
     found["expires_unix"] = json!(shard.people().invite_expires_unix(id));
@@ -65,6 +66,11 @@ fn describe(shard: &Shard, id: InviteId) -> Option<Value> {
             found["name"] = json!(room.name());
             found["host"] = json!(room.owner().map(|owner| owner.name()));
             found["role"] = json!(role.as_str());
+            // Whoever only looks is seen by nobody, so they learn no guest's name.
+            found["members"] = json!(room.members().len());
+            let song = shard.song_for_invite(code, now);
+            found["song"] =
+                song.map_or(Value::Null, |it| json!({"title": it.title, "artist": it.artist}));
         }
         Purpose::Reset(person) => found["name"] = json!(shard.people().get(*person)?.author.name()),
         Purpose::Account | Purpose::Operator | Purpose::Claim => {}

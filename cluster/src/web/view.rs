@@ -42,6 +42,8 @@ pub struct RoomView {
     members: Vec<Member>,
     last_action: Option<ActionView>,
     stopped: Option<ActionView>,
+    requests_closed: bool,
+    recap_unix: Option<i64>,
 }
 
 /// What the room plays from. `Order.Show` has its songs.
@@ -205,6 +207,8 @@ impl RoomView {
                 .collect(),
             last_action: room.last_action().map(ActionView::from),
             stopped: room.stopped().map(ActionView::from),
+            requests_closed: shard.are_requests_closed(room.code()),
+            recap_unix: shard.recap_unix(room.code()),
         }
     }
 

@@ -9,7 +9,7 @@ use crate::author::Author;
 use crate::command::{Command, Rejection, Reply, RoomCommand};
 use crate::command_info::CommandInfo;
 use crate::convert::Malformed;
-use crate::event::{Event, EventKind};
+use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{DeviceId, Revision, RoomCode};
 use crate::room::Room;
 use crate::rules::{Access, MemberChange, Role, Setting};
@@ -126,6 +126,8 @@ impl Shard {
             by: user.clone(),
             kind,
         };
+        // The code may be that of a room that was closed long ago.
+        self.evenings.remove(code);
         self.insert_room(Room::begin(&created).expect("a Created event begins a room"));
         let configure =
             |setting: &Setting| self.append(code, EventKind::Configured(*setting), user, times);
@@ -147,6 +149,12 @@ impl Shard {
         times: Times,
     ) -> Result<Vec<Event>, Rejection> {
         let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
+        if let Command::Enqueue { .. }
+        | Command::Back { .. }
+        | Command::Repeat { repeat: Repeat::All | Repeat::One } = command
+        {
+            self.expect_requests_open(code)?;
+        }
         let song = match command {
             Command::Enqueue { track, title, .. } => {
                 self.expect_available(*track, user, code)?;

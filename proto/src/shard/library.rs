@@ -14,7 +14,7 @@ mod uploads;
 
 use super::answers::{Answer, key_of};
 use super::{Applied, Outcome, Shard, Times};
-use crate::author::Author;
+use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
@@ -67,6 +67,7 @@ impl Shard {
                 Kind::QueueItem(queue) => shard.queue_item(queue, sender, times, applied),
                 Kind::Refill(refill) => shard.refill(refill, times, applied),
                 Kind::ChangeOrder(change) => shard.change_order(change, sender, times, applied),
+                Kind::ChangeParty(change) => shard.change_party(change, sender, times, applied),
                 Kind::ChangeRoom(change) => {
                     shard.change_room_and_radio(change, sender, times, applied)
                 }
@@ -121,6 +122,8 @@ impl Shard {
             self.library.account_regions.remove(&id);
         }
         self.forget_episodes(was);
+        self.evenings.forget(&User::of(was));
+        self.wishes.forget(&User::of(was));
         for id in self.library.uploads_of(&key_of(was)) {
             self.edit_item(id, |item| item.uploader = None);
         }

@@ -64,7 +64,7 @@ impl Shard {
 
     /// Whether a room's last clear can be undone.
     pub fn can_undo_clear(&self, code: &RoomCode) -> bool {
-        self.cleared.get(code).is_some()
+        self.cleared.get(code).is_some() && !self.are_requests_closed(code)
     }
 
     pub(super) fn has_lists(&self) -> bool {

@@ -9,7 +9,7 @@ use imbl::OrdMap;
 
 use super::{Applied, Shard, Times};
 use crate::convert::{Malformed, instant};
-use crate::event::{Event, EventKind};
+use crate::event::{Entry, Event, EventKind};
 use crate::ids::{EntryId, PersonId, Revision, RoomCode};
 use crate::level::FeatureLevel;
 use crate::library::SourceId;
@@ -110,6 +110,23 @@ impl Shard {
             party.played = room.history_at(at).iter().map(|entry| since(entry.id)).collect();
             party.arrivals.insert(id, Arrival { revision, next_entry, at })
         });
+    }
+
+    /// When a guest of the room came.
+    pub(super) fn arrival_time(
+        &self,
+        person: Option<PersonId>,
+        code: &RoomCode,
+    ) -> Option<SharedTime> {
+        self.arrival(person, code).map(|(_, arrival)| arrival.at)
+    }
+
+    /// The song that an invite may reveal: the one that plays, unless it is from a source that is not meant for guests.
+    pub fn song_for_invite(&self, code: &RoomCode, now: SharedTime) -> Option<Entry> {
+        let sounding =
+            Some(self.room(code)?.at(now)).filter(|it| it.playing && self.has_parties())?;
+        let scope = self.for_guests(self.own_scope(None, true), code);
+        sounding.entry.filter(|entry| !self.is_track_outside(&scope, entry.track))
     }
 
     /// `None`: this person is not a guest of the room.

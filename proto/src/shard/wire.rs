@@ -59,6 +59,8 @@ impl Shard {
             people: (self.level >= FeatureLevel::PEOPLE).then(|| self.people.to_wire()),
             library: (self.level >= FeatureLevel::LIBRARY).then(|| self.write_library()),
             parties: self.parties.to_wire(),
+            evenings: self.evenings.to_wire(),
+            wishes: self.wishes.to_wire(),
             answers: self.answers.to_wire(),
             playlists: (self.level >= FeatureLevel::LIBRARY).then(|| self.playlists.to_wire()),
             speakers: (self.level >= FeatureLevel::LIBRARY).then(|| self.speakers.to_wire()),
@@ -122,6 +124,10 @@ impl Shard {
         }
         if shard.level >= FeatureLevel::HOUSEHOLD {
             snapshot.machines.iter().try_for_each(|it| shard.set_machine(it).map(drop))?;
+        }
+        if shard.level >= FeatureLevel::DAILY {
+            shard.evenings = super::evenings::Evenings::from_wire(&snapshot.evenings)?;
+            shard.wishes = super::wishes::WishLists::from_wire(&snapshot.wishes);
         }
         for track in &snapshot.deferred {
             shard.deferred.insert(TrackId::from_wire(track)?);

@@ -10,6 +10,7 @@ use super::downloads::OfflineVerb;
 use super::host::HostArgs;
 use super::library::CatalogVerb;
 use super::listening::ListeningVerb;
+use super::party::PartyVerb;
 use super::playlists::CollectionVerb;
 use super::podcasts::PodcastArgs;
 use super::radio::RadioVerb;
@@ -45,6 +46,8 @@ pub(crate) enum AnyVerb {
     Catalog(CatalogVerb),
     #[command(flatten)]
     Radio(RadioVerb),
+    #[command(flatten)]
+    Party(PartyVerb),
     #[command(flatten)]
     Offline(OfflineVerb),
     #[command(flatten)]
@@ -143,6 +146,7 @@ impl AnyVerb {
             Self::Order(verb) => !matches!(verb, OrderVerb::ListAll(_)),
             Self::Podcast(args) => args.changes_something(),
             Self::Collection(verb) => verb.changes_something(),
+            Self::Party(verb) => verb.changes_something(),
             Self::Radio(verb) => verb.changes_something(),
             Self::Catalog(verb) => verb.changes_something(),
             Self::Listening(verb) => verb.changes_something(),

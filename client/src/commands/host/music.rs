@@ -11,6 +11,7 @@ use super::banner::notice;
 use super::party::Party;
 use crate::commands::View;
 use crate::commands::edit::Editor;
+use crate::commands::party::begin_evening;
 use crate::error::Failure;
 use crate::print::output::Output;
 use crate::print::text;
@@ -101,8 +102,15 @@ pub(super) async fn start(party: &Party<'_>) {
 /// Resumes the queue, or fills an empty one from the library. False: there is nothing to play yet.
 async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool, Failure> {
     let mut target = party.target().await?;
+    let is_open = Box::pin(begin_evening(&party.user, &mut target)).await?;
     let view = View::of(&mut target).await?;
     if view.heard().is_none() {
+        if !is_open {
+            let text =
+                "The last song has been played. `jam last-song --cancel` continues the party.";
+            notice(&party.user, "ended", text).await;
+            return Ok(true);
+        }
         if !has_songs {
             return Ok(false);
         }

@@ -83,6 +83,7 @@ fn is_for_screen(verb: &AnyVerb) -> bool {
             AnyVerb::Offline(_)
                 | AnyVerb::AddItems(_)
                 | AnyVerb::Order(_)
+                | AnyVerb::Party(_)
                 | AnyVerb::Radio(_)
                 | AnyVerb::Catalog(_)
         );

@@ -205,6 +205,7 @@ pub fn need(path: &str) -> Need {
             Need::Read
         }
         Some(("Lyrics", "Get") | ("Listeners", "Watch") | ("Bridges", "List")) => Need::Read,
+        Some(("Party", "Reactions" | "Recap" | "Wishes")) => Need::Read,
         Some(("Podcasts", "List") | ("Order", "Show")) => Need::Read,
         Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
         Some(("Social", "People" | "Profile" | "Popular" | "Inbox")) => Need::Read,

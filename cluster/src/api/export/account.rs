@@ -1,5 +1,6 @@
 //! The first part of an export: all that needs no paging. Its records look like those that `jam --json` lists.
 
+use jam_proto::author::User;
 use jam_proto::people::Purpose;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::accounts_server::Accounts;
@@ -10,6 +11,7 @@ use serde_json::{Value, json};
 use tonic::Status;
 
 use super::{Caller, ExportService};
+use crate::library::party;
 use crate::library::playlists::social;
 use crate::people::Requester;
 
@@ -33,11 +35,13 @@ impl ExportService {
         };
         let state = self.changes.read().await;
         let region = state.viewer(who.person(), who.operates(&state), None).region().to_string();
+        let (copy, whose) = (state.clone(), User::new(who.person(), &caller.name));
         let account = if who.is_guest()? { None } else { who.person() };
         let speakers = account.map(|person| state.speaker_list(person).speakers);
         let name = user();
         let encode = move || {
             let mut fields = person(me);
+            fields.extend(party::views::export(&copy, &whose));
             fields.extend([
                 ("region", json!(region)),
                 ("privacy", json!(privacy)),

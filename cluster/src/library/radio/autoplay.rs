@@ -68,7 +68,8 @@ impl Job for PickSongs {
     async fn run(&mut self, leader: &Leader) {
         let (state, now) = (leader.group.read(Shard::clone), leader.clock.now());
         let earlier = std::mem::take(&mut self.unheard_from);
-        let rooms = state.library().radio().rooms();
+        let rooms =
+            state.library().radio().rooms().filter(|(code, _)| !state.are_requests_closed(code));
         for (code, radio) in rooms.filter(|(_, it)| it.autoplay || it.station.is_some()) {
             if self.picker.presence.count(code) == 0 {
                 let from = earlier.get(code).copied().unwrap_or(radio.picks);

@@ -53,8 +53,8 @@ async fn an_account_has_every_field_in_the_shape_of_its_listing() {
     fields.sort();
     assert_eq!(
         fields.join(" "),
-        "app_passwords complete devices episodes follows guest_of invites kind likes mixes name \
-         person play_queue playlists plays positions privacy ratings region rooms skips social speakers uploads"
+        "app_passwords complete devices episodes evenings follows guest_of invites kind likes mixes name \
+         person play_queue playlists plays positions privacy ratings region rooms skips social speakers uploads wish_list wishes"
     );
     for (list, command) in [
         (&all["devices"], "devices"),

@@ -262,6 +262,7 @@ impl Shard {
         // No rule looks at the track.
         let command = Command::Enqueue { track: TrackId([0; 32]), next, title: String::new() };
         self.may(by.id().and_then(|id| self.people.get(id)), by, code, &command, times.audible)?;
+        self.expect_requests_open(code)?;
         self.room(code).map(AsRef::as_ref).ok_or_else(|| Rejection::RoomUnknown(code.clone()))
     }
 

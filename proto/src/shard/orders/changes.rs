@@ -95,10 +95,12 @@ impl Shard {
             Kind::Shuffle(seed) => self.set_shuffle(*seed, excerpt, act).map(uncounted),
             Kind::UndoClear(_) => {
                 self.expect_right(&Command::Clear, act)?;
+                self.expect_requests_open(act.code)?;
                 self.undo_clear(self.order_for(act)?, act)
             }
             Kind::EndList(_) => {
                 self.expect_right(&Command::Clear, act)?;
+                self.expect_requests_open(act.code)?;
                 Ok(uncounted(self.end_list(act)))
             }
             Kind::Restore(row) => {

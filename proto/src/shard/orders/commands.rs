@@ -184,7 +184,7 @@ impl Shard {
     }
 
     /// Also returns how many requests came back.
-    pub(super) fn undo_clear(
+    pub(in crate::shard) fn undo_clear(
         &mut self,
         mut order: Order,
         act: Act<'_>,

@@ -91,6 +91,7 @@ impl Shard {
 
 impl<'a> Update<'a> {
     fn run(shard: &'a mut Shard, order: Order, cause: &Cause, act: Act<'a>) -> Self {
+        shard.extend_set_list(act.code, act.times.audible);
         shard.orders.remove(act.code);
         let mut update = Self { shard, act, order, events: Vec::new(), uncopied: None };
         if let Cause::Edit(Some(kind)) = cause {

@@ -90,6 +90,7 @@ impl Shard {
         act: Act<'_>,
     ) -> Added {
         self.expect_role(act.code, act.by, Role::Dj)?;
+        self.expect_requests_open(act.code)?;
         let (plan, excerpt) =
             start.plan.clone().zip(excerpt).ok_or(Malformed::Missing("the list"))?;
         if plan.items.len() > List::CHOSEN_MAX {

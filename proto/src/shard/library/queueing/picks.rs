@@ -77,12 +77,14 @@ impl Shard {
         if pick.start.is_some() {
             check_user_name(by).map_err(Malformed::from)?;
             self.expect_role(code, by, Role::Dj)?;
+            self.expect_requests_open(code)?;
             if self.rooms[code].repeat() == Repeat::All {
                 let message = "this room repeats its queue; run `jam repeat off` first";
                 return Err(Rejection::other(ErrorCode::Invalid, message));
             }
             return Ok(self.automatic_viewer(by.id(), code));
         }
+        self.expect_requests_open(code)?;
         let both = self.library.radio.room(code).zip(self.room(code));
         let (radio, room) = both.ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
         let is_due = radio.picks == pick.picks && radio.needs_pick(room, times.effective_in(room));

@@ -1,0 +1,131 @@
+//! What a room has played this evening. Its history is too short for that, and has neither times nor upvotes.
+//!
+//! Songs begin without an event, so the set list catches up just before the room or its order changes.
+
+use super::BREAK_SECS;
+use crate::author::User;
+use crate::event::{Entry, EventKind};
+use crate::ids::RoomCode;
+use crate::level::FeatureLevel;
+use crate::room::Span;
+use crate::shard::{Shard, Times};
+use crate::time::{Flicks, SharedTime};
+use crate::wire::log::v1::SetListSong;
+
+/// More than a day of music.
+const SONGS_MAX: usize = 500;
+const TEXT_BYTES_MAX: usize = 200;
+
+impl Shard {
+    /// Follows an event just before it is appended.
+    pub(in crate::shard) fn follow_evening(
+        &mut self,
+        code: &RoomCode,
+        kind: &EventKind,
+        times: Times,
+    ) {
+        let until = match *kind {
+            EventKind::EpochBumped { floor, .. } => floor.min(times.audible),
+            _ => times.audible,
+        };
+        self.extend_set_list(code, until);
+        match *kind {
+            // As in the history. It may have been removed because it is not meant for guests.
+            EventKind::Removed { entry }
+                if self
+                    .last_listed(code)
+                    .is_some_and(|it| it.entry == entry.0 && it.ended.is_none()) =>
+            {
+                self.edit_evening(code, |evening| drop(evening.songs.pop()));
+            }
+            EventKind::Closed => self.keep_only_recap(code),
+            _ => {}
+        }
+    }
+
+    /// Adds the songs that begin between the room's last event and `until`. It can be repeated.
+    pub(in crate::shard) fn extend_set_list(&mut self, code: &RoomCode, until: SharedTime) {
+        let Some(room) = self.room(code).filter(|_| self.level >= FeatureLevel::DAILY) else {
+            return;
+        };
+        let is_idle = !room.is_playing() && self.last_listed(code).is_none();
+        if is_idle || until <= room.last_effective() {
+            return;
+        }
+        // What somebody hears alone is their history, which they can turn off.
+        let is_alone = room.member_count() == 0 && self.is_personal(code);
+        let spans = room.spans(room.last_effective()).take_while(|span| span.from < until);
+        for span in spans.take(SONGS_MAX).collect::<Vec<_>>() {
+            self.list_span(code, &Span { playing: span.playing && !is_alone, ..span });
+        }
+    }
+
+    fn list_span(&mut self, code: &RoomCode, span: &Span) {
+        let last = self.last_listed(code);
+        if last.is_some_and(|it| span.from.0 < it.ended.unwrap_or(it.began)) {
+            return;
+        }
+        let long = Flicks::from_secs(BREAK_SECS);
+        let is_after_break = last.is_some_and(|it| span.from.since(SharedTime(it.began)) >= long);
+        let open = last.filter(|it| it.ended.is_none()).map(|it| it.entry);
+        if open == span.entry.as_ref().map(|entry| entry.id.0) && !is_after_break {
+            return;
+        }
+        let heard = span.entry.as_ref().filter(|_| span.playing);
+        let song = heard.map(|entry| self.set_list_song(code, entry, span.from));
+        if open.is_none() && song.is_none() {
+            return;
+        }
+        self.edit_evening(code, |evening| {
+            if let Some(last) = evening.songs.last_mut() {
+                last.ended = last.ended.or(Some(span.from.0));
+            }
+            let Some(song) = song else { return };
+            if is_after_break {
+                evening.songs = Vec::new();
+            } else if evening.songs.len() >= SONGS_MAX {
+                evening.songs.remove(0);
+            }
+            evening.songs.push(song);
+        });
+    }
+
+    fn last_listed(&self, code: &RoomCode) -> Option<&SetListSong> {
+        self.evenings.get(code)?.songs.last()
+    }
+
+    pub(super) fn set_list_song(
+        &self,
+        code: &RoomCode,
+        entry: &Entry,
+        began: SharedTime,
+    ) -> SetListSong {
+        let order = self.stored_order(code);
+        let row = order.and_then(|order| {
+            let id = order.row_of(entry.id)?;
+            order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id))
+        });
+        // In an order, an entry without a row has come again by repeat.
+        let is_request = row.as_ref().map_or(order.is_none(), |row| row.id.key().is_none());
+        let by = Some(&entry.added_by).filter(|by| is_request && !by.is_automatic());
+        let of_track = || self.library.items_of(entry.track).next().map(|item| item.id);
+        SetListSong {
+            entry: entry.id.0,
+            began: began.0,
+            ended: None,
+            item: row.as_ref().and_then(|row| row.item).or_else(of_track).map_or(0, |id| id.0),
+            track: entry.track.to_wire(),
+            title: shortened(&entry.title),
+            artist: shortened(&entry.artist),
+            album: shortened(&entry.album),
+            length_ms: (entry.length().as_nanos() / 1_000_000) as u64,
+            by: by.map(|by| User::of(by).to_string()).unwrap_or_default(),
+            upvotes: row.map_or(0, |row| row.upvotes.len() as u32),
+        }
+    }
+}
+
+fn shortened(text: &str) -> String {
+    let mut ends = (0..=text.len().min(TEXT_BYTES_MAX)).rev();
+    ends.find_map(|end| text.get(..end)).unwrap_or_default().to_owned()
+}

@@ -1,0 +1,141 @@
+//! The evenings of all rooms, and the limit on what they hold together.
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use crate::author::{FORGOTTEN_NAME, User};
+use crate::convert::Malformed;
+use crate::ids::RoomCode;
+use crate::settings::Cap;
+use crate::shard::Shard;
+use crate::wire::log::v1::StoredEvening;
+
+/// Round numbers above what each takes in memory.
+const SONG_BYTES: u64 = 1024;
+const READER_BYTES: u64 = 128;
+/// Set lists grow by themselves, so they must not use up the rooms' budget. They get this fraction of it in addition.
+const BUDGET_DIVISOR: u64 = 4;
+
+/// Empty below [`FeatureLevel::DAILY`](crate::level::FeatureLevel::DAILY). A clone shares all of it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(in crate::shard) struct Evenings {
+    rooms: OrdMap<RoomCode, Arc<StoredEvening>>,
+    bytes: u64,
+}
+
+impl Shard {
+    pub(super) fn edit_evening(&mut self, code: &RoomCode, edit: impl FnOnce(&mut StoredEvening)) {
+        let changed = self.last_stamp.0;
+        self.evenings.edit(code, |evening| {
+            evening.changed = changed;
+            edit(evening);
+        });
+        self.evenings.shrink_to(((self.settings.cap(Cap::StateMib) as u64) << 20) / BUDGET_DIVISOR);
+    }
+}
+
+impl Evenings {
+    pub fn get(&self, code: &RoomCode) -> Option<&StoredEvening> {
+        self.rooms.get(code).map(AsRef::as_ref)
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (&RoomCode, &StoredEvening)> {
+        self.rooms.iter().map(|(code, evening)| (code, evening.as_ref()))
+    }
+
+    pub fn remove(&mut self, code: &RoomCode) -> Option<Arc<StoredEvening>> {
+        let evening = self.rooms.remove(code)?;
+        self.bytes -= bytes(&evening);
+        Some(evening)
+    }
+
+    fn edit(&mut self, code: &RoomCode, edit: impl FnOnce(&mut StoredEvening)) {
+        let new = || Arc::new(StoredEvening { room: code.to_string(), ..Default::default() });
+        let mut evening = self.remove(code).unwrap_or_else(new);
+        edit(Arc::make_mut(&mut evening));
+        if bytes(&evening) > 0 || evening.last_song.is_some() {
+            self.bytes += bytes(&evening);
+            self.rooms.insert(code.clone(), evening);
+        }
+    }
+
+    /// Past the budget, the oldest quarter goes at once, so that this rarely looks at all rooms.
+    fn shrink_to(&mut self, budget: u64) {
+        if self.bytes <= budget {
+            return;
+        }
+        let mut oldest: Vec<_> = self.iter().map(|(code, it)| (it.changed, code.clone())).collect();
+        oldest.sort_unstable();
+        for (_, code) in oldest {
+            if self.bytes <= budget / 4 * 3 {
+                return;
+            }
+            self.edit(&code, |it| (it.songs, it.recap, it.earlier_recap) = Default::default());
+        }
+    }
+
+    /// Their requests remain, as by "someone". The recap of a closed room goes with its last reader.
+    pub fn forget(&mut self, user: &User) {
+        let (person, someone) = (user.to_string(), User::new(None, FORGOTTEN_NAME).to_string());
+        for (code, _) in self.clone().iter().filter(|(_, evening)| mentions(evening, &person)) {
+            self.edit(code, |evening| {
+                evening.recap.take_if(|it| it.readers.len() == 1 && it.readers[0].person == person);
+                let mut lists = vec![&mut evening.songs];
+                for recap in evening.recap.iter_mut().chain(&mut evening.earlier_recap) {
+                    recap.readers.retain(|reader| reader.person != person);
+                    lists.push(&mut recap.songs);
+                }
+                for song in lists.into_iter().flatten().filter(|song| song.by == person) {
+                    song.by.clone_from(&someone);
+                }
+            });
+        }
+    }
+
+    pub fn to_wire(&self) -> Vec<StoredEvening> {
+        self.iter().map(|(_, evening)| evening.clone()).collect()
+    }
+
+    pub fn from_wire(wire: &[StoredEvening]) -> Result<Self, Malformed> {
+        let mut evenings = Self::default();
+        for stored in wire {
+            evenings.edit(&RoomCode::parse(&stored.room)?, |evening| evening.clone_from(stored));
+        }
+        Ok(evenings)
+    }
+}
+
+fn bytes(evening: &StoredEvening) -> u64 {
+    let recaps = evening.recap.iter().chain(&evening.earlier_recap).map(|recap| {
+        SONG_BYTES * (1 + recap.songs.len() as u64) + READER_BYTES * recap.readers.len() as u64
+    });
+    SONG_BYTES * evening.songs.len() as u64 + recaps.sum::<u64>()
+}
+
+fn mentions(evening: &StoredEvening, person: &str) -> bool {
+    let recaps = || evening.recap.iter().chain(&evening.earlier_recap);
+    recaps().flat_map(|recap| &recap.songs).chain(&evening.songs).any(|song| song.by == person)
+        || recaps().flat_map(|recap| &recap.readers).any(|reader| reader.person == person)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_oldest_set_lists_make_space_and_their_requests_stay_closed() {
+        let (mut evenings, code) = (Evenings::default(), RoomCode::from_random);
+        for room in 0..5 {
+            evenings.edit(&code(room), |evening| {
+                evening.changed = room as i64;
+                evening.songs.push(Default::default());
+                evening.last_song = (room == 0).then(Default::default);
+            });
+            evenings.shrink_to(4 * SONG_BYTES);
+        }
+        let songs = [0, 1, 2, 4].map(|room| evenings.get(&code(room)).map(|it| it.songs.len()));
+        assert_eq!(songs, [Some(0), None, Some(1), Some(1)]);
+        assert_eq!(Evenings::from_wire(&evenings.to_wire()), Ok(evenings));
+    }
+}
