@@ -166,9 +166,6 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
         hosting,
     } = change;
     let is_after_reset = matches!(kind, Some(Kind::LogIn(admit)) if admit.password.is_empty());
-    if *now_unix != 0 || hosting.is_some() || is_after_reset {
-        return FeatureLevel::HOUSEHOLD;
-    }
     let by_kind = match kind {
         None
         | Some(
@@ -189,7 +186,11 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
             | Kind::SetKey(_)
             | Kind::Uploaded(_),
         ) => FeatureLevel::PEOPLE,
+        Some(Kind::IdentityLogIn(_) | Kind::Link(_) | Kind::Unlink(_)) => FeatureLevel::DAILY,
     };
+    if *now_unix != 0 || hosting.is_some() || is_after_reset {
+        return by_kind.max(FeatureLevel::HOUSEHOLD);
+    }
     let has_fields = *expires_unix != 0 || !idle_guests.is_empty();
     if has_fields { by_kind.max(FeatureLevel::GUESTS) } else { by_kind }
 }

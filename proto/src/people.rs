@@ -8,6 +8,7 @@ mod app_passwords;
 mod calendar;
 mod change;
 mod devices;
+mod identities;
 mod invite_table;
 mod invites;
 mod joined_hosts;
@@ -32,6 +33,7 @@ use crate::settings::{Cap, Settings};
 use crate::time::SharedTime;
 pub use app_passwords::AppPassword;
 pub use change::{Actor, Change, NewDevice, Purpose, Request};
+pub use identities::{Identity, IdentityRequest};
 pub use invite_table::Invite;
 pub(crate) use joining::may_invite;
 pub use person::{Device, Kind, Membership, Name, Person};
@@ -49,6 +51,7 @@ pub struct People {
     /// When each guest last got a token, in seconds since 1970.
     guest_dates: OrdMap<PersonId, i64>,
     joined_hosts: OrdMap<PersonId, joined_hosts::JoinedHost>,
+    identities: identities::Identities,
     // The rest are indexes of `people`.
     /// The folded form and the skeletons of the name of each account.
     names: OrdMap<String, PersonId>,

@@ -205,6 +205,9 @@ impl Change {
             Kind::Withdraw(invite) => Self::Withdraw(InviteId::from_wire(invite)?),
             Kind::SetKey(set) => Self::SetKey(set.node, PublicKey::from_wire(&set.key)?),
             Kind::Uploaded(track) => Self::Uploaded(TrackId::from_wire(track)?),
+            Kind::IdentityLogIn(_) | Kind::Link(_) | Kind::Unlink(_) => {
+                return Err(Malformed::Contradiction("this change is about an identity"));
+            }
         })
     }
 
@@ -236,7 +239,7 @@ fn password(hash: &str) -> Result<String, Malformed> {
 }
 
 impl NewDevice {
-    fn from_wire(admit: &log::Admit) -> Result<Self, Malformed> {
+    pub(super) fn from_wire(admit: &log::Admit) -> Result<Self, Malformed> {
         check_text("a device's name", limits::USER_NAME_BYTES_MAX, &admit.device_name)?;
         Ok(Self {
             id: DeviceId::from_wire(&admit.device)?,

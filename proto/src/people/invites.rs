@@ -96,6 +96,7 @@ impl Applying<'_> {
                 // Whoever had taken the account over keeps no way in.
                 self.void_invites_of(person);
                 self.end_all_devices(person);
+                self.state.identities.remove(person);
                 self.state.edit(person, |person| person.password.clear());
                 if let Some(host) = self.state.joined_hosts.get_mut(&person) {
                     host.password.clear();

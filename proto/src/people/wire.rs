@@ -3,6 +3,7 @@
 use super::People;
 use super::app_passwords::AppPasswords;
 use super::change::Purpose;
+use super::identities::Identities;
 use super::invite_table::Invite;
 use super::invites::Terms;
 use super::joined_hosts::JoinedHost;
@@ -38,6 +39,7 @@ impl People {
         log::People {
             guest_dates: dates.collect(),
             joined_hosts: hosts.collect(),
+            identities: self.identities.to_wire(),
             people: self.iter().map(Person::to_wire).collect(),
             invites: invites.collect(),
             keys: keys.collect(),
@@ -83,6 +85,7 @@ impl People {
                 .joined_hosts
                 .insert(PersonId::from_wire(&person)?, JoinedHost { node, password });
         }
+        people.identities = Identities::from_wire(&wire.identities)?;
         Ok(people)
     }
 }

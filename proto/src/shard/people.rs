@@ -8,7 +8,9 @@ use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode};
 use crate::level::FeatureLevel;
-use crate::people::{Change, Context, Denial, Kind, NameChange, People, Person, Purpose, Request};
+use crate::people::{
+    Change, Context, Denial, IdentityRequest, Kind, NameChange, People, Person, Purpose, Request,
+};
 use crate::rules::{Access, MemberChange, Role};
 use crate::settings::Cap;
 use crate::time::SharedTime;
@@ -104,6 +106,9 @@ impl Shard {
         change: &log::PeopleChange,
         times: Times,
     ) -> Result<Applied, Malformed> {
+        if let Some(request) = IdentityRequest::from_wire(change)? {
+            return Ok(self.change_identity(request, times));
+        }
         let request = Request::from_wire(change)?;
         let hosting = change.hosting.as_ref().filter(|_| change.admin);
         if hosting.is_some_and(|it| self.replacement(it.node) == Some(VACANT)) {
@@ -127,6 +132,26 @@ impl Shard {
         }
         events.append(&mut applied.events);
         Ok(Applied { events, ..applied })
+    }
+
+    /// What the log would say to a request about an identity now. Changes nothing.
+    ///
+    /// # Errors
+    /// Among others: `NeedsInvite` for an unknown identity, `NameTaken` for linking one that another account has, and
+    /// `WrongPassword` for a locked account, or for unlinking an account that has no password.
+    pub fn check_identity(&self, request: &IdentityRequest) -> Result<(), Denial> {
+        self.people.plan_identity(request)?.map_or(Ok(()), |login| self.try_out(login))
+    }
+
+    fn change_identity(&mut self, request: IdentityRequest, times: Times) -> Applied {
+        let applied = match self.people.plan_identity(&request) {
+            Ok(Some(login)) => self.apply_request(login, 0, times),
+            checked => Applied::only(Outcome::People(checked.map(drop))),
+        };
+        if applied.outcome == Outcome::People(Ok(())) {
+            self.people.record_identity(request);
+        }
+        applied
     }
 
     pub(super) fn apply_request(
