@@ -11,6 +11,7 @@ mod backup;
 pub(crate) mod clocks;
 pub(crate) mod cluster;
 pub(crate) mod commands;
+pub(crate) mod device_login;
 pub(crate) mod encodings;
 pub(crate) mod enrollment;
 pub(crate) mod export;

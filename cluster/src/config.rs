@@ -12,6 +12,7 @@ pub(crate) mod legacy;
 pub(crate) mod managed;
 mod music;
 pub(crate) mod node_file;
+pub(crate) mod oidc;
 pub(crate) mod origins;
 mod startup;
 mod subsonic;

@@ -140,6 +140,7 @@ async fn run_until(
     parts.watchers_max = parts.watchers_max.max(startup.max_connections);
     parts.songs_cache_bytes = startup.songs_cache_mb.saturating_mul(1_000_000);
     parts.music.clone_from(&startup.music);
+    parts.oidc.clone_from(&startup.oidc);
     let runtime = doors.runtime();
     let group = tokio::select! {
         started = parts.start(&runtime, local) => started?,

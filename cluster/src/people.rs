@@ -2,6 +2,7 @@
 //!
 //! [`jam_proto::people`] holds the state and judges rights. Here is what that can't do: keys, hashes, wall clocks, Unicode, files.
 
+mod approvals;
 mod audit;
 pub mod claim;
 mod directory;

@@ -4,16 +4,20 @@
 //! differs is that a page folds nothing. The node sends it the room as it is.
 
 mod account;
+mod approvals;
 mod calls;
 mod changes;
 mod commands;
+mod cookie;
 mod feeds;
 mod files;
 pub(crate) mod json;
 mod library;
 mod links;
+mod login_methods;
 mod messages;
 pub(crate) mod nodes;
+mod oidc;
 pub(crate) mod operator;
 mod probes;
 mod relay;
@@ -40,7 +44,9 @@ use crate::api::accounts::AccountsService;
 use crate::api::app_paths::APP_SECTIONS;
 use crate::api::rooms::RoomsService;
 use crate::api::time::TimeService;
+use crate::config::oidc::Oidc;
 use crate::config::origins::WebOrigins;
+use crate::net::credential::LogLimit;
 use crate::people::Directory;
 use crate::songs::blobs::Blobs;
 
@@ -54,6 +60,7 @@ pub(crate) struct Settings {
     pub needs_login: bool,
     /// Machines may join while a page is open.
     pub grows: bool,
+    pub oidc: Option<Oidc>,
 }
 
 /// All that serves pages.
@@ -65,6 +72,7 @@ pub(crate) struct Web {
     blobs: Arc<Blobs>,
     feeds: Arc<Feeds>,
     relay: Relay,
+    oidc_log_limit: LogLimit,
 }
 
 impl Web {
@@ -77,7 +85,16 @@ impl Web {
     ) -> Arc<Self> {
         let accounts = AccountsService { directory, encoder: rooms.encoder.clone() };
         let feeds = Arc::new(Feeds::new(rooms.clone()));
-        Arc::new(Self { settings, rooms, time, accounts, blobs, feeds, relay: Relay::default() })
+        Arc::new(Self {
+            settings,
+            rooms,
+            time,
+            accounts,
+            blobs,
+            feeds,
+            relay: Relay::default(),
+            oidc_log_limit: LogLimit::default(),
+        })
     }
 
     /// The admission lets strangers ask for the paths up to `/web/time` only.
@@ -95,9 +112,13 @@ impl Web {
             .route("/j/{code}/screen", get(files::page))
             .route("/web/app/{*name}", get(files::file))
             .route("/web/session", post(session::session))
+            .route("/web/session/wait", post(approvals::wait))
+            .route("/web/session/oidc", post(oidc::log_in))
             .route("/web/preview", post(links::preview))
             .route("/web/room", get(room::connect))
             .route("/web/time", get(probes::connect))
+            .route("/web/session/approval", post(approvals::approval))
+            .route("/web/session/methods", post(login_methods::methods))
             .route("/web/logout", post(session::log_out))
             .route("/web/accept", post(calls::accept))
             .route("/web/invites", post(calls::invite))

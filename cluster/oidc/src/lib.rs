@@ -1,1 +1,270 @@
-//! Logins through an OpenID Connect provider.
+//! Logins through an OpenID Connect provider: the authorization code flow with PKCE (RFC 7636).
+//!
+//! [`Provider::begin`] gives the URL to send a browser to, and [`Provider::finish`] turns the code that it brings back into
+//! [`Claims`]. Nothing is stored between the two: `state`, `nonce` and the code verifier derive from the secret of an [`Attempt`].
+//!
+//! The futures are boxed, so that the generics of `openidconnect` are compiled in this crate only.
+
+mod http;
+
+use std::fmt;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use openidconnect::core::{
+    CoreAuthenticationFlow, CoreClient, CoreClientAuthMethod, CoreIdToken, CoreIdTokenClaims,
+    CoreProviderMetadata, CoreUserInfoClaims,
+};
+use openidconnect::{
+    AccessToken, AuthType, AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet,
+    EndpointNotSet, EndpointSet, IssuerUrl, Nonce, OAuth2TokenResponse, PkceCodeChallenge,
+    PkceCodeVerifier, RedirectUrl, RequestTokenError, Scope, TokenResponse,
+};
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+use self::http::{Http, is_protected};
+
+/// How long a signing key that the provider has withdrawn is still accepted.
+const METADATA_LIFETIME: Duration = Duration::from_secs(300);
+const ISSUER_BYTES_MAX: usize = 256;
+
+type Client = CoreClient<
+    EndpointSet,
+    EndpointNotSet,
+    EndpointNotSet,
+    EndpointNotSet,
+    EndpointMaybeSet,
+    EndpointMaybeSet,
+>;
+type Discovery = Result<CoreProviderMetadata, Error>;
+
+/// Why a login failed. The texts are for the operator.
+#[derive(Clone, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// The provider is down or misconfigured.
+    #[error("{0}")]
+    Unavailable(String),
+    /// The state, the code or the ID token is not valid.
+    #[error("{0}")]
+    Rejected(String),
+}
+
+/// One login of one browser.
+pub struct Attempt {
+    secret: [u8; 32],
+    redirect: RedirectUrl,
+}
+
+/// What the provider says about a person.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Claims {
+    /// The provider's id for the person.
+    pub subject: String,
+    /// The user name and the full name, where known. They are only suggestions for a new account.
+    pub names: Vec<String>,
+}
+
+/// A provider, and this server's registration there.
+pub struct Provider {
+    issuer: IssuerUrl,
+    client_id: ClientId,
+    client_secret: Option<ClientSecret>,
+    http: Http,
+    /// The last discovery, and when it ended.
+    discovery: Mutex<Option<(Instant, Discovery)>>,
+}
+
+impl Attempt {
+    /// `secret` is random, and belongs to the browser. `None`: `redirect` is not a URL.
+    pub fn new(secret: [u8; 32], redirect: String) -> Option<Self> {
+        Some(Self { secret, redirect: RedirectUrl::new(redirect).ok()? })
+    }
+
+    fn derive(&self, purpose: &str) -> String {
+        blake3::keyed_hash(&self.secret, purpose.as_bytes()).to_string()
+    }
+
+    fn verifier(&self) -> PkceCodeVerifier {
+        PkceCodeVerifier::new(self.derive("verifier"))
+    }
+}
+
+impl Provider {
+    /// Sends nothing, so a server starts while its provider is down. Without a secret, this is a public client.
+    ///
+    /// # Errors
+    /// What is wrong with the issuer's URL, or with this machine's root certificates.
+    pub fn new(issuer: &str, client_id: &str, secret: Option<String>) -> Result<Self, String> {
+        let issuer = IssuerUrl::new(issuer.to_owned()).ok().filter(|it| is_protected(it.url()));
+        let issuer = issuer.ok_or("must be an https:// URL, or an http:// URL on loopback")?;
+        let text = issuer.as_str();
+        if text.len() > ISSUER_BYTES_MAX
+            || text.contains(['?', '#', '@'])
+            || text.contains("/.well-known/")
+        {
+            return Err(format!(
+                "must be the `issuer` of the provider's discovery document, with at most {ISSUER_BYTES_MAX} bytes"
+            ));
+        }
+        Ok(Self {
+            http: Http::new(issuer.url()).map_err(|error| describe(&error))?,
+            issuer,
+            client_id: ClientId::new(client_id.to_owned()),
+            client_secret: secret.map(ClientSecret::new),
+            discovery: Mutex::new(None),
+        })
+    }
+
+    /// The issuer of every ID token that is accepted.
+    pub fn issuer(&self) -> &str {
+        self.issuer.as_str()
+    }
+
+    /// The URL of the provider's login page.
+    pub fn begin(&self, attempt: Attempt) -> BoxFuture<'_, Result<String, Error>> {
+        Box::pin(async move {
+            let client = self.client(&attempt, METADATA_LIFETIME).await?;
+            let (state, nonce) = (attempt.derive("state"), attempt.derive("nonce"));
+            let challenge = PkceCodeChallenge::from_code_verifier_sha256(&attempt.verifier());
+            let (url, ..) = client
+                .authorize_url(
+                    CoreAuthenticationFlow::AuthorizationCode,
+                    move || CsrfToken::new(state),
+                    move || Nonce::new(nonce),
+                )
+                .add_scope(Scope::new("profile".to_owned()))
+                .set_pkce_challenge(challenge)
+                .url();
+            match is_protected(&url) {
+                true => Ok(url.to_string()),
+                false => Err(Error::Unavailable("its login page does not use HTTPS".to_owned())),
+            }
+        })
+    }
+
+    /// Redeems the code that the browser has brought back with `state`.
+    pub fn finish(
+        &self,
+        attempt: Attempt,
+        state: String,
+        code: String,
+    ) -> BoxFuture<'_, Result<Claims, Error>> {
+        Box::pin(async move {
+            // Comparing two blake3 hashes takes constant time.
+            if blake3::hash(state.as_bytes()) != blake3::hash(attempt.derive("state").as_bytes()) {
+                return Err(Error::Rejected("another browser began this login".to_owned()));
+            }
+            let mut client = self.client(&attempt, METADATA_LIFETIME).await?;
+            let (id_token, access_token) = self.redeem(&client, &attempt, code).await?;
+            let mut verified = self.verify(&client, &attempt, &id_token);
+            if verified.is_err() {
+                // The provider may have a new key. Only a valid code gets this far.
+                client = self.client(&attempt, Duration::ZERO).await?;
+                verified = self.verify(&client, &attempt, &id_token);
+            }
+            let claims = verified?;
+            let mut names = Vec::new();
+            names.extend(claims.preferred_username().map(|it| it.as_str().to_owned()));
+            names
+                .extend(claims.name().and_then(|it| it.get(None)).map(|it| it.as_str().to_owned()));
+            if names.is_empty() {
+                names = self.ask_names(&client, access_token, &claims).await.unwrap_or_default();
+            }
+            Ok(Claims { subject: claims.subject().as_str().to_owned(), names })
+        })
+    }
+
+    async fn redeem(
+        &self,
+        client: &Client,
+        attempt: &Attempt,
+        code: String,
+    ) -> Result<(CoreIdToken, AccessToken), Error> {
+        let request = client.exchange_code(AuthorizationCode::new(code)).map_err(unavailable)?;
+        let reply = request.set_pkce_verifier(attempt.verifier()).request_async(&self.http).await;
+        let tokens = reply.map_err(|error| match error {
+            RequestTokenError::ServerResponse(refusal) => Error::Rejected(refusal.to_string()),
+            other => unavailable(other),
+        })?;
+        let missing = || Error::Rejected("the provider sent no ID token".to_owned());
+        Ok((tokens.id_token().ok_or_else(missing)?.clone(), tokens.access_token().clone()))
+    }
+
+    fn verify(
+        &self,
+        client: &Client,
+        attempt: &Attempt,
+        token: &CoreIdToken,
+    ) -> Result<CoreIdTokenClaims, Error> {
+        // Further audiences are accepted only in a token that was issued to this client.
+        let verifier = client.id_token_verifier().set_other_audience_verifier_fn(|_| true);
+        let nonce = Nonce::new(attempt.derive("nonce"));
+        let claims =
+            token.claims(&verifier, &nonce).map_err(|error| Error::Rejected(describe(&error)))?;
+        match claims.authorized_party() {
+            Some(party) if *party == self.client_id => Ok(claims.clone()),
+            None if claims.audiences().len() == 1 => Ok(claims.clone()),
+            _ => Err(Error::Rejected("the ID token was issued to another client".to_owned())),
+        }
+    }
+
+    /// Some providers tell names only at their UserInfo endpoint. A login does not depend on them.
+    async fn ask_names(
+        &self,
+        client: &Client,
+        token: AccessToken,
+        claims: &CoreIdTokenClaims,
+    ) -> Option<Vec<String>> {
+        let request = client.user_info(token, Some(claims.subject().clone())).ok()?;
+        let info: CoreUserInfoClaims = request.request_async(&self.http).await.ok()?;
+        let user = info.preferred_username().map(|it| it.as_str().to_owned());
+        let full = info.name().and_then(|it| it.get(None)).map(|it| it.as_str().to_owned());
+        Some(user.into_iter().chain(full).collect())
+    }
+
+    async fn client(&self, attempt: &Attempt, age_max: Duration) -> Result<Client, Error> {
+        let metadata = self.discover(age_max).await?;
+        let takes_basic = metadata
+            .token_endpoint_auth_methods_supported()
+            .is_none_or(|all| all.contains(&CoreClientAuthMethod::ClientSecretBasic));
+        let (id, secret) = (self.client_id.clone(), self.client_secret.clone());
+        Ok(Client::from_provider_metadata(metadata, id, secret)
+            .set_auth_type(if takes_basic { AuthType::BasicAuth } else { AuthType::RequestBody })
+            .set_redirect_uri(attempt.redirect.clone()))
+    }
+
+    /// One discovery runs at a time, and all who waited for it share its result.
+    async fn discover(&self, age_max: Duration) -> Discovery {
+        let asked = Instant::now();
+        let mut last = self.discovery.lock().await;
+        if let Some((ended, result)) = &*last
+            && (*ended > asked || result.is_ok() && ended.elapsed() < age_max)
+        {
+            return result.clone();
+        }
+        let result = CoreProviderMetadata::discover_async(self.issuer.clone(), &self.http).await;
+        let result = result.map_err(unavailable);
+        *last = Some((Instant::now(), result.clone()));
+        result
+    }
+}
+
+impl fmt::Debug for Provider {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.debug_tuple("Provider").field(&self.issuer()).finish()
+    }
+}
+
+fn unavailable(error: impl std::error::Error) -> Error {
+    Error::Unavailable(describe(&error))
+}
+
+fn describe(error: &dyn std::error::Error) -> String {
+    match error.source() {
+        Some(source) => format!("{error}: {}", describe(source)),
+        None => error.to_string(),
+    }
+}

@@ -4,6 +4,7 @@ mod export;
 
 use std::sync::Arc;
 
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{InviteId, TrackId};
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Denial, Invite, Person};
@@ -56,6 +57,10 @@ impl Accounts for AccountsService {
             .await?;
         let own = |shard: &Shard| shard.people().get(who.person()?).cloned();
         let person = self.directory.group.read(own).ok_or(ApiError::from(Denial::LoggedOut))?;
+        if person.password.is_empty() {
+            let none = "this account has no password yet; set one on the web app's account page";
+            return Err(ErrorCode::WrongPassword.status(none));
+        }
         match self.directory.check_password(&person.name.folded, &request.old, from).await {
             // The same request again finds the new password.
             Err(ApiError::Denied(Denial::WrongPassword))

@@ -5,7 +5,7 @@ pub(crate) const BACKUP_PATH: &str = "/web/session/backup";
 pub(crate) const JOIN_TOKEN_PATH: &str = "/web/session/join-token";
 
 /// The first segment of each view's path.
-pub const APP_SECTIONS: [&str; 23] = [
+pub const APP_SECTIONS: [&str; 25] = [
     "account",
     "album",
     "artist",
@@ -16,6 +16,7 @@ pub const APP_SECTIONS: [&str; 23] = [
     "inbox",
     "j",
     "library",
+    "link",
     "login",
     "lyrics",
     "mix",
@@ -29,6 +30,7 @@ pub const APP_SECTIONS: [&str; 23] = [
     "similar",
     "song",
     "stats",
+    "tv",
 ];
 
 pub fn is_app_path(path: &str) -> bool {

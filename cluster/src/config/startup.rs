@@ -7,6 +7,7 @@ use super::domain::{Domain, DomainFlags};
 use super::legacy::{self, LegacyMode};
 use super::managed::{Managed, ManagedFlags};
 use super::music::MusicFlags;
+use super::oidc::{Oidc, OidcFlags};
 use super::values::resolve;
 use super::{Args, Config, ConfigError};
 use crate::library::sources::MusicFolder;
@@ -44,6 +45,8 @@ pub struct CommandLine {
     pub exit_with_stdin: bool,
     #[command(flatten)]
     music: MusicFlags,
+    #[command(flatten)]
+    oidc: OidcFlags,
 }
 
 /// A validated [`CommandLine`].
@@ -59,6 +62,7 @@ pub struct Startup {
     pub(crate) songs_cache_mb: u64,
     pub(crate) exceptions: Exceptions,
     pub(crate) music: Vec<MusicFolder>,
+    pub(crate) oidc: Option<Oidc>,
 }
 
 /// Exceptions to the usual access rules.
@@ -109,6 +113,7 @@ impl From<Config> for Startup {
             songs_cache_mb: SONGS_CACHE_MB,
             exceptions: Exceptions::default(),
             music: Vec::new(),
+            oidc: None,
         }
     }
 }
@@ -126,6 +131,7 @@ impl CommandLine {
             exit_with_stdin: _,
             open_access,
             music,
+            oidc,
         } = self;
         let music = music.check().map_err(ConfigError::Usage)?;
         let max_connections = max_connections.map(|count| count as usize);
@@ -173,6 +179,7 @@ impl CommandLine {
             songs_cache_mb,
             exceptions,
             music,
+            oidc: oidc.check()?,
         })
     }
 }

@@ -18,6 +18,7 @@ use super::stamps::LeaderStamps;
 use crate::api::enrollment::Setup;
 use crate::api::failover::FailoverService;
 use crate::config::certificates::Certificates;
+use crate::config::oidc::Oidc;
 use crate::config::origins::WebOrigins;
 use crate::config::{BackupSchedule, Config};
 use crate::group::formation::Local;
@@ -72,6 +73,7 @@ pub(super) struct Parts {
     pub stopping: watch::Receiver<bool>,
     pub unheard: Duration,
     pub music: Vec<MusicFolder>,
+    pub oidc: Option<Oidc>,
     pub watchers_max: usize,
     pub scrub: Pace,
     pub ladder: Vec<u32>,
@@ -132,6 +134,7 @@ impl Parts {
             stopping,
             unheard: Duration::from_millis(config.pause_idle_ms),
             music: Vec::new(),
+            oidc: None,
             watchers_max: crate::api::rooms::WATCHERS_MAX,
             scrub: Pace::mb_per_s(config.scrub_mb_per_s),
             ladder: config.renditions.clone(),

@@ -30,6 +30,7 @@ use crate::api::auth::{self, AuthService};
 use crate::api::clocks::ClocksService;
 use crate::api::cluster::ClusterService;
 use crate::api::commands::CommandsService;
+use crate::api::device_login;
 use crate::api::enrollment::{self, EnrollmentService, Setup};
 use crate::api::failover::FailoverService;
 use crate::api::forward::ForwardService;
@@ -94,8 +95,8 @@ impl Parts {
         let limit = REQUEST_BYTES_MAX;
         let time = self.time(joined, receipts);
         let (origins, needs_login) = (self.web_origins.clone(), self.needs_login);
-        let settings =
-            web::Settings { origins, needs_login, grows: !matches!(self.setup, Setup::Manual) };
+        let grows = !matches!(self.setup, Setup::Manual);
+        let settings = web::Settings { origins, needs_login, grows, oidc: self.oidc.clone() };
         let web = Web::new(settings, rooms.clone(), time.clone(), people.clone(), blobs.clone());
         tasks.spawn(web.clone().relay());
         let operator = web::operator::router(
@@ -130,6 +131,8 @@ impl Parts {
             .add_service(VotesServer::new(cluster.rebalancer()))
             .add_service(enrollment.max_decoding_message_size(enrollment::REQUEST_BYTES_MAX))
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))
+            .add_service(device_login::service(people.clone()))
+            .add_service(device_login::peer_service(people.clone()))
             .add_service(ForwardServer::new(forward))
             .add_service(blobs::peer_service(blobs.clone()))
             .add_service(blobs::inventory_service(blobs.clone()))

@@ -1,11 +1,13 @@
 //! All that a node needs to know people: the state, its key, and the way into the log.
 
+mod approving;
 mod cdn;
+mod identities;
 
 use std::io;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use jam_proto::ids::{InviteId, TrackId};
@@ -23,6 +25,7 @@ use prometheus::IntCounterVec;
 use tokio::sync::OnceCell;
 use tokio::time::sleep;
 
+use super::approvals;
 use super::audit::{Audit, Record};
 use super::files;
 use super::hosted::Hosted;
@@ -68,6 +71,7 @@ pub struct Directory {
     pub(super) renewals: Verifier,
     key: OnceCell<SigningKey>,
     admin_token: OnceLock<blake3::Hash>,
+    approvals: Mutex<approvals::Table>,
     failures: IntCounterVec,
 }
 
@@ -95,6 +99,7 @@ impl Directory {
             clock,
             key: OnceCell::new(),
             admin_token: OnceLock::new(),
+            approvals: Mutex::default(),
             failures: counters(
                 "jam_auth_failures_total",
                 "Tokens, passwords and invites that were refused, by the error's code.",
@@ -201,6 +206,14 @@ impl Directory {
         Ok(())
     }
 
+    pub(crate) async fn expect_daily(&self, command: &'static str) -> Result<(), ApiError> {
+        let (needed, in_force) = (FeatureLevel::DAILY, self.group.settled_level().await);
+        if in_force < needed {
+            return Err(ApiError::LevelNeeded { command, needed, in_force });
+        }
+        Ok(())
+    }
+
     /// What the log would say to a change now.
     pub async fn try_out(&self, actor: Actor, kind: &Kind) -> Result<(), ApiError> {
         let request = Request::from_wire(&actor.asks(kind.clone()))?;
@@ -255,12 +268,17 @@ impl Directory {
     /// `None` unless `jam host --join` runs this node. The founder is node 1, and owes its rights to no token.
     async fn hosting(&self) -> Result<Option<HostingNode>, ApiError> {
         let node = jam_proto::place::of(self.group.status().id);
-        let hosted = self.in_folder(Hosted::read).await.map_err(|error| {
+        let hosted = self.hosted().await?;
+        Ok(hosted.filter(|_| node != 1).map(|it| HostingNode { node, host: it.person }))
+    }
+
+    /// `None` unless `jam host` runs this node.
+    pub(crate) async fn hosted(&self) -> Result<Option<Hosted>, ApiError> {
+        self.in_folder(Hosted::read).await.map_err(|error| {
             ApiError::Unavailable(format!(
                 "can't read the file `party` in the data folder: {error}"
             ))
-        })?;
-        Ok(hosted.filter(|_| node != 1).map(|it| HostingNode { node, host: it.person }))
+        })
     }
 
     async fn commit(&self, op: Op) -> Result<(), ApiError> {

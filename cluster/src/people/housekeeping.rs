@@ -28,6 +28,7 @@ pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>)
         }
         sleep(POLL_INTERVAL).await;
         directory.limits.sweep();
+        directory.sweep_approvals();
         match claim::commit(&directory).await {
             Ok(Some(secret)) => founder.take().into_iter().for_each(|tell| tell(secret)),
             Ok(None) => {}

@@ -38,6 +38,10 @@ pub struct Limits {
     pub(crate) app_logins: Limit<Address>,
     /// Arrivals by one valid invite. The guests of a party share one address.
     invite: Limit<InviteId>,
+    /// Polls of devices that wait for approval. They use up nothing that other logins need.
+    pub(crate) polls: Limit<Address>,
+    /// Codes that an account enters, and QR codes that it shows.
+    pub(crate) codes: Limit<PersonId>,
     /// Refreshes.
     pub device: Limit<DeviceId>,
     /// Calls about accounts and invites. All unverified people count as one.
@@ -74,6 +78,8 @@ impl Default for Limits {
             address: Limit::new("logins from this address", count("address"), 100, 1000),
             app_logins: Limit::new("app logins from this address", count("app_logins"), 20, 2000),
             invite: Limit::new("guests by this link", count("invite"), 500, 100),
+            polls: Limit::new("waiting devices at this address", count("address"), 100, 50),
+            codes: Limit::new("device codes", count("account"), 10, 30_000),
             device: Limit::new("new tokens for this device", count("device"), 20, 1000),
             account: Limit::new("account requests", count("account"), 60, 500),
             commands: Limit::new("commands of one person", count("commands"), 2000, 1),
@@ -138,6 +144,8 @@ impl Limits {
         self.address.limiter.retain_recent();
         self.app_logins.limiter.retain_recent();
         self.invite.limiter.retain_recent();
+        self.polls.limiter.retain_recent();
+        self.codes.limiter.retain_recent();
         self.device.limiter.retain_recent();
         self.account.limiter.retain_recent();
         self.commands.limiter.retain_recent();

@@ -52,6 +52,7 @@ pub async fn preview(
         "invite": found,
         "needs_setup": !directory.group.read(|shard| shard.people().has_operator()),
         "open_registration": directory.settings.open_registration,
+        "provider": web.settings.oidc.as_ref().map(|oidc| &oidc.name),
     })))
 }
 

@@ -11,7 +11,6 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http::{Extensions, HeaderMap, header};
 use jam_proto::error_code::ErrorCode;
-use jam_proto::limits::DEVICE_IDLE_SECS_MAX;
 use jam_proto::people::secrets::RefreshToken;
 use jam_proto::wire::v1::accounts_server::Accounts;
 use jam_proto::wire::v1::auth_server::Auth;
@@ -19,8 +18,8 @@ use jam_proto::wire::v1::{Credentials, LogOutRequest, Login, RefreshRequest};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::Web;
 use super::messages::{call, parse, respond};
+use super::{Web, cookie};
 use crate::api::admission::Proxied;
 use crate::api::auth::AuthService;
 use crate::error::http_error::HttpError;
@@ -119,7 +118,7 @@ pub async fn session(
             (auth.log_in(call(&extensions, credentials)).await?, token)
         }
         Action::Resume { salt } => {
-            let Some(old) = token_in(&web, &headers) else {
+            let Some(old) = cookie::read(&web, &headers) else {
                 return Ok(answer(&web, &extensions, &headers, None));
             };
             let token = old.successor(blake3::keyed_hash(&salt, &old.0).into());
@@ -143,6 +142,21 @@ pub async fn session(
     Ok(answer(&web, &extensions, &headers, Some((describe((login.into_inner(), renewal)), token))))
 }
 
+/// Gives a browser its tokens, once the log has the device of its attempt.
+pub(super) async fn start_login(
+    web: &Web,
+    extensions: &Extensions,
+    headers: &HeaderMap,
+    attempt: [u8; 32],
+) -> Result<Response, HttpError> {
+    let (auth, first) = (AuthService(web.accounts.directory.clone()), first_token(attempt));
+    let token = first.successor(blake3::keyed_hash(&attempt, &first.0).into());
+    let request = RefreshRequest { refresh_token: first.0.to_vec(), next: token.0.to_vec() };
+    let login = auth.refresh(call(extensions, request)).await?.into_inner();
+    let renewal = auth.0.renewal_for(&login).await?;
+    Ok(answer(web, extensions, headers, Some((describe((login, renewal)), token))))
+}
+
 /// Ends this browser's login. A guest is forgotten then.
 pub async fn log_out(
     State(web): State<Arc<Web>>,
@@ -154,7 +168,7 @@ pub async fn log_out(
 }
 
 /// Tells a person's browsers apart. A user agent also names those that it imitates, so the order matters.
-fn device_name(headers: &HeaderMap) -> String {
+pub(super) fn device_name(headers: &HeaderMap) -> String {
     let agent = headers.get(header::USER_AGENT).and_then(|it| it.to_str().ok()).unwrap_or_default();
     let browsers = [
         ("Edg", "Edge"),
@@ -173,24 +187,11 @@ fn device_name(headers: &HeaderMap) -> String {
 }
 
 /// The same attempt gives the same device, so a repeat uses no invite up.
-fn first_token(attempt: [u8; 32]) -> RefreshToken {
+pub(super) fn first_token(attempt: [u8; 32]) -> RefreshToken {
     let mut token = RefreshToken([0; 48]);
     let mut hasher = blake3::Hasher::new_derive_key("jam 2026-12-25 a page's first refresh token");
     hasher.update(&attempt).finalize_xof().fill(&mut token.0);
     token
-}
-
-/// Browsers send a host's cookies to all its ports, so each cluster has a name of its own.
-fn cookie_name(web: &Web) -> String {
-    format!("jam-{}", &blake3::hash(&web.rooms.cluster_id).to_hex()[..8])
-}
-
-pub(super) fn token_in(web: &Web, headers: &HeaderMap) -> Option<RefreshToken> {
-    let start = format!("{}=", cookie_name(web));
-    let lines = headers.get_all(header::COOKIE).into_iter().filter_map(|line| line.to_str().ok());
-    let value =
-        lines.flat_map(|line| line.split(';')).find_map(|it| it.trim().strip_prefix(&start))?;
-    RefreshToken::from_wire(&hex::decode(value).ok()?).ok()
 }
 
 /// Without a login, the cookie goes.
@@ -200,18 +201,7 @@ fn answer(
     asked: &HeaderMap,
     login: Option<(Value, RefreshToken)>,
 ) -> Response {
-    let (value, secs) = match &login {
-        Some((_, token)) => (hex::encode(token.0), DEVICE_IDLE_SECS_MAX),
-        None => (String::new(), 0),
-    };
-    // By the page's own word, which is also right behind a proxy.
-    let is_https = asked.get(header::ORIGIN).is_some_and(|it| it.as_bytes().starts_with(b"https:"));
-    let (name, secure) = (cookie_name(web), if is_https { "; Secure" } else { "" });
-    let origin = asked.get(header::ORIGIN).and_then(|it| it.to_str().ok());
-    let base = web.settings.origins.base_path_at(origin.unwrap_or_default());
-    let cookie = format!(
-        "{name}={value}; Max-Age={secs}; Path={base}/web/session; HttpOnly; SameSite=Strict{secure}"
-    );
+    let cookie = cookie::write(web, asked, login.as_ref().map(|(_, token)| *token));
     let login = login.map(|(login, _)| login);
     let message = json!({"login": login, "needs_login": needs_login(web, extensions)});
     ([(header::SET_COOKIE, cookie)], respond(&message)).into_response()

@@ -64,7 +64,8 @@ fn methods() -> Vec<String> {
 async fn a_stranger_can_only_ask_to_come_in() {
     let site = Site::start(1, &[]).await;
     for method in methods().iter().filter(|method| !method.starts_with("Auth/")) {
-        assert_eq!(call(&site, "a guess", method).await, "unauthenticated", "{method}");
+        let refusal = if method == "DeviceLogin/Poll" { "invalid" } else { "unauthenticated" };
+        assert_eq!(call(&site, "a guess", method).await, refusal, "{method}");
     }
     for path in ["/metrics", "/audio/00"] {
         assert!(site.get(path, "a guess").starts_with("HTTP/1.1 401"), "{path}");
@@ -87,6 +88,9 @@ async fn a_stranger_can_only_ask_to_come_in() {
         assert_eq!(tries().await, "wrong_password");
         wait("a wait", async || (tries().await == "too_fast").then_some(())).await;
     }
+    let waiting = wire::DeviceLoginRequest { refresh_token: vec![7; 48], device: "tv".into() };
+    let mut node = wire::device_login_client::DeviceLoginClient::new(site.cluster.channel(1));
+    assert!(!node.poll(waiting).await.expect("a code").into_inner().is_approved);
     assert_eq!(applied().await, before, "a stranger writes nothing");
     let headers = format!("Host: localhost\r\nAuthorization: Bearer {}\r\n", site.operator);
     let page = site.cluster.http(1, "GET /metrics", &headers, b"");

@@ -8,7 +8,7 @@ use crate::web_api::site::Site;
 #[test]
 fn a_stranger_gets_the_page_and_nothing_else() -> Result<()> {
     let site = Site::start(1, &[])?;
-    for path in ["/", "/j/ANY", "/j/ANY/screen"] {
+    for path in ["/", "/j/ANY", "/j/ANY/screen", "/link", "/tv", "/login/callback"] {
         let page = site.http(&format!("GET {path}"), "", b"")?;
         let own = site.cluster.address(1);
         let policy = format!("default-src 'self'; connect-src 'self' http://{own} ws://{own};");
@@ -31,6 +31,10 @@ fn a_stranger_gets_the_page_and_nothing_else() -> Result<()> {
         ("POST /web/qr", 401),
         ("POST /web/rooms", 401),
         ("POST /web/search", 401),
+        ("POST /web/session/approval", 401),
+        ("POST /web/session/methods", 401),
+        ("POST /web/session/oidc", 403),
+        ("POST /web/session/wait", 400),
         ("POST /web/songs", 401),
     ] {
         assert_eq!(site.http(request, "", b"")?.status, status, "{request}");

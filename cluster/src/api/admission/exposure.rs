@@ -22,11 +22,12 @@ pub(super) fn has_forwarding_header(headers: &HeaderMap) -> bool {
 /// token proves access to the data folder, so it can also make backups.
 pub(super) fn legacy_mode_allows(path: &str, pass: Pass) -> bool {
     match path.strip_prefix("/jam.v1.").and_then(|call| call.split_once('/')) {
-        Some(("Auth" | "Accounts" | "DataExport", _)) => false,
+        Some(("Auth" | "DeviceLogin" | "Accounts" | "DataExport", _)) => false,
         Some(("Cluster", "Status" | "Inspect" | "Transfer" | "Replace" | "Snapshot")) => true,
         Some(("Cluster", _)) => pass == Pass::Own(Principal::Admin),
         _ if matches!(path, BACKUP_PATH | JOIN_TOKEN_PATH) => false,
         _ if path.starts_with("/web/api/DataExport/") => false,
+        _ if path.starts_with("/web/session/") => false,
         _ => !matches!(path, "/web/accept" | "/web/invites" | "/web/account" | "/web/wall"),
     }
 }

@@ -218,7 +218,7 @@ pub fn need(path: &str) -> Need {
 
 /// Whether strangers may ask for a path.
 pub fn is_public(path: &str) -> bool {
-    matches!(path, "/livez" | "/readyz")
+    matches!(path, "/livez" | "/readyz" | "/jam.v1.DeviceLogin/Poll")
         || path.starts_with(AUTH_PATHS)
         || is_page(path)
         || is_for_apps(path)
@@ -227,6 +227,7 @@ pub fn is_public(path: &str) -> bool {
 /// The web page, what gives it a token, and its sockets, which ask for the token themselves.
 fn is_page(path: &str) -> bool {
     matches!(path, "/" | "/web/session" | "/web/preview" | "/web/room" | "/web/time")
+        || matches!(path, "/web/session/wait" | "/web/session/oidc")
         || is_app_path(path)
         || path.starts_with("/web/app/")
 }

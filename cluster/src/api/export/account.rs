@@ -39,6 +39,8 @@ impl ExportService {
         let account = if who.is_guest()? { None } else { who.person() };
         let speakers = account.map(|person| state.speaker_list(person).speakers);
         let name = user();
+        let identity = account.and_then(|person| state.people().identity_of(person));
+        let identity = identity.map(|it| json!({"issuer": it.issuer, "subject": it.subject}));
         let encode = move || {
             let mut fields = person(me);
             fields.extend(party::views::export(&copy, &whose));
@@ -51,6 +53,7 @@ impl ExportService {
                 ("skips", json!(radio.skipped)),
                 ("social", social::export(state, &who, &name)),
             ]);
+            fields.extend(identity.map(|identity| ("identity", identity)));
             fields.extend(speakers.map(|all| ("speakers", all.iter().map(speaker).collect())));
             format!("{{\n{}", fields.into_iter().map(field).collect::<String>())
         };

@@ -5,7 +5,7 @@ use jam_proto::convert::{Malformed, check_track, session_user};
 use jam_proto::ids::{DeviceId, SessionId};
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::limits::{PLACE_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
-use jam_proto::people::Request;
+use jam_proto::people::{IdentityRequest, Request};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{OpenSession, RegisterTrack};
 use jam_proto::wire::v1::Track;
@@ -69,7 +69,10 @@ fn parse(op: &Op) -> Result<(), Malformed> {
             DeviceId::optional(&command.device)?;
             RoomCommand::from_wire(command).map(drop)
         }
-        Op::People(change) => Request::from_wire(change).map(drop),
+        Op::People(change) => match IdentityRequest::from_wire(change) {
+            Ok(None) => Request::from_wire(change).map(drop),
+            read => read.map(drop),
+        },
         Op::RegisterTrack(RegisterTrack { track, .. }) => {
             parse_track(track.as_ref().ok_or(Malformed::Missing("the track"))?)
         }

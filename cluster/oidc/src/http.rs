@@ -1,0 +1,70 @@
+//! Requests to a provider, limited in time and size. Redirects are not followed, since they could carry a secret elsewhere.
+
+use std::io;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use openidconnect::url::{Host, Url};
+use openidconnect::{AsyncHttpClient, HttpRequest, HttpResponse};
+use reqwest::redirect::Policy;
+
+/// For one request with its whole response. A page waits 12 s for a login.
+const TIMEOUT: Duration = Duration::from_secs(5);
+const RESPONSE_BYTES_MAX: usize = 256 << 10;
+
+pub(crate) struct Http(reqwest::Client);
+
+impl Http {
+    pub fn new(issuer: &Url) -> reqwest::Result<Self> {
+        // Fails only if there is one already, and any will do.
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let client = reqwest::Client::builder()
+            .user_agent(concat!("Jam/", env!("CARGO_PKG_VERSION")))
+            .redirect(Policy::none())
+            .no_proxy()
+            .timeout(TIMEOUT);
+        let client = match issuer.scheme() {
+            "http" => client.tls_certs_only([]),
+            _ => client.https_only(true),
+        };
+        client.build().map(Self)
+    }
+
+    async fn send(&self, request: HttpRequest) -> io::Result<HttpResponse> {
+        let request = reqwest::Request::try_from(request).map_err(io::Error::other)?;
+        if !is_protected(request.url()) {
+            return Err(io::Error::other(format!("{} does not use HTTPS", request.url())));
+        }
+        let mut incoming = self.0.execute(request).await.map_err(io::Error::other)?;
+        let mut response = HttpResponse::new(Vec::new());
+        *response.status_mut() = incoming.status();
+        *response.headers_mut() = incoming.headers().clone();
+        while let Some(chunk) = incoming.chunk().await.map_err(io::Error::other)? {
+            if response.body().len() + chunk.len() > RESPONSE_BYTES_MAX {
+                let limit = format!("the response has more than {RESPONSE_BYTES_MAX} bytes");
+                return Err(io::Error::other(limit));
+            }
+            response.body_mut().extend_from_slice(&chunk);
+        }
+        Ok(response)
+    }
+}
+
+impl<'c> AsyncHttpClient<'c> for Http {
+    type Error = io::Error;
+    type Future = BoxFuture<'c, io::Result<HttpResponse>>;
+
+    fn call(&'c self, request: HttpRequest) -> Self::Future {
+        Box::pin(self.send(request))
+    }
+}
+
+/// Whoever could alter the provider's responses could log in as anybody.
+pub(crate) fn is_protected(url: &Url) -> bool {
+    match (url.scheme(), url.host()) {
+        ("https", _) | ("http", Some(Host::Domain("localhost"))) => true,
+        ("http", Some(Host::Ipv4(address))) => address.is_loopback(),
+        ("http", Some(Host::Ipv6(address))) => address.is_loopback(),
+        _ => false,
+    }
+}
