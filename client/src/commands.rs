@@ -93,6 +93,7 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::AppPassword { verb } => {
             Box::pin(people::app_passwords::run(&typed.logged_in(), verb)).await
         }
+        AnyVerb::CodeLogin(it) => people::code_login::run(typed, it.device).boxed_local().await,
         AnyVerb::RemoveMachine(it) => {
             cluster::members::remove_machine(&typed.logged_in(), &it.machine, it.force, output)
                 .await

@@ -7,6 +7,7 @@ pub(super) mod app_passwords;
 mod backup;
 mod certs;
 mod cluster;
+mod code_login;
 pub(super) mod downloads;
 pub(super) mod host;
 pub(super) mod library;

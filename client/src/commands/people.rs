@@ -4,6 +4,7 @@ mod account;
 mod admit;
 pub(super) mod app_passwords;
 pub(super) mod calls;
+pub(super) mod code_login;
 mod export;
 pub(super) mod invites;
 mod others;

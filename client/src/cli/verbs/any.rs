@@ -6,6 +6,7 @@ use clap::{ArgMatches, Command, FromArgMatches, Subcommand};
 
 use super::add_items::AddItems;
 use super::app_passwords::AppPasswordVerb;
+use super::code_login::CodeLogin;
 use super::downloads::OfflineVerb;
 use super::host::HostArgs;
 use super::library::CatalogVerb;
@@ -38,6 +39,8 @@ pub(crate) enum AnyVerb {
     Machines(MachinesVerb),
     #[command(skip)]
     RemoveMachine(RemoveMachine),
+    #[command(skip)]
+    CodeLogin(CodeLogin),
     #[command(skip)]
     AddItems(AddItems),
     #[command(flatten)]
@@ -100,6 +103,7 @@ impl AnyVerb {
         let jam = Self::augment_subcommands(jam).about(about).long_about(None);
         jam.mut_subcommands(|command| match command.get_name() {
             "add" => AddItems::extend(command),
+            "login" => CodeLogin::extend(command),
             "cluster" => RemoveMachine::extend(MachinesVerb::augment_subcommands(command)),
             _ => OrderVerb::extend(command),
         })
@@ -113,6 +117,9 @@ impl AnyVerb {
                 OrderVerb::read(name, args)?.map(Self::Order).or(aliases::read(name, args))
         {
             return Ok(verb);
+        }
+        if let Some(login) = CodeLogin::read(matches) {
+            return Ok(Self::CodeLogin(login));
         }
         if let Some(removal) = RemoveMachine::read(matches) {
             return Ok(Self::RemoveMachine(removal));
@@ -138,7 +145,7 @@ impl AnyVerb {
     pub fn changes_something(&self) -> bool {
         match self {
             Self::Host(_) => false,
-            Self::Machines(_) | Self::RemoveMachine(_) => true,
+            Self::Machines(_) | Self::RemoveMachine(_) | Self::CodeLogin(_) => true,
             Self::AppPassword { verb } => !matches!(verb, None | Some(AppPasswordVerb::List)),
             Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),

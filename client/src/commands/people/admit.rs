@@ -5,7 +5,7 @@ use std::path::Path;
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::secrets::{RefreshToken, digest};
-use jam_proto::wire::v1::{AcceptRequest, Credentials, Person};
+use jam_proto::wire::v1::{self as wire, AcceptRequest, Credentials, Person};
 use jam_world::{Disk, make_lasting_folder, replace_secret};
 use tonic::Response;
 
@@ -121,10 +121,14 @@ async fn admit_and_tell(
         Some(person) => person,
         None => admit(options, way, asked, device).await?,
     };
+    tell(options, &person);
+    Ok(())
+}
+
+pub(super) fn tell(options: &Options, person: &Person) {
     options
         .output()
-        .show(|| person_json(&person), || format!("Logged in as {}.", person_text(&person)));
-    Ok(())
+        .show(|| person_json(person), || format!("Logged in as {}.", person_text(person)));
 }
 
 /// Turns this device's guest into an account, with the same rooms. `None`: the guest's login has ended.
@@ -157,9 +161,7 @@ async fn admit(
     device: DeviceArgs,
 ) -> Result<Person, Failure> {
     let (dialer, reach, folder) = (options.dialer()?, options.reach()?, options.logins_dir()?);
-    let (disk, clock) = (dialer.world().disk.as_ref(), &dialer.world().clock);
-    let trouble =
-        |error| Failure::local(format!("can't save the login in {}", folder.display()), error);
+    let (disk, trouble) = (dialer.world().disk.as_ref(), |error| unsaved(&folder, error));
     let intent = format!("{way:?} {:?} {} {:?}", reach.servers, asked.name, asked.invite);
     let pending = folder.join(hex::encode(digest("jam pending login", intent.as_bytes())));
     let token = make_lasting_folder(disk, &folder)
@@ -180,20 +182,46 @@ async fn admit(
             let _ = disk.remove(&pending);
         }
     })?;
-    let person = reply.person.clone().unwrap_or_default();
-    let is_other = options.login.as_ref().is_some_and(|before| before.saved().refresh != token.0);
-    let path = folder.join(hex::encode(token.device().0)).with_extension("json");
-    let reach =
-        Reach { as_guest: matches!(way, Way::Enter), since_unix: clock.unix_secs(), ..reach };
-    Saved::new(reach, token, reply, clock.unix_secs()).write(disk, &path).map_err(trouble)?;
+    let person = save(options, token, reply, matches!(way, Way::Enter))?;
     disk.remove(&pending).map_err(trouble)?;
-    if is_other {
+    end_previous(options, &person, token).await?;
+    Ok(person)
+}
+
+pub(super) fn save(
+    options: &Options,
+    token: RefreshToken,
+    reply: wire::Login,
+    as_guest: bool,
+) -> Result<Person, Failure> {
+    let (dialer, folder) = (options.dialer()?, options.logins_dir()?);
+    let (disk, now_unix) = (dialer.world().disk.as_ref(), dialer.world().clock.unix_secs());
+    let person = reply.person.clone().unwrap_or_default();
+    let path = folder.join(hex::encode(token.device().0)).with_extension("json");
+    let reach = Reach { as_guest, since_unix: now_unix, ..options.reach()? };
+    make_lasting_folder(disk, &folder)
+        .and_then(|()| Saved::new(reach, token, reply, now_unix).write(disk, &path))
+        .map_err(|error| unsaved(&folder, error))?;
+    Ok(person)
+}
+
+/// Ends the login that this device had before it got `token`.
+pub(super) async fn end_previous(
+    options: &Options,
+    person: &Person,
+    token: RefreshToken,
+) -> Result<(), Failure> {
+    if options.login.as_ref().is_some_and(|before| before.saved().refresh != token.0) {
         options.pass_downloads_to(&person.id, &token);
         // Without its file nobody has the old login, whether or not the cluster hears of that.
         let _ = end_login(options).await;
         forget_login(options).await?;
     }
-    Ok(person)
+    Ok(())
+}
+
+fn unsaved(folder: &Path, error: io::Error) -> Failure {
+    Failure::local(format!("can't save the login in {}", folder.display()), error)
 }
 
 /// It stays in its file until there is a login, so the same command after a lost answer is the same request, and uses no invite twice.
@@ -203,6 +231,6 @@ fn first_token(disk: &dyn Disk, pending: &Path) -> io::Result<RefreshToken> {
     replace_secret(disk, pending, &token.0).map(|()| token)
 }
 
-fn machine_name() -> String {
+pub(super) fn machine_name() -> String {
     jam_world::system::host_name().unwrap_or_else(|| "a computer".to_owned())
 }
