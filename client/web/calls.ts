@@ -21,11 +21,37 @@ type Known<Given, Wanted> = Given extends (infer Item)[]
 export type OneOf<Given, Variants> = Exact<Given, Matching<Given, Variants>>;
 type Matching<Given, Variant> = Variant extends unknown ? (Given extends Variant ? Variant : never) : never;
 
-type NodeStatus = { id: number; address: string; role: string; alive: boolean; is_drained: boolean };
+type NodeStatus = { id: number; address: string; role: string; alive: boolean; is_drained: boolean; is_edge: boolean };
 type MachineStatus = { node: number; name: string; is_away: boolean; survives_loss: boolean; waits_for: string };
+export type NodeReport = {
+  node: number;
+  version: string;
+  songs_missing: number;
+  stall: string | null;
+  store_problem: string | null;
+  disk: {
+    free_bytes: number;
+    is_full: boolean;
+    log_bytes: number;
+    songs_bytes: number | null;
+    last_backup_unix: number | null;
+    last_download_unix: number | null;
+  } | null;
+};
+export type Installation = {
+  node: number;
+  version: string;
+  system: string;
+  setup: 'manual' | 'founder' | 'joined';
+  folders: string[];
+  has_subsonic: boolean;
+  backup_every_secs: number | null;
+  host: { data: string; backup_unix: number | null } | null;
+};
 type Services = Methods & {
   'Cluster/Status': Call<Empty, { nodes: NodeStatus[] }>;
-  'Failover/Show': Call<Empty, { machines: MachineStatus[]; overview: string[] }>;
+  'Failover/Show': Call<Empty, { machines: MachineStatus[]; overview: string[]; has_quorum: boolean }>;
+  'Cluster/Inspect': Call<Empty, { reports: NodeReport[] }>;
 };
 export type Method = keyof Services;
 export type Request<Name extends Method> = Services[Name]['request'];
@@ -58,6 +84,7 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
   '/web/account': AccountCall;
   '/web/address': Call<Empty, { public_url: string | null; origins: string[] }>;
   '/web/create': Call<{ name: string; session: string; user?: string }, { room: string }>;
+  '/web/installation': Call<Empty, Installation>;
   '/web/invites': Call<
     { room: string; role: string; secret: string; uses: number; lifetime_secs: number },
     { public_url: string | null; expires_unix: number }

@@ -41,9 +41,10 @@ step('the first account needs the claim, and sees the scan and the nodes', async
   await ann.fill('#claim', server.claim);
   await ann.tap('#come-in');
   await ann.tap('#tab-server');
+  await ann.tap('#view .chips a', 'Library');
   await ann.says('#view', `${(collection.songs.length + 1).toLocaleString('en')} songs`);
   await ann.audit('server');
-  await ann.tap('.chips a', 'Nodes');
+  await ann.tap('.chips a', 'Overview');
   await ann.says('#nodes', 'Leader');
   await ann.says('#survival', 'it waits for two more machines');
 });

@@ -13,6 +13,8 @@ addEventListener('fetch', (any) => {
   const { request } = event;
   // A request without a destination is a script's own, as when the copy is renewed.
   if (request.method !== 'GET' || !request.destination) return;
+  // Some browsers download by a navigation, and a backup may take longer than a worker lives.
+  if (request.url.startsWith(`${ROOT}web/session/`)) return;
   if (request.mode === 'navigate') event.respondWith(navigate(event));
   else if (request.url.startsWith(`${ROOT}web/app/`)) event.respondWith(loadFile(event));
 });

@@ -34,6 +34,7 @@ const PATHS = {
   screen: 'M3 5h18v11H3zM8 20h8',
   share: 'M12 15V4M8 8l4-4 4 4M5 13v7h14v-7',
   download: 'M12 4v11l4-4M8 11l4 4M5 13v7h14v-7',
+  upload: 'M8 18H7a4.5 4.5 0 0 1-.5-9 5.6 5.6 0 0 1 11 0 4.5 4.5 0 0 1-.5 9h-1M12 21v-9M9 14.5l3-3 3 3',
   history: `${ring(12, 12, 8.5)}M12 7.5V12l3 2`,
   stats: 'M5 20v-7M12 20V4M19 20V9',
   server: 'M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.1M8 16.5h.1',

@@ -42,7 +42,7 @@ export async function regionRules() {
   const how =
     'Limit a folder under Library, and a song, an album or an artist in its menu. Accounts get a region under People, and rooms in their settings.';
   if (total === 0)
-    return empty('globe', 'All music is available everywhere', how, link('/server', 'button', 'Library'));
+    return empty('globe', 'All music is available everywhere', how, link('/server/library', 'button', 'Library'));
   const groups = Object.entries(GROUPS).map(([type, title]) => {
     const rows = rules.filter((rule) => rule.type === type).map(ruleRow);
     return rows.length > 0 && section(title, null, h('ul', '', rows));

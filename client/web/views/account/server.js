@@ -1,28 +1,17 @@
-// For operators: the nodes, the library's scans, and the people.
+// For operators: the overview, the library's scans, and the people.
 
 import { reload } from '../../state/address.js';
-import { changed, nodes, rpc } from '../../state/app.js';
-import { explain } from '../../texts.js';
-import {
-  avatar,
-  button,
-  chips,
-  fill,
-  h,
-  heading,
-  iconButton,
-  lines,
-  link,
-  live,
-  section,
-  write,
-} from '../../ui/dom.js';
+import { nodes, rpc } from '../../state/app.js';
+import { avatar, button, chips, fill, h, heading, iconButton, lines, link, section } from '../../ui/dom.js';
 import { capital, counted, dateTime } from '../../ui/format.js';
 import { ask, field, setting, toggle } from '../../ui/forms.js';
-import { icon } from '../../ui/icons.js';
 import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
+import { loadStyles } from '../../ui/styles.js';
 import { figures } from '../library/stats.js';
+import { addFolder } from '../server/add-folder.js';
+import { overview } from '../server/overview.js';
+import { health, polled } from '../server/parts.js';
 import { accountLink } from './account.js';
 import { editRegions, regionRules } from './regions.js';
 
@@ -42,68 +31,17 @@ export async function serverView({ signal, id }) {
       'Log in with an operator’s account.',
       link('/account', 'button', 'Your account'),
     );
+  await loadStyles('server');
   const tabs = chips(
-    { '/server': 'Library', '/server/nodes': 'Nodes', '/server/people': 'People', '/server/regions': 'Regions' },
-    id ? `/server/${id}` : '/server',
+    { '/server': 'Overview', '/server/library': 'Library', '/server/people': 'People', '/server/regions': 'Regions' },
+    id && id !== 'nodes' ? `/server/${id}` : '/server',
   );
   const content = () => {
     if (id === 'people') return people();
     if (id === 'regions') return regionRules();
-    return id === 'nodes' ? polled(signal, machines, cluster) : polled(signal, () => rpc('Sources/Status'), library);
+    return id === 'library' ? polled(signal, POLL_MS, () => rpc('Sources/Status'), library) : overview(signal);
   };
   return h('div', 'view narrow', heading('Server'), tabs, await content());
-}
-
-/** @template Status @param {AbortSignal} signal @param {() => Promise<Status>} load @param {(status: Status) => HTMLElement[]} build */
-async function polled(signal, load, build) {
-  let status = await load();
-  const problem = h('p', { className: 'problem', role: 'status' });
-  const poll = async () => {
-    if (signal.aborted) return;
-    try {
-      if (!document.hidden) status = await load();
-      write(problem, '');
-    } catch (failure) {
-      write(problem, `This may be out of date. ${explain(failure)}`);
-    }
-    changed();
-    setTimeout(poll, POLL_MS);
-  };
-  setTimeout(poll, POLL_MS);
-  return [
-    problem,
-    live(
-      signal,
-      () => status,
-      () => build(status),
-    ),
-  ];
-}
-
-/** @param {string} text @param {boolean} isWell */
-function health(text, isWell) {
-  const element = h('span', 'state', text);
-  element.dataset.state = isWell ? 'playing' : 'starved';
-  return element;
-}
-
-async function machines() {
-  // A node with a separate port for administration answers only the first call here.
-  const [status, failover] = await Promise.all([rpc('Cluster/Status'), rpc('Failover/Show').catch(() => undefined)]);
-  return { all: status.nodes, failover };
-}
-
-/** @param {Awaited<ReturnType<typeof machines>>} status */
-function cluster({ all, failover }) {
-  const voters = all.filter(({ role }) => role !== 'learner');
-  const count = `Voters that are up: ${voters.filter(({ alive }) => alive).length} of ${voters.length}.`;
-  const rows = all.map(({ id, role, address, alive, is_drained }) => {
-    const machine = failover?.machines.find(({ node }) => node === id);
-    const title = machine && machine.name !== `node ${id}` ? `${machine.name} (node ${id})` : `Node ${id}`;
-    const state = alive ? (is_drained ? 'Drained' : 'Up') : machine?.is_away ? 'Away' : 'Down';
-    return h('li', 'row', icon('server'), lines(title, capital(role), address), health(state, alive));
-  });
-  return [h('p', { id: 'survival' }, failover?.overview.join(' ') ?? count), h('ul', { id: 'nodes' }, rows)];
 }
 
 /** @param {Reply<'Sources/Status'>} status */
@@ -116,10 +54,11 @@ function library({ items, copied, missing, sources }) {
   const none = empty(
     'library',
     'No music folders',
-    'Start a node with --music FOLDER, or upload music.',
+    'Add a folder, or upload music.',
     link('/library', 'button', 'Open the library'),
   );
-  return [counts, ...(sources.length > 0 ? sources.map(folder) : [none])];
+  const add = h('div', 'actions', button('Add a folder', addFolder, { glyph: 'add', id: 'add-folder' }));
+  return [counts, add, ...(sources.length > 0 ? sources.map(folder) : [none])];
 }
 
 /** @param {SourceStatus} status @param {number} index */

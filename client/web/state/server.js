@@ -1,0 +1,48 @@
+// What the operator's view concludes from the nodes' reports, and the commands that it shows. Pure.
+
+/** @import {Installation, NodeReport} from '../calls.js' */
+
+/** @param {number} bytes */
+export function size(bytes) {
+  const power = [1e6, 1e9, 1e12].filter((next) => bytes >= 0.999_95 * next).length;
+  return `${+(bytes / 1000 ** (power + 1)).toFixed(1)} ${['kB', 'MB', 'GB', 'TB'][power]}`;
+}
+
+/** The last backup of each kind, newest first. @param {NodeReport[]} reports @param {Installation} [installation] */
+export function lastBackups(reports, installation) {
+  const newest = (/** @type {'last_backup_unix' | 'last_download_unix'} */ field) =>
+    Math.max(0, ...reports.map(({ disk }) => disk?.[field] ?? 0));
+  return [
+    { unix: newest('last_backup_unix'), title: 'Written to a file or a store', about: 'By a command or a schedule.' },
+    {
+      unix: newest('last_download_unix'),
+      title: 'Sent to a browser',
+      about: 'The server cannot tell whether it was saved.',
+    },
+    {
+      unix: installation?.host?.backup_unix ?? 0,
+      title: 'Automatic, on the same disk',
+      about: `In “backups” in ${installation?.host?.data}. It is lost with that disk, so keep a copy elsewhere.`,
+    },
+  ]
+    .filter(({ unix }) => unix > 0)
+    .sort((a, b) => b.unix - a.unix);
+}
+
+/** One word for a POSIX shell, or for PowerShell on Windows. @param {string} word */
+export function quote(word, system = '') {
+  if (/^[\w/][\w/.:=-]*$/.test(word)) return word;
+  // PowerShell also ends a string at a typographic quote.
+  return `'${system === 'windows' ? word.replace(/['‘-‛]/g, '$&$&') : word.replaceAll("'", "'\\''")}'`;
+}
+
+/** Each way replaces the node's folders, so it repeats those that it has. @param {Installation} installation @param {string} path */
+export function withFolder({ folders, host, system }, path) {
+  const all = [...new Set([...folders, path])];
+  const words = all.map((folder) => quote(folder, system));
+  return {
+    command: host && `jam host --data ${quote(host.data, system)} ${words.join(' ')}`,
+    setting: `music = [${all.map((folder) => JSON.stringify(folder)).join(', ')}]`,
+    flags: words.map((word) => `--music ${word}`).join(' '),
+  };
+}

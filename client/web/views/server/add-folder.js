@@ -1,0 +1,43 @@
+// The step that adds a music folder to this installation. Only whoever starts a node chooses which files it may read.
+
+import { nodes } from '../../state/app.js';
+import { withFolder } from '../../state/server.js';
+import { fill, h } from '../../ui/dom.js';
+import { field } from '../../ui/forms.js';
+import { dialog } from '../../ui/overlays.js';
+import { later } from '../../ui/states.js';
+import { caution, snippet } from './parts.js';
+
+export const addFolder = () => dialog('Add a folder', () => later(build));
+
+async function build() {
+  const installation = await nodes.post('/web/installation', {});
+  const placeholder = installation.system === 'windows' ? 'D:\\Music' : '/mnt/music';
+  const label = `Its full path on node ${installation.node} (${new URL(nodes.origin).hostname})`;
+  const [path, steps] = [field(label, 'folder', { placeholder, autocapitalize: 'off' }), h('div', 'contents')];
+  const draw = () => fill(steps, stepsFor(installation, path.querySelector('input')?.value.trim() || placeholder));
+  path.oninput = draw;
+  draw();
+  return [h('p', 'quiet', 'Folders are named on the machine itself, so that no login opens its files.'), path, steps];
+}
+
+/** @param {import('../../calls.js').Installation} installation @param {string} path */
+function stepsFor(installation, path) {
+  const { command, setting, flags } = withFolder(installation, path);
+  if (command)
+    return [
+      snippet('Quit Jam there, and run this, with any other options that you use:', command),
+      installation.has_subsonic && caution('Repeat your --subsonic URL too, or that server is dropped.'),
+      h('p', 'quiet', 'The room, the queue and the guests’ link come back, and Jam remembers the folders.'),
+    ];
+  return [
+    snippet('Put this in jamd’s settings file, and restart it:', setting),
+    snippet('Or, if its command line names the folders:', flags),
+    installation.system === 'linux' &&
+      h(
+        'p',
+        'quiet',
+        'The packaged service reads /etc/jam/jamd.toml, and restarts with “systemctl restart jamd”. It runs as the user jam, and cannot see /home.',
+      ),
+  ];
+}

@@ -1,0 +1,69 @@
+// The last backups, and the download of a new one.
+
+import { BACKUP_URL, prepareBackup } from '../../net/operator.js';
+import { nodes } from '../../state/app.js';
+import { size } from '../../state/server.js';
+import { button, fill, h, section } from '../../ui/dom.js';
+import { counted, duration } from '../../ui/format.js';
+import { form, setting } from '../../ui/forms.js';
+import { dialog } from '../../ui/overlays.js';
+import { later } from '../../ui/states.js';
+import { caution, snippet } from './parts.js';
+
+/** @param {{unix: number, title: string, about: string}[]} backups @param {boolean} isComplete Every node has reported. @param {number | null} [everySecs] */
+export function backupSection(backups, isComplete, everySecs) {
+  const rows = backups.map(({ unix, title, about }) =>
+    h(
+      'div',
+      'setting',
+      h('span', 'lines', h('b', '', title), h('span', 'quiet wraps', about)),
+      h('span', 'small', new Date(unix * 1000).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' })),
+    ),
+  );
+  const notes = [
+    isComplete && rows.length === 0 && 'There is no backup yet. Download one, and keep it on another disk.',
+    !isComplete && 'A machine that has not reported may know of a later backup.',
+    !!everySecs && `A backup is scheduled every ${duration(everySecs * 1000)}.`,
+  ].map((text) => text && h('p', 'setting quiet', text));
+  return section(
+    'Backups',
+    button('Download a backup', askToDownload, { glyph: 'download', id: 'download-backup' }),
+    h('div', { id: 'backups', className: 'group' }, rows, notes),
+  );
+}
+
+function askToDownload() {
+  const body = later(async () => {
+    const [{ songs_bytes: bytes, library_not_contained: uncopied }, { host }] = await Promise.all([
+      prepareBackup(nodes),
+      nodes.post('/web/installation', {}),
+    ]);
+    const songs = h('input', { type: 'checkbox', role: 'switch', id: 'with-songs', checked: true });
+    const exposure = isSecureContext ? '' : ' Neither is this connection, so use a network that you trust.';
+    return form(
+      async () => fill(body, nextSteps(await download(songs.checked), !!host)),
+      h('p', '', 'One file with all accounts, rooms, playlists and history.'),
+      h('div', 'group', setting(`With uploads and copied songs (${size(bytes)})`, songs)),
+      uncopied > 0 &&
+        h('p', 'quiet', `It lacks ${counted(uncopied, 'song')} that only your music folders have. Back those up too.`),
+      caution(`The file holds password hashes and private rooms, and is not encrypted.${exposure}`),
+      h('button', { className: 'primary', id: 'submit' }, 'Download'),
+    );
+  });
+  dialog('Download a backup', () => body);
+}
+
+/** The browser writes the file as it arrives. Resolves with its name. @param {boolean} withSongs */
+async function download(withSongs) {
+  await prepareBackup(nodes);
+  const name = `backup-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}Z.jam`;
+  h('a', { href: BACKUP_URL + (withSongs ? '?songs' : ''), download: name }).click();
+  return name;
+}
+
+/** @param {string} name @param {boolean} isHosted */
+const nextSteps = (name, isHosted) => [
+  h('p', { role: 'status' }, 'Your browser’s downloads show the progress, and whether it failed. Stay logged in.'),
+  snippet('To verify the file:', `jam cluster backup check ${name}`),
+  snippet('To restore it:', isHosted ? `jam host --restore ${name}` : `jam cluster restore ${name} --data NEW_FOLDER`),
+];

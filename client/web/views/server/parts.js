@@ -1,0 +1,56 @@
+// What the operator's views share.
+
+import { changed } from '../../state/app.js';
+import { explain } from '../../texts.js';
+import { button, h, live, write } from '../../ui/dom.js';
+import { icon } from '../../ui/icons.js';
+import { toast } from '../../ui/overlays.js';
+
+/** @import {Child} from '../../ui/dom.js' */
+
+/** @template Status @param {AbortSignal} signal @param {number} everyMs @param {() => Promise<Status>} load @param {(status: Status) => Child[]} build */
+export async function polled(signal, everyMs, load, build) {
+  let status = await load();
+  const problem = h('p', { className: 'problem', role: 'status' });
+  const poll = async () => {
+    if (signal.aborted) return;
+    try {
+      if (!document.hidden) status = await load();
+      write(problem, '');
+    } catch (failure) {
+      write(problem, `This may be out of date. ${explain(failure)}`);
+    }
+    changed();
+    setTimeout(poll, everyMs);
+  };
+  setTimeout(poll, everyMs);
+  return [
+    problem,
+    live(
+      signal,
+      () => status,
+      () => build(status),
+    ),
+  ];
+}
+
+/** @param {string} text @param {boolean} isWell */
+export function health(text, isWell) {
+  const element = h('span', 'state', text);
+  element.dataset.state = isWell ? 'playing' : 'starved';
+  return element;
+}
+
+/** @param {string} text */
+export const caution = (text) => h('p', 'caution', icon('warning'), text);
+
+/** A step with a line to paste. @param {string} label @param {string} text */
+export function snippet(label, text) {
+  const code = h('code', '', text);
+  const copy = () => {
+    getSelection()?.selectAllChildren(code);
+    // Unlike the Clipboard API, this also works over plain HTTP.
+    toast(document.execCommand('copy') ? 'Copied' : 'The line is selected: copy it');
+  };
+  return h('div', 'snippet', h('p', '', label), code, button('Copy', copy));
+}
