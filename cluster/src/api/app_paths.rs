@@ -5,7 +5,7 @@ pub(crate) const BACKUP_PATH: &str = "/web/session/backup";
 pub(crate) const JOIN_TOKEN_PATH: &str = "/web/session/join-token";
 
 /// The first segment of each view's path.
-pub const APP_SECTIONS: [&str; 25] = [
+pub const APP_SECTIONS: [&str; 27] = [
     "account",
     "album",
     "artist",
@@ -23,6 +23,7 @@ pub const APP_SECTIONS: [&str; 25] = [
     "people",
     "playlist",
     "podcasts",
+    "recap",
     "register",
     "reset",
     "search",
@@ -31,6 +32,7 @@ pub const APP_SECTIONS: [&str; 25] = [
     "song",
     "stats",
     "tv",
+    "wishes",
 ];
 
 pub fn is_app_path(path: &str) -> bool {

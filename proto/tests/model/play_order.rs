@@ -5,6 +5,7 @@
 mod controls;
 mod deferred;
 mod edits;
+mod evenings;
 mod faults;
 mod jam;
 mod migration;

@@ -28,12 +28,12 @@ fn party() -> Jam {
 }
 
 impl Jam {
-    fn change_people(&mut self, actor: Actor, kind: People) {
+    pub fn change_people(&mut self, actor: Actor, kind: People) {
         assert_eq!(self.apply(Op::People(Box::new(actor.asks(kind)))), Outcome::People(Ok(())));
         self.restart();
     }
 
-    fn snapshot_has(&self, name: &str) -> bool {
+    pub fn snapshot_has(&self, name: &str) -> bool {
         self.shard.to_wire().encode_to_vec().windows(name.len()).any(|part| part == name.as_bytes())
     }
 }

@@ -257,3 +257,37 @@ fn a_removed_machine_loses_its_rights_until_it_joins_again() {
     catalog.0.grant(Actor::Anonymous, login);
     assert_eq!(kind(&catalog), Some(people::Kind::Operator));
 }
+
+#[test]
+fn invites_and_recaps_show_a_guest_only_what_the_room_did_also_once_it_is_closed() {
+    let mut catalog = Catalog::before_the_party();
+    catalog.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::DAILY.0 }));
+    let is_previewed = |catalog: &Catalog| {
+        let now = jam_proto::time::SharedTime::from_millis(1000 * catalog.0.now_secs);
+        catalog.0.shard.song_for_invite(&room(), now).is_some()
+    };
+    catalog.play_library(vec![1, 2, 9]);
+    catalog.0.now_secs += 700;
+    assert!(!is_previewed(&catalog));
+    catalog.arrive(SAM);
+    catalog.0.now_secs += 10;
+    assert!(is_previewed(&catalog));
+    let kind = Some(log::change_party::Kind::LastSong(true));
+    catalog.does(
+        BOB,
+        Kind::ChangeParty(log::ChangeParty { room: room().to_string(), now_unix: DAY, kind }),
+    );
+    catalog.0.now_secs += 700;
+    catalog.arrive(TOM);
+    let recap = |catalog: &Catalog, who: u8| {
+        let seen =
+            catalog.0.shard.recap_seen_by(&jam_proto::author::User::Person(person(who)), &room());
+        seen.map(|it| it.iter().flat_map(|it| it.1).map(|song| song.item).collect::<Vec<_>>())
+    };
+    let expected = [Ok(vec![1, 9]), Ok(vec![9]), Ok(vec![])];
+    assert_eq!([BOB, SAM, TOM].map(|who| recap(&catalog, who)), expected);
+    catalog.0.does(BOB, Command::Close);
+    assert_eq!(Shard::from_wire(&catalog.0.shard.to_wire()).as_ref(), Ok(&catalog.0.shard));
+    assert_eq!([BOB, SAM, TOM].map(|who| recap(&catalog, who)), expected);
+    assert_eq!(recap(&catalog, OPERATOR), Err(Denial::RoomClosed));
+}
