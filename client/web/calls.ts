@@ -64,7 +64,27 @@ export type SessionRequest =
   | { action: 'log_in'; name: string; password: string; attempt: string }
   | { action: 'register' | 'recover'; name?: string; password: string; invite?: string; attempt: string }
   | { action: 'redeem'; secret: string; attempt: string };
-type Login = { access_token: string; lifetime_secs: number; person: Person; renewal?: string };
+export type Login = { access_token: string; lifetime_secs: number; person: Person; renewal?: string };
+
+export type Applicant = { name: string; code: string; address: string; is_wall: boolean };
+type ApprovalRequest =
+  | { action: 'open' | 'show' | 'decline'; key: string }
+  | { action: 'approve'; key: string; name: string; code: string; wall?: { invite: string; key: string } };
+export type LoginMethods = {
+  has_password: boolean;
+  asks_password: boolean;
+  provider: { name: string; issuer: string } | null;
+  linked_issuer: string | null;
+};
+type MethodsCall =
+  | Call<{ action: 'show' }, LoginMethods>
+  | Call<{ action: 'set_password'; password: string }>
+  | Call<{ action: 'begin_link'; secret: string; password?: string }, { url: string }>
+  | Call<{ action: 'link'; secret: string; state: string; code: string }>
+  | Call<{ action: 'unlink' }>;
+type OidcCall =
+  | Call<{ action: 'begin'; secret: string }, { url: string }>
+  | Call<{ action: 'finish'; secret: string; state: string; code: string; attempt: string }, { login: Login }>;
 
 type Device = { id: string; name: string; seen_unix: number; is_this: boolean };
 type Purpose = 'account' | 'operator' | { reset: string };
@@ -104,6 +124,13 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
   >;
   '/web/session': Call<SessionRequest, { login: Login | null; needs_login: boolean; lapsed?: boolean }>;
   '/web/ticket': Call<{ song: string }, { ticket: string | null }>;
+  '/web/session/approval': Call<ApprovalRequest, { device: Applicant | null }>;
+  '/web/session/methods': MethodsCall;
+  '/web/session/oidc': OidcCall;
+  '/web/session/wait': Call<
+    { attempt: string; offer?: string; is_wall?: boolean },
+    { login: Login | null; code?: string; approver?: string | null; wall?: string | null }
+  >;
   '/web/wall': Call<{ room: string; key: string; create?: boolean }, { secret: string | null }>;
 };
 

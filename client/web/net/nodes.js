@@ -6,7 +6,7 @@ import { PROXY_LOGIN, UNANSWERED, failureOf, needsToken } from './failure.js';
 import { randomHex } from './random.js';
 
 /** @import {Failure, Person} from '../api.js' */
-/** @import {Exact, ReplyTo, Routes, SessionRequest} from '../calls.js' */
+/** @import {Exact, Login, ReplyTo, Routes, SessionRequest} from '../calls.js' */
 
 /** A request is given up when nothing of its answer comes for so long. */
 const SILENCE_TIMEOUT_MS = 4_000;
@@ -113,6 +113,19 @@ export class Nodes {
     return this.#session(request);
   }
 
+  /** Takes a login that a route below `/web/session` has given. @param {Login} login */
+  adopt(login) {
+    [this.token, this.person, this.isExpired] = [login.access_token, login.person, false];
+    this.#renewal = login.renewal ?? '';
+    this.#renewIn(Math.max(1_000, login.lifetime_secs * 500));
+  }
+
+  /** @param {number} ms */
+  #renewIn(ms) {
+    clearTimeout(this.#timer);
+    if (this.token) this.#timer = setTimeout(() => this.renew().catch(() => {}), ms);
+  }
+
   /** A guest is forgotten then. */
   async logOut() {
     await this.post('/web/logout', {}, this.#home);
@@ -181,16 +194,14 @@ export class Nodes {
   /** The cookie is of the page's own host, so that is asked first. @param {SessionRequest} request */
   async #session(request, origin = this.#home) {
     clearTimeout(this.#timer);
-    let renewMs = RENEW_RETRY_MS;
     try {
       const { login, needs_login: needsLogin, lapsed } = await this.post('/web/session', request, origin);
       [this.needsLogin, this.isLapsed] = [needsLogin, !!lapsed];
-      if (!login) return;
-      [this.token, this.person, this.isExpired] = [login.access_token, login.person, false];
-      this.#renewal = login.renewal ?? '';
-      renewMs = Math.max(1_000, login.lifetime_secs * 500);
-    } finally {
-      if (this.token) this.#timer = setTimeout(() => this.renew().catch(() => {}), renewMs);
+      if (login) this.adopt(login);
+      else this.#renewIn(RENEW_RETRY_MS);
+    } catch (failure) {
+      this.#renewIn(RENEW_RETRY_MS);
+      throw failure;
     }
   }
 

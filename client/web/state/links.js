@@ -41,11 +41,17 @@ export const wallKey = () => recall(`wall.${visit.code}`);
 export const wallSecret = async (key, create = false) =>
   (await nodes.post('/web/wall', { room: visit.code, key, create })).secret;
 
-/** The address of a wall screen. It enters as a listener, and shows a guest link. */
-export async function wallLink() {
+/** What a wall needs: an invite as a listener, and the key of its guest link. @param {number} uses @param {number} hours */
+export async function wallAccess(uses, hours) {
   const key = wallKey() || randomHex(32);
   await wallSecret(key, true);
   keep(`wall.${visit.code}`, key);
-  const path = `/j/${visit.code}/screen#${(await roomInvite('listener', 5, 24)).secret}&wall=${key}`;
+  return { key, invite: (await roomInvite('listener', uses, hours)).secret };
+}
+
+/** The address of a wall screen. */
+export async function wallLink() {
+  const { key, invite } = await wallAccess(5, 24);
+  const path = `/j/${visit.code}/screen#${invite}&wall=${key}`;
   return { here: BASE + path, elsewhere: await publicLink(path) };
 }

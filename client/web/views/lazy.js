@@ -1,6 +1,8 @@
 // The modules that a guest does not need before the first sound.
 // `styled('NAME', import(…))` from ui/styles.js also loads styles/NAME.css.
 
+import { styled } from '../ui/styles.js';
+
 export const lazy = {
   queue: () => import('./room/queue.js'),
   edits: () => import('../state/queue.js'),
@@ -15,6 +17,8 @@ export const lazy = {
   home: () => import('./library/home.js'),
   playlist: () => import('./library/playlist.js'),
   login: () => import('./account/login.js'),
+  approve: () => styled('login', import('./account/approve.js')),
+  waiting: () => styled('login', import('./account/waiting.js')),
   account: () => import('./account/account.js'),
   shortcuts: () => import('./player/shortcuts.js'),
   captions: () => import('./player/captions.js'),

@@ -37,6 +37,7 @@ const VIEWS = new Map(
     downloads: async () => (await lazy.offline()).downloadsView,
     history: async () => (await lazy.stats()).historyView,
     stats: async () => (await lazy.stats()).statsView,
+    link: async () => (hasAccount() ? (await lazy.approve()).linkView : (await lazy.login()).loginView),
     account: async () => (await lazy.account()).accountView,
     server: async () => (await lazy.server()).serverView,
     'j/': async () => (await lazy.queue()).queueView,
@@ -64,7 +65,9 @@ async function choose(section, id, part) {
     return (await VIEWS.get(`j/${part}`)?.()) ?? notFound;
   }
   if (section === 'register' || section === 'reset') return (await lazy.login()).registerView;
-  if (section === 'login' || !isAdmitted()) return (await lazy.login()).loginView;
+  if (section === 'tv') return (await lazy.waiting()).tvView;
+  if (section === 'login') return (await lazy.login()).loginRoute;
+  if (!isAdmitted()) return (await lazy.login()).loginView;
   resumed ??= visit.room ? Promise.resolve() : resumeRoom();
   const [view] = await Promise.all([VIEWS.get(section)?.(), resumed]);
   return view ?? notFound;

@@ -8,7 +8,7 @@ import { reload } from '../../state/address.js';
 import { hasAccount, isGuest, nodes, rpc, userName } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { button, h, heading, lines, link, section } from '../../ui/dom.js';
-import { ask, field, passwordField, setting, toggle } from '../../ui/forms.js';
+import { ask, field, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
 import { download, showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
@@ -16,6 +16,7 @@ import { lazy } from '../lazy.js';
 import { showShortcuts } from '../player/shortcuts.js';
 import { inviteList } from '../room/invite.js';
 import { appPasswords } from './app-passwords.js';
+import { loginMethods } from './methods.js';
 
 const LINK_DAYS = 7;
 
@@ -51,11 +52,11 @@ export function accountView() {
       'div',
       'group',
       action('Name', 'Change', 'rename', rename),
-      hasAccount() && action('Password', 'Change', 'change-password', changePassword),
+      hasAccount() && later(loginMethods),
       h('div', 'desktop', action('Keyboard shortcuts', 'Show', 'shortcuts', showShortcuts)),
     ),
     section('Privacy', null, h('div', 'group', later(privacy))),
-    hasAccount() && section('Logged-in devices', null, later(devices)),
+    hasAccount() && section('Logged-in devices', null, later(devices), connectDevice()),
     hasAccount() && appPasswords(),
     hasAccount() &&
       section(
@@ -112,18 +113,6 @@ function rename() {
   });
 }
 
-function changePassword() {
-  const fields = [
-    passwordField('Current password', 'old', 'current'),
-    passwordField('New password, at least 8 characters', 'password', 'new'),
-  ];
-  ask('Change your password', 'Save', fields, async ({ old, password }) => {
-    await nodes.post('/web/account', { action: 'set_password', old, password });
-    reload();
-    toast('Password changed. Your other devices are logged out.');
-  });
-}
-
 async function privacy() {
   const values = await rpc('Plays/Privacy');
   /** @param {import('../../calls.js').Request<'Plays/Privacy'>} change */
@@ -134,6 +123,16 @@ async function privacy() {
     flag('history', 'Keep my listening history'),
     hasAccount() && flag('listening_now', 'Show others what I am listening to'),
   ];
+}
+
+function connectDevice() {
+  const offer = () => attempt(async () => (await lazy.approve()).offerLogin(reload));
+  return h(
+    'div',
+    'actions',
+    button('Log in another device', offer, { id: 'offer-login' }),
+    link('/link', 'button', 'Enter a code'),
+  );
 }
 
 /** @param {() => Promise<void>} again */

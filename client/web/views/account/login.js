@@ -1,23 +1,36 @@
 // Logging in, registering, the first-run setup, and a new password by link.
 
 import { randomHex } from '../../net/random.js';
-import { currentPath, go, linkSecret, reload } from '../../state/address.js';
-import { nodes } from '../../state/app.js';
+import { currentPath, linkSecret } from '../../state/address.js';
+import { hasAccount, nodes } from '../../state/app.js';
 import { preview } from '../../state/links.js';
-import { visit } from '../../state/visit.js';
+import { proceed, returnFromProvider, visitProvider } from '../../state/logins.js';
+import { explain } from '../../texts.js';
 import { h, link } from '../../ui/dom.js';
 import { field, form, passwordField } from '../../ui/forms.js';
-import { gate } from '../../ui/states.js';
+import { gate, loading } from '../../ui/states.js';
+import { lazy } from '../lazy.js';
 
 const nameField = () => field('Your name', 'name', { autocomplete: 'username', maxLength: 32, autofocus: true });
 const submit = (/** @type {string} */ label) => h('button', { id: 'come-in', className: 'primary' }, label);
 
-/** Goes on to the view that was asked for. An open room belongs to the previous login. */
-function proceed() {
-  if (visit.room) visit.leave();
-  if (/^\/(login|register|reset)/.test(currentPath())) go('/', { replace: true });
-  else reload();
+/** The views below `/login`. @param {import('../../types.js').Context} context */
+export async function loginRoute(context) {
+  if (context.id === 'callback') return callbackView(context.query);
+  if (context.id === 'code') return (await lazy.waiting()).codeView(context);
+  return linkSecret() ? (await lazy.waiting()).scannedView(context.signal, linkSecret()) : loginView();
 }
+
+/** @param {URLSearchParams} query */
+function callbackView(query) {
+  history.replaceState(history.state, '', location.pathname);
+  const back = link(hasAccount() ? '/account' : '/login', 'button primary', 'Back');
+  return returnFromProvider(query).then(loading, (failure) => gate('That did not work', explain(failure), back));
+}
+
+/** @param {string} name */
+const providerButton = (name) =>
+  form(() => visitProvider(), h('button', { id: 'with-provider', className: 'primary' }, `Log in with ${name}`));
 
 export async function loginView() {
   const server = await preview('');
@@ -25,12 +38,14 @@ export async function loginView() {
   return gate(
     'Welcome to Jam',
     'Guests need no login: open the link that you were given.',
+    server.provider && providerButton(server.provider),
     form(
-      ({ name, password }) => nodes.logIn(name, password).then(proceed),
+      ({ name, password }) => nodes.logIn(name, password).then(() => proceed()),
       nameField(),
       passwordField('Password', 'password', 'current'),
-      submit('Log in'),
+      server.provider ? h('button', { id: 'come-in' }, 'Log in with a password') : submit('Log in'),
     ),
+    link('/login/code', 'button plain', 'Log in with a code'),
     (server.open_registration || server.needs_setup) &&
       link('/register', 'button plain', server.needs_setup ? 'Set up this server' : 'Create an account'),
     h('p', 'quiet small', 'Forgot your password? An operator of this server can send you a reset link.'),

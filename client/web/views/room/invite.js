@@ -1,7 +1,7 @@
 // Inviting people, setting up a wall screen, and withdrawing links.
 
 import { keep } from '../../kept.js';
-import { events, nodes, rpc, userName } from '../../state/app.js';
+import { events, hasAccount, nodes, rpc, userName } from '../../state/app.js';
 import { connectedRoom } from '../../state/commands.js';
 import { publicLink, roomInvite, wallKey, wallLink, wallSecret } from '../../state/links.js';
 import { makeFair } from '../../state/rooms.js';
@@ -12,6 +12,7 @@ import { select } from '../../ui/forms.js';
 import { attempt, dialog, toast } from '../../ui/overlays.js';
 import { linkBox } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
+import { lazy } from '../lazy.js';
 import { notices } from './status.js';
 
 const CHECK_WALL_MS = 20_000;
@@ -57,14 +58,21 @@ export async function openInvite() {
 }
 
 function openWall() {
-  dialog('Wall screen', () =>
+  dialog('Wall screen', ({ signal, close }) =>
     later(async () => {
-      const { here, elsewhere } = await wallLink();
-      const about =
-        'Open this on a TV or a projector. It shows the music and a guest link, and controls nothing. Do not give this address to guests.';
+      const [{ here, elsewhere }, tv, { codeForm }] = await Promise.all([
+        wallLink(),
+        publicLink('/tv'),
+        lazy.approve(),
+      ]);
+      const address = h('b', { id: 'tv-address' }, tv);
+      const longLink = await linkBox(elsewhere, 'Open this on the screen. Do not give it to guests.');
       checkWall();
       return [
-        ...(await linkBox(elsewhere, about)),
+        h('p', 'quiet', 'A wall shows the music and a guest link, and controls nothing.'),
+        hasAccount() && h('p', 'quiet', 'Open this address on the TV, and enter the code that it shows.', address),
+        hasAccount() && codeForm(signal, close, { wallOnly: true }),
+        h('details', { id: 'wall-link', open: !hasAccount() }, h('summary', '', 'Use a link'), h('div', '', longLink)),
         h('a', { id: 'open-screen', className: 'button', href: here, target: '_blank' }, 'Open it on this device'),
       ];
     }),

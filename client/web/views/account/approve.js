@@ -1,0 +1,122 @@
+// Letting another device in: by a QR code that it scans, or by a code that it shows.
+
+import { randomHex } from '../../net/random.js';
+import { go } from '../../state/address.js';
+import { nodes, userName } from '../../state/app.js';
+import { publicLink, wallAccess } from '../../state/links.js';
+import { HOME, poll } from '../../state/logins.js';
+import { visit } from '../../state/visit.js';
+import { explain } from '../../texts.js';
+import { button, fill, h, lines, link } from '../../ui/dom.js';
+import { field, form } from '../../ui/forms.js';
+import { icon } from '../../ui/icons.js';
+import { dialog, toast } from '../../ui/overlays.js';
+import { linkBox } from '../../ui/share.js';
+import { gate, later } from '../../ui/states.js';
+
+/** @import {Applicant} from '../../calls.js' */
+
+const PATH = '/web/session/approval';
+/** A waiting device polls as often as this page does. */
+const POLLS_MAX = 6;
+
+/** The page's own text for an ended code speaks of links. @param {import('../../api.js').Failure} failure @returns {never} */
+function rethrow(failure) {
+  throw failure.code === 'invite_void' ? new Error(failure.message) : failure;
+}
+
+/** @param {'open' | 'show' | 'decline'} action @param {string} key */
+const step = async (action, key) => (await nodes.post(PATH, { action, key }).catch(rethrow)).device;
+
+/** If this fails, the request expires unconfirmed. @param {string} key */
+const decline = (key) => step('decline', key).catch(() => null);
+
+/** @param {import('../../types.js').Context} context */
+export const linkView = ({ signal }) =>
+  gate(
+    'Connect a device',
+    'Enter the code that your browser, terminal or TV shows.',
+    codeForm(signal, () => go('/account', { replace: true })),
+    link('/account', 'button plain', 'Cancel'),
+  );
+
+/** @param {AbortSignal} signal @param {() => void} done @param {{wallOnly?: boolean}} options */
+export function codeForm(signal, done, { wallOnly = false } = {}) {
+  /** @param {Record<string, string>} values */
+  const submit = async ({ code }) => {
+    let polls = 0;
+    await step('open', code);
+    const device = await poll(signal, async () => {
+      if (++polls > POLLS_MAX) throw new Error('no device shows this code; check it, and try again');
+      return step('show', code);
+    });
+    if (!device || signal.aborted) return;
+    if (wallOnly && !device.is_wall) throw new Error('this code asks for your whole account, not for a wall screen');
+    if (device.is_wall && !(visit.isJam && visit.may('invite')))
+      throw new Error('this is the code of a wall screen; open a jam that you host, and enter it under Invite');
+    confirmDevice(code, device, done);
+  };
+  const input = { className: 'device-code', placeholder: 'XXXX-XXXX', maxLength: 12, autofocus: true };
+  return form(
+    submit,
+    field('Code', 'code', { ...input, autocapitalize: 'characters', spellcheck: false }),
+    h('button', { id: 'submit', className: 'primary' }, 'Continue'),
+  );
+}
+
+/** @param {() => void} done */
+export function offerLogin(done) {
+  dialog('Log in another device', ({ signal, close }) =>
+    later(async (again) => {
+      const key = randomHex(16);
+      await step('open', key);
+      const about = 'Scan this with the other device, then confirm here. It works once, within 2 minutes.';
+      const box = h('div', 'contents', await linkBox(await publicLink(`/login#${key}`), about));
+      /** @param {Applicant | null} device */
+      const arrived = (device) => {
+        if (!device || signal.aborted) return void decline(key);
+        close();
+        confirmDevice(key, device, done);
+      };
+      /** @param {unknown} failure */
+      const ended = (failure) =>
+        fill(
+          box,
+          h('p', { role: 'alert' }, explain(failure)),
+          button('Show a new code', again, { className: 'primary' }),
+        );
+      poll(signal, () => step('show', key)).then(arrived, ended);
+      return box;
+    }),
+  );
+}
+
+/** Closing the dialog declines. @param {string} key @param {Applicant} device @param {() => void} done */
+function confirmDevice(key, { name, code, address, is_wall: isWall }, done) {
+  const about = isWall
+    ? `It will show “${visit.state?.name}” and a guest link. It controls nothing.`
+    : `It gets full access to your account, ${userName()}. Allow it only if it is in front of you and shows this code, never because somebody asks you to.`;
+  dialog(isWall ? 'Use this screen as a wall?' : 'Log this device in?', ({ signal, close }) => {
+    signal.onabort = () => decline(key);
+    const approve = async () => {
+      const wall = isWall ? await wallAccess(1, 1) : undefined;
+      await nodes.post(PATH, { action: 'approve', key, name, code, wall }, HOME).catch(rethrow);
+      signal.onabort = null;
+      close();
+      done();
+      toast(isWall ? `${name} may show the wall` : `${name} is logged in`);
+    };
+    return form(
+      approve,
+      h('div', { id: 'applicant' }, icon('screen'), lines(name, address && `Address ${address}`)),
+      h('p', 'device-code', code),
+      h('p', 'quiet', about),
+      h(
+        'div',
+        'actions end',
+        button('Decline', close, { id: 'cancel' }),
+        h('button', { id: 'confirm', className: 'primary' }, 'Allow'),
+      ),
+    );
+  });
+}
