@@ -96,6 +96,12 @@ need_puppeteer() {
     export NODE_PATH=$node_modules
 }
 
+# The OpenID Connect provider that single sign-on is tested against.
+need_oidc_provider() {
+    node_packages oidc-provider@8.8.1
+    export NODE_PATH=$node_modules
+}
+
 # python_packages NAME==VERSION...: installs these into the virtual environment target/python, unless they are there.
 python_packages() {
     venv=$(realpath -m "${CARGO_TARGET_DIR:-target}/python")

@@ -14,6 +14,7 @@ need_node() { command -v node >/dev/null || install nodejs; }
 need_browser() {
     command -v chromium >/dev/null || install chromium
     need_puppeteer
+    need_oidc_provider
 }
 
 need_fault_tools() {

@@ -33,8 +33,8 @@ export class Server {
   dir = mkdtempSync(`${tmpdir()}/jam-app-`);
   music = `${this.dir}/Music`;
 
-  /** `base` is the path of its public URL. */
-  async start(base = '') {
+  /** `base` is the path of its public URL, and `more` has further flags. */
+  async start(base = '', more = {}) {
     this.address ??= `127.0.0.1:${await freePort()}`;
     this.url = `http://${this.address}${base}`;
     mkdirSync(this.music, { recursive: true });
@@ -49,6 +49,7 @@ export class Server {
       'peer-token-file': `${this.dir}/peers`,
       'election-ms': '400..700',
       ...(base && { 'public-url': this.url }),
+      ...more,
     };
     const log = openSync(`${this.dir}/log`, 'a');
     this.process = spawn(

@@ -1,0 +1,140 @@
+// What approvals and single sign-on refuse, through the web API of three nodes.
+
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { after, before, test } from 'node:test';
+import { CLIENT_SECRET, Provider } from '../provider.js';
+import { PASSWORD, until } from '../server.js';
+import { Trio } from '../trio.js';
+
+const [trio, provider] = [new Trio(), new Provider()];
+const hex = (bytes) => randomBytes(bytes).toString('hex');
+const stranger = {};
+let ann;
+
+/** Posts as a page of the first node. A reply with a login also has the `headers` that present it. */
+async function post(at, path, credentials, message) {
+  const headers = { ...credentials, origin: `http://${trio.addresses[0]}`, 'content-type': 'application/json' };
+  const reply = await fetch(`http://${trio.addresses[at]}/web/${path}`, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(message),
+  });
+  if (!reply.ok) throw new Error(`${reply.headers.get('jam-error')}: ${await reply.text()}`);
+  const body = await reply.json();
+  const cookie = reply.headers.get('set-cookie')?.split(';')[0];
+  return body.login ? { ...body, headers: { authorization: `Bearer ${body.login.access_token}`, cookie } } : body;
+}
+
+/** The request that finishes a login of this subject. */
+async function authorize(subject) {
+  const secret = hex(32);
+  const { url } = await post(0, 'session/oidc', stranger, { action: 'begin', secret });
+  return { ...(await provider.authorize(url, subject)), action: 'finish', secret, attempt: hex(32) };
+}
+const finish = (request) => post(1, 'session/oidc', stranger, request);
+const approval = (request, who = ann) => post(0, 'session/approval', who, request);
+const methods = (request, who = ann) => post(0, 'session/methods', who, request);
+
+before(async () => {
+  await provider.reserve();
+  const file = `${trio.dir}/secret`;
+  writeFileSync(file, CLIENT_SECRET);
+  await trio.start(() => [`--oidc-issuer=${provider.issuer}`], {
+    JAM_OIDC_CLIENT_ID: 'jam',
+    JAM_OIDC_CLIENT_SECRET_FILE: file,
+  });
+  ann = (await post(0, 'session', stranger, { action: 'log_in', name: 'Ann', password: PASSWORD, attempt: hex(32) }))
+    .headers;
+});
+after(() => Promise.all([trio.remove(), provider.stop()]));
+
+/** A device that waits at the other nodes, and the request that would approve it. */
+async function waiting(more = {}) {
+  const request = { attempt: hex(32), ...more };
+  const poll = (at = 1) => post(at, 'session/wait', stranger, request);
+  const { code } = await poll();
+  await approval({ action: 'open', key: code });
+  assert.equal((await poll(2)).approver, 'Ann');
+  const { device } = await approval({ action: 'show', key: code });
+  return { poll, approve: { action: 'approve', key: code, code, name: device.name } };
+}
+
+test('an approval needs the current cookie and the name of the device', async () => {
+  const { poll, approve } = await waiting();
+  const outdated = ann;
+  ann = (await post(0, 'session', ann, { action: 'resume', salt: hex(32) })).headers;
+  await assert.rejects(approval(approve, { authorization: ann.authorization }), /forbidden.*cookie/);
+  await assert.rejects(approval(approve, outdated), /forbidden.*cookie/);
+  await assert.rejects(approval({ ...approve, name: 'another' }), /does not match/);
+  assert.equal((await poll()).login, null);
+  for (const at of [1, 2]) {
+    await approval(approve);
+    assert.equal((await until('the login', async () => (await poll(at)).login)).person.name, 'Ann');
+  }
+});
+
+test('a wall gets neither the account nor a higher role', async () => {
+  const { poll, approve } = await waiting({ is_wall: true });
+  const [{ room }, secret] = [await trio.jam('create', 'Party'), hex(16)];
+  await post(0, 'invites', ann, { room, role: 'dj', secret, uses: 1, lifetime_secs: 600 });
+  await assert.rejects(approval(approve), /does not match/);
+  await assert.rejects(approval({ ...approve, wall: { invite: secret, key: hex(32) } }), /role listener/);
+  const { login, wall } = await poll();
+  assert.deepEqual([login, wall], [null, null]);
+  const guest = await post(0, 'session', stranger, { action: 'enter', name: 'Gus', invite: secret, attempt: hex(32) });
+  await assert.rejects(approval({ action: 'open', key: hex(16) }, guest.headers), /a guest can't/);
+});
+
+test('an account may try only a few codes', async () => {
+  const tries = Array.from({ length: 15 }, () => approval({ action: 'open', key: 'BBBB-BBBB' }));
+  await assert.rejects(Promise.all(tries), /too_fast.*device codes/);
+});
+
+test('a provider that is down, redirects or sends too much fails only that attempt', async () => {
+  await assert.rejects(authorize('ann'), /provider is unavailable/);
+  await provider.start([`http://${trio.addresses[0]}/login/callback`]);
+  const keys = await (await fetch(`${provider.issuer}/jwks`)).text();
+  const send = (text) => (response) => response.setHeader('content-type', 'application/json').end(text);
+  for (const fault of [
+    (response) => response.writeHead(302, { location: '/moved' }).end(),
+    send(keys.padEnd(300_000)),
+  ]) {
+    provider.faults = { '/jwks': fault, '/moved': send(keys) };
+    await assert.rejects(authorize('ann'), /provider is unavailable/);
+  }
+  provider.faults = {};
+  provider.names.ann = 'Ann';
+  await assert.rejects(finish(await authorize('ann')), /no account here is linked/);
+});
+
+test('a link and a new password need the cookie and the password', async () => {
+  const begin = { action: 'begin_link', secret: hex(32), password: PASSWORD };
+  await assert.rejects(methods(begin, { authorization: ann.authorization }), /forbidden.*cookie/);
+  await assert.rejects(methods({ ...begin, password: 'wrong horse' }), /wrong_password/);
+  await assert.rejects(methods({ action: 'set_password', password: 'wrong horse' }), /wrong_password/);
+  await assert.rejects(methods({ ...(await authorize('ann')), action: 'link' }), /could not be verified/);
+  const callback = await provider.authorize((await methods(begin)).url, 'ann');
+  await methods({ ...callback, action: 'link', secret: begin.secret });
+  assert.equal((await methods({ action: 'show' })).linked_issuer, provider.issuer);
+});
+
+test('a code logs in once, and only the browser that asked for it', async () => {
+  const [own, other] = [await authorize('ann'), await authorize('ann')];
+  await assert.rejects(finish({ ...other, secret: own.secret }), /could not be verified/);
+  await assert.rejects(finish({ ...own, code: other.code }), /could not be verified/);
+  const first = await finish(own);
+  assert.equal(first.login.person.name, 'Ann');
+  assert.equal((await finish(own)).headers.cookie, first.headers.cookie, 'a repeat gives the same login');
+  await assert.rejects(finish({ ...own, attempt: hex(32) }), /could not be verified/);
+});
+
+test('a new signing key counts as soon as it is published', async () => {
+  const old = await (await fetch(`${provider.issuer}/jwks`)).text();
+  provider.rotateKey();
+  provider.faults = { '/jwks': (response) => response.setHeader('content-type', 'application/json').end(old) };
+  await assert.rejects(finish(await authorize('ann')), /could not be verified/);
+  provider.faults = {};
+  assert.equal((await finish(await authorize('ann'))).login.person.name, 'Ann');
+});
