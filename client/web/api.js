@@ -53,6 +53,8 @@
  * @property {{person: Person, role: string}[]} members
  * @property {Action | null} last_action
  * @property {Action | null} stopped
+ * @property {boolean} [requests_closed] The last song was called. An older node does not say.
+ * @property {number | null} [recap_unix]
  */
 
 /** @typedef {{person: Person, role: string, may: string[]}} You */

@@ -59,6 +59,8 @@ export function explain(failure) {
   const { code = '', message = 'something went wrong' } = /** @type {Partial<import('./api.js').Failure>} */ (failure);
   // A ban has the same code as a missing invite, but no link helps against it.
   const isBan = code === 'not_member' && message.includes('banned');
+  // The node's words name a command line.
+  if (message.startsWith('requests are closed')) return 'Requests are closed, because the last song was called.';
   return (!isBan && failures[code]) || `${capital(message)}.`;
 }
 

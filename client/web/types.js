@@ -25,8 +25,8 @@
 /** @typedef {import('./wire.js').PlayedSong} Play */
 /** @typedef {{id: string, name: string, kind: string}} Account */
 /** @typedef {{id: string, purpose: string, room: string | null, uses_left: number, expires_unix: number}} Invite */
-/** @typedef {{purpose: string, name?: string, host?: string, room?: string, role?: string, uses_left: number, expires_unix: number}} LinkTarget */
 /** @typedef {{invite: LinkTarget | null, needs_setup: boolean, open_registration: boolean, provider?: string | null}} Preview */
+/** @typedef {{purpose: string, name?: string, host?: string, room?: string, role?: string, members?: number, song?: {title: string, artist: string} | null, uses_left: number, expires_unix: number}} LinkTarget */
 /** @typedef {import('./api.js').Entry & {index: number, before_ms: number}} TimedEntry */
 
 /** @typedef {import('./wire.js').RoomCursor} RoomCursor */

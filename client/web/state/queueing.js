@@ -3,7 +3,7 @@
 import { explainCommand } from '../texts.js';
 import { counted } from '../ui/format.js';
 import { confirm, toast } from '../ui/overlays.js';
-import { rpc, watch } from './app.js';
+import { nodes, rpc, watch } from './app.js';
 import { resolve } from './catalog.js';
 import { command } from './commands.js';
 import { editOrder, findRequest, nullIfLevelNeeded, showOrder, waitOf, watchOrder } from './order.js';
@@ -17,6 +17,8 @@ import { visit } from './visit.js';
 /** @typedef {(text: string) => boolean} Say Shows an outcome on a song's row. False: the row has left the page. */
 
 const STATE_TIMEOUT_MS = 3_000;
+/** About half an hour. */
+const RECENT_SONGS = 8;
 /** Of the songs that a request names one by one. Some come from before the first, for *Previous*. */
 const CHOSEN = { max: 1_000, earlier: 100, page: 500 };
 /** A title has 300 bytes at most. */
@@ -139,8 +141,11 @@ async function isWanted({ title, artist, track }, { when }, say) {
   const isSame = (/** @type {Partial<Row>} */ other) =>
     (!!track && other.track === track) || (other.title === title && other.artist === artist);
   const ask = (/** @type {string} */ about) => confirm('Already in the queue', `“${title}” ${about}.`, 'Add it again');
+  // The node refuses it, and says why.
+  if (visit.state?.requests_closed) return true;
   const same = await findRequest((row) => isSame(row.song));
-  if (!same) return !(visit.current && isSame(visit.current)) || ask('is the current song');
+  if (!same && visit.current && isSame(visit.current)) return ask('is the current song');
+  if (!same) return isWantedAgain(title, isSame);
   if (same.own || when === 'next' || !visit.may('vote') || !(await showOrder()).isWhole)
     return ask(`was added by ${same.own ? 'you' : same.by}, and ${whenItPlays(same)}`);
   await editOrder('upvote', same.row);
@@ -149,6 +154,17 @@ async function isWanted({ title, artist, track }, { when }, say) {
   else toast(`${same.by} has asked for ${title}, so you upvoted it`, withdraw);
   await followWait(say, 'Upvoted', same);
   return false;
+}
+
+/** In a jam, asks before a song that everybody has just heard. @param {string} title @param {(other: Partial<Row>) => boolean} isSame */
+async function isWantedAgain(title, isSame) {
+  if (!visit.isJam || visit.room?.link !== 'live') return true;
+  // If this fails, the request itself reports the trouble.
+  const played = await nodes.post('/web/queue', { room: visit.code, history: true, title }).catch(() => null);
+  const last = played?.entries.find((entry) => entry.index < RECENT_SONGS && isSame(entry));
+  if (!last) return true;
+  const when = last.index === 0 ? 'has just been played' : `was played ${last.index + 1} songs ago`;
+  return confirm('Play it again?', `“${title}” ${when}.`, 'Add it again');
 }
 
 /** @param {Waiting} row */

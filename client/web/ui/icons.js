@@ -39,6 +39,8 @@ const PATHS = {
   stats: 'M5 20v-7M12 20V4M19 20V9',
   server: 'M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.1M8 16.5h.1',
   edit: 'M4 20l1-4L16 5l3 3L8 19z',
+  smile: `${ring(12, 12, 9)}M8 14a4.5 4.5 0 0 0 8 0M9 9.5v.5M15 9.5v.5`,
+  moon: 'M20 14.5A8.5 8.5 0 1 1 9.5 4a7.5 7.5 0 0 0 10.5 10.5z',
   upvote: 'M8 11H4v9h13l3-10h-7q2-6-2-6l-3 7v9',
   down: 'M6 9l6 6 6-6',
   left: 'M15 6l-6 6 6 6',

@@ -30,7 +30,10 @@ export const lazy = {
   offline: () => import('../offline/app.js'),
   stats: () => import('./library/stats.js'),
   server: () => import('./account/server.js'),
-  wall: () => import('./room/wall.js'),
+  wall: () => styled('party', import('./room/wall.js')),
+  party: () => styled('party', import('./party/party.js')),
+  recap: () => styled('party', import('./party/recap.js')),
+  wishes: () => styled('party', import('./party/wishes.js')),
 };
 
 /** Modules come only from the page's own node, so they are loaded while it is still up. */

@@ -40,6 +40,8 @@ const VIEWS = new Map(
     link: async () => (hasAccount() ? (await lazy.approve()).linkView : (await lazy.login()).loginView),
     account: async () => (await lazy.account()).accountView,
     server: async () => (await lazy.server()).serverView,
+    recap: async () => (await lazy.recap()).recapView,
+    wishes: async () => (await lazy.wishes()).wishesView,
     'j/': async () => (await lazy.queue()).queueView,
     'j/played': async () => (await lazy.queue()).playedView,
     'j/people': async () => (await lazy.people()).peopleView,
@@ -126,6 +128,7 @@ function startBackgroundWork() {
     if (!document.body.classList.contains('framed') || player.state === 'joining') return;
     events.removeEventListener('tick', load);
     lazy.shortcuts().then(({ startShortcuts }) => startShortcuts());
+    lazy.party().then(({ startParty }) => startParty());
     lazy.invite().then(({ watchWall }) => watchWall());
     lazy.captions().then(({ startCaptions }) => startCaptions());
     loadAll();

@@ -14,6 +14,7 @@ import { cover } from '../../ui/cover.js';
 import { avatar, button, chips, fill, h, heading, lines, link, section } from '../../ui/dom.js';
 import { ask, field, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { wishTile } from '../party/wishes.js';
 import { startedTiles } from '../podcasts/shows.js';
 import { emptyLibrary, shuffleLibrary } from './browse.js';
 import { likeButton } from './likes.js';
@@ -26,6 +27,7 @@ const MIXES_WAIT_MS = 400;
 const seed = Math.floor(Math.random() * 2 ** 31);
 
 export async function homeView() {
+  const wishes = wishTile();
   // Only the rooms are essential. The other parts have views of their own, which report errors.
   const albums = (/** @type {string} */ order) =>
     catalog('List', { type: 'album', order, seed, limit: 10 }).then(
@@ -69,6 +71,7 @@ export async function homeView() {
         ),
       ),
     resume.length > 0 && section('Continue listening', null, h('div', { id: 'continue', className: 'tiles' }, resume)),
+    await wishes,
     section(
       'Rooms',
       actions,

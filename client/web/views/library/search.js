@@ -114,6 +114,16 @@ function filePicker() {
   return [iconButton('share', 'Add files from this device', () => input.click(), { id: 'drop' }), input];
 }
 
+/** @param {string} words */
+const wish = (words) =>
+  visit.isJam &&
+  visit.may('edit_own') &&
+  button('Wish for it', () => attempt(async () => (await lazy.wishes()).askWish(words)), {
+    id: 'add-wish',
+    className: 'primary',
+    glyph: 'add',
+  });
+
 const onward = () =>
   mayAdd()
     ? button('Add files from this device', () => document.getElementById('files')?.click(), { glyph: 'share' })
@@ -140,7 +150,9 @@ async function results(words, type, signal) {
       const songs = !signal.aborted && ['', 'song', 'room'].includes(type) && (await roomSongs(words, seen));
       return (
         songs ||
-        (seen.length === 0 && empty('search', `Nothing found for “${words}”`, 'Try fewer or other words.', onward()))
+        (seen.length === 0 &&
+          empty('search', `Nothing found for “${words}”`, 'Try fewer or other words.', wish(words), onward())) ||
+        (seen.every((row) => row.close) && h('div', 'actions', wish(words)))
       );
     });
   return { list, parts: [list?.element, rest] };

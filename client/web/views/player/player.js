@@ -15,8 +15,8 @@ import { activity, origin } from '../room/status.js';
 import { timeline } from './timeline.js';
 
 const slot = () => h('div', 'contents');
-/** captions.js fills these. */
-export const slots = { caption: slot(), lyrics: slot(), rewind: slot(), forward: slot() };
+/** captions.js and party.js fill these. */
+export const slots = { caption: slot(), lyrics: slot(), rewind: slot(), forward: slot(), react: slot() };
 
 export const isExpanded = () => !!visit.state && new URLSearchParams(location.search).has('player');
 
@@ -69,7 +69,7 @@ export function playerBar() {
     iconButton('down', 'Close the player', toggleExpanded, { id: 'collapse' }),
     art,
     slots.caption,
-    h('div', 'song', names, extras),
+    h('div', 'song', names, extras, slots.react),
     about,
     controls(),
     timeline(),
@@ -80,7 +80,10 @@ export function playerBar() {
     root.hidden = !visit.state;
     root.className = isExpanded() ? 'full' : 'docked';
     write(title, current?.title ?? 'Nothing is playing');
-    write(artist, current ? current.artist : visit.may('add') ? 'Add a song to begin' : '');
+    write(
+      artist,
+      current ? current.artist : visit.may('add') && !visit.state?.requests_closed ? 'Add a song to begin' : '',
+    );
     write(about, [current?.album, origin(), current?.note, visit.isJam && activity()].filter(Boolean).join(' · '));
   });
   return live(

@@ -4,12 +4,13 @@ import { keep, recall } from '../../kept.js';
 import { BASE } from '../../net/base.js';
 import { randomHex } from '../../net/random.js';
 import { currentPath, go, linkSecret, reload, roomCode } from '../../state/address.js';
-import { hasAccount, isAdmitted, nodes, player } from '../../state/app.js';
+import { hasAccount, isAdmitted, nodes, player, rpc } from '../../state/app.js';
 import { isOwnPersonal, listRooms } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { explain, guestNames } from '../../texts.js';
-import { button, h, link } from '../../ui/dom.js';
+import { button, h, lines, link } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
 import { field, form } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { gate, loading } from '../../ui/states.js';
@@ -42,24 +43,55 @@ export async function entryView(context) {
     const [title, why] = secret
       ? ['This link has ended', 'It has expired, is used up, or was withdrawn.']
       : ['This link is incomplete', 'A part of it is missing.'];
-    view = gate(title, `${why} Ask the host for a new one.`, !hasAccount() && logIn, link('/', 'button', 'Home'));
+    view = gate(
+      title,
+      `${why} Ask the host for a new one.`,
+      recapLink(code),
+      !hasAccount() && logIn,
+      link('/', 'button', 'Home'),
+    );
   } else if (!invite && !isAdmitted()) {
     view = gate('This room needs an invite', 'Ask somebody in the room for a link, or log in.', logIn);
   } else {
     const host = invite?.host ?? known?.owner?.name;
+    const others = (invite?.members ?? 0) - 1;
     const about = [
       invite && 'You are invited.',
       host && `${host} is hosting.`,
+      others > 0 && `${counted(others, 'other has', 'others have')} joined.`,
       nodes.person && `You are joining as ${nodes.person.name}.`,
     ];
     view = gate(
       invite?.name ?? known?.name ?? 'Join the jam',
       about.filter(Boolean).join(' '),
+      nowPlaying(invite?.song ?? (known?.playing ? known.current : null)),
+      !invite && !known && recapLink(code),
       entryForm(invite?.room ?? code, invite ? secret : '', invite?.role),
       hasAccount() ? link('/', 'button plain', 'Not now') : logIn,
     );
   }
   return view;
+}
+
+/** @param {{title: string, artist: string} | null | undefined} song */
+const nowPlaying = (song) =>
+  song &&
+  h(
+    'div',
+    'now-card',
+    icon('jam'),
+    h('div', 'lines', h('span', 'eyebrow', 'Now playing'), lines(song.title, song.artist)),
+  );
+
+/** Appears if the room has left a recap for this person. @param {string} room */
+function recapLink(room) {
+  const anchor = Object.assign(link(`/recap/${room}`, 'button primary', 'See the recap'), { hidden: true });
+  if (isAdmitted())
+    rpc('Party/Recap', { room }).then(
+      ({ recap }) => anchor.toggleAttribute('hidden', !recap),
+      () => {},
+    );
+  return anchor;
 }
 
 /** @param {string} code @param {string} secret @param {string | undefined} role */
@@ -80,10 +112,25 @@ function entryForm(code, secret, role) {
     if (listens) keep('listens', 'yes');
     else sound.stop();
     await visit.open(code);
+    // For the wall. Nobody needs to know if it fails.
+    if (visit.state?.requests_closed === false) rpc('Party/React', { room: code, kind: 'hello' }).catch(() => {});
     const part = currentPath().split('/')[3];
     if (visit.room)
       go(secret && visit.may('add') ? '/search' : `/j/${code}${part ? `/${part}` : ''}`, { replace: true });
   };
+  const choices = [
+    h(
+      'button',
+      { id: 'as-remote' },
+      icon('queue'),
+      role === 'listener' ? 'Join without sound' : 'Join and choose songs',
+    ),
+    h('button', { id: 'come-in' }, icon('sound'), 'Listen on this device'),
+  ];
+  // Invited guests mostly stand next to the speakers, where their phones should stay silent.
+  const isSilentFirst = role === 'guest' || role === 'dj';
+  const [first, second] = isSilentFirst ? choices : choices.reverse();
+  first.className = 'primary';
   return form(
     enter,
     !nodes.person &&
@@ -94,8 +141,9 @@ function entryForm(code, secret, role) {
         value: recall('name') ?? '',
         autocapitalize: 'words',
       }),
-    h('button', { id: 'come-in', className: 'primary' }, icon('sound'), 'Listen on this device'),
-    h('button', { id: 'as-remote' }, icon('queue'), role === 'listener' ? 'Join without sound' : 'Only choose songs'),
+    first,
+    isSilentFirst && h('p', 'quiet small', 'This device stays silent. Not where the music is?'),
+    second,
   );
 }
 
@@ -123,7 +171,7 @@ async function landHost(code) {
 export function endedView() {
   const { failure, code, wasInside } = /** @type {NonNullable<typeof visit.ended>} */ (visit.ended);
   visit.ended = null;
-  const home = link('/', 'button primary', 'Home');
+  const home = link('/', failure.code === 'room_closed' ? 'button' : 'button primary', 'Home');
   if (['logged_out', 'unauthenticated'].includes(failure.code)) {
     return gate(
       'You are logged out',
@@ -131,7 +179,7 @@ export function endedView() {
       button('Log in', () => location.assign(`${BASE}/login`), { className: 'primary' }),
     );
   }
-  if (failure.code === 'room_closed') return gate('The jam is over', explain(failure), home);
+  if (failure.code === 'room_closed') return gate('The jam is over', explain(failure), recapLink(code), home);
   const title =
     wasInside && failure.code === 'not_member' ? 'You were removed from the room' : 'You cannot enter this room';
   return gate(title, explain(failure), home, link(`/j/${code}`, 'button', 'Try again'));

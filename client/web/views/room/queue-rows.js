@@ -14,6 +14,7 @@ import { counted, minutes } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
 import { attempt, menu } from '../../ui/overlays.js';
 import { openMenu } from '../library/rows.js';
+import { albumLink, artistLink } from './song-links.js';
 
 /** @import {Waiting} from '../../state/order.js' */
 /** @import {Heading} from '../../state/sections.js' */
@@ -59,14 +60,18 @@ export function waitingRow(list, item, index, isWhole) {
     else menu(event, title, queueing);
   };
   const isShared = visit.isJam && section === 'request';
-  const names = lines(title, (isShared || section === 'pick') && h('span', 'who', own ? 'you' : item.by), song.artist);
+  const names = lines(
+    title,
+    (isShared || section === 'pick') && h('span', 'who', own ? 'you' : item.by),
+    artistLink(song),
+  );
   const remarks = dotted([isShared && item.after_ms !== null && h('span', 'wait', waitOf(item)), item.note]);
   if (remarks.length > 0) names.append(h('small', { className: 'quiet', title: item.note }, remarks));
   const row = h(
     'li',
     { className: 'row', oncontextmenu: more },
     h('div', 'main', cover(song), names, isShared && isWhole && upvoteButton(item)),
-    h('span', 'album quiet', song.album),
+    h('span', 'album quiet', albumLink(song)),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
     mayRemove && !visit.may('move') && iconButton('close', `Remove ${title}`, drop, { className: 'remove' }),
     (!!song.id || mayRemove) &&
@@ -76,7 +81,7 @@ export function waitingRow(list, item, index, isWhole) {
       !(isWhole && section === 'pick') &&
       grip(list, { index, id: `move-${item.row}`, title }, moveBefore),
   );
-  if (visit.isDj) row.ondblclick = (event) => /** @type {Element} */ (event.target).closest('button') || playNow();
+  if (visit.isDj) row.ondblclick = (event) => /** @type {Element} */ (event.target).closest('button, a') || playNow();
   if (mayRemove) swipe(list, index, row, drop);
   return row;
 }

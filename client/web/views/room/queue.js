@@ -1,5 +1,6 @@
 // The songs that wait, and those that were played.
 
+import { go } from '../../state/address.js';
 import { changed, changes, isGuest, nodes, watch } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { showOrder, waitOf, watchOrder } from '../../state/order.js';
@@ -17,12 +18,15 @@ import { attempt, menu } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
 import { songRow } from '../library/rows.js';
+import { callLastSong, openRequests } from '../party/last-song.js';
 import { headingRow, waitingRow } from './queue-rows.js';
 import { origin, roomTabs } from './status.js';
 
 /** @import {Order, Waiting} from '../../state/order.js' */
 /** @import {Heading} from '../../state/sections.js' */
 /** @import {RoomLibrary} from '../../types.js' */
+
+const isClosed = () => !!visit.state?.requests_closed;
 
 /** @param {import('../../types.js').Context} context */
 export const queueView = async ({ signal }) =>
@@ -34,10 +38,12 @@ export async function queue(signal) {
   const upcomingCount = () => songCount(order());
   const head = live(
     signal,
-    () => [upcomingCount(), visit.room?.you],
+    () => [upcomingCount(), visit.room?.you, isClosed()],
     () => [
       h('h2', '', 'Up next ', upcomingCount() > 0 && h('span', 'quiet small', upcomingCount().toLocaleString('en'))),
-      visit.may('add') && Object.assign(link('/search', 'button', icon('add'), 'Add songs'), { id: 'open-add' }),
+      visit.may('add') &&
+        !isClosed() &&
+        Object.assign(link('/search', 'button', icon('add'), 'Add songs'), { id: 'open-add' }),
       (visit.may('move') || !isGuest()) &&
         iconButton('more', 'More about the queue', (event) => queueMenu(event, order()), {
           id: 'queue-menu',
@@ -53,16 +59,8 @@ export async function queue(signal) {
   ]);
   const none = live(
     signal,
-    () => [upcomingCount() === 0, !visit.current, library()?.autoplay],
-    () =>
-      upcomingCount() === 0 &&
-      empty(
-        'queue',
-        'Nothing is queued',
-        visit.current && !library()?.autoplay
-          ? 'The music stops after this song.'
-          : 'Songs that are added appear here.',
-      ),
+    () => [upcomingCount() === 0, !visit.current, library()?.autoplay, isClosed()],
+    () => upcomingCount() === 0 && nothingQueued(!!library()?.autoplay),
   );
   return [
     live(signal, () => [visit.current, visit.isJam, origin()], nowPlaying),
@@ -72,7 +70,7 @@ export async function queue(signal) {
       head,
       live(
         signal,
-        () => [library(), visit.room?.you, order().isWhole, order().radio],
+        () => [library(), visit.room?.you, order().isWhole, order().radio, isClosed()],
         () => continuation(library(), order()),
       ),
       list.element,
@@ -117,6 +115,17 @@ async function orderList(signal) {
   return { list: await list.start(), order: () => order };
 }
 
+/** @param {boolean} hasAutoplay */
+function nothingQueued(hasAutoplay) {
+  const stops = 'The music stops after this song.';
+  if (isClosed()) return empty('moon', 'Requests are closed', visit.current ? stops : 'The evening is over.');
+  return empty(
+    'queue',
+    'Nothing is queued',
+    visit.current && !hasAutoplay ? stops : 'Songs that are added appear here.',
+  );
+}
+
 function nowPlaying() {
   const { current } = visit;
   if (!current) return null;
@@ -143,12 +152,15 @@ function queueMenu(event, { list, can_undo_clear: canUndo }) {
     visit.isDj && list && ['pause', 'End the list early', endList],
     visit.isDj && ['close', 'Clear', clear],
     visit.isDj && canUndo && ['history', 'Undo the last clear', undoClear],
+    visit.isJam && visit.may('manage') && ['song', 'Wish list', () => go('/wishes')],
+    visit.isDj && visit.isJam && !isClosed() && ['moon', 'Last song', callLastSong],
+    visit.isDj && isClosed() && ['add', 'Open requests again', openRequests],
   ]);
 }
 
 /** What the room takes songs from beyond the rows. @param {RoomLibrary | null} library @param {Order} order */
 function continuation(library, { isWhole, radio }) {
-  if (!library) return null;
+  if (!library || isClosed()) return null;
   // A radio is the last cursor.
   const unlisted = library.cursors.filter((cursor) => !isWhole || (radio && cursor === library.cursors.at(-1)));
   const cursors = unlisted.map(({ cursor, title, shuffle }) =>
@@ -180,6 +192,7 @@ export async function playedView() {
     'view',
     h('h1', 'unseen', 'Played'),
     roomTabs('/played'),
+    !!visit.state?.recap_unix && h('div', 'actions', link(`/recap/${visit.code}`, 'button', icon('moon'), 'Recap')),
     rows.length > 0
       ? section(`Last ${counted(rows.length, 'song')}`, save, h('ul', '', rows))
       : empty(

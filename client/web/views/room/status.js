@@ -51,7 +51,8 @@ export function activity() {
     if (last.what === 'voted') parts.push('Last song skipped by vote');
     const verb = { skipped: 'last song skipped', went_back: 'turned back', cleared: 'queue cleared' }[last.what];
     const isRefilled = last.what === 'cleared' && visit.entries.slice(1).some((it) => it.added_by.name !== 'autoplay');
-    if (verb && last.by.name && !isRefilled) parts.push(`${capital(verb)} by ${visit.nameOf(last.by)}`);
+    if (verb && last.by.name && !isRefilled && !state.requests_closed)
+      parts.push(`${capital(verb)} by ${visit.nameOf(last.by)}`);
   }
   return parts.join(' · ');
 }

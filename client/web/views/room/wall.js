@@ -11,12 +11,16 @@ import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { avatar, button, fill, h, lines, live } from '../../ui/dom.js';
 import { qrCode } from '../../ui/share.js';
+import { wallRecap } from '../party/recap.js';
+import { wallNews } from '../party/wall-news.js';
 import { wallLyrics } from '../player/lyrics.js';
 import { timeline } from '../player/timeline.js';
 import { activity, headcount, origin } from './status.js';
 
 const CHECK_LINK_MS = 3_000;
 const NEXT_SONGS = 3;
+
+const isOver = () => !!visit.state?.requests_closed && !visit.current;
 
 /** @param {import('../../types.js').Context} context */
 export async function wallView({ signal, id }) {
@@ -40,7 +44,11 @@ export async function wallView({ signal, id }) {
     h(
       'div',
       'song',
-      text(signal, activity, h('p', { className: 'news', role: 'status' })),
+      text(
+        signal,
+        () => [visit.state?.requests_closed && 'Last song', activity()].filter(Boolean).join(' · '),
+        h('p', { className: 'news', role: 'status' }),
+      ),
       text(signal, () => visit.current?.title ?? 'Nothing is playing', h('h2', { id: 'title', dir: 'auto' })),
       text(signal, () => visit.current?.artist, h('p', { className: 'by', dir: 'auto' })),
       text(signal, () => visit.current && [origin(), visit.current.note].filter(Boolean).join(' · '), h('p', 'quiet')),
@@ -49,6 +57,8 @@ export async function wallView({ signal, id }) {
     ),
     upNext(signal),
     guestLink(signal, secret),
+    live(signal, isOver, () => isOver() && wallRecap(), h('div', { id: 'wall-end' })),
+    wallNews(signal),
     stayAwake(signal),
   );
   return root;

@@ -1,0 +1,38 @@
+// A recap as files to take home. Pure.
+
+import { counted } from '../ui/format.js';
+
+/** @import {Recap, RecapSong} from '../wire.js' */
+
+/** @param {string} text */
+const oneLine = (text) => text.replace(/\p{Cc}/gu, ' ');
+
+/** @param {Recap} recap */
+export const recapDate = (recap) =>
+  new Date(recap.called_unix * 1000).toLocaleDateString(undefined, { dateStyle: 'long' });
+
+/** For reading. @param {Recap} recap */
+export function recapText(recap) {
+  /** @param {RecapSong} played @param {number} at */
+  const line = ({ song, by, upvotes }, at) => {
+    const remarks = [by && `requested by ${by}`, upvotes > 0 && counted(upvotes, 'upvote')].filter(Boolean).join(', ');
+    return `${at + 1}. ${[song.artist, song.title].filter(Boolean).join(' - ')}${remarks && ` (${remarks})`}`;
+  };
+  /** @param {string} title @param {RecapSong[]} songs */
+  const part = (title, songs) => (songs.length > 0 ? ['', title, ...songs.map(line)] : []);
+  const parts = [...part('Most upvoted', recap.most_upvoted), ...part('Set list', recap.songs)];
+  return [recap.name, recapDate(recap), ...parts, ''].map(oneLine).join('\n');
+}
+
+/** For importing elsewhere. An apostrophe keeps a spreadsheet from running a cell as a formula. @param {Recap} recap */
+export function recapCsv(recap) {
+  const cell = (/** @type {string} */ text) =>
+    `"${oneLine(text)
+      .replace(/^\s*[=+@-]/, "'$&")
+      .replaceAll('"', '""')}"`;
+  const rows = recap.songs.map(({ song, by, upvotes }) => [
+    ...[song.title, song.artist, song.album, by].map(cell),
+    upvotes,
+  ]);
+  return ['Title,Artist,Album,Requested by,Upvotes', ...rows, ''].join('\r\n');
+}

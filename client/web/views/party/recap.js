@@ -1,0 +1,136 @@
+// The recap of an evening. It needs no visit, since the room may be closed.
+
+import { roomCode } from '../../state/address.js';
+import { isGuest, rpc } from '../../state/app.js';
+import { recapCsv, recapDate, recapText } from '../../state/recap-files.js';
+import { visit } from '../../state/visit.js';
+import { cover } from '../../ui/cover.js';
+import { button, dotted, h, lines, link, section } from '../../ui/dom.js';
+import { counted, minutes } from '../../ui/format.js';
+import { icon } from '../../ui/icons.js';
+import { menu } from '../../ui/overlays.js';
+import { download } from '../../ui/share.js';
+import { empty, later } from '../../ui/states.js';
+import { newPlaylist } from '../library/menu.js';
+import { albumLink, artistLink } from '../room/song-links.js';
+import { wishTile } from './wishes.js';
+
+/** @import {Recap, RecapSong} from '../../wire.js' */
+
+const WALL_SONGS = 3;
+
+/** @param {import('../../types.js').Context} context */
+export async function recapView({ id }) {
+  const [{ recap }, wishes] = await Promise.all([rpc('Party/Recap', { room: roomCode(id) }), wishTile()]);
+  if (!recap)
+    return empty(
+      'moon',
+      'There is no recap yet',
+      'It appears when the last song is called.',
+      link('/', 'button', 'Home'),
+    );
+  const list = (/** @type {string} */ id, /** @type {RecapSong[]} */ songs) => h('ol', { id }, songs.map(recapRow));
+  return h(
+    'div',
+    'view recap',
+    hero(recap),
+    wishes,
+    recap.most_upvoted.length > 0 && section('Most upvoted', null, list('most-upvoted', recap.most_upvoted)),
+    section(recap.since_arrival ? 'Set list since you came' : 'Set list', null, list('set-list', recap.songs)),
+  );
+}
+
+/** @param {Recap} recap */
+function figures({ songs }) {
+  const [requests, upvotes] = [songs.filter(({ by }) => by).length, songs.reduce((sum, it) => sum + it.upvotes, 0)];
+  return [
+    counted(songs.length, 'song'),
+    requests > 0 && counted(requests, 'request'),
+    upvotes > 0 && counted(upvotes, 'upvote'),
+  ];
+}
+
+/** @param {Recap} recap */
+function hero(recap) {
+  const ids = recap.songs.map(({ song }) => song.id).filter(Boolean);
+  const [maySave, missing] = [!isGuest() && ids.length > 0, recap.songs.length - ids.length];
+  const songs = [...recap.most_upvoted, ...recap.songs].map(({ song }) => song);
+  const root = h('div', 'hero');
+  const text = h(
+    'div',
+    'text',
+    h('span', 'eyebrow', 'Recap'),
+    h('h1', { dir: 'auto', className: recap.name.length > 24 ? 'long' : '' }, recap.name),
+    h('p', 'quiet', dotted([recapDate(recap), ...figures(recap)])),
+    h(
+      'div',
+      'actions',
+      maySave &&
+        button('Save as a playlist', () => newPlaylist({ ids }), {
+          id: 'save-recap',
+          className: 'primary',
+          glyph: 'add',
+        }),
+      button('Download', (event) => downloadMenu(event, recap), {
+        id: 'download-recap',
+        className: maySave ? '' : 'primary',
+        glyph: 'download',
+      }),
+    ),
+    maySave &&
+      missing > 0 &&
+      h('p', 'quiet small', `A playlist leaves out ${counted(missing, 'song')} that you cannot play.`),
+  );
+  root.append(cover(songs.find((song) => song.cover) ?? songs[0], 'large', root), text);
+  return root;
+}
+
+/** @param {MouseEvent} event @param {Recap} recap */
+function downloadMenu(event, recap) {
+  /** The byte order mark tells spreadsheets and phones that it is UTF-8. @param {string} extension @param {string} type @param {string} text */
+  const save = (extension, type, text) => download(`${recap.name}.${extension}`, new Blob(['\ufeff', text], { type }));
+  menu(event, 'Download', [
+    ['lyrics', 'Text, to read', () => save('txt', 'text/plain', recapText(recap))],
+    ['queue', 'CSV, to import', () => save('csv', 'text/csv', recapCsv(recap))],
+  ]);
+}
+
+/** @param {RecapSong} played @param {number} at */
+const recapRow = ({ song, by, own, upvotes }, at) =>
+  h(
+    'li',
+    'row',
+    h(
+      'div',
+      'main',
+      h('span', 'number quiet', `${at + 1}`),
+      cover(song),
+      lines(song.title, by && h('span', 'who', own ? 'you' : by), artistLink(song)),
+      upvotes > 0 &&
+        h(
+          'span',
+          { className: 'votes', role: 'img', ariaLabel: counted(upvotes, 'upvote') },
+          icon('upvote'),
+          `${upvotes}`,
+        ),
+    ),
+    h('span', 'album quiet', albumLink(song)),
+    h('span', 'length quiet', minutes(song.length_ms)),
+  );
+
+/** What the wall shows after the last song. */
+export const wallRecap = () =>
+  later(async () => {
+    // A wall has nobody to press "Try again".
+    const reply = await rpc('Party/Recap', { room: visit.code }).catch(() => null);
+    const top = reply?.recap?.most_upvoted.slice(0, WALL_SONGS) ?? [];
+    const items = top.map(({ song, by, upvotes }) =>
+      h('li', '', cover(song, 'medium'), lines(song.title, `▲ ${upvotes}`, by, song.artist)),
+    );
+    return [
+      h('h2', '', 'Thanks for coming'),
+      reply?.recap && h('p', 'quiet', dotted([...figures(reply.recap), 'The recap is on your phone'])),
+      top.length > 0 && h('h3', 'eyebrow', 'Most upvoted'),
+      h('ol', '', items),
+    ];
+  });
