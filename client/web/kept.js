@@ -21,3 +21,21 @@ export function keep(key, value) {
     // It is remembered above.
   }
 }
+
+/** As `recall`, for this tab only. It survives a reload. @param {string} key */
+export function recallInTab(key) {
+  try {
+    return sessionStorage.getItem(`jam.${key}`);
+  } catch {
+    return null;
+  }
+}
+
+/** @param {string} key @param {string} value */
+export function keepInTab(key, value) {
+  try {
+    sessionStorage.setItem(`jam.${key}`, value);
+  } catch {
+    // A reload then starts as a new tab does.
+  }
+}

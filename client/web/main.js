@@ -1,8 +1,7 @@
 // Starts the app: resumes the login, builds the shell, and shows the view of the address.
 
-import { recall } from './kept.js';
+import { recall, recallInTab } from './kept.js';
 import { nodes } from './state/app.js';
-import { startLockScreen } from './state/lock-screen.js';
 import { failed } from './ui/states.js';
 import { lazy } from './views/lazy.js';
 import { startRoutes } from './views/routes.js';
@@ -13,10 +12,10 @@ for (const link of document.querySelectorAll('link')) {
   if (link.rel !== 'stylesheet') link.setAttribute('href', link.href);
 }
 
-function start() {
+async function start() {
+  if (recallInTab('local')) (await import('./local/routing.js')).restore();
   const { root, outlet } = shell();
   document.body.replaceChildren(root);
-  startLockScreen();
   startRoutes(outlet);
 }
 

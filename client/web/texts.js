@@ -31,6 +31,7 @@ export const sound = {
 
 /** @type {Record<string, string>} */
 export const links = {
+  offline: 'No connection. Your downloads still play.',
   lost: 'No connection. The music continues until the buffer runs out.',
   expired: 'The server that you joined through is down, so your login has expired. Open your link on another server.',
   stale: 'The servers cannot reach each other. The music continues, but nothing can be changed.',

@@ -53,6 +53,34 @@
  * @property {URLSearchParams} query
  */
 
+/**
+ * @typedef {object} Deck What the player controls.
+ * @property {Row | null} song
+ * @property {string} key Changes with the song.
+ * @property {boolean} isPlaying
+ * @property {boolean} isShared Other people hear it too.
+ * @property {boolean} [isEpisode] A room does not know.
+ * @property {boolean} [isBuffering]
+ * @property {number} positionMs
+ * @property {number} rate
+ * @property {string} repeat
+ * @property {{id: string, title: string, shuffle: boolean} | null} list
+ * @property {(right: string) => boolean} may
+ * @property {(ms: number) => Promise<boolean>} seek
+ * @property {() => unknown} toggle
+ * @property {() => unknown} skip
+ * @property {() => unknown} back
+ * @property {() => unknown} shuffle
+ * @property {() => unknown} cycleRepeat
+ */
+
+/**
+ * @typedef {object} Hooks
+ * @property {(method: string, request: object, send: () => Promise<unknown>) => Promise<unknown>} [rpc]
+ * @property {(request: string) => Promise<Response | undefined>} [cover]
+ * @property {(row: Row, placement: import('./local/routing.js').Placement) => Promise<unknown> | null} [add] Null leaves it to the room.
+ */
+
 /** @typedef {(context: Context) => HTMLElement | Promise<HTMLElement>} View */
 
 export {};

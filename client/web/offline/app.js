@@ -1,24 +1,24 @@
 // What the rest of the app calls: the start without a node, the download dialog, and the end of a login.
 
 import { keep, recall } from '../kept.js';
+import { local } from '../local/deck.js';
 import { BASE } from '../net/base.js';
-import { go } from '../state/address.js';
-import { events, nodes, rpc } from '../state/app.js';
+import { currentPath, go } from '../state/address.js';
+import { events, nodes, offline, rpc } from '../state/app.js';
 import { h } from '../ui/dom.js';
 import { ask, select } from '../ui/forms.js';
-import { toast, toasts } from '../ui/overlays.js';
+import { toast } from '../ui/overlays.js';
+import { insist, stayOfflineUntil, watchConnection } from './connection.js';
 import { add, exclusively, progress, update } from './downloads.js';
-import { currentSong, placeBar, stop } from './player.js';
 import { sendPlays } from './plays.js';
 import { removeShell, saveShell } from './shell-copy.js';
-import { transact } from './store.js';
+import { load, transact } from './store.js';
 import { playsOpus } from './transfer.js';
 import { downloadsView, isSupported, UNSUPPORTED } from './view.js';
 
 export { downloadsView };
 
 const START_TIMEOUT_MS = 2_000;
-const RECONNECT_MS = 3_000;
 const CHECK_IN_MS = 60_000;
 /** The owner of downloads that were made without a login. */
 const NOBODY = 'nobody';
@@ -35,20 +35,16 @@ let timer = 0;
 /** @param {number} ms */
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Shows the downloads alone until a node answers, and then starts the app. @param {() => void} startApp */
+/** Without a node, the app starts as the owner of the downloads, with them as its library. @param {() => Promise<void>} startApp */
 export async function startWithDownloads(startApp) {
-  const [connected, life] = [connect(), new AbortController()];
-  if (!(await Promise.race([connected, sleep(navigator.onLine ? START_TIMEOUT_MS : 0)]))) {
-    const notice = h('p', { id: 'offline', className: 'notice' }, 'No connection. Your downloads play without one.');
-    notice.style.marginTop = 'max(12px, env(safe-area-inset-top))';
-    const outlet = h('main', { id: 'view', className: 'scroller' }, notice, await downloadsView(life));
-    document.body.replaceChildren(h('div', { id: 'app' }, h('div', { id: 'center' }, outlet), toasts));
-    await connected;
-    life.abort();
-  }
-  if (currentSong()) history.replaceState(null, '', `${BASE}/downloads`);
-  startApp();
-  placeBar();
+  const view = currentPath() === '/downloads' && new URLSearchParams(location.search).get('view');
+  if (view) history.replaceState(null, '', `${location.origin}${BASE}/${view}`);
+  const connected = insist(() => nodes.renew());
+  // The Downloads view reports a store that does not open.
+  await load().catch(() => {});
+  watchConnection();
+  if (await Promise.race([connected, sleep(navigator.onLine ? START_TIMEOUT_MS : 0)])) await startApp();
+  else await startOffline(startApp, connected);
   await startCheckIns();
   if (!recall('downloads')) return;
   const { connection } = /** @type {{connection?: {type?: string, saveData?: boolean}}} */ (navigator);
@@ -57,19 +53,25 @@ export async function startWithDownloads(startApp) {
   saveShell().catch(() => {});
 }
 
-async function connect() {
-  for (;;) {
-    const [{ status }] = await Promise.allSettled([nodes.renew()]);
-    if (status === 'fulfilled') return true;
-    await sleep(RECONNECT_MS);
-  }
+/** @param {() => Promise<void>} startApp @param {Promise<unknown>} connected */
+async function startOffline(startApp, connected) {
+  const id = recall('downloads');
+  if (id === NOBODY) nodes.needsLogin = false;
+  else nodes.person = { id, name: recall('downloads-name') || 'You' };
+  const back = stayOfflineUntil(
+    connected.then(() => {
+      if (!nodes.token) nodes.person = null;
+    }),
+    true,
+  );
+  await startApp();
+  await back;
 }
 
 function startCheckIns() {
   clearInterval(timer);
   timer = setInterval(checkIn, CHECK_IN_MS);
-  addEventListener('online', checkIn);
-  events.addEventListener('download-played', checkIn);
+  for (const type of ['connection', 'download-played']) events.addEventListener(type, checkIn);
   return checkIn();
 }
 
@@ -77,8 +79,9 @@ function startCheckIns() {
 async function checkIn() {
   const owner = recall('downloads');
   // A guest's login returns if it was the server's date that was wrong.
-  if (!owner || nodes.isLapsed) return;
+  if (!owner || nodes.isLapsed || offline.isOn) return;
   if (owner !== NOBODY && owner !== nodes.person?.id) return forgetDownloads();
+  keep('downloads-name', nodes.person?.name ?? '');
   try {
     await rpc('Offline/Lease');
     await sendPlays();
@@ -102,6 +105,7 @@ export function askToDownload({ id, title }) {
     // Without this, a browser that is short of space may delete them.
     navigator.storage?.persist();
     await add(id, Number(kbps));
+    watchConnection();
     startCheckIns();
     go('/downloads');
   });
@@ -109,15 +113,16 @@ export function askToDownload({ id, title }) {
 
 /** Reports the last plays, ends the login, and removes the downloads. @param {() => unknown} end */
 export async function endWithDownloads(end) {
-  await stop();
+  await local.stop();
   await checkIn();
   await end();
   await forgetDownloads();
 }
 
 async function forgetDownloads() {
-  await stop();
+  await local.stop();
   await exclusively(() => transact((tables) => Object.values(tables).map((table) => table.clear())));
   await removeShell();
   keep('downloads', '');
+  keep('downloads-name', '');
 }

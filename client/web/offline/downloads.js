@@ -3,6 +3,9 @@
 import { keep, recall } from '../kept.js';
 import { changed, rpc } from '../state/app.js';
 import { explain } from '../texts.js';
+import { isPlaylist } from './catalog.js';
+import { pruneCovers, saveCover } from './covers.js';
+import { readList } from './lists.js';
 import { load, playable, prune, removeFiles, stored, transact, usedBytes } from './store.js';
 import { FULL, fetchSong } from './transfer.js';
 
@@ -35,6 +38,7 @@ export async function exclusively(work) {
     await load();
     await work(signal);
     await prune();
+    await pruneCovers();
   });
 }
 
@@ -82,20 +86,19 @@ function report(list, failure, about = '') {
 /** @param {string} id @param {number} kbps */
 async function refresh(id, kbps) {
   const before = new Map(stored.lists.find((list) => list.id === id)?.songs.map((it) => [it.id, playable(it)?.name]));
+  const read = await readList(id);
+  const covers = new Map(
+    read.songs.filter(({ song }) => song.cover && song.album_id).map(({ song }) => [song.album_id, song.cover]),
+  );
+  const songs = read.songs.map(({ song, version }) => ({
+    ...song,
+    cover: covers.get(song.album_id) ?? song.cover,
+    file: `${song.id} ${version} ${kbps}`,
+    previous: before.get(song.id),
+  }));
   /** @type {List} */
-  const list = { id, title: '', kbps, songs: [] };
-  for (let revision = '', total = 1; list.songs.length < total; ) {
-    const page = await rpc('Offline/List', { id, offset: list.songs.length });
-    if (list.songs.length > 0 && page.revision !== revision) {
-      list.songs = [];
-      continue;
-    }
-    [list.title, revision, total] = [page.title, page.revision, page.total];
-    for (const { song, version } of page.songs) {
-      const { id, title, artist, album, state } = song;
-      list.songs.push({ id, title, artist, album, state, file: `${id} ${version} ${kbps}`, previous: before.get(id) });
-    }
-  }
+  const list = { id, title: read.title, kbps, songs };
+  if (isPlaylist(id)) list.playlist = (await rpc('Playlists/Show', { playlist: id, limit: 1 })).playlist;
   await transact(({ lists }) => lists.put(list));
 }
 
@@ -103,6 +106,8 @@ async function refresh(id, kbps) {
 async function complete(list, signal) {
   const current = new Set(stored.lists.flatMap(({ songs }) => songs.map((song) => song.file)));
   for (const song of list.songs) {
+    signal.throwIfAborted();
+    await saveCover(song.cover);
     if (stored.files.get(song.file)?.isComplete) continue;
     const replaced = song.previous && !current.has(song.previous) ? [song.previous] : [];
     const ownBytes = [song.file, ...replaced].reduce((sum, name) => sum + (stored.files.get(name)?.stored ?? 0), 0);

@@ -3,8 +3,8 @@
 import { BASE } from '../net/base.js';
 import { changed } from '../state/app.js';
 
-/** @typedef {{id: string, title: string, artist: string, album: string, state: string, file: string, previous?: string}} Song `previous` plays until `file` is complete. */
-/** @typedef {{id: string, title: string, kbps: number, songs: Song[]}} List */
+/** @typedef {import('../types.js').Row & {state: string, file: string, previous?: string}} Song `previous` plays until `file` is complete. */
+/** @typedef {{id: string, title: string, kbps: number, songs: Song[], playlist?: import('../types.js').Playlist}} List */
 /** @typedef {{name: string, etag: string, type: string, bytes: number, stored: number, isConverted: boolean, isComplete: boolean}} FileInfo */
 /** @typedef {Record<'lists' | 'files' | 'parts' | 'plays', IDBObjectStore>} Tables */
 
@@ -18,6 +18,9 @@ export const stored = {
   /** @type {Map<string, FileInfo>} */
   files: new Map(),
 };
+
+/** By id. Lists may hold a song in several qualities. @type {Map<string, Song[]>} */
+const songs = new Map();
 
 /** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
 export const result = (request) =>
@@ -49,6 +52,12 @@ export async function load() {
     Promise.all([result(tables.lists.getAll()), result(tables.files.getAll())]),
   );
   stored.lists = lists.sort((a, b) => a.title.localeCompare(b.title));
+  songs.clear();
+  for (const song of lists.flatMap((list) => list.songs)) {
+    // Earlier releases stored no type.
+    song.type = 'song';
+    songs.set(song.id, [...(songs.get(song.id) ?? []), song]);
+  }
   stored.files = new Map(files.map((info) => [info.name, info]));
   changed();
 }
@@ -56,6 +65,12 @@ export async function load() {
 /** The file to play, if one is complete. @param {Song} song */
 export const playable = (song) =>
   [song.file, song.previous ?? ''].map((name) => stored.files.get(name)).find((info) => info?.isComplete);
+
+/** @param {string} id A song's. */
+export const downloadOf = (id) => songs.get(id)?.map(playable).find(Boolean);
+
+/** The lists, with only those songs that play without a node. */
+export const offlineLists = () => stored.lists.map((list) => ({ ...list, songs: list.songs.filter(playable) }));
 
 export const usedBytes = () => [...stored.files.values()].reduce((sum, info) => sum + info.stored, 0);
 

@@ -1,26 +1,24 @@
 // The Downloads view. It needs no node.
 
-import { changed, watch } from '../state/app.js';
-import { button, h, heading, iconButton, lines, live, write } from '../ui/dom.js';
+import { playListHere } from '../local/routing.js';
+import { offline, watch } from '../state/app.js';
+import { cover } from '../ui/cover.js';
+import { button, h, heading, iconButton, lines, link, live, write } from '../ui/dom.js';
 import { counted } from '../ui/format.js';
 import { select, setting } from '../ui/forms.js';
-import { icon } from '../ui/icons.js';
-import { VirtualList } from '../ui/list.js';
 import { attempt, confirm } from '../ui/overlays.js';
-import { empty, later } from '../ui/states.js';
+import { empty } from '../ui/states.js';
+import { pathOf } from '../views/library/rows.js';
+import { listRow } from './catalog.js';
 import { bytesMax, pause, progress, remove, setBytesMax, update } from './downloads.js';
-import { currentSong, play } from './player.js';
 import { load, playable, stored, usedBytes } from './store.js';
 
-/** @import {List, Song} from './store.js' */
+/** @import {List} from './store.js' */
 
 const LIMITS = [1e8, 5e8, 1e9, 2e9, 5e9, 1e10, 2e10, 5e10, 1e11];
 export const UNSUPPORTED = 'Downloads need an HTTPS address, and a browser window that is not private.';
 
 export const isSupported = () => 'serviceWorker' in navigator && 'locks' in navigator;
-
-/** The id of the list whose songs are shown. */
-let opened = '';
 
 /** @param {number} bytes */
 const size = (bytes) => (bytes < 1e9 ? `${+(bytes / 1e6).toFixed(1)} MB` : `${+(bytes / 1e9).toFixed(1)} GB`);
@@ -33,7 +31,7 @@ export async function downloadsView({ signal }) {
   signal.addEventListener('abort', () => life.abort());
   const lists = live(
     signal,
-    () => [opened, stored.lists.map(({ id, title, songs }) => [id, title, songs.map((song) => song.file)])],
+    () => [stored.lists.map(({ id, title, songs }) => [id, title, songs.map((song) => song.file)])],
     () => {
       life.abort();
       life = new AbortController();
@@ -44,7 +42,7 @@ export async function downloadsView({ signal }) {
   const action = button('', () => attempt(progress.isRunning ? pause : update), { id: 'update-downloads' });
   watch(signal, () => {
     write(action, progress.isRunning ? 'Pause' : 'Update');
-    action.hidden = stored.lists.length === 0;
+    action.hidden = stored.lists.length === 0 || offline.isOn;
   });
   return h('div', 'view narrow', heading('Downloads', action), status(signal), lists);
 }
@@ -66,18 +64,15 @@ function status(signal) {
 }
 
 /** @param {List} list @param {AbortSignal} signal */
-function listSection({ id, title, kbps, songs }, signal) {
+function listSection(list, signal) {
+  const [{ id, title, kbps, songs }, item] = [list, listRow(list)];
   const [count, problem] = [h('span', ''), h('p', { className: 'problem', role: 'status' })];
-  const onclick = () => {
-    opened = opened === id ? '' : id;
-    changed();
-  };
   const erase = async () => {
     if (await confirm(`Remove ${title}?`, 'It is removed from this device only.', 'Remove')) await remove(id);
   };
   const starts = [
-    iconButton('play', `Play ${title}`, () => attempt(() => play(songs))),
-    iconButton('shuffle', `Shuffle ${title}`, () => attempt(() => play(shuffled(songs)))),
+    iconButton('play', `Play ${title}`, () => attempt(() => playListHere(item))),
+    iconButton('shuffle', `Shuffle ${title}`, () => attempt(() => playListHere(item, { shuffle: true }))),
   ];
   watch(signal, () => {
     const here = songs.filter(playable).length;
@@ -85,12 +80,8 @@ function listSection({ id, title, kbps, songs }, signal) {
     write(problem, progress.problems.get(id) ?? '');
     for (const start of starts) start.disabled = here === 0;
   });
-  const main = h(
-    'button',
-    { className: 'main', id: `download-${id}`, ariaExpanded: `${opened === id}`, onclick },
-    h('span', 'cover', icon(id === 'likes' ? 'heart' : id.startsWith('album') ? 'album' : 'queue')),
-    lines(title, count, kbps ? `${kbps} kbit/s` : 'original'),
-  );
+  const main = link(pathOf(item), 'main', cover(item), lines(title, count, kbps ? `${kbps} kbit/s` : 'original'));
+  main.id = `download-${id}`;
   const row = h(
     'div',
     'row',
@@ -98,34 +89,5 @@ function listSection({ id, title, kbps, songs }, signal) {
     starts,
     iconButton('close', `Remove ${title}`, () => attempt(erase)),
   );
-  return h('div', '', row, problem, opened === id && later(() => songList(songs, signal)));
+  return h('div', '', row, problem);
 }
-
-/** @param {Song[]} songs @param {AbortSignal} signal */
-async function songList(songs, signal) {
-  /** @type {VirtualList<Song>} */
-  const list = new VirtualList({
-    signal,
-    source: async (offset, limit) => ({ rows: songs.slice(offset, offset + limit), total: songs.length }),
-    row: (song, index) => {
-      const onclick = () => attempt(() => play(songs, song));
-      const name = [h('span', 'number quiet', `${index + 1}`), lines(song.title, song.artist)];
-      return h('li', 'row', h('button', { className: 'main', disabled: !playable(song), onclick }, name));
-    },
-  });
-  watch(signal, () => {
-    for (const { element, item } of list.rows.values()) {
-      if (!item) continue;
-      element.classList.toggle('current', item.id === currentSong()?.id);
-      element.querySelector('button')?.toggleAttribute('disabled', !playable(item));
-    }
-  });
-  return (await list.start()).element;
-}
-
-/** @param {Song[]} songs */
-const shuffled = (songs) =>
-  songs
-    .map((song) => ({ song, rank: Math.random() }))
-    .sort((a, b) => a.rank - b.rank)
-    .map(({ song }) => song);

@@ -25,7 +25,8 @@ async function navigate({ request, resultingClientId }) {
   if (!copy) return asked;
   // The copy's relative URLs fit only these two. Other links wait for a slow node, since they may hold an invite.
   if (![ROOT, DOWNLOADS].includes(request.url.split(/[?#]/)[0])) {
-    return (await fromNode(asked)) ?? Response.redirect(DOWNLOADS);
+    const view = encodeURIComponent(request.url.slice(ROOT.length));
+    return (await fromNode(asked)) ?? Response.redirect(`${DOWNLOADS}?view=${view}`);
   }
   /** @type {Promise<null>} */
   const late = new Promise((resolve) => setTimeout(resolve, START_TIMEOUT_MS, null));

@@ -1,8 +1,10 @@
-// What phones need so that a page keeps sounding with the mute switch on and the screen locked, and what the lock screen shows.
+// What phones need so that a page keeps sounding with the mute switch on and the screen locked.
 // docs/internals/web-player.md says which of this could be tried.
 
 const isIos = /iPhone|iPad|Macintosh/.test(navigator.userAgent) && navigator.maxTouchPoints > 1;
 export const isPhone = isIos || /Android/.test(navigator.userAgent);
+/** WebKit suspended Web Audio at the screen lock even in a `playback` session (bug 261554, reported during iOS 17). */
+const keepsWebAudio = Number((/Version\/(\d+)/.exec(navigator.userAgent) ?? / OS (\d+)_/.exec(navigator.userAgent))?.[1]) >= 18;
 
 /** Phones give their lock screen, and time in the background, only to a page with a media element that plays. */
 const element = new Audio();
@@ -23,7 +25,7 @@ export function route(context) {
   if (audioSession) audioSession.type = 'playback';
   if (!isPhone) return context.destination;
   // Without an audio session, iOS mutes Web Audio with the ringer, and stops it when the screen locks.
-  const stream = isIos && !audioSession ? context.createMediaStreamDestination() : null;
+  const stream = isIos && !(audioSession && keepsWebAudio) ? context.createMediaStreamDestination() : null;
   if (stream) element.srcObject = stream.stream;
   else element.src ||= URL.createObjectURL(nearSilence());
   element.loop = true;
@@ -42,21 +44,6 @@ export function keepAwake() {
 export function release() {
   isWanted = false;
   element.pause();
-}
-
-/**
- * Fills the lock screen.
- * @param {MediaMetadataInit} song
- * @param {boolean} sounds
- * @param {Partial<Record<MediaSessionAction, (() => void) | null>>} actions Null hides a button.
- */
-export function showOnLockScreen(song, sounds, actions) {
-  if (!('mediaSession' in navigator)) return;
-  navigator.mediaSession.metadata = new MediaMetadata(song);
-  navigator.mediaSession.playbackState = sounds ? 'playing' : 'paused';
-  for (const [action, handler] of Object.entries(actions)) {
-    navigator.mediaSession.setActionHandler(/** @type {MediaSessionAction} */ (action), handler);
-  }
 }
 
 /** A WAV file of ten seconds, one step above silence. Android takes a shorter one for a sound effect. */

@@ -1,7 +1,7 @@
 // Adding or playing by a tap. queueing.js does the work, and loads after the first sound.
 
 import { attempt } from '../ui/overlays.js';
-import { isGuest } from './app.js';
+import { hooks, isGuest } from './app.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
@@ -11,6 +11,8 @@ export const mayAdd = (when = 'end') =>
 
 /** @type {typeof import('./queueing.js').submit} */
 export async function add(row, placement = {}, say) {
+  const here = hooks.add?.(row, placement);
+  if (here) return void (await here);
   if (placement.when === 'now' || !visit.current) sound.listenIfAlone();
   await attempt(async () => (await import('./queueing.js')).submit(row, placement, say));
 }

@@ -19,6 +19,10 @@ export const clock = new Clock(clockResolutionNs());
 export const player = new Player(clock, nodes);
 /** `tick` fires after each change and periodically; `draw` follows it while the page is visible. */
 export const events = new EventTarget();
+/** On while no node answers a page that has downloads. */
+export const offline = { isOn: false };
+/** Where downloads step in, once their modules are loaded. @type {import('../types.js').Hooks} */
+export const hooks = {};
 
 export const isGuest = () => nodes.person?.kind === 'guest';
 export const hasAccount = () => !!nodes.person && !isGuest();
@@ -69,7 +73,8 @@ export function rpc(method, request) {
   /** @type {Request<'Order/Edit'>} */
   const common = { user: nodes.person ? '' : userName(), request: randomHex(16) };
   const message = { ...common, ...request };
-  return nodes.post(/** @type {never} */ (`/web/api/${method}`), /** @type {never} */ (message));
+  const send = () => nodes.post(/** @type {never} */ (`/web/api/${method}`), /** @type {never} */ (message));
+  return /** @type {Promise<never>} */ (hooks.rpc?.(method, message, send) ?? send());
 }
 
 /**

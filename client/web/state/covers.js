@@ -1,6 +1,6 @@
 // Covers need the token, so they are fetched and shown as blobs. They yield to the sound, which shares six connections with them.
 
-import { events, isGuest, nodes, player } from './app.js';
+import { events, hooks, isGuest, nodes, player } from './app.js';
 import { resolve } from './catalog.js';
 import { visit } from './visit.js';
 
@@ -54,7 +54,9 @@ async function load(key) {
   loading.add(key);
   try {
     const url = `${nodes.origin}/web/covers/${key}${isGuest() ? `&room=${visit.code}` : ''}`;
-    const answer = await fetch(url, { headers: nodes.headers(), signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const answer =
+      (await hooks.cover?.(key)) ??
+      (await fetch(url, { headers: nodes.headers(), signal: AbortSignal.timeout(TIMEOUT_MS) }));
     if (answer.ok) remember(key, URL.createObjectURL(await answer.blob()));
     else if (answer.status === 404) remember(key, '');
   } catch {

@@ -1,6 +1,7 @@
 // What the current entry has besides its tags: lyrics, or an episode's chapters. Each is fetched when it is first read.
 
 import { changed, isGuest, rpc } from './app.js';
+import { deck } from './deck.js';
 import { visit } from './visit.js';
 
 /** @import {Episode, Lyrics} from '../types.js' */
@@ -16,13 +17,12 @@ function ofCurrent(load) {
   /** @type {{key: string, retryMs: number, value?: Value, failure?: unknown}} */
   let found = { key: '', retryMs: 0 };
   return () => {
-    const { current, code } = visit;
-    const key = current ? `${code} ${current.entry}` : '';
+    const { song, key } = deck();
     if (key !== found.key) found = { key, retryMs: 0 };
     const own = found;
-    if (current && own.retryMs <= performance.now()) {
+    if (song && own.retryMs <= performance.now()) {
       own.retryMs = Infinity;
-      load(`track-${current.track}`)
+      load(song.id)
         .then(
           (value) => Object.assign(own, { value, failure: undefined }),
           (failure) => Object.assign(own, { failure, retryMs: performance.now() + RETRY_MS }),

@@ -1,30 +1,19 @@
-// Playing episodes, and saving where the user stopped.
+// Playing episodes: on this device at any speed, or in the room.
 
-import { PositionSaver } from '../net/positions.js';
+import { LocalQueue } from '../local/queue.js';
+import { isAlone, playHere } from '../local/routing.js';
 import { add, mayAdd } from './adding.js';
-import { events, nodes, rpc, userName } from './app.js';
-import { seek, toggle } from './commands.js';
+import { rpc } from './app.js';
+import { setPosition } from './bookmarks.js';
 import { currentEpisode } from './current.js';
+import { deck, decks } from './deck.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
 /** @import {Episode} from '../types.js' */
 
 /** @param {Episode} episode */
-export const isCurrent = ({ song }) => currentEpisode().value?.song.id === song.id;
-
-/** The last call wins, so they go one at a time. @type {Promise<unknown>} */
-let saving = Promise.resolve();
-
-/** Fires `positions` on the app's events. @param {string} id @param {{position_ms?: number, clear?: boolean}} change */
-export function setPosition(id, change) {
-  const saved = saving.then(() => rpc('Podcasts/SetPosition', { id, ...change }));
-  saving = saved.then(
-    () => events.dispatchEvent(new Event('positions')),
-    () => {},
-  );
-  return saved;
-}
+export const isCurrent = ({ song }) => (decks.local ?? currentEpisode().value)?.song?.id === song.id;
 
 /**
  * Call it inside a tap. Alone it plays now, and a book goes on with its next part. In a jam it joins the queue.
@@ -33,35 +22,35 @@ export function setPosition(id, change) {
  */
 export async function playEpisode(episode, fromMs) {
   const { song, book } = episode;
-  sound.listenIfAlone();
   if (isCurrent(episode)) {
-    if (fromMs !== undefined && !(await seek(fromMs))) return;
-    if (!visit.isPlaying && visit.may('pause')) await toggle();
+    if (!decks.local) sound.listenIfAlone();
+    if (fromMs !== undefined && !(await deck().seek(fromMs))) return;
+    if (!deck().isPlaying && deck().may('pause')) await deck().toggle();
     return;
   }
+  if (isAlone()) return playEpisodeHere(episode, fromMs);
   if (fromMs !== undefined) await setPosition(song.id, { position_ms: fromMs });
   if (visit.isJam || !mayAdd('now')) await add(song);
   else if (book && song.album_id) await add({ ...song, id: song.album_id }, { when: 'now', first: song.id });
   else await add(song, { when: 'now' });
 }
 
-export function startSavingPositions() {
-  // If a save fails, the previous one stands until the next.
-  const saver = new PositionSaver(({ track, positionMs }) =>
-    setPosition(`track-${track}`, { position_ms: positionMs }).catch(() => {}),
-  );
-  events.addEventListener('tick', () => {
-    const [{ current }, positionMs] = [visit, Math.round(visit.positionMs)];
-    // Between two entries the position reads 0.
-    const isAudible = sound.state === 'playing' && !sound.isMuted && !visit.isWall && positionMs > 0;
-    const heard = current && isAudible && currentEpisode().value ? { track: current.track, positionMs } : null;
-    saver.observe(performance.now(), heard);
-  });
-  addEventListener('pagehide', () => saver.flush(saveWhileClosing));
-}
+/** Outside any room. Call it inside a tap. @param {Episode} episode @param {number} [fromMs] */
+export const playEpisodeHere = ({ song, book }, fromMs) =>
+  playHere(async () => {
+    const parts = book && song.album_id ? await partsOf(song.album_id) : [];
+    const index = parts.findIndex(({ id }) => id === song.id);
+    const items = (index < 0 ? [song] : parts).map((song) => ({ song, isEpisode: true }));
+    return new LocalQueue({ id: song.album_id, title: song.album }, items, Math.max(0, index));
+  }, fromMs);
 
-/** @param {import('../net/positions.js').Position} position */
-function saveWhileClosing({ track, positionMs }) {
-  const user = nodes.person ? '' : userName();
-  nodes.postOnExit('/web/api/Podcasts/SetPosition', { id: `track-${track}`, position_ms: positionMs, user });
+/** @param {string} id */
+async function partsOf(id) {
+  /** @type {Episode['song'][]} */
+  const parts = [];
+  for (;;) {
+    const { episodes, total } = await rpc('Podcasts/List', { id, offset: parts.length, limit: 500 });
+    parts.push(...episodes.map(({ song }) => song));
+    if (episodes.length === 0 || parts.length >= total) return parts;
+  }
 }

@@ -1,40 +1,90 @@
-// The current song in the tab's title and on the lock screen.
+// The current song in the tab's title and on the lock screen, and the buttons there and on a headset.
 
-import { showOnLockScreen } from '../sound/phone.js';
-import { changed, changes, events } from './app.js';
-import { asRow } from './catalog.js';
+import { keepAwake, release } from '../sound/phone.js';
+import { attempt } from '../ui/overlays.js';
+import { changed, changes, events, player } from './app.js';
 import { control } from './commands.js';
 import { coverUrl } from './covers.js';
+import { currentEpisode } from './current.js';
+import { deck, decks } from './deck.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
+export const JUMP_SECS = { back: 15, forward: 30 };
+
+/** Alone it pauses the music, and in a jam it mutes this device. Android also sends it when headphones are unplugged. */
+export async function pauseForMe() {
+  if (decks.local) return void (decks.local.isPlaying && decks.local.toggle());
+  if (visit.isJam || (visit.isPlaying && !(await control('pause')))) sound.mute(true);
+  // While the element plays, the system ignores `playbackState`, and its button sends another pause.
+  release();
+}
+
+function resume() {
+  const isMutedJam = visit.isJam && sound.isMuted;
+  sound.mute(false);
+  if (deck().isPlaying) return;
+  if (decks.local) decks.local.toggle();
+  // Unlike `control`, this waits for the socket, which a sleeping phone has lost.
+  else if (visit.may('pause') && !isMutedJam)
+    attempt(() => visit.room?.send({ kind: 'play', entry: visit.current?.entry ?? 0 }));
+}
+
 export function startLockScreen() {
-  const [isNewTrack, isNew] = [changes(), changes()];
+  const [isNewSong, isNewText, isNewState, isNewPosition, areNewActions] = Array.from({ length: 5 }, changes);
   let cover = '';
   events.addEventListener('tick', () => {
-    const { current, state } = visit;
-    if (isNewTrack(current?.track ?? '')) {
+    const { song, isPlaying, isShared, positionMs, rate } = deck();
+    const [isHere, sounds] = [player.state !== 'remote', isPlaying && !!song && !sound.isMuted];
+    const title = [song?.title, (!decks.local && visit.state?.name) || 'Jam'].filter(Boolean).join(' · ');
+    if (document.title !== title) document.title = title;
+    if (isNewState([isHere, sounds, isPlaying]) && isHere) {
+      if (sounds) keepAwake();
+      // In a jam the page stays awake, since somebody else may resume.
+      else if (!isPlaying && !isShared) release();
+    }
+    const session = navigator.mediaSession;
+    if (!session) return;
+    if (isNewSong(song?.id ?? '')) {
       cover = '';
-      if (current) {
-        coverUrl(asRow(current), 600).then((url) => {
-          if (visit.current?.track === current.track) cover = url;
+      if (song)
+        coverUrl(song, 600).then((url) => {
+          if (deck().song?.id === song.id) cover = url;
           changed();
         });
-      }
     }
-    const song = { title: current?.title ?? 'Nothing is playing', artist: current?.artist, album: state?.name };
-    const [sounds, maySkip] = [visit.isPlaying && !sound.isMuted, visit.may('skip', current)];
-    if (!isNew([song, cover, sounds, visit.room?.you, maySkip, sound.state === 'remote'])) return;
-    document.title = [current?.title, state?.name ?? 'Jam'].filter(Boolean).join(' · ');
-    showOnLockScreen({ ...song, artwork: cover ? [{ src: cover }] : [] }, sounds, {
-      // Android sends the same action when headphones are unplugged, which must not pause a party.
-      pause: () => (visit.isJam || !visit.may('manage') ? sound.mute(true) : control('pause')),
-      play: () => {
-        if (visit.may('pause') && !sound.isMuted && !visit.isPlaying) control('play');
-        sound.mute(false);
-      },
-      nexttrack: maySkip ? () => control('skip') : null,
-      previoustrack: visit.may('back') ? () => control('back') : null,
-    });
+    const [album, artwork] = [isShared ? visit.state?.name : song?.album, cover ? [{ src: cover }] : []];
+    const text = { title: song?.title ?? 'Nothing is playing', artist: song?.artist, album, artwork };
+    if (isNewText(text)) session.metadata = new MediaMetadata(text);
+    session.playbackState = sounds ? 'playing' : 'paused';
+    // The system advances the position by itself, so it is told only of jumps.
+    const anchorSecs = Math.round((positionMs - (sounds ? performance.now() * rate : 0)) / 1000);
+    if (isNewPosition([anchorSecs, song?.length_ms, rate, isHere])) {
+      const duration = (song?.length_ms ?? 0) / 1000;
+      const position = Math.max(0, Math.min(duration, positionMs / 1000));
+      session.setPositionState?.(duration ? { duration, position, playbackRate: rate } : undefined);
+    }
+    const handlers = Object.entries(actions());
+    if (!areNewActions([isHere, handlers.map(([, handler]) => !handler)])) return;
+    for (const [action, handler] of handlers)
+      session.setActionHandler(/** @type {MediaSessionAction} */ (action), handler || null);
   });
+  changed();
+}
+
+/** False hides a button. @returns {Partial<Record<MediaSessionAction, MediaSessionActionHandler | false>>} */
+function actions() {
+  // A thumb in a pocket must not seek for a whole party.
+  const seeks = deck().may('seek') && !deck().isShared;
+  const jumps = seeks && !!(deck().isEpisode ?? currentEpisode().value);
+  const jump = (/** @type {number} */ secs) => deck().seek(deck().positionMs + 1000 * secs);
+  return {
+    play: resume,
+    pause: pauseForMe,
+    nexttrack: deck().may('skip') && (() => deck().skip()),
+    previoustrack: deck().may('back') && (() => deck().back()),
+    seekto: seeks && (({ seekTime = 0 }) => deck().seek(1000 * seekTime)),
+    seekbackward: jumps && (({ seekOffset = JUMP_SECS.back }) => jump(-seekOffset)),
+    seekforward: jumps && (({ seekOffset = JUMP_SECS.forward }) => jump(seekOffset)),
+  };
 }

@@ -1,6 +1,6 @@
 // Finding a room to play in: the one from last time, the personal one, or a new one.
 
-import { recall } from '../kept.js';
+import { recall, recallInTab } from '../kept.js';
 import { randomHex } from '../net/random.js';
 import { events, hasAccount, isGuest, nodes, rpc, userName } from './app.js';
 import { connectedRoom } from './commands.js';
@@ -9,12 +9,24 @@ import { visit } from './visit.js';
 /** @returns {Promise<import('../types.js').RoomSummary[]>} */
 export const listRooms = async () => (await nodes.post('/web/rooms', {})).rooms;
 
-/** Opens, without sound, the room that another device plays or that this browser was in. */
+/** Opens, without sound, the room that this tab was in. A new tab prefers one that another device is playing. */
 export async function resumeRoom() {
-  const elsewhere = hasAccount() ? await rpc('Speakers/List').catch(() => null) : null;
-  let code = elsewhere?.room || recall('room');
-  if (!code && hasAccount()) code = (await listRooms().catch(() => [])).find(isOwnPersonal)?.room ?? null;
-  if (code && !visit.room) await visit.open(code, { isResumed: true });
+  const [inTab, last] = [recallInTab('room'), recall('room')];
+  const open = (/** @type {string | null | undefined} */ code) =>
+    code && !visit.room && visit.open(code, { isResumed: true });
+  await open(inTab || (hasAccount() ? '' : last));
+  if (visit.room || !hasAccount()) return;
+  const [speakers, rooms] = await Promise.all([rpc('Speakers/List').catch(() => null), listRooms().catch(() => [])]);
+  // An empty code means that this tab has left its room.
+  const elsewhere = inTab === '' ? '' : speakers?.room;
+  const isLive = rooms.some(({ room, playing }) => playing && room === elsewhere);
+  for (const code of new Set([isLive ? elsewhere : last, elsewhere, rooms.find(isOwnPersonal)?.room])) await open(code);
+}
+
+/** Before this device turns to something else. If it fails, the cluster pauses a room that nobody hears. */
+export async function pauseIfAlone() {
+  if (!visit.isJam && visit.isPlaying && visit.current)
+    await visit.room?.send({ kind: 'pause', entry: visit.current.entry }).catch(() => {});
 }
 
 /** @param {import('../types.js').RoomSummary} room */

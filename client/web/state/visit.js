@@ -1,6 +1,6 @@
 // The room that this page is in. It outlives views.
 
-import { keep } from '../kept.js';
+import { keep, keepInTab } from '../kept.js';
 import { Probes } from '../net/probes.js';
 import { Room } from '../net/room.js';
 import { isPhone } from '../sound/phone.js';
@@ -12,11 +12,14 @@ import { changed, clock, events, nodes, player, userName } from './app.js';
 /** A failover takes less, and is not worth a message. */
 const TROUBLE_AFTER_MS = 1_500;
 
+const remember = (/** @type {string} */ code) => [keep('room', code), keepInTab('room', code)];
+
 /** Fires `room` on the app's events when the room changes, and `ended` when a node ends the visit. */
 class Visit {
   /** @type {Room | null} */
   room = null;
   isWall = false;
+  isResumed = false;
   /** Whether it was opened without the user asking, or is being closed by them. Its end then needs no explanation. */
   endsQuietly = false;
   /** @type {{failure: Failure, code: string, wasInside: boolean} | null} */
@@ -50,13 +53,14 @@ class Visit {
     });
     // A node that is cut off still answers probes, but can't tell the leader that this page is here.
     room.addEventListener('stale', () => probes.redial());
-    if (!isWall) keep('room', code);
+    this.isResumed = isResumed;
+    if (!isWall) remember(code);
     events.dispatchEvent(new Event('room'));
     return this.ready;
   }
 
   leave() {
-    if (!this.isWall) keep('room', '');
+    if (!this.isWall) remember('');
     this.#disconnect();
     player.stopListening();
     events.dispatchEvent(new Event('room'));

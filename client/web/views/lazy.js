@@ -4,12 +4,13 @@
 import { styled } from '../ui/styles.js';
 
 export const lazy = {
+  search: () => import('./library/search.js'),
   queue: () => import('./room/queue.js'),
   edits: () => import('../state/queue.js'),
   people: () => import('./room/people.js'),
   menu: () => import('./library/menu.js'),
   item: () => import('./library/item.js'),
-  devices: () => import('./player/devices.js'),
+  devices: () => styled('player', import('./player/devices.js')),
   invite: () => import('./room/invite.js'),
   uploads: () => import('./room/uploads.js'),
   settings: () => import('./room/settings.js'),
@@ -21,7 +22,10 @@ export const lazy = {
   waiting: () => styled('login', import('./account/waiting.js')),
   account: () => import('./account/account.js'),
   shortcuts: () => import('./player/shortcuts.js'),
-  captions: () => import('./player/captions.js'),
+  lockScreen: () => import('../state/lock-screen.js'),
+  extras: () => styled('player', import('./player/extras.js')),
+  switcher: () => styled('player', import('./player/switcher.js')),
+  localQueue: () => import('./player/local-queue.js'),
   lyrics: () => import('./player/lyrics.js'),
   similar: () => import('./library/similar.js'),
   mixes: () => import('./library/mixes.js'),

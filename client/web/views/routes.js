@@ -1,15 +1,16 @@
 // Shows the view that the address names, and tears down the previous one.
 
+import { recallInTab } from '../kept.js';
 import { BASE } from '../net/base.js';
 import { PlayReporter } from '../net/plays.js';
 import { currentPath, go, roomCode } from '../state/address.js';
-import { changed, events, hasAccount, isAdmitted, nodes, player, userName } from '../state/app.js';
+import { changed, events, hasAccount, isAdmitted, nodes, offline, player, userName } from '../state/app.js';
+import { queuePath } from '../state/deck.js';
 import { resumeRoom } from '../state/rooms.js';
 import { visit } from '../state/visit.js';
 import { fill, link } from '../ui/dom.js';
 import { empty, failed, loading } from '../ui/states.js';
 import { lazy, loadAll } from './lazy.js';
-import { searchView } from './library/search.js';
 import { endedView, entryView } from './room/entry.js';
 
 /** @import {View} from '../types.js' */
@@ -22,7 +23,7 @@ const item = async () => (await lazy.item()).itemView;
 const VIEWS = new Map(
   Object.entries({
     '': async () => (await lazy.home()).homeView,
-    search: async () => searchView,
+    search: async () => (await lazy.search()).searchView,
     library: async () => (await lazy.browse()).browseView,
     album: item,
     artist: item,
@@ -55,13 +56,23 @@ const notFound = () =>
 /** @type {Promise<void> | null} */
 let resumed = null;
 
+function resume() {
+  if (offline.isOn || !isAdmitted()) return null;
+  resumed ??= visit.room ? Promise.resolve() : resumeRoom();
+  return resumed;
+}
+
 /** @param {string} section @param {string} id @param {string} part @returns {Promise<View>} */
 async function choose(section, id, part) {
   if (visit.isWall) visit.leave();
   if (visit.ended) return endedView;
-  if (hasAccount()) (await import('../state/speakers.js')).startSpeaker();
+  if (offline.isOn && (!section || (section === 'j' && id !== 'here' && !visit.state)))
+    return (await lazy.offline()).downloadsView;
+  if (hasAccount() && !offline.isOn) (await import('../state/speakers.js')).startSpeaker();
+  if (section === 'j' && id === 'here') return (await Promise.all([lazy.localQueue(), resume()]))[0].localQueueView;
   if (section === 'j' && id) {
     if (part.startsWith('screen')) return (await lazy.wall()).wallView;
+    if (roomCode(id) === recallInTab('room') && !location.hash) await resume();
     if (roomCode(id) !== visit.code || location.hash) return entryView;
     await visit.ready;
     return (await VIEWS.get(`j/${part}`)?.()) ?? notFound;
@@ -70,8 +81,7 @@ async function choose(section, id, part) {
   if (section === 'tv') return (await lazy.waiting()).tvView;
   if (section === 'login') return (await lazy.login()).loginRoute;
   if (!isAdmitted()) return (await lazy.login()).loginView;
-  resumed ??= visit.room ? Promise.resolve() : resumeRoom();
-  const [view] = await Promise.all([VIEWS.get(section)?.(), resumed]);
+  const [view] = await Promise.all([VIEWS.get(section)?.(), resume()]);
   return view ?? notFound;
 }
 
@@ -124,13 +134,19 @@ function followLink(event) {
 function startBackgroundWork() {
   const plays = new PlayReporter(nodes, player, () => (nodes.person ? '' : userName()));
   events.addEventListener('room', () => plays.enter(visit.code || null));
+  const showOnLockScreen = () => {
+    if (!queuePath() || player.state === 'joining') return;
+    events.removeEventListener('tick', showOnLockScreen);
+    lazy.lockScreen().then(({ startLockScreen }) => startLockScreen());
+  };
+  events.addEventListener('tick', showOnLockScreen);
   const load = () => {
     if (!document.body.classList.contains('framed') || player.state === 'joining') return;
     events.removeEventListener('tick', load);
     lazy.shortcuts().then(({ startShortcuts }) => startShortcuts());
     lazy.party().then(({ startParty }) => startParty());
     lazy.invite().then(({ watchWall }) => watchWall());
-    lazy.captions().then(({ startCaptions }) => startCaptions());
+    lazy.extras().then(({ startExtras }) => startExtras());
     loadAll();
   };
   events.addEventListener('tick', load);

@@ -2,7 +2,8 @@
 
 import { keep, recall } from '../kept.js';
 import { currentPath } from '../state/address.js';
-import { changed, events, isAdmitted, isGuest, nodes, player, rpc, userName, watch } from '../state/app.js';
+import { changed, events, isAdmitted, isGuest, nodes, offline, player, rpc, userName, watch } from '../state/app.js';
+import { decks, queuePath } from '../state/deck.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
 import { links } from '../texts.js';
@@ -12,7 +13,7 @@ import { icon } from '../ui/icons.js';
 import { attempt, toasts } from '../ui/overlays.js';
 import { later } from '../ui/states.js';
 import { lazy } from './lazy.js';
-import { isExpanded, playerBar } from './player/player.js';
+import { isExpanded, playerBar, queueContent } from './player/player.js';
 import { activity, notices, stepLabel } from './room/status.js';
 
 const wide = matchMedia('(min-width: 1180px)');
@@ -24,7 +25,7 @@ export function shell() {
   const news = h('p', { id: 'activity', role: 'status' });
   const parts = [navigation(), h('div', { id: 'center' }, header(), outlet, news), queuePanel()];
   watch(undefined, () => {
-    write(news, visit.isJam ? activity() : '');
+    write(news, visit.isJam && !decks.local ? activity() : '');
     for (const part of parts) part.inert = isExpanded();
   });
   takeDrops();
@@ -40,12 +41,12 @@ function navigation() {
   };
   const tabs = live(
     undefined,
-    () => [currentPath(), visit.code, visit.isJam, nodes.person],
+    () => [currentPath(), queuePath(), visit.code, visit.isJam, nodes.person],
     () => [
       (!isGuest() || !visit.code) && tab('home', 'Home', '/'),
       tab('search', 'Search', '/search'),
       tab('library', 'Library', '/library'),
-      visit.code && tab('queue', 'Queue', `/j/${visit.code}`),
+      queuePath() && tab('queue', 'Queue', queuePath()),
       visit.isJam && tab('people', 'People', `/j/${visit.code}/people`),
       !isGuest() && tab('heart', 'Liked songs', '/playlist/likes', 'desktop apart'),
       !isGuest() && tab('radio', 'Mixes', '/mix', 'desktop'),
@@ -80,7 +81,7 @@ function playlists() {
   events.addEventListener('playlists', load);
   return live(
     undefined,
-    () => nodes.person?.id,
+    () => [nodes.person?.id, offline.isOn],
     () => {
       load();
       return list;
@@ -88,13 +89,30 @@ function playlists() {
   );
 }
 
-function header() {
+/** The room's name, and below it the state of the sound if that is news. */
+function roomTitle() {
   const name = h('b', { id: 'room-name', dir: 'auto' });
+  const onclick = () => attempt(async () => (await lazy.switcher()).openSwitcher());
+  const switcher = h('button', { id: 'switch-room', ariaHasPopup: 'dialog', onclick }, name, icon('down'));
   const step = button('', () => attempt(async () => (await lazy.devices()).openDevices()), {
     id: 'step',
     className: 'state',
   });
-  const invite = () => attempt(async () => (await lazy.invite()).openInvite());
+  watch(undefined, () => {
+    const [{ local }, elsewhere] = [decks, !decks.local && sound.elsewhere];
+    const state = local?.isBuffering ? 'starved' : sound.state;
+    const label = stepLabel(state, state === 'playing' ? player.boundNs() : null);
+    const speakers = sound.speaker?.list.filter((it) => it.sounds && it.room === visit.code).length ?? 0;
+    const hasCompany = !local && (visit.isJam || elsewhere || speakers > 1);
+    write(name, (!local && visit.state?.name) || (isGuest() ? 'Jams' : 'My music'));
+    write(step, elsewhere ? `Sound on ${elsewhere.name}` : label.text);
+    [step.dataset.state, step.hidden] = [label.state, !hasCompany && !['starved', 'blocked'].includes(state)];
+  });
+  return h('div', 'lines', switcher, step);
+}
+
+function header() {
+  const invite = () => attempt(async () => (await lazy.switcher()).invite());
   const actions = live(
     undefined,
     () => [visit.may('invite'), visit.isJam, userName()],
@@ -111,11 +129,7 @@ function header() {
     glyph: 'sound',
   });
   watch(undefined, () => {
-    const label = stepLabel(sound.state, sound.state === 'playing' ? player.boundNs() : null);
-    write(name, visit.state?.name ?? '');
-    write(step, sound.elsewhere ? `Sound on ${sound.elsewhere.name}` : label.text);
-    [step.dataset.state, step.hidden] = [label.state, !visit.state];
-    write(trouble, nodes.proxyProblem || (links[visit.trouble] ?? ''));
+    write(trouble, nodes.proxyProblem || (links[offline.isOn ? 'offline' : visit.trouble] ?? ''));
     const wasListening =
       player.state === 'remote' && !!recall('listens') && !sound.elsewhere && visit.isPlaying && !!visit.current;
     listen.hidden =
@@ -126,13 +140,18 @@ function header() {
   watch(undefined, () => {
     back.hidden = !/^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode)\/|^\/lyrics/.test(currentPath());
   });
-  return h('header', '', h('div', 'bar', back, h('div', 'lines', name, step), actions), notices);
+  return h('header', '', h('div', 'bar', back, roomTitle(), actions), notices);
 }
 
 function queuePanel() {
   const panel = h('aside', { id: 'panel', className: 'scroller', ariaLabel: 'Queue' });
   const isShown = () =>
-    wide.matches && !!visit.state && !visit.isWall && recall('panel') !== 'off' && currentPath() !== `/j/${visit.code}`;
+    wide.matches &&
+    !!(decks.local ?? visit.state) &&
+    !visit.isWall &&
+    !isExpanded() &&
+    recall('panel') !== 'off' &&
+    currentPath() !== queuePath();
   events.addEventListener('panel', () => {
     if (wide.matches) keep('panel', recall('panel') === 'off' ? 'on' : 'off');
     else document.getElementById('tab-queue')?.click();
@@ -141,13 +160,13 @@ function queuePanel() {
   let life = new AbortController();
   return live(
     undefined,
-    () => isShown() && visit.code,
+    () => isShown() && queuePath(),
     () => {
       life.abort();
       life = new AbortController();
       const { signal } = life;
       panel.hidden = !isShown();
-      return isShown() && later(async () => (await lazy.queue()).queue(signal));
+      return isShown() && later(() => queueContent(signal));
     },
     panel,
   );

@@ -1,9 +1,10 @@
 // The player's parts for lyrics and episodes. They are added after the first sound.
 
 import { currentPath, go } from '../../state/address.js';
-import { seek } from '../../state/commands.js';
+import { startSavingPositions } from '../../state/bookmarks.js';
 import { currentEpisode, currentLyrics } from '../../state/current.js';
-import { startSavingPositions } from '../../state/episodes.js';
+import { deck } from '../../state/deck.js';
+import { JUMP_SECS } from '../../state/lock-screen.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, link, live, write } from '../../ui/dom.js';
 import { chapterTitle } from '../podcasts/details.js';
@@ -12,7 +13,7 @@ import { isExpanded, slots } from './player.js';
 
 export function startCaptions() {
   startSavingPositions();
-  const isEpisode = () => !visit.isWall && !!currentEpisode().value;
+  const isEpisode = () => !visit.isWall && !!(deck().isEpisode ?? currentEpisode().value);
   const isOpen = () => currentPath() === '/lyrics' && !isExpanded();
   let returnPath = '/';
   const toggle = () => {
@@ -29,16 +30,25 @@ export function startCaptions() {
       }),
     slots.lyrics,
   );
-  const jumps = () => isEpisode() && visit.may('seek');
-  live(undefined, jumps, () => jumps() && jumpButton('rewind', '−15', -15), slots.rewind);
-  live(undefined, jumps, () => jumps() && jumpButton('forward', '+30', 30), slots.forward);
-  const key = () => isExpanded() && [currentLyrics().key, !currentLyrics().value, isEpisode()];
+  const jumps = () => isEpisode() && deck().may('seek');
+  live(undefined, jumps, () => jumps() && jumpButton('rewind', `−${JUMP_SECS.back}`, -JUMP_SECS.back), slots.rewind);
+  live(
+    undefined,
+    jumps,
+    () => jumps() && jumpButton('forward', `+${JUMP_SECS.forward}`, JUMP_SECS.forward),
+    slots.forward,
+  );
+  const key = () => isExpanded() && [currentLyrics().key, !currentLyrics().value, !currentEpisode().value];
   liveScope(undefined, key, (signal) => isExpanded() && caption(signal), slots.caption);
 }
 
 /** @param {string} id @param {string} text @param {number} secs */
 const jumpButton = (id, text, secs) =>
-  button(text, () => seek(visit.positionMs + 1000 * secs), { id, className: 'round', ariaLabel: `${text} seconds` });
+  button(text, () => deck().seek(deck().positionMs + 1000 * secs), {
+    id,
+    className: 'round',
+    ariaLabel: `${text} seconds`,
+  });
 
 /** The current line or chapter, which leads to all of them. @param {AbortSignal} signal */
 function caption(signal) {

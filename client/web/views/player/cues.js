@@ -1,8 +1,8 @@
-// Following lines of lyrics, or chapters, by the room's clock.
+// Following lines of lyrics, or chapters, as they play.
 
 import { cuesAt } from '../../sound/cues.js';
 import { changes, watch } from '../../state/app.js';
-import { visit } from '../../state/visit.js';
+import { deck } from '../../state/deck.js';
 import { live } from '../../ui/dom.js';
 
 /** A seek lands on a sample, which may be just before the millisecond that was asked for. */
@@ -20,11 +20,12 @@ export function followCues(signal, cues, show) {
   const draw = () => {
     clearTimeout(timer);
     if (signal.aborted) return;
-    const positionMs = visit.positionMs + ROUNDING_MS;
+    const positionMs = deck().positionMs + ROUNDING_MS;
     const { first, end } = cuesAt(cues, positionMs);
     if (isNew(end)) show(first, end);
     // The app redraws only twice a second.
-    if (visit.isPlaying && end < cues.length) timer = setTimeout(draw, Math.ceil(cues[end].start_ms - positionMs));
+    if (deck().isPlaying && end < cues.length)
+      timer = setTimeout(draw, Math.ceil((cues[end].start_ms - positionMs) / deck().rate));
   };
   watch(signal, draw);
 }

@@ -1,13 +1,15 @@
 // Where the sound plays, and this device's speaker delay.
 
-import { changed, player } from '../../state/app.js';
+import { moveToRoom } from '../../local/routing.js';
+import { changed, offline, player } from '../../state/app.js';
+import { decks } from '../../state/deck.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { sound as texts } from '../../texts.js';
 import { button, h, lines, live } from '../../ui/dom.js';
 import { toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
-import { dialog } from '../../ui/overlays.js';
+import { attempt, dialog } from '../../ui/overlays.js';
 import { boundMs } from '../room/status.js';
 
 const TRIM_ABOUT =
@@ -18,6 +20,7 @@ const soundsHere = () => sound.speaker?.sounds ?? player.state !== 'remote';
 const others = () => sound.speaker?.list.filter(({ id }) => id !== sound.speaker?.id) ?? [];
 
 export function openDevices() {
+  if (decks.local) return offerRoom();
   dialog('Devices and sound', ({ signal }) => {
     const setClicks = (/** @type {boolean} */ isOn) => {
       player.clicks = isOn;
@@ -38,11 +41,33 @@ export function openDevices() {
         () => [thisDevice(), ...others().map(otherDevice)],
         h('ul', { id: 'speakers' }),
       ),
-      live(signal, accuracy, accuracy, h('p', 'quiet small')),
-      h('h3', '', 'Speaker delay'),
-      h('p', 'quiet small', TRIM_ABOUT),
-      h('div', { id: 'trim-steps', className: 'inline' }, [-20, -2].map(step), trim, [2, 20].map(step)),
-      toggle('Play clicks instead of the music', 'clicks', false, setClicks),
+      h(
+        'details',
+        '',
+        h('summary', { id: 'calibration' }, h('b', '', 'Speaker delay'), icon('down')),
+        h(
+          'div',
+          '',
+          h('p', 'quiet small', TRIM_ABOUT),
+          h('div', { id: 'trim-steps', className: 'inline' }, [-20, -2].map(step), trim, [2, 20].map(step)),
+          toggle('Play clicks instead of the music', 'clicks', false, setClicks),
+          live(signal, accuracy, accuracy, h('p', 'quiet small')),
+        ),
+      ),
+    ];
+  });
+}
+
+/** Other speakers can only play a room. */
+function offerRoom() {
+  dialog('Devices and sound', ({ close }) => {
+    const move = () => [close(), attempt(() => moveToRoom().then(openDevices))];
+    return [
+      h('div', 'row current', icon('speaker'), lines('This device', 'Playing by itself')),
+      h('p', 'quiet', 'Other speakers stream from the server, at normal speed.'),
+      visit.isJam
+        ? button('Listen to the jam', () => [close(), sound.listen()])
+        : button('Play on other speakers', move, { id: 'move-to-room', disabled: offline.isOn }),
     ];
   });
 }

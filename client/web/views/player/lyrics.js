@@ -1,9 +1,7 @@
 // The words of the current song. An episode has its chapters and notes there.
 
-import { asRow } from '../../state/catalog.js';
-import { seek } from '../../state/commands.js';
 import { currentEpisode, currentLyrics } from '../../state/current.js';
-import { visit } from '../../state/visit.js';
+import { deck, queuePath } from '../../state/deck.js';
 import { explain } from '../../texts.js';
 import { cover } from '../../ui/cover.js';
 import { h, lines, link } from '../../ui/dom.js';
@@ -21,10 +19,10 @@ export function lyricsView({ signal }) {
   const root = h('div', 'stage');
   const key = () => {
     const { key, value, failure } = currentLyrics();
-    return [key, !value, !failure, !currentEpisode().value, visit.may('seek')];
+    return [key, !value, !failure, !currentEpisode().value, deck().may('seek')];
   };
   const build = (/** @type {AbortSignal} */ signal) => {
-    const { current } = visit;
+    const { song: current } = deck();
     const isUntimed = currentLyrics().value?.lines.length && !currentLyrics().value?.synced;
     return [
       h('h1', 'unseen', currentEpisode().value ? 'Chapters and notes' : 'Lyrics'),
@@ -32,21 +30,21 @@ export function lyricsView({ signal }) {
         h(
           'div',
           'row',
-          cover(asRow(current), 'small', root),
+          cover(current, 'small', root),
           lines(current.title, current.artist, !!isUntimed && 'These lyrics have no timing'),
         ),
-      content(signal),
+      words(signal),
     ];
   };
   return liveScope(signal, key, build, root);
 }
 
 /** @param {AbortSignal} signal */
-function content(signal) {
-  if (!visit.current)
+export function words(signal) {
+  if (!deck().song)
     return empty('lyrics', 'Nothing is playing', 'Lyrics appear here.', link('/search', 'button', 'Find songs'));
   const [{ value: lyrics, failure }, episode] = [currentLyrics(), currentEpisode().value];
-  const onward = link(`/j/${visit.code}`, 'button', 'Show the queue');
+  const onward = link(queuePath(), 'button', 'Show the queue');
   if (episode) return scrollable('Chapters and notes', 'view', episodeDetails(signal, episode));
   if (failure) return empty('warning', 'The lyrics could not be loaded', explain(failure), onward);
   if (!lyrics) return loading();
@@ -80,9 +78,9 @@ function lyricsPane(signal, { synced, lines }) {
   const rows = lines.map(({ start_ms: startMs, text }) => {
     const onclick = () => {
       heldUntilMs = 0;
-      seek(startMs);
+      deck().seek(startMs);
     };
-    const seeks = synced && text && visit.may('seek');
+    const seeks = synced && text && deck().may('seek');
     return h('p', { dir: 'auto' }, seeks ? h('button', { className: 'main', onclick }, text) : text || (synced && '♪'));
   });
   const pane = scrollable('Lyrics', synced ? 'lyrics synced' : 'lyrics', rows);

@@ -1,24 +1,37 @@
 // The one player: a bar on a desktop, a mini-player on a phone, and the full screen on both.
 
-import { changed, events, isGuest, watch } from '../../state/app.js';
-import { asRow } from '../../state/catalog.js';
-import { control, cycleRepeat, toggle } from '../../state/commands.js';
+import { changed, events, watch } from '../../state/app.js';
+import { control } from '../../state/commands.js';
+import { deck, decks } from '../../state/deck.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, h, iconButton, live, write } from '../../ui/dom.js';
 import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
-import { likeButton } from '../library/likes.js';
-import { openMenu } from '../library/rows.js';
 import { activity, origin } from '../room/status.js';
 import { timeline } from './timeline.js';
 
 const slot = () => h('div', 'contents');
-/** captions.js and party.js fill these. */
-export const slots = { caption: slot(), lyrics: slot(), rewind: slot(), forward: slot(), react: slot() };
+/** extras.js, captions.js and party.js fill these. */
+export const slots = {
+  caption: slot(),
+  lyrics: slot(),
+  rewind: slot(),
+  forward: slot(),
+  react: slot(),
+  timing: slot(),
+  extras: h('div', 'extras'),
+  credits: h('span', 'credits quiet'),
+  side: h('div', 'side'),
+};
 
-export const isExpanded = () => !!visit.state && new URLSearchParams(location.search).has('player');
+/** @param {AbortSignal} signal */
+export const queueContent = async (signal) =>
+  decks.local ? (await lazy.localQueue()).localQueue(signal) : (await lazy.queue()).queue(signal);
+
+const hasDeck = () => !!(decks.local ?? visit.state);
+export const isExpanded = () => hasDeck() && new URLSearchParams(location.search).has('player');
 
 /** The full screen is a step in the history, so Back closes it. */
 export function toggleExpanded() {
@@ -41,7 +54,7 @@ export function playerBar() {
     h('span', { id: 'artist', className: 'quiet', dir: 'auto' }),
   ];
   const about = h('p', 'about quiet');
-  const row = () => (visit.current ? asRow(visit.current) : { type: 'song', id: '', title: '' });
+  const row = () => deck().song ?? { type: 'song', id: '', title: '' };
   const art = live(
     undefined,
     () => [row().id, isExpanded()],
@@ -49,42 +62,31 @@ export function playerBar() {
     h('div', 'art'),
   );
   art.onclick = toggleExpanded;
-  const extras = live(
-    undefined,
-    () => row().id,
-    () =>
-      visit.current && [
-        !isGuest() && likeButton(row()),
-        iconButton('more', 'More about this song', (event) => openMenu(event, row())),
-      ],
-    h('div', 'extras'),
-  );
-  const names = h(
+  const expand = h(
     'button',
     { id: 'expand', className: 'lines', title: 'Full-screen player', onclick: toggleExpanded },
     title,
-    artist,
   );
   const parts = [
     iconButton('down', 'Close the player', toggleExpanded, { id: 'collapse' }),
     art,
     slots.caption,
-    h('div', 'song', names, extras, slots.react),
+    h('div', 'song', h('div', 'names lines', expand, slots.credits, artist), slots.extras, slots.react),
     about,
     controls(),
     timeline(),
     output(),
+    slots.side,
   ];
   watch(undefined, () => {
-    const { current } = visit;
-    root.hidden = !visit.state;
+    const { song: current } = deck();
+    root.hidden = !hasDeck();
     root.className = isExpanded() ? 'full' : 'docked';
     write(title, current?.title ?? 'Nothing is playing');
-    write(
-      artist,
-      current ? current.artist : visit.may('add') && !visit.state?.requests_closed ? 'Add a song to begin' : '',
-    );
-    write(about, [current?.album, origin(), current?.note, visit.isJam && activity()].filter(Boolean).join(' · '));
+    const mayAdd = visit.may('add') && !visit.state?.requests_closed;
+    write(artist, current ? (current.artist ?? '') : mayAdd ? 'Add a song to begin' : '');
+    const notes = decks.local ? ['On this device'] : [origin(), visit.current?.note, visit.isJam && activity()];
+    write(about, notes.filter(Boolean).join(' · '));
   });
   return live(
     undefined,
@@ -95,70 +97,65 @@ export function playerBar() {
 }
 
 function controls() {
-  const shuffle = () => attempt(async () => (await lazy.edits()).shuffle());
-  const withdraw = () => attempt(async () => (await lazy.edits()).withdrawVote());
-  const maySkip = () => visit.may('skip', visit.current);
-  const key = () => [
-    visit.room?.you,
-    visit.isPlaying,
-    !visit.current,
-    maySkip(),
-    visit.state?.votes,
-    visit.state?.repeat,
-    visit.state?.list?.shuffle,
-    visit.isJam,
+  const key = () => {
+    const { isPlaying, isShared, song, repeat, list } = deck();
+    return [
+      !decks.local && [visit.room?.you, visit.state?.votes],
+      isPlaying,
+      isShared,
+      !song,
+      deck().may('skip'),
+      repeat,
+      list?.shuffle,
+    ];
+  };
+  return live(undefined, key, () => hasDeck() && buttons(deck()), h('div', 'controls'));
+}
+
+/** @param {import('../../types.js').Deck} it */
+function buttons(it) {
+  const [{ repeat, list }, disabled] = [it, !it.song];
+  const plays = it.isPlaying && !disabled;
+  const verb = `${plays ? 'Pause' : 'Play'}${it.isShared ? ' for everybody' : ''}`;
+  return [
+    it.may('move') &&
+      iconButton('shuffle', 'Shuffle', () => attempt(() => it.shuffle()), {
+        id: 'shuffle',
+        disabled,
+        ariaPressed: list && `${list.shuffle}`,
+      }),
+    it.may('back') && iconButton('back', 'Previous song', () => it.back(), { id: 'back' }),
+    slots.rewind,
+    it.may('pause') && iconButton(plays ? 'pause' : 'play', verb, () => it.toggle(), { id: 'toggle', disabled }),
+    slots.forward,
+    it.may('skip')
+      ? iconButton('skip', 'Next song', () => it.skip(), { id: 'skip', disabled })
+      : !disabled && voteButton(),
+    it.may('back') &&
+      iconButton(repeat === 'one' ? 'repeatOne' : 'repeat', `Repeat: ${repeat}`, () => it.cycleRepeat(), {
+        id: 'repeat',
+        ariaPressed: `${repeat !== 'off'}`,
+      }),
   ];
-  return live(
-    undefined,
-    key,
-    () => {
-      if (!visit.state) return null;
-      const [{ votes, repeat, list }, disabled] = [visit.state, !visit.current];
-      const plays = visit.isPlaying && !disabled;
-      const hasVoted = votes.by.some((person) => visit.room?.isYou(person));
-      return [
-        visit.may('move') &&
-          iconButton('shuffle', 'Shuffle', shuffle, {
-            id: 'shuffle',
-            disabled,
-            ariaPressed: list && `${list.shuffle}`,
-          }),
-        visit.may('back') && iconButton('back', 'Previous song', () => control('back'), { id: 'back' }),
-        slots.rewind,
-        visit.may('pause') &&
-          iconButton(
-            plays ? 'pause' : 'play',
-            `${plays ? 'Pause' : 'Play'}${visit.isJam ? ' for everybody' : ''}`,
-            toggle,
-            { id: 'toggle', disabled },
-          ),
-        slots.forward,
-        maySkip() && iconButton('skip', 'Next song', () => control('skip'), { id: 'skip', disabled }),
-        !disabled &&
-          !maySkip() &&
-          visit.may('vote') &&
-          button(
-            votes.by.length > 0 ? `Skip · ${votes.by.length} of ${votes.needed}` : 'Vote to skip',
-            hasVoted ? withdraw : () => control('vote'),
-            { id: 'vote', ariaPressed: `${hasVoted}` },
-          ),
-        visit.isDj &&
-          iconButton(repeat === 'one' ? 'repeatOne' : 'repeat', `Repeat: ${repeat}`, cycleRepeat, {
-            id: 'repeat',
-            ariaPressed: `${repeat !== 'off'}`,
-          }),
-      ];
-    },
-    h('div', 'controls'),
-  );
+}
+
+function voteButton() {
+  if (!visit.state || !visit.may('vote')) return null;
+  const { by, needed } = visit.state.votes;
+  const hasVoted = by.some((person) => visit.room?.isYou(person));
+  const withdraw = () => attempt(async () => (await lazy.edits()).withdrawVote());
+  const label = by.length > 0 ? `Skip · ${by.length} of ${needed}` : 'Vote to skip';
+  return button(label, hasVoted ? withdraw : () => control('vote'), { id: 'vote', ariaPressed: `${hasVoted}` });
 }
 
 /** The volume is that of the device that sounds. */
 function output() {
-  const level = () => sound.elsewhere ?? { volume: sound.volume, muted: sound.isMuted };
+  const level = () => (!decks.local && sound.elsewhere) || { volume: sound.volume, muted: sound.isMuted };
   /** @param {number} percent @param {boolean} isMuted */
   const set = (percent, isMuted) =>
-    sound.elsewhere ? sound.speaker?.setVolume(sound.elsewhere.id, percent, isMuted) : sound.mute(isMuted, percent);
+    sound.elsewhere && !decks.local
+      ? sound.speaker?.setVolume(sound.elsewhere.id, percent, isMuted)
+      : sound.mute(isMuted, percent);
   const volume = h('input', { id: 'volume', type: 'range', ariaLabel: 'Volume' });
   volume.oninput = () => set(volume.valueAsNumber, false);
   watch(undefined, () => {
@@ -178,6 +175,7 @@ function output() {
   return h(
     'div',
     'output',
+    slots.timing,
     slots.lyrics,
     iconButton('speaker', 'Devices and sound', () => attempt(async () => (await lazy.devices()).openDevices()), {
       id: 'open-devices',

@@ -2,8 +2,7 @@
 
 import { go } from '../../state/address.js';
 import { events } from '../../state/app.js';
-import { seek } from '../../state/commands.js';
-import { visit } from '../../state/visit.js';
+import { deck } from '../../state/deck.js';
 import { h } from '../../ui/dom.js';
 import { dialog } from '../../ui/overlays.js';
 import { isExpanded, toggleExpanded } from './player.js';
@@ -11,7 +10,8 @@ import { SEEK_STEP_MS } from './timeline.js';
 
 const press = (/** @type {string} */ selector) => () =>
   /** @type {HTMLElement | null} */ (document.querySelector(selector))?.click();
-const seekBy = (/** @type {number} */ sign) => () => visit.may('seek') && seek(visit.positionMs + sign * SEEK_STEP_MS);
+const seekBy = (/** @type {number} */ sign) => () =>
+  deck().may('seek') && deck().seek(deck().positionMs + sign * SEEK_STEP_MS);
 
 /** @type {Record<string, [label: string, run: () => unknown]>} */
 const SHORTCUTS = {
@@ -46,11 +46,14 @@ export function startShortcuts() {
   document.addEventListener('keydown', (event) => {
     const target = /** @type {Element} */ (event.target);
     const isTaken = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || event.repeat;
-    if (isTaken || !target.closest('.framed') || target.closest('input, select') || document.querySelector('dialog'))
-      return;
+    // A slider needs only its arrows.
+    const isTyping = target.matches('[type=range]')
+      ? event.key.startsWith('Arrow')
+      : target.closest('input, select, textarea');
+    if (isTaken || !target.closest('.framed') || isTyping || document.querySelector('dialog')) return;
     if (event.key === 'Escape' && isExpanded()) toggleExpanded();
     const key = { ' ': 'Space', ArrowLeft: '←', ArrowRight: '→' }[event.key] ?? event.key.toUpperCase();
-    if (!SHORTCUTS[key] || (key === 'Space' && target.closest('button'))) return;
+    if (!SHORTCUTS[key] || (key === 'Space' && target.closest('button, summary'))) return;
     event.preventDefault();
     SHORTCUTS[key][1]();
   });

@@ -1,8 +1,7 @@
 // The position in the current song, drawn on its waveform.
 
 import { changed, changes, nodes, watch } from '../../state/app.js';
-import { seek } from '../../state/commands.js';
-import { visit } from '../../state/visit.js';
+import { deck } from '../../state/deck.js';
 import { h, write } from '../../ui/dom.js';
 import { minutes } from '../../ui/format.js';
 
@@ -22,28 +21,31 @@ export function timeline(signal) {
     changed();
   };
   slider.oninput = () => setSeeking(true);
-  slider.onchange = () => seek(slider.valueAsNumber).then(() => setSeeking(false));
+  slider.onchange = () =>
+    deck()
+      .seek(slider.valueAsNumber)
+      .then(() => setSeeking(false));
   slider.onpointercancel = slider.onblur = () => setSeeking(false);
   slider.onkeydown = (event) => {
     const sign = { ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1 }[event.key];
     if (!sign) return;
     event.preventDefault();
-    seek(visit.positionMs + sign * SEEK_STEP_MS);
+    deck().seek(deck().positionMs + sign * SEEK_STEP_MS);
   };
   const load = async (/** @type {string} */ track) => {
     peaks = new Uint8Array();
     // Without a waveform the line is flat.
     const answer = track && (await nodes.get(`/audio/${track}/waveform`).catch(() => null));
-    if (answer && visit.current?.track === track) peaks = new Uint8Array(answer.bytes);
+    if (answer && deck().song?.track === track) peaks = new Uint8Array(answer.bytes);
     changed();
   };
   watch(signal, () => {
-    const { track = '', length_ms: lengthMs = 0 } = visit.current ?? {};
-    const positionMs = isSeeking ? slider.valueAsNumber : visit.positionMs;
+    const { track = '', length_ms: lengthMs = 0 } = deck().song ?? {};
+    const positionMs = isSeeking ? slider.valueAsNumber : deck().positionMs;
     const share = lengthMs && positionMs / lengthMs;
     write(position, minutes(positionMs));
     write(length, minutes(lengthMs));
-    [slider.max, slider.value, slider.disabled] = [`${lengthMs}`, `${positionMs}`, !track || !visit.may('seek')];
+    [slider.max, slider.value, slider.disabled] = [`${lengthMs}`, `${positionMs}`, !lengthMs || !deck().may('seek')];
     slider.ariaValueText = `${minutes(positionMs)} of ${minutes(lengthMs)}`;
     root.style.setProperty('--played', `${(100 * share).toFixed(1)}%`);
     if (canvas.clientWidth === 0) return;

@@ -1,6 +1,7 @@
 // An episode's chapters and notes.
 
 import { mayAdd } from '../../state/adding.js';
+import { deck } from '../../state/deck.js';
 import { isCurrent, playEpisode } from '../../state/episodes.js';
 import { visit } from '../../state/visit.js';
 import { h, lines, section } from '../../ui/dom.js';
@@ -16,7 +17,7 @@ export const chapterTitle = ({ title }, index) => title || `Chapter ${index + 1}
 /** @param {AbortSignal} signal @param {Episode} episode */
 export function episodeDetails(signal, episode) {
   const { chapters, notes } = episode;
-  const mayJump = () => (isCurrent(episode) ? visit.may('seek') : !visit.isJam && mayAdd('now'));
+  const mayJump = () => (isCurrent(episode) ? deck().may('seek') : !visit.isJam && mayAdd('now'));
   const build = (/** @type {AbortSignal} */ signal) => {
     const rows = chapters.map((chapter, at) => {
       const onclick = () => attempt(() => playEpisode(episode, chapter.start_ms));

@@ -1,11 +1,13 @@
 // An episode or a part of a book: its row, its menu and its page.
 
+import { isAlone } from '../../local/routing.js';
 import { add, mayAdd } from '../../state/adding.js';
 import { go } from '../../state/address.js';
-import { changed, events } from '../../state/app.js';
-import { toggle } from '../../state/commands.js';
+import { changed, events, isGuest } from '../../state/app.js';
+import { setPosition } from '../../state/bookmarks.js';
 import { loadEpisode } from '../../state/current.js';
-import { isCurrent, playEpisode, setPosition } from '../../state/episodes.js';
+import { deck } from '../../state/deck.js';
+import { isCurrent, playEpisode, playEpisodeHere } from '../../state/episodes.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, h, iconButton, lines, link, live } from '../../ui/dom.js';
@@ -47,7 +49,13 @@ export function episodeMenu(event, episode) {
   const { song, finished, position_ms: positionMs } = episode;
   event.preventDefault();
   menu(event, song.title, [
-    mayAdd('now') && !isCurrent(episode) && ['play', 'Play now', () => add(song, { when: 'now' })],
+    mayAdd('now') &&
+      !isCurrent(episode) && [
+        'play',
+        'Play now',
+        () => (visit.isJam ? add(song, { when: 'now' }) : playEpisode(episode)),
+      ],
+    !isAlone() && !isGuest() && ['podcast', 'Play on this device only', () => playEpisodeHere(episode)],
     mayAdd('next') && ['skip', 'Play next', () => add(song, { when: 'next' })],
     mayAdd() && ['queue', 'Add to the queue', () => add(song)],
     !finished && ['check', 'Mark as played', () => setPosition(song.id, { position_ms: song.length_ms })],
@@ -76,12 +84,12 @@ export function episodeRow(episode, namesShow) {
 export function playButton(signal, read) {
   const label = () => {
     const episode = read();
-    if (episode && isCurrent(episode)) return visit.may('pause') && (visit.isPlaying ? 'Pause' : 'Resume');
+    if (episode && isCurrent(episode)) return deck().may('pause') && (deck().isPlaying ? 'Pause' : 'Resume');
     return episode && mayAdd() && verb(episode);
   };
   const press = () => {
     const episode = read();
-    if (episode) attempt(() => (isCurrent(episode) ? toggle() : playEpisode(episode)));
+    if (episode) attempt(() => (isCurrent(episode) ? deck().toggle() : playEpisode(episode)));
   };
   return live(signal, label, () => {
     const text = label();

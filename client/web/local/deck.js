@@ -1,0 +1,330 @@
+// Plays downloads and episodes with a media element, in no room.
+
+import { keep, recall } from '../kept.js';
+import { needsToken } from '../net/failure.js';
+import { downloadOf, removeFiles } from '../offline/store.js';
+import { changed, events, offline, player } from '../state/app.js';
+import { decks } from '../state/deck.js';
+import { sound } from '../state/sound.js';
+import { visit } from '../state/visit.js';
+import { explain } from '../texts.js';
+import { toast } from '../ui/overlays.js';
+import { Hearing } from './hearing.js';
+import { LocalQueue } from './queue.js';
+import { closeSource, diagnose, openSource } from './source.js';
+
+/** @import {Item} from './queue.js' */
+/** @import {Source} from './source.js' */
+
+export const SPEEDS = [0.75, 1, 1.25, 1.5, 1.75, 2, 2.5, 3];
+/** Later in a song, "Previous" goes to its start. */
+const RESTART_AFTER_MS = 3_000;
+const RETRY_MS = 2_000;
+/** A stream that is needed and brings nothing for so long is opened again, perhaps at another node. */
+const STALL_MS = 10_000;
+const NO_LIST = { id: '', title: '' };
+
+/** One element plays every song, since Safari gives the permission of a tap to an element. */
+export const audio = new Audio();
+// The page is cross-origin isolated, so another node's stream needs CORS.
+audio.crossOrigin = 'anonymous';
+
+class LocalDeck {
+  queue = new LocalQueue(NO_LIST, []);
+  /** What the user wants. The element may still be loading. */
+  isPlaying = false;
+  isShared = false;
+  /** For episodes. */
+  speed = SPEEDS.find((speed) => `${speed}` === recall('speed')) ?? 1;
+  /** Asked when a song ends. True leaves the next one paused. */
+  pausesAtEnd = () => false;
+  /** @type {Source | null} */
+  #source = null;
+  /** Null until the song's starting position is known. @type {Hearing | null} */
+  #hearing = null;
+  /** Opened ahead: a locked iPhone may suspend a page that waits in silence. @type {{item?: Item, source?: Source}} */
+  #ahead = {};
+  /** Numbers the attempts to load, so that a late one is dropped. */
+  #attempt = 0;
+  #isOpening = false;
+  #isConverted = false;
+  #progressMs = 0;
+
+  constructor() {
+    audio.ontimeupdate = () => this.#advance();
+    audio.onprogress = () => {
+      this.#progressMs = performance.now();
+    };
+    audio.onloadedmetadata = () => {
+      if (this.#hearing?.positionMs) audio.currentTime = this.#hearing.positionMs / 1000;
+    };
+    audio.onplaying = audio.onwaiting = changed;
+    // A call or unplugged headphones pause the element, and the end of a call resumes it.
+    audio.onpause = () => this.#source && audio.paused && !audio.ended && !audio.error && this.pause();
+    audio.onplay = () => this.#source && !audio.paused && !this.isPlaying && this.play();
+    audio.onended = () => {
+      if (this.pausesAtEnd()) this.isPlaying = false;
+      this.#select(this.queue.following);
+    };
+    audio.onerror = () => this.#recover();
+    events.addEventListener('tick', () => decks.local && this.#tick());
+    addEventListener('pagehide', () => this.#hearing?.endWithPage());
+  }
+
+  get song() {
+    return this.queue.current?.song ?? null;
+  }
+
+  get key() {
+    return `here ${this.song?.id}`;
+  }
+
+  get positionMs() {
+    return this.#source && audio.readyState > 0 ? audio.currentTime * 1000 : (this.#hearing?.positionMs ?? 0);
+  }
+
+  get isEpisode() {
+    return !!this.queue.current?.isEpisode;
+  }
+
+  get rate() {
+    return this.isEpisode ? this.speed : 1;
+  }
+
+  get repeat() {
+    return this.queue.repeat;
+  }
+
+  get list() {
+    return { ...this.queue.list, shuffle: this.queue.isShuffled };
+  }
+
+  get isBuffering() {
+    return this.isPlaying && !this.#source?.file && audio.readyState < audio.HAVE_FUTURE_DATA;
+  }
+
+  may = () => true;
+
+  /** Call it inside a tap that leads to `start`. */
+  unlock() {
+    if (!this.#source) audio.load();
+  }
+
+  /** @param {LocalQueue} queue @param {{fromMs?: number, isPaused?: boolean}} options Without `fromMs`, an episode resumes. */
+  start(queue, { fromMs, isPaused = false } = {}) {
+    sound.stop();
+    [decks.local, this.queue, this.isPlaying] = [this, queue, !isPaused];
+    this.#select(queue.current, fromMs);
+    if (fromMs !== undefined && !isPaused) this.#hearing?.jump(fromMs);
+  }
+
+  /** Gives the player back to the room. Resolves when what was heard is saved. */
+  async stop() {
+    const ending = this.#release();
+    closeSource(this.#ahead.source);
+    [decks.local, this.queue, this.isPlaying, this.#ahead] = [null, new LocalQueue(NO_LIST, []), false, {}];
+    this.#empty();
+    await ending;
+  }
+
+  async play() {
+    const hearing = this.#hearing;
+    this.isPlaying = true;
+    this.unlock();
+    if (this.#source) this.#resume();
+    else if (!this.#isOpening) this.#open();
+    changed();
+    const movedMs = await hearing?.movedElsewhere();
+    if (movedMs && hearing === this.#hearing) this.seek(movedMs);
+  }
+
+  pause() {
+    this.isPlaying = false;
+    audio.pause();
+    this.#advance();
+    this.#hearing?.save();
+    changed();
+  }
+
+  toggle() {
+    return this.isPlaying ? this.pause() : this.play();
+  }
+
+  skip() {
+    this.#select(this.queue.next);
+  }
+
+  back() {
+    const previous = this.queue.items[this.queue.index - 1];
+    if (previous && this.positionMs <= RESTART_AFTER_MS) this.#select(previous);
+    else this.seek(0);
+  }
+
+  /** @param {Item} item */
+  jump(item) {
+    this.isPlaying = true;
+    this.#select(item);
+  }
+
+  /** @param {number} ms */
+  async seek(ms) {
+    if (!this.song) return false;
+    const positionMs = Math.max(0, Math.min((this.song.length_ms || Infinity) - 1, ms));
+    this.#hearing ??= new Hearing(this.queue.current, 0);
+    this.#hearing.jump(positionMs);
+    if (this.#source && audio.readyState > 0) audio.currentTime = positionMs / 1000;
+    changed();
+    return true;
+  }
+
+  shuffle() {
+    this.queue.shuffle(!this.queue.isShuffled);
+    changed();
+  }
+
+  cycleRepeat() {
+    this.queue.repeat = { off: 'all', all: 'one' }[this.repeat] ?? 'off';
+    changed();
+  }
+
+  /** @param {number} speed */
+  setSpeed(speed) {
+    this.speed = speed;
+    keep('speed', speed);
+    changed();
+  }
+
+  /** @param {Item | undefined} item @param {number} [fromMs] */
+  #select(item, fromMs) {
+    if (!item) return void this.stop();
+    this.#release();
+    this.queue.jump(item);
+    if (fromMs !== undefined) this.#hearing = new Hearing(item, fromMs);
+    if (this.#ahead.item === item && this.#ahead.source) {
+      this.#attach(this.#ahead.source);
+      this.#ahead = {};
+    } else {
+      this.#empty();
+      if (this.isPlaying) this.#open();
+    }
+  }
+
+  #release() {
+    this.#advance();
+    const ending = this.#hearing?.end();
+    closeSource(this.#source);
+    [this.#source, this.#hearing, this.#isConverted, this.#isOpening] = [null, null, false, false];
+    this.#attempt += 1;
+    changed();
+    return ending;
+  }
+
+  #empty() {
+    audio.removeAttribute('src');
+    audio.load();
+  }
+
+  async #open() {
+    const attempt = ++this.#attempt;
+    this.#isOpening = true;
+    try {
+      const source = await openSource(this.queue.current, this.#isConverted);
+      if (attempt === this.#attempt) this.#attach(source);
+      else closeSource(source);
+    } catch (failure) {
+      if (attempt === this.#attempt) this.#fail(/** @type {import('../api.js').Failure} */ (failure));
+    }
+  }
+
+  /** @param {Source} source */
+  #attach(source) {
+    [this.#source, this.#isOpening, this.queue.current.isEpisode] = [source, false, source.isEpisode];
+    this.#hearing ??= new Hearing(this.queue.current, source.startMs);
+    audio.src = source.url;
+    if (this.isPlaying) this.#resume();
+    changed();
+  }
+
+  #resume() {
+    this.#progressMs = performance.now();
+    this.#adjust();
+    // Other failures come as an error event, or mean that another song has taken over.
+    audio.play().catch(({ name }) => name === 'NotAllowedError' && this.pause());
+  }
+
+  #adjust() {
+    [audio.volume, audio.muted] = [(sound.volume / 100) ** 3, sound.isMuted];
+    // Browsers keep the pitch by default.
+    if (audio.playbackRate !== this.rate) audio.playbackRate = audio.defaultPlaybackRate = this.rate;
+  }
+
+  #advance() {
+    if (this.#source && !audio.seeking) this.#hearing?.advance(this.positionMs, !audio.muted && audio.volume > 0);
+  }
+
+  #tick() {
+    if (player.state !== 'remote' || visit.isWall) return void this.stop();
+    this.#adjust();
+    // Downloads of earlier releases have no length.
+    if (this.song && Number.isFinite(audio.duration)) this.song.length_ms ||= Math.round(audio.duration * 1000);
+    if (!this.isBuffering) this.#progressMs = performance.now();
+    else if (performance.now() - this.#progressMs > STALL_MS) this.#recover();
+    if (this.#source && this.#ahead.item !== this.queue.following) this.#openAhead(this.queue.following);
+  }
+
+  /** @param {Item | undefined} item */
+  async #openAhead(item) {
+    closeSource(this.#ahead.source);
+    const ahead = { item };
+    this.#ahead = ahead;
+    // After a failure it is opened when its turn comes.
+    const source = item && (await openSource(item).catch(() => undefined));
+    if (this.#ahead === ahead) this.#ahead.source = source;
+    else closeSource(source);
+  }
+
+  async #recover() {
+    const [source, attempt, code] = [this.#source, this.#attempt, audio.error?.code];
+    if (!source) return;
+    const isUnplayable = code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED || code === MediaError.MEDIA_ERR_DECODE;
+    if (source.file) {
+      // The next update fetches it again.
+      if (code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED) removeFiles([source.file]);
+      return this.#giveUp('Its download is damaged or gone.');
+    }
+    [this.#source, this.#isOpening] = [null, true];
+    this.#empty();
+    const failure = await diagnose(source);
+    if (attempt !== this.#attempt) return;
+    if (failure) this.#fail(failure);
+    else if (!isUnplayable) this.#retry();
+    else if (this.#isConverted) this.#giveUp('This browser cannot play its format.');
+    else {
+      this.#isConverted = true;
+      this.#open();
+    }
+  }
+
+  /** @param {import('../api.js').Failure} failure */
+  #fail(failure) {
+    const downloaded = offline.isOn && !this.isEpisode && this.queue.upcoming.find(({ song }) => downloadOf(song.id));
+    const isFinal = failure instanceof Error || (failure.outcome === 'refused' && !needsToken(failure));
+    if (downloaded) this.#select(downloaded);
+    else if (isFinal) this.#giveUp(explain(failure));
+    else this.#retry();
+  }
+
+  #retry() {
+    const attempt = this.#attempt;
+    this.#isOpening = false;
+    setTimeout(() => attempt === this.#attempt && this.isPlaying && this.#open(), RETRY_MS);
+  }
+
+  /** It never wraps around, so a queue of broken songs ends. A book does not skip a part. @param {string} why */
+  #giveUp(why) {
+    toast(`${this.song?.title} could not be played. ${why}`);
+    this.#select(this.isEpisode ? undefined : this.queue.upcoming[0]);
+  }
+}
+
+export const local = new LocalDeck();

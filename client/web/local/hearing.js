@@ -1,0 +1,106 @@
+// Records one song's playback on this device: the play for the history, and an episode's position.
+
+import { recall } from '../kept.js';
+import { randomHex } from '../net/random.js';
+import { notePlay } from '../offline/plays.js';
+import { events, nodes, rpc, userName } from '../state/app.js';
+import { positionsSaved, saveWhileClosing, setPosition } from '../state/bookmarks.js';
+import { loadEpisode } from '../state/current.js';
+import { attempt } from '../ui/overlays.js';
+
+/** Divides the time after which a play counts, so a play is stored as soon as it counts. */
+const STORE_PLAY_MS = 5_000;
+const SAVE_POSITION_MS = 15_000;
+const SAME_POSITION_MS = 2_000;
+
+/** Without downloads there is no stored ledger, and the page numbers its own batches. */
+const batches = { sender: randomHex(16), number: 0 };
+
+export class Hearing {
+  #item;
+  #serial = randomHex(8);
+  #atUnix = 0;
+  #heardMs = 0;
+  #savedAtMs = performance.now();
+  /** An idle page must not overwrite what another device has saved since. */
+  #isUnsaved = false;
+  /** The position that the cluster has, as far as this page knows. */
+  #knownMs;
+
+  /** @param {import('./queue.js').Item} item @param {number} positionMs */
+  constructor(item, positionMs) {
+    this.#item = item;
+    this.#knownMs = positionMs;
+    this.positionMs = positionMs;
+  }
+
+  /** @param {number} positionMs @param {boolean} isAudible */
+  advance(positionMs, isAudible) {
+    if (positionMs <= this.positionMs) return;
+    const before = this.#heardMs;
+    if (isAudible) this.#heardMs += positionMs - this.positionMs;
+    this.#atUnix ||= Math.floor(Date.now() / 1000);
+    [this.positionMs, this.#isUnsaved] = [positionMs, true];
+    if (Math.floor(this.#heardMs / STORE_PLAY_MS) > Math.floor(before / STORE_PLAY_MS)) this.#storePlay(true);
+    if (performance.now() - this.#savedAtMs >= SAVE_POSITION_MS) this.save();
+  }
+
+  /** @param {number} positionMs */
+  jump(positionMs) {
+    [this.positionMs, this.#isUnsaved] = [positionMs, true];
+    this.save();
+  }
+
+  async save() {
+    if (!this.#item.isEpisode || !this.#isUnsaved) return;
+    const positionMs = Math.round(this.positionMs);
+    [this.#isUnsaved, this.#savedAtMs] = [false, performance.now()];
+    try {
+      await setPosition(this.#item.song.id, { position_ms: positionMs });
+      this.#knownMs = positionMs;
+    } catch {
+      this.#isUnsaved = true;
+    }
+  }
+
+  /** The position that another device has saved since this one did, or null. */
+  async movedElsewhere() {
+    if (!this.#item.isEpisode) return null;
+    const savedAtMs = this.#savedAtMs;
+    await positionsSaved();
+    const storedMs = (await loadEpisode(this.#item.song.id).catch(() => null))?.position_ms;
+    const hasMoved = storedMs && Math.abs(storedMs - this.#knownMs) > SAME_POSITION_MS;
+    return hasMoved && savedAtMs === this.#savedAtMs ? storedMs : null;
+  }
+
+  async end() {
+    const saving = this.save();
+    const batch = this.#takeBatch();
+    // The history misses this play if no node answers.
+    await Promise.all([saving, batch ? rpc('Offline/Record', batch).catch(() => {}) : this.#storePlay(false)]);
+  }
+
+  endWithPage() {
+    if (this.#item.isEpisode && this.#isUnsaved) saveWhileClosing(this.#item.song.id, Math.round(this.positionMs));
+    const batch = this.#takeBatch();
+    if (batch) nodes.postOnExit('/web/api/Offline/Record', { ...batch, user: nodes.person ? '' : userName() });
+  }
+
+  get #play() {
+    return { id: this.#item.song.id, at_unix: this.#atUnix, heard_ms: Math.floor(this.#heardMs) };
+  }
+
+  #takeBatch() {
+    if (recall('downloads') || this.#heardMs < 1) return null;
+    const plays = [this.#play];
+    [batches.number, this.#heardMs] = [batches.number + 1, 0];
+    return { ...batches, plays };
+  }
+
+  /** @param {boolean} isOpen */
+  async #storePlay(isOpen) {
+    if (!recall('downloads') || this.#heardMs < 1) return;
+    await attempt(() => notePlay(this.#serial, this.#play, isOpen));
+    if (!isOpen) events.dispatchEvent(new Event('download-played'));
+  }
+}

@@ -1,0 +1,165 @@
+// Decides what plays on this device instead of in the room, and moves playback between the two.
+
+import { keepInTab, recallInTab } from '../kept.js';
+import { rowsWithin } from '../offline/catalog.js';
+import { readList } from '../offline/lists.js';
+import { downloadOf, offlineLists, stored } from '../offline/store.js';
+import { changed, events, hooks, nodes, offline, rpc } from '../state/app.js';
+import { seek } from '../state/commands.js';
+import { decks } from '../state/deck.js';
+import { enqueue } from '../state/queueing.js';
+import { pauseIfAlone } from '../state/rooms.js';
+import { sound } from '../state/sound.js';
+import { visit } from '../state/visit.js';
+import { attempt, toast } from '../ui/overlays.js';
+import { local } from './deck.js';
+import { ITEMS_MAX, LocalQueue } from './queue.js';
+
+/** @import {Among, Row} from '../types.js' */
+/** @typedef {import('../state/queueing.js').Placement & {among?: Among}} Placement */
+
+/** Of the songs that move into a room, or survive a reload. */
+const WINDOW = { max: 1_000, earlier: 100 };
+/** What `Offline/List` can list. */
+const LISTABLE = /^(likes$|(song|album|artist|genre|playlist)-)/;
+
+/** Counts the requests to play, so that a slow one does not replace a later one. */
+let starts = 0;
+
+/** Whether nobody else would miss the sound, and the user has not sent it to another speaker. */
+export const isAlone = () => !visit.isJam && (!!decks.local || !sound.elsewhere);
+
+/** Call it inside a tap. @param {() => Promise<LocalQueue>} build @param {number} [fromMs] */
+export async function playHere(build, fromMs) {
+  const own = ++starts;
+  local.unlock();
+  const queue = await build();
+  if (own !== starts) return;
+  pauseIfAlone();
+  local.start(queue, { fromMs });
+}
+
+/** Call it inside a tap. @param {Row} row @param {Placement} placement */
+export const playListHere = (row, placement = {}) =>
+  playHere(async () => {
+    const { among, shuffle } = placement;
+    const [songs, first] = [await songsOf(row, placement), among ? row.id : placement.first];
+    const start = shuffle ? Math.floor(Math.random() * songs.length) : 0;
+    const index = first ? indexOf(songs, first, placement) : start;
+    if (index < 0) throw new Error('this song is not downloaded');
+    const items = songs.map((song) => ({ song }));
+    const queue = new LocalQueue(among ? { id: '', title: among.title } : row, items, index);
+    if (shuffle) queue.shuffle(true);
+    return queue;
+  });
+
+/** A list may hold a song twice. @param {Row[]} songs @param {string} id @param {Placement} placement */
+function indexOf(songs, id, { among, first_entry: entry = 0 }) {
+  const hint = among?.index ?? entry - 1;
+  return songs[hint]?.id === id ? hint : songs.findIndex((song) => song.id === id);
+}
+
+/** Those that can play now. @param {Row} row @param {Placement} placement */
+async function songsOf(row, { among, ids = [row.id], order, arrangement }) {
+  const saved = () => ids.flatMap((id) => rowsWithin(offlineLists(), 'song', id, arrangement ?? { order }));
+  /** @type {import('../types.js').Source<Row>} */
+  const arranged = async (offset, limit) => {
+    const { entries, total } = await rpc('Browse/Page', { type: 'song', within: row.id, arrangement, offset, limit });
+    return { rows: entries.map((entry) => entry.row), total };
+  };
+  const source = among?.songs ?? (offline.isOn ? saved() : arrangement ? arranged : await listed(ids, saved));
+  const all = await rowsOf(source);
+  const canStream = (/** @type {Row} */ { state = '' }) => !offline.isOn && !/missing|offline|restricted/.test(state);
+  const songs = all.filter((song) => downloadOf(song.id) || canStream(song));
+  if (songs.length === 0) throw new Error(offline.isOn ? 'this is not downloaded' : 'none of these songs is available');
+  return songs;
+}
+
+/** A list may have changed since its download, or be gone. @param {string[]} ids @param {() => Row[]} saved */
+async function listed(ids, saved) {
+  try {
+    const lists = [];
+    for (const id of ids) lists.push(await readList(id));
+    return lists.flatMap((list) => list.songs.map(({ song }) => song));
+  } catch (failure) {
+    if (saved().length === 0) throw failure;
+    return saved();
+  }
+}
+
+/** @param {Among['songs']} source */
+async function rowsOf(source) {
+  if (Array.isArray(source)) return source;
+  /** @type {Row[]} */
+  const rows = [];
+  for (;;) {
+    const page = await source(rows.length, 500);
+    rows.push(...page.rows);
+    if (page.rows.length === 0 || rows.length >= Math.min(page.total, ITEMS_MAX)) return rows;
+  }
+}
+
+/** @param {Row} row @param {Placement} placement */
+async function requestHere(row, placement) {
+  const songs = await songsOf(row, placement);
+  if (!decks.local) return playListHere(row, placement);
+  const { queue } = local;
+  const added = queue.request(songs, placement.when === 'next');
+  toast(`Added ${row.title}`, () => [queue.remove(added), changed()]);
+  changed();
+}
+
+hooks.add = (row, placement) => {
+  if (placement.when === 'now') {
+    const isDownloaded = stored.lists.some(({ id }) => id === row.id) && !placement.order;
+    if (offline.isOn || (isDownloaded && isAlone())) return attempt(() => playListHere(row, placement));
+    starts += 1;
+    return null;
+  }
+  const isListable = (placement.ids ?? [row.id]).every((id) => LISTABLE.test(id));
+  // A room that still sounds from its buffer is not interrupted for a request.
+  const isHere = offline.isOn ? sound.state !== 'playing' : decks.local && isAlone() && isListable;
+  return isHere ? attempt(() => requestHere(row, placement)) : null;
+};
+
+function queueWindow() {
+  const { items, index } = local.queue;
+  const from = Math.max(0, Math.min(index - WINDOW.earlier, items.length - WINDOW.max));
+  return { items: items.slice(from, from + WINDOW.max), index: index - from };
+}
+
+/** Goes on in the personal room, where other speakers and people can join. Call it inside a tap. */
+export async function moveToRoom() {
+  const [{ queue, positionMs }, { items, index }] = [local, queueWindow()];
+  const title = [...(queue.list.title || 'Downloads')].slice(0, 75).join('');
+  local.stop();
+  sound.listen();
+  try {
+    const ids = items.map(({ song }) => song.id);
+    await enqueue({ type: 'list', id: '', title }, { when: 'now', ids, title, first_entry: index + 1 });
+  } catch (failure) {
+    local.start(queue, { fromMs: positionMs });
+    throw failure;
+  }
+  await seek(positionMs);
+}
+
+/** Brings back, paused, what this tab played before a reload. */
+export function restore() {
+  const saved = JSON.parse(recallInTab('local') || 'null');
+  keepInTab('local', '');
+  if (!saved || saved.person !== nodes.person?.id) return;
+  const queue = Object.assign(new LocalQueue(saved.list, saved.items, saved.index), saved.modes);
+  local.start(queue, { fromMs: saved.positionMs, isPaused: true });
+}
+
+function remember() {
+  const { list, repeat, isShuffled } = local.queue;
+  const saved = { ...queueWindow(), list, modes: { repeat, isShuffled }, positionMs: local.positionMs };
+  keepInTab('local', decks.local ? JSON.stringify({ ...saved, person: nodes.person?.id }) : '');
+}
+// A phone may discard a hidden page without a further event.
+document.addEventListener('visibilitychange', () => document.hidden && remember());
+addEventListener('pagehide', remember);
+
+events.addEventListener('room', () => decks.local && visit.room && !visit.isResumed && local.stop());

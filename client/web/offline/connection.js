@@ -1,0 +1,87 @@
+// Notices when no node answers, and lets the downloads answer for the library meanwhile.
+
+import { UNANSWERED } from '../net/failure.js';
+import { reload } from '../state/address.js';
+import { changed, changes, events, hooks, nodes, offline } from '../state/app.js';
+import { visit } from '../state/visit.js';
+import { answer } from './catalog.js';
+import { savedCover } from './covers.js';
+import { offlineLists } from './store.js';
+
+const RECONNECT_MS = 3_000;
+/** A read that takes longer has the connection checked. */
+const SLOW_MS = 2_000;
+/** Each failure moves on to the next node. */
+const PROBES = 2;
+/** These may be abandoned for the downloads' answer. A change has to run its course. */
+const READS = /^(Catalog|Browse)\/|\/(List|Show|Get)$/;
+const PAGES = ['Browse/Page', 'Catalog/List', 'Playlists/Show'];
+const UNSENT = { ...UNANSWERED, outcome: 'later' };
+
+/** @type {Promise<void> | null} */
+let checking = null;
+/** Whether the current view shows only what is downloaded. */
+let isPartial = false;
+const noteView = () => {
+  isPartial = offline.isOn;
+};
+events.addEventListener('navigate', noteView);
+addEventListener('popstate', noteView);
+
+const probe = () => nodes.get('/web/app/icon.svg');
+/** @param {Promise<unknown>} step */
+const succeeds = async (step) => (await Promise.allSettled([step]))[0].status === 'fulfilled';
+
+/** Repeats a step until it succeeds. @param {() => Promise<unknown>} step */
+export async function insist(step) {
+  while (!(await succeeds(step()))) await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
+  return true;
+}
+
+/** Fires `connection` on the app's events at both ends. @param {Promise<unknown>} connected */
+export async function stayOfflineUntil(connected, isStart = false) {
+  for (const isOn of [true, false]) {
+    offline.isOn = isOn;
+    events.dispatchEvent(new Event('connection'));
+    changed();
+    await connected;
+  }
+  if (isPartial || isStart) reload();
+}
+
+function check() {
+  const run = async () => {
+    for (let tries = 0; tries < PROBES; tries += 1) if (offline.isOn || (await succeeds(probe()))) return;
+    stayOfflineUntil(insist(probe));
+  };
+  checking ??= run().finally(() => {
+    checking = null;
+  });
+  return checking;
+}
+
+/** @type {NonNullable<typeof hooks.rpc>} */
+async function call(method, request, send) {
+  const fromDownloads = () => {
+    isPartial ||= PAGES.includes(method);
+    return answer(offlineLists(), method, request) ?? Promise.reject(UNSENT);
+  };
+  if (offline.isOn) return fromDownloads();
+  if (!READS.test(method)) return send();
+  const [life, slow] = [new AbortController(), setTimeout(check, SLOW_MS)];
+  const lost = new Promise((resolve) => events.addEventListener('connection', resolve, { signal: life.signal }));
+  const sent = send().catch(async (failure) => {
+    if (failure.code === UNANSWERED.code) await check();
+    return offline.isOn ? fromDownloads() : Promise.reject(failure);
+  });
+  return Promise.race([sent, lost.then(fromDownloads)]).finally(() => [clearTimeout(slow), life.abort()]);
+}
+
+export function watchConnection() {
+  if (hooks.rpc) return;
+  hooks.rpc = call;
+  hooks.cover = async (request) => (offline.isOn ? savedCover(request) : undefined);
+  const isNew = changes();
+  events.addEventListener('tick', () => isNew(visit.trouble) && visit.trouble === 'lost' && check());
+  addEventListener('offline', check);
+}

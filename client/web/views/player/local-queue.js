@@ -1,0 +1,75 @@
+// The queue of what this device plays by itself.
+
+import { local } from '../../local/deck.js';
+import { go } from '../../state/address.js';
+import { changed, changes, watch } from '../../state/app.js';
+import { decks, queuePath } from '../../state/deck.js';
+import { visit } from '../../state/visit.js';
+import { cover } from '../../ui/cover.js';
+import { button, h, iconButton, lines, live, section } from '../../ui/dom.js';
+import { grip } from '../../ui/drag.js';
+import { VirtualList } from '../../ui/list.js';
+import { toast } from '../../ui/overlays.js';
+import { empty } from '../../ui/states.js';
+
+/** @import {Item} from '../../local/queue.js' */
+
+/** @param {import('../../types.js').Context} context */
+export async function localQueueView({ signal }) {
+  const view = h('div', 'view', h('h1', 'unseen', 'Queue'), await localQueue(signal));
+  watch(signal, () => !decks.local && !signal.aborted && go(queuePath() || '/', { replace: true }));
+  return view;
+}
+
+/** Also the content of the side panel. @param {AbortSignal} signal */
+export async function localQueue(signal) {
+  /** @type {VirtualList<Item>} */
+  const list = await new VirtualList({
+    signal,
+    /** @type {import('../../types.js').Source<Item>} */
+    source: async (offset, limit) => {
+      const { upcoming } = local.queue;
+      return { rows: upcoming.slice(offset, offset + limit), total: upcoming.length };
+    },
+    row: (item, index) => row(list, item, index),
+  }).start();
+  list.element.id = 'queue';
+  const isNew = changes();
+  watch(signal, () => isNew([local.key, local.list, local.queue.revision]) && list.refresh());
+  const leave = button(visit.isJam ? 'Back to the jam' : 'Stop', () => local.stop(), { id: 'stop-local' });
+  const isLast = () => !local.queue.following;
+  const none = live(signal, isLast, () => isLast() && empty('queue', 'Nothing is queued', 'It stops after this one.'));
+  return [live(signal, () => local.key, nowPlaying), section('Up next', leave, list.element, none)];
+}
+
+function nowPlaying() {
+  const [{ song }, card] = [local, h('div', 'now-card')];
+  if (!song) return null;
+  const names = lines(song.title, song.artist || song.album);
+  names.prepend(h('span', 'eyebrow', 'On this device'));
+  card.append(cover(song, 'medium', card), names);
+  return card;
+}
+
+/** @param {VirtualList<Item>} list @param {Item} shown @param {number} index */
+function row(list, { song, rank }, index) {
+  // The list keeps a row for as long as it looks the same, also when the queue is replaced.
+  const item = () => local.queue.upcoming[index];
+  const remove = () => {
+    const [{ queue }, removed] = [local, item()];
+    queue.remove([removed]);
+    toast(`Removed ${song.title}`, () => [queue.insert([removed], queue.index + 1 + index), changed()]);
+    changed();
+  };
+  const move = async (/** @type {number} */ before) => {
+    local.queue.move(item(), local.queue.upcoming[before]);
+    changed();
+  };
+  return h(
+    'li',
+    'row',
+    h('button', { className: 'main', onclick: () => local.jump(item()) }, cover(song), lines(song.title, song.artist)),
+    iconButton('close', `Remove ${song.title}`, remove),
+    grip(list, { index, id: `reorder-${rank}-${song.id}`, title: song.title }, move),
+  );
+}
