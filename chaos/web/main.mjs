@@ -139,6 +139,7 @@ test('a file that is dropped on the page is added', async () => {
 
 test('a trim is kept, and the room is sought by keys', async () => {
   await ann.tap('#step');
+  await ann.tap('#calibration');
   await ann.tap('#trim-steps button:last-child');
   await ann.tap('#clicks');
   await ann.says('#trim', '20 ms');
@@ -148,6 +149,7 @@ test('a trim is kept, and the room is sought by keys', async () => {
   await ann.tap('#listen');
   await ann.says('#step', 'In step');
   await ann.tap('#step');
+  await ann.tap('#calibration');
   await ann.says('#trim', 'ms');
   assert.equal(await ann.page.$eval('#trim', (trim) => trim.textContent), '20 ms');
   await ann.tap('#close-dialog');

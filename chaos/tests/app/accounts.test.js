@@ -30,7 +30,7 @@ test('a second device shows the same song, sets the volume of the first, and tak
   await laptop.tap('#tab-library');
   await laptop.tap('.card a', 'Amber Harbour');
   await laptop.tap('#view .main', 'Northern Signals');
-  await laptop.says('#step', 'step ±');
+  await laptop.hears();
   await phone.logIn(server.url, 'Bea');
   await phone.says('#title', 'Northern Signals');
   await phone.tap('#step', 'Sound on');
@@ -38,7 +38,7 @@ test('a second device shows the same song, sets the volume of the first, and tak
   await laptop.waitFor('half the volume', () => Math.abs(document.getElementById('volume').valueAsNumber - 50) < 5);
   await phone.tap('#play-here');
   await phone.tap('#close-dialog');
-  await phone.says('#step', 'step ±');
+  await phone.hears();
   await laptop.says('#step', 'Sound on');
 });
 
@@ -74,8 +74,7 @@ test('new names of an account and a room, and its settings, outlast a reload', a
   await ann.fill('#name', 'Kitchen\n');
   await ann.says('#room-name', 'Kitchen');
   await ann.page.reload();
-  await ann.says('h1', 'Kitchen');
-  await ann.tap('#as-remote');
+  await ann.says('#room-name', 'Kitchen');
   await ann.waitFor('the limit', () => document.getElementById('setting-waiting').value === '3');
 });
 

@@ -87,7 +87,7 @@ step('an album plays, and navigation keeps the page and its player', async () =>
   await ann.says('h1', 'Amber Harbour');
   assert.ok(await ann.run(() => window.isSameDocument));
   // The other browsers have no sound without a sound server.
-  if (name === 'chromium') await ann.says('#step', 'step ±');
+  if (name === 'chromium') await ann.hears();
 });
 
 step('songs are liked, collected in a playlist and reordered', async () => {
@@ -116,6 +116,7 @@ step('clearing the queue can be undone', async () => {
 
 step('one tap starts a jam, whose link names the room and the host', async () => {
   await ann.tap('#open-invite', 'Start a jam');
+  await ann.tap('#confirm');
   await ann.says('#invite-state', '100 people');
   await ann.audit('invite');
   link = await ann.takeLink();

@@ -135,7 +135,7 @@ test('similar songs lead to a radio, and likes to a mix', async () => {
   await ann.audit('similar');
   await ann.tap('#start-radio');
   await ann.says('#queue .who', 'radio');
-  await ann.says('#step', 'step ±');
+  await ann.hears();
   await ann.tap('.continuation button', 'Stop');
   await ann.lacks('.continuation button');
 

@@ -7,6 +7,7 @@ import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
 import { copyCollection } from './collection.js';
 import { Server, until } from './server.js';
+import { shoot } from './shots.js';
 import { Tab } from './tab.js';
 
 const server = new Server();
@@ -21,6 +22,7 @@ before(async () => {
   browser = await launch('chromium');
   tab = await Tab.open(browser, 'phone');
   await tab.page.evaluateOnNewDocument(unreliableNetwork);
+  await tab.page.evaluateOnNewDocument(exposeAudio);
   await tab.logIn(server.url, 'Ann');
 });
 after(() => Promise.all([browser?.close(), server.remove()]));
@@ -39,6 +41,19 @@ function unreliableNetwork() {
   };
 }
 
+/** `hurry` plays the current song eight times as fast, without the app noticing. */
+function exposeAudio() {
+  const { play } = HTMLMediaElement.prototype;
+  HTMLMediaElement.prototype.play = function () {
+    window.audio = this;
+    return play.call(this);
+  };
+  window.hurry = () => {
+    window.audio.playbackRate = 8;
+    Object.defineProperty(window.audio, 'playbackRate', { value: 1 });
+  };
+}
+
 async function download(kbps) {
   await tab.choose('More', 'Download');
   await tab.says('#download-quality');
@@ -46,8 +61,7 @@ async function download(kbps) {
   await tab.tap('#submit');
 }
 
-const hears = (secs) =>
-  tab.waitFor(`second ${secs}`, (secs) => document.getElementById('download-audio').currentTime > secs, secs);
+const hears = (secs) => tab.waitFor(`second ${secs}`, (secs) => window.audio.currentTime > secs, secs);
 
 test('a download resumes, and stops at the size limit until that is raised', async () => {
   await tab.run((bytes) => localStorage.setItem('jam.download-limit', bytes), firstBytes + 1_000);
@@ -73,26 +87,48 @@ test('an update fetches only what is new, in a format that the browser plays', a
   await tab.says('#download-likes', '2 of 2 songs');
   await tab.tap('#view button', 'Play Liked songs');
   await hears(0.2);
-  await tab.says('#download-player', 'Lossless');
+  await tab.says('#title', 'Lossless');
+});
+
+test('a download plays from its own page, with or without a connection', async () => {
+  await tab.tap('#view a', 'Amber Harbour');
+  await tab.tap('#view li .main', 'Northern Signals');
+  await tab.says('#title', 'Northern Signals');
+  await tab.waitFor('its download', () => window.audio.src.startsWith('blob:') && window.audio.duration === 240);
+  await tab.page.setOfflineMode(true);
+  await tab.says('#trouble', 'No connection');
+  await tab.tap('#view li .main', 'Velvet Gardens');
+  await tab.waitFor('its download', () => window.audio.currentTime > 0 && window.audio.duration === 312);
+  await tab.tap('#toggle', 'Pause');
+  await tab.tap('#tab-home');
+  await shoot(tab, 'downloads');
+  await tab.tap('#download-likes');
+  await tab.tap('#view button', 'Add Lossless to the queue');
+  await shoot(tab, 'offline-playlist');
+  await tab.tap('#tab-queue');
+  await tab.lists('#queue', ['Lossless', 'Northern Signals', 'Paper Rivers']);
+  await shoot(tab, 'local-queue');
+  await tab.page.setOfflineMode(false);
 });
 
 test('the app starts and plays without its node, and the play counts once when the node is back', async () => {
   await tab.load('about:blank');
   await server.kill();
   await tab.load(`${server.url}/library/albums`);
-  await tab.says('#offline');
-  await tab.tap('#view .main', 'Amber Harbour');
+  await tab.says('#trouble', 'No connection');
+  await tab.tap('.card a', 'Amber Harbour');
   await tab.tap('#view li .main', 'Velvet Gardens');
   await hears(0);
-  await tab.run(() => Object.assign(document.getElementById('download-audio'), { playbackRate: 8 }));
+  await tab.run(() => window.hurry());
   await hears(32);
-  await tab.tap('#download-player button', 'Next song');
-  await tab.says('#download-player', 'Northern Signals');
+  await tab.tap('#skip');
+  await tab.says('#title', 'Northern Signals');
+  await tab.says('#player .cover img');
   await tab.audit('offline');
 
   await server.start(process.env.BASE_PATH);
-  await tab.says('#open-account');
-  await hears(0.5 + (await tab.run(() => document.getElementById('download-audio').currentTime)));
+  await tab.lacks('#trouble:not(:empty)');
+  await hears(0.5 + (await tab.run(() => window.audio.currentTime)));
   await tab.waitFor('the repeated batch', () => window.batches[0] > 0 && window.batches[1] === 0);
   assert.equal(server.jam('stats').plays, 1);
   assert.equal(server.jam('recent').title, 'Velvet Gardens');

@@ -3,22 +3,16 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { writeSong } from './collection.js';
-import { alone, ann, party, sam, server, start, stop, visited } from './pair.js';
+import { alone, ann, party, sam, server, start, stop } from './pair.js';
 import { until } from './server.js';
 import { HOSTILE, subscribe } from './words.js';
 
-/** Listens for long enough to count. Resolves with the position at which that began. */
+const positionOf = (tab) => tab.run(async () => (await import('/web/app/state/deck.js')).deck().positionMs);
+
+/** Listens for a second. Resolves with the position at which that began. */
 async function listen(tab) {
-  await tab.says('#step', 'step ±');
-  const fromMs = await visited(tab, 'positionMs');
-  await tab.run(async () => {
-    const { events, player } = await import('/web/app/state/app.js');
-    // The page samples its position at each tick, and starts again after a dropout.
-    for (let sinceMs = performance.now(); performance.now() - sinceMs < 2_500; ) {
-      await new Promise((done) => events.addEventListener('tick', done, { once: true }));
-      if (player.state !== 'playing') sinceMs = performance.now();
-    }
-  });
+  const fromMs = await positionOf(tab);
+  await until('a second of sound', async () => (await positionOf(tab)) > fromMs + 1_000);
   return fromMs;
 }
 
@@ -75,7 +69,7 @@ test('a book goes on with its next part, and a page that closes saves the positi
   await ann.tap('#skip');
   await ann.says('#title', 'Part 2');
   await ann.tap('#forward');
-  await until('the jump', async () => (await visited(ann, 'positionMs')) >= 30_000);
+  await until('the jump', async () => (await positionOf(ann)) >= 30_000);
   const heardMs = await listen(ann);
   await ann.load(`${server.url}/podcasts`);
   await ann.says('#episodes');

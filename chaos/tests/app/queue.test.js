@@ -152,6 +152,7 @@ step('search results, likes and a playlist play as lists, and their names stay t
 
 step('in a new jam a guest’s “Add all” is capped, and taken back in one step', async () => {
   await ann.tap('#open-invite', 'Start a jam');
+  await ann.tap('#confirm');
   const link = await ann.takeLink();
   kim = await newTab('phone');
   await sam.enter(link, 'Sam');

@@ -32,6 +32,8 @@ export async function freePort() {
 export class Server {
   dir = mkdtempSync(`${tmpdir()}/jam-app-`);
   music = `${this.dir}/Music`;
+  /** With `jam.example`, browsers treat it as plain HTTP on a network. */
+  publicHost = '';
 
   /** `base` is the path of its public URL, and `more` has further flags. */
   async start(base = '', more = {}) {
@@ -50,6 +52,7 @@ export class Server {
       'election-ms': '400..700',
       ...(base && { 'public-url': this.url }),
       ...more,
+      ...(this.publicHost && { 'public-url': this.url.replace('127.0.0.1', this.publicHost) }),
     };
     const log = openSync(`${this.dir}/log`, 'a');
     this.process = spawn(

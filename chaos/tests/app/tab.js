@@ -55,6 +55,11 @@ export class Tab {
     return this.waitFor(`${selector} to say "${text}"`, has, selector, text);
   }
 
+  /** Waits until the room sounds here. Alone, the header does not show that. */
+  hears() {
+    return this.waitFor('the sound', () => document.getElementById('step').textContent.includes('step ±'));
+  }
+
   /** Pages through the view, since a long list has elements only for the rows in sight. */
   scrollTo(selector, text) {
     const has = (selector, text) => {

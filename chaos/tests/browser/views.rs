@@ -39,6 +39,7 @@ fn unplugged_headphones_and_calls_mute_only_that_device() -> Result<()> {
         page.wait_for_text("trim", "ms")?;
         assert_eq!(page.run("document.getElementById('trim').textContent")?, "0 ms");
         page.tap("close-dialog")?;
+        wait_for(page, "!!phone.actions.pause")?;
         // Headphones arrive as media actions; a call pauses the element.
         for target in ["actions", "element"] {
             page.run(&format!("phone.{target}.pause()"))?;
