@@ -113,6 +113,7 @@ class LocalDeck {
   /** @param {LocalQueue} queue @param {{fromMs?: number, isPaused?: boolean}} options Without `fromMs`, an episode resumes. */
   start(queue, { fromMs, isPaused = false } = {}) {
     sound.stop();
+    if (sound.isInterrupted) sound.mute(false);
     [decks.local, this.queue, this.isPlaying] = [this, queue, !isPaused];
     this.#select(queue.current, fromMs);
     if (fromMs !== undefined && !isPaused) this.#hearing?.jump(fromMs);

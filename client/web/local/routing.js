@@ -20,11 +20,14 @@ import { ITEMS_MAX, LocalQueue } from './queue.js';
 
 /** Of the songs that move into a room, or survive a reload. */
 const WINDOW = { max: 1_000, earlier: 100 };
+const LOOKUP_IDS_MAX = 200;
 /** What `Offline/List` can list. */
 const LISTABLE = /^(likes$|(song|album|artist|genre|playlist)-)/;
 
 /** Counts the requests to play, so that a slow one does not replace a later one. */
 let starts = 0;
+/** Whose queue it is. It does not outlast their login. @type {string | null | undefined} */
+let owner;
 
 /** Whether nobody else would miss the sound, and the user has not sent it to another speaker. */
 export const isAlone = () => !visit.isJam && (!!decks.local || !sound.elsewhere);
@@ -35,6 +38,7 @@ export async function playHere(build, fromMs) {
   local.unlock();
   const queue = await build();
   if (own !== starts) return;
+  owner = nodes.person?.id;
   pauseIfAlone();
   local.start(queue, { fromMs });
 }
@@ -78,9 +82,14 @@ async function songsOf(row, { among, ids = [row.id], order, arrangement }) {
 /** A list may have changed since its download, or be gone. @param {string[]} ids @param {() => Row[]} saved */
 async function listed(ids, saved) {
   try {
-    const lists = [];
-    for (const id of ids) lists.push(await readList(id));
-    return lists.flatMap((list) => list.songs.map(({ song }) => song));
+    /** @type {Row[]} */
+    const songs = [];
+    const step = ids.length > 1 && ids.every((id) => id.startsWith('song-')) ? LOOKUP_IDS_MAX : 1;
+    for (let at = 0; at < ids.length; at += step) {
+      if (step > 1) songs.push(...(await rpc('Catalog/Get', { ids: ids.slice(at, at + step) })).rows);
+      else for (const { song } of (await readList(ids[at])).songs) songs.push(song);
+    }
+    return songs;
   } catch (failure) {
     if (saved().length === 0) throw failure;
     return saved();
@@ -114,6 +123,7 @@ hooks.add = (row, placement) => {
     const isDownloaded = stored.lists.some(({ id }) => id === row.id) && !placement.order;
     if (offline.isOn || (isDownloaded && isAlone())) return attempt(() => playListHere(row, placement));
     starts += 1;
+    if (decks.local && !visit.isJam) local.stop();
     return null;
   }
   const isListable = (placement.ids ?? [row.id]).every((id) => LISTABLE.test(id));
@@ -149,6 +159,7 @@ export function restore() {
   const saved = JSON.parse(recallInTab('local') || 'null');
   keepInTab('local', '');
   if (!saved || saved.person !== nodes.person?.id) return;
+  owner = saved.person;
   const queue = Object.assign(new LocalQueue(saved.list, saved.items, saved.index), saved.modes);
   local.start(queue, { fromMs: saved.positionMs, isPaused: true });
 }
@@ -156,7 +167,7 @@ export function restore() {
 function remember() {
   const { list, repeat, isShuffled } = local.queue;
   const saved = { ...queueWindow(), list, modes: { repeat, isShuffled }, positionMs: local.positionMs };
-  keepInTab('local', decks.local ? JSON.stringify({ ...saved, person: nodes.person?.id }) : '');
+  keepInTab('local', decks.local ? JSON.stringify({ ...saved, person: owner }) : '');
 }
 // A phone may discard a hidden page without a further event.
 document.addEventListener('visibilitychange', () => document.hidden && remember());

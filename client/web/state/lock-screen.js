@@ -15,7 +15,11 @@ export const JUMP_SECS = { back: 15, forward: 30 };
 /** Alone it pauses the music, and in a jam it mutes this device. Android also sends it when headphones are unplugged. */
 export async function pauseForMe() {
   if (decks.local) return void (decks.local.isPlaying && decks.local.toggle());
-  if (visit.isJam || (visit.isPlaying && !(await control('pause')))) sound.mute(true);
+  if (visit.isJam || (visit.isPlaying && !(await control('pause')))) {
+    sound.mute(true);
+    // The page then offers to turn the sound back on.
+    sound.isInterrupted = true;
+  }
   // While the element plays, the system ignores `playbackState`, and its button sends another pause.
   release();
 }

@@ -103,8 +103,9 @@ function roomTitle() {
     const state = local?.isBuffering ? 'starved' : sound.state;
     const label = stepLabel(state, state === 'playing' ? player.boundNs() : null);
     const speakers = sound.speaker?.list.filter((it) => it.sounds && it.room === visit.code).length ?? 0;
-    const hasCompany = !local && (visit.isJam || elsewhere || speakers > 1);
-    write(name, (!local && visit.state?.name) || (isGuest() ? 'Jams' : 'My music'));
+    const hasCompany = visit.isJam || (!local && (elsewhere || speakers > 1));
+    write(name, visit.state?.name || (isGuest() ? 'Jams' : 'My music'));
+    if (local && !local.isBuffering) label.text = 'Playing something else here';
     write(step, elsewhere ? `Sound on ${elsewhere.name}` : label.text);
     [step.dataset.state, step.hidden] = [label.state, !hasCompany && !['starved', 'blocked'].includes(state)];
   });

@@ -143,6 +143,7 @@ test('in a jam, the headset and the sleep timer mute only this device', async ()
     Date.now = () => now() + 15 * 60_000;
   });
   await isMuted(true);
+  await tab.says('#listen');
   assert.equal(server.jam('status', jam).playing, true);
 });
 

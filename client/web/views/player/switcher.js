@@ -25,10 +25,10 @@ export function openSwitcher() {
       const rooms = await listRooms();
       const own = rooms.find(isOwnPersonal);
       const jams = rooms.filter((room) => room !== own).sort((a, b) => Number(b.playing) - Number(a.playing));
-      const isMine = !!decks.local || !visit.room || visit.code === own?.room;
+      const isMine = !visit.room || visit.code === own?.room;
       const mine = !isGuest() && row('My music', 'Only you', own, isMine, () => [close(), isMine || attempt(toOwn)]);
       const others = jams.map((jam) => {
-        const isCurrent = !isMine && jam.room === visit.code;
+        const isCurrent = !decks.local && jam.room === visit.code;
         const choose = () => [close(), isCurrent || attempt(() => toJam(jam.room))];
         return row(jam.name, jam.owner ? `Hosted by ${jam.owner.name}` : 'Jam', jam, isCurrent, choose);
       });
