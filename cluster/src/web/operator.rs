@@ -12,15 +12,16 @@ use axum::response::Response;
 use axum::routing::post;
 use http::{Extensions, HeaderMap};
 use jam_proto::level::FeatureLevel;
-use jam_proto::people::{Actor, Denial};
+use jam_proto::people::Denial;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::InviteMachineRequest;
 use jam_proto::wire::v1::machines_server::Machines;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
+use super::Web;
+use super::cookie::Caller;
 use super::messages::{call, respond};
-use super::{Web, session};
 use crate::api::app_paths::{BACKUP_PATH, JOIN_TOKEN_PATH};
 use crate::api::enrollment::{EnrollmentService, Setup};
 use crate::config::BackupSchedule;
@@ -74,21 +75,6 @@ pub(crate) fn router(
         .with_state(Arc::new(Operator { web, machines, settings, downloads }))
 }
 
-impl Operator {
-    /// Requires the current refresh token of the device that the access token names.
-    fn expect_cookie(&self, who: &Requester, headers: &HeaderMap) -> Result<(), ApiError> {
-        let is_current = session::token_in(&self.web, headers).is_some_and(|token| {
-            let (device, group) = (token.device(), &self.machines.cluster.group);
-            let current = group.read(|state| {
-                state.people().of_device(device)?.devices.get(&device)?.refresh.last().copied()
-            });
-            who.actor() == Actor::Device(device) && current == Some(token.hash())
-        });
-        let why = "this needs the cookie of your login; open the page of a running machine, and log in there";
-        if is_current { Ok(()) } else { Err(ApiError::Forbidden(why.to_owned())) }
-    }
-}
-
 async fn installation(
     State(operator): State<Arc<Operator>>,
     extensions: Extensions,
@@ -109,7 +95,7 @@ async fn join_token(
     extensions: Extensions,
     headers: HeaderMap,
 ) -> Result<Response, HttpError> {
-    operator.expect_cookie(&Requester::of(&extensions), &headers)?;
+    Caller::of(&operator.web, &extensions, &headers).await?.expect_cookie()?;
     let (machines, lifetime_secs) = (&operator.machines, JOIN_TOKEN_SECS);
     let request = call(&extensions, InviteMachineRequest { lifetime_secs });
     let reply = machines.invite(request).await?.into_inner();

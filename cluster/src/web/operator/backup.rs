@@ -22,6 +22,7 @@ use crate::error::api_error::ApiError;
 use crate::error::http_error::HttpError;
 use crate::metrics::last_backup;
 use crate::people::Requester;
+use crate::web::cookie::Caller;
 use crate::web::messages::respond;
 
 /// At one node. Each holds an encoded copy of the state.
@@ -33,7 +34,7 @@ pub(super) async fn prepare(
     extensions: Extensions,
     headers: HeaderMap,
 ) -> Result<Response, HttpError> {
-    drop(admit(&operator, &Requester::of(&extensions), &headers)?);
+    drop(admit(&operator, &extensions, &headers).await?);
     let cookie = download_cookie(&headers).ok_or_else(|| ApiError::from(Denial::NeedsLogin))?;
     let cluster = &operator.machines.cluster;
     let state = cluster.group.read(Shard::clone);
@@ -50,7 +51,7 @@ pub(super) async fn download(
     (uri, headers, extensions): (Uri, HeaderMap, Extensions),
 ) -> Result<Response, HttpError> {
     let who = Requester::of(&extensions);
-    let permit = admit(&operator, &who, &headers)?;
+    let permit = admit(&operator, &extensions, &headers).await?;
     let with_songs = match uri.query() {
         None => false,
         Some("songs") => true,
@@ -80,12 +81,12 @@ pub(super) async fn download(
     Ok((headers, length, Body::from_stream(body)).into_response())
 }
 
-fn admit(
+async fn admit(
     operator: &Operator,
-    who: &Requester,
+    extensions: &Extensions,
     headers: &HeaderMap,
 ) -> Result<OwnedSemaphorePermit, ApiError> {
-    operator.expect_cookie(who, headers)?;
+    Caller::of(&operator.web, extensions, headers).await?.expect_cookie()?;
     operator.downloads.clone().try_acquire_owned().map_err(|_| {
         ApiError::Limit(format!(
             "this node is already sending {DOWNLOADS_MAX} backups; wait for one, or cancel it"
