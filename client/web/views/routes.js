@@ -36,6 +36,8 @@ const VIEWS = new Map(
     podcasts: async () => (await lazy.shows()).podcastsView,
     episode: async () => (await lazy.episode()).episodeView,
     downloads: async () => (await lazy.offline()).downloadsView,
+    inbox: async () => (await lazy.inbox()).inboxView,
+    people: async () => (await lazy.friends()).friendsView,
     history: async () => (await lazy.stats()).historyView,
     stats: async () => (await lazy.stats()).statsView,
     link: async () => (hasAccount() ? (await lazy.approve()).linkView : (await lazy.login()).loginView),
@@ -69,6 +71,7 @@ async function choose(section, id, part) {
   if (offline.isOn && (!section || (section === 'j' && id !== 'here' && !visit.state)))
     return (await lazy.offline()).downloadsView;
   if (hasAccount() && !offline.isOn) (await import('../state/speakers.js')).startSpeaker();
+  if (hasAccount()) lazy.unread().then((it) => it.startInbox(), console.error);
   if (section === 'j' && id === 'here') return (await Promise.all([lazy.localQueue(), resume()]))[0].localQueueView;
   if (section === 'j' && id) {
     if (part.startsWith('screen')) return (await lazy.wall()).wallView;

@@ -2,7 +2,19 @@
 
 import { keep, recall } from '../kept.js';
 import { currentPath } from '../state/address.js';
-import { changed, events, isAdmitted, isGuest, nodes, offline, player, rpc, userName, watch } from '../state/app.js';
+import {
+  changed,
+  events,
+  hasAccount,
+  isAdmitted,
+  isGuest,
+  nodes,
+  offline,
+  player,
+  rpc,
+  userName,
+  watch,
+} from '../state/app.js';
 import { decks, queuePath } from '../state/deck.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
@@ -52,6 +64,7 @@ function navigation() {
       !isGuest() && tab('radio', 'Mixes', '/mix', 'desktop'),
       !isGuest() && tab('podcast', 'Podcasts', '/podcasts', 'desktop'),
       !isGuest() && tab('download', 'Downloads', '/downloads', 'desktop'),
+      hasAccount() && tab('artist', 'Friends', '/people', 'desktop'),
       !isGuest() && tab('history', 'History', '/history', 'desktop'),
       !isGuest() && tab('stats', 'Statistics', '/stats', 'desktop'),
       nodes.person?.kind === 'operator' && tab('server', 'Server', '/server', 'desktop'),
@@ -114,12 +127,14 @@ function roomTitle() {
 
 function header() {
   const invite = () => attempt(async () => (await lazy.switcher()).invite());
+  const inbox = h('div', { id: 'inbox-slot', className: 'contents' });
   const actions = live(
     undefined,
     () => [visit.may('invite'), visit.isJam, userName()],
     () => [
       visit.may('invite') &&
         button(visit.isJam ? 'Invite' : 'Start a jam', invite, { id: 'open-invite', glyph: 'people' }),
+      inbox,
       Object.assign(link('/account', 'me', avatar(userName())), { id: 'open-account', ariaLabel: 'Your account' }),
     ],
   );
@@ -139,7 +154,9 @@ function header() {
   notices.append(trouble, listen);
   const back = iconButton('left', 'Back', () => history.back());
   watch(undefined, () => {
-    back.hidden = !/^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode)\/|^\/lyrics/.test(currentPath());
+    back.hidden = !/^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode|people)\/|^\/lyrics/.test(
+      currentPath(),
+    );
   });
   return h('header', '', h('div', 'bar', back, roomTitle(), actions), notices);
 }

@@ -44,6 +44,7 @@ export function accountView() {
     'view narrow',
     heading(
       userName(),
+      hasAccount() && link('/people/me', 'button', 'Profile'),
       !hasAccount() && link('/login', 'button', 'Log in'),
       nodes.person && button('Log out', () => attempt(logOut), { id: 'log-out', glyph: 'leave' }),
     ),
@@ -121,7 +122,7 @@ async function privacy() {
   const flag = (name, label) => toggle(label, `privacy-${name}`, values[name], (isOn) => save({ [name]: isOn }));
   return [
     flag('history', 'Keep my listening history'),
-    hasAccount() && flag('listening_now', 'Show others what I am listening to'),
+    hasAccount() && flag('listening_now', 'Show others what I am listening to, and count my plays in Popular'),
   ];
 }
 

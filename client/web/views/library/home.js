@@ -16,6 +16,7 @@ import { ask, field, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { wishTile } from '../party/wishes.js';
 import { startedTiles } from '../podcasts/shows.js';
+import { popular } from '../social/popular.js';
 import { emptyLibrary, shuffleLibrary } from './browse.js';
 import { likeButton } from './likes.js';
 import { mixShelf } from './mixes.js';
@@ -34,11 +35,12 @@ export async function homeView() {
       ({ rows }) => rows,
       () => null,
     );
-  const [rooms, recent, mixes, people, added, random] = await Promise.all([
+  const [rooms, recent, mixes, people, charts, added, random] = await Promise.all([
     listRooms(),
     isGuest() ? [] : recentTiles().catch(() => []),
     !isGuest() && madeForYou(),
     hasAccount() && friends().catch(() => null),
+    hasAccount() && popular().catch(() => null),
     albums('added'),
     albums('random'),
   ]);
@@ -66,7 +68,13 @@ export async function homeView() {
         'div',
         'phone',
         chips(
-          { '/playlist/likes': 'Liked songs', '/podcasts': 'Podcasts', '/history': 'History', '/stats': 'Statistics' },
+          {
+            '/playlist/likes': 'Liked songs',
+            '/podcasts': 'Podcasts',
+            ...(hasAccount() && { '/people': 'Friends' }),
+            '/history': 'History',
+            '/stats': 'Statistics',
+          },
           '',
         ),
       ),
@@ -79,6 +87,7 @@ export async function homeView() {
     ),
     people,
     mixes,
+    charts,
     added &&
       (shelf('Recently added', added, '/library/albums?order=added') || (!isGuest() && emptyLibrary('No albums yet'))),
     random?.length === 10 && shelf('Something different', random, '/library/albums?order=random'),
@@ -146,7 +155,7 @@ async function friends() {
   others.sort((a, b) => Number(ids.includes(b.id)) - Number(ids.includes(a.id)));
   return section(
     'Friends listening now',
-    null,
+    link('/people', 'quiet small', 'Show all'),
     h(
       'ul',
       { id: 'friends', className: 'tiles' },

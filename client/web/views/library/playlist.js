@@ -9,6 +9,8 @@ import { VirtualList } from '../../ui/list.js';
 import { confirm, toast } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { empty } from '../../ui/states.js';
+import { inviteToPlaylist, stopEditing } from '../social/invite.js';
+import { personLink } from '../social/person.js';
 import { hero } from './item.js';
 import { likeButton } from './likes.js';
 import { openMenu, pathOf, songRow } from './rows.js';
@@ -121,15 +123,20 @@ function head(playlist) {
   };
   const more = (/** @type {MouseEvent} */ event) =>
     openMenu(event, row, {
-      items: [(isOwn || visibility !== 'private') && ['share', 'Share', share], isOwn && ['close', 'Delete', erase]],
+      items: [
+        (isOwn || visibility !== 'private') && ['share', 'Share', share],
+        isOwn && ['close', 'Delete', erase],
+        role === 'editor' && ['leave', 'Stop editing', () => stopEditing(row)],
+      ],
     });
   return hero(
     row,
     `Playlist · ${VISIBILITY[visibility]}`,
-    [description, row.artist],
+    [description, personLink(playlist.owner)],
     [
       !role && !isGuest() && likeButton(row),
       isOwn && iconButton('edit', 'Edit the details', () => editDetails(playlist), { id: 'edit-playlist' }),
+      inviteToPlaylist(playlist),
       iconButton('more', 'More', more),
     ],
   );

@@ -13,6 +13,7 @@ import { attempt, dialog, toast } from '../../ui/overlays.js';
 import { linkBox } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
+import { inviteToJam } from '../social/invite.js';
 import { notices } from './status.js';
 
 const CHECK_WALL_MS = 20_000;
@@ -52,6 +53,7 @@ export async function openInvite() {
       h('label', 'field', 'People', uses),
       h('label', 'field', 'Valid for', hours),
     ),
+    inviteToJam(visit.code, Object.fromEntries(offered), close),
     offered.length > 1 &&
       button('Set up a wall screen', () => [close(), openWall()], { id: 'open-wall', glyph: 'screen' }),
   ]);

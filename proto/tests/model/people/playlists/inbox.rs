@@ -92,7 +92,7 @@ fn an_invitation_opens_a_private_room_once_and_only_to_its_recipient() {
     let mut lists = start();
     let code = private_room(&mut lists, 2);
     let may_enter = |it: &Lists| it.0.shard.may_enter(Some(PersonId([CAT; 16])), &code).is_ok();
-    assert_eq!(lists.edit(OPERATOR, invite(CAT, &code, "guest")), Err(Forbidden));
+    assert_eq!(lists.edit(OPERATOR, invite(CAT, &code, "guest")), Err(ErrorCode::NotMember));
     assert_eq!(lists.edit(BOB, invite(CAT, &code, "owner")), Err(Invalid));
     assert_eq!(lists.edit(BOB, invite(GUEST, &code, "guest")), Err(PersonUnknown));
     lists.done(BOB, invite(CAT, &code, "guest"));

@@ -1,0 +1,147 @@
+// The accounts of this server, and one person's profile.
+
+import { setQuery } from '../../state/address.js';
+import { hasAccount, rpc } from '../../state/app.js';
+import { avatar, chips, dotted, fill, h, heading, link, tint } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
+import { VirtualList } from '../../ui/list.js';
+import { empty, later } from '../../ui/states.js';
+import { card } from '../library/rows.js';
+import { isSelf, nameField, needsAccount, personActions, personRow, relation } from './person.js';
+
+/** @import {Context} from '../../types.js' */
+/** @import {PersonCard, PersonProfile} from '../../wire.js' */
+
+/** The lists of a profile, and what each says when it is empty. */
+const LISTS = new Map([
+  ['followers', 'No followers yet'],
+  ['following', 'Not following anybody yet'],
+  ['blocked', 'Nobody is blocked'],
+]);
+
+/** @param {Context} context */
+export function friendsView(context) {
+  if (!hasAccount()) return needsAccount();
+  return context.id ? profileView(context) : directoryView(context);
+}
+
+/** @param {Context} context */
+function directoryView({ signal, query }) {
+  const found = h('div', '');
+  let life = new AbortController();
+  signal.addEventListener('abort', () => life.abort());
+  const search = (/** @type {string} */ words) => {
+    life.abort();
+    life = new AbortController();
+    setQuery({ q: words });
+    const title = words ? 'Nobody has this name' : 'Nobody else has an account yet';
+    const none = empty(
+      'people',
+      title,
+      'Your account page has links for new people.',
+      link('/account', 'button', 'Account'),
+    );
+    fill(
+      found,
+      later(() => peopleList({ words }, life.signal, none)),
+    );
+  };
+  const words = query.get('q') ?? '';
+  search(words);
+  return h(
+    'div',
+    'view narrow',
+    heading('Friends', link('/people/me', 'button', 'Your profile')),
+    nameField(words, signal, search),
+    found,
+  );
+}
+
+/**
+ * @param {{words?: string, list?: string, person?: string}} filter
+ * @param {AbortSignal} signal
+ * @param {HTMLElement} none Shown while the list is empty.
+ * @param {() => unknown} [onChange]
+ */
+async function peopleList(filter, signal, none, onChange) {
+  /** @type {VirtualList<PersonCard>} */
+  const list = new VirtualList({
+    signal,
+    source: async (offset, limit) => {
+      const { people, total } = await rpc('Social/People', { ...filter, offset, limit });
+      none.hidden = total > 0;
+      return { rows: people, total };
+    },
+    row: (person) => personRow(person, () => Promise.all([list.refresh(), onChange?.()])),
+  });
+  await list.start();
+  list.element.id = 'accounts';
+  return [list.element, none];
+}
+
+/** @param {Context} context */
+async function profileView({ signal, id, query }) {
+  const [head, body] = [h('div', 'hero profile'), h('div', '')];
+  const load = async () => {
+    const profile = await rpc('Social/Profile', { person: id === 'me' ? '' : id });
+    fill(
+      tint(head, profile.person.name),
+      hero(profile, () => load().then(showBody)),
+    );
+    return profile;
+  };
+  const [list, path] = [query.get('show') ?? '', `/people/${encodeURIComponent(id)}`];
+  const showBody = async (/** @type {PersonProfile} */ profile) => {
+    const title = (list !== 'blocked' || isSelf(profile.person)) && LISTS.get(list);
+    const none = title && empty('people', title, '', link('/people', 'button', 'Find people'));
+    fill(body, none ? await peopleList({ list, person: profile.person.id }, signal, none, load) : playlists(profile));
+  };
+  const profile = await load().catch((failure) => (failure.code === 'person_unknown' ? null : Promise.reject(failure)));
+  if (!profile)
+    return empty(
+      'people',
+      'There is no such account',
+      'It may have been deleted.',
+      link('/people', 'button', 'Find people'),
+    );
+  await showBody(profile);
+  const tabs = {
+    [path]: 'Playlists',
+    [`${path}?show=followers`]: 'Followers',
+    [`${path}?show=following`]: 'Following',
+    ...(isSelf(profile.person) && { [`${path}?show=blocked`]: 'Blocked' }),
+  };
+  return h('div', 'view', head, chips(tabs, list ? `${path}?show=${list}` : path), body);
+}
+
+/** @param {PersonProfile} profile @param {() => unknown} refresh */
+function hero({ person, followers, following, playlists_total: lists }, refresh) {
+  const counts = [
+    counted(lists, 'public playlist'),
+    counted(followers, 'follower'),
+    counted(following, 'following', 'following'),
+  ];
+  return [
+    avatar(person.name),
+    h(
+      'div',
+      'text',
+      h('p', 'eyebrow', dotted(['Profile', relation(person)])),
+      h('h1', { dir: 'auto', className: person.name.length > 20 ? 'long' : '' }, person.name),
+      h('p', '', dotted(counts)),
+      h('div', 'actions', isSelf(person) ? link('/people', 'button', 'Find people') : personActions(person, refresh)),
+    ),
+  ];
+}
+
+/** @param {PersonProfile} profile */
+function playlists({ person, playlists: rows }) {
+  if (rows.length > 0)
+    return h(
+      'ul',
+      'cards',
+      rows.map((row) => card(row)),
+    );
+  const hint = isSelf(person) ? 'Edit a playlist and make it public to show it here.' : '';
+  return empty('library', 'No public playlists', hint);
+}

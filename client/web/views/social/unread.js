@@ -1,0 +1,57 @@
+// Keeps the inbox current, and shows its unread count in the header.
+//
+// It polls, because a long poll would hold one of the six connections that all tabs share on plain HTTP.
+
+import { changed, changes, hasAccount, nodes, offline, rpc } from '../../state/app.js';
+import { h, link, live } from '../../ui/dom.js';
+import { icon } from '../../ui/icons.js';
+
+const POLL_MS = 10_000;
+
+/** `page` is null until it has loaded. @type {{page: import('../../wire.js').InboxPage | null}} */
+export const inbox = { page: null };
+let [asked, shown] = [0, 0];
+
+/** @param {string} [version] Lets the node answer that nothing has changed. */
+export async function loadInbox(version = '') {
+  const own = ++asked;
+  const page = await rpc('Social/Inbox', { version });
+  if (own < shown || page.version === version) return;
+  [inbox.page, shown] = [page, own];
+  changed();
+}
+
+let isPolling = false;
+
+async function poll() {
+  if (isPolling || document.hidden || offline.isOn || !hasAccount()) return;
+  isPolling = true;
+  // The inbox's own view reports errors.
+  await loadInbox(inbox.page?.version).catch(() => {});
+  isPolling = false;
+}
+
+function bell() {
+  const count = inbox.page?.unread ?? 0;
+  const badge = count > 0 && h('span', { id: 'unread', className: 'badge' }, count > 99 ? '99+' : `${count}`);
+  return Object.assign(link('/inbox', 'button round', icon('bell'), badge), {
+    id: 'open-inbox',
+    ariaLabel: count > 0 ? `Inbox, ${count} unread` : 'Inbox',
+  });
+}
+
+const isOtherPerson = changes();
+let isStarted = false;
+
+/** May be called again, as after another login. */
+export function startInbox() {
+  if (isOtherPerson(nodes.person?.id)) inbox.page = null;
+  poll();
+  if (isStarted) return;
+  isStarted = true;
+  setInterval(poll, POLL_MS);
+  document.addEventListener('visibilitychange', poll);
+  addEventListener('focus', poll);
+  const key = () => [hasAccount(), inbox.page?.unread];
+  document.getElementById('inbox-slot')?.append(live(undefined, key, () => hasAccount() && bell()));
+}
