@@ -6,7 +6,9 @@
  * @typedef {Partial<import('./wire.js').Row> & {type: string, id: string, title: string}} Row
  */
 
-/** @template Item @typedef {{rows: Item[], total: number}} Page */
+/** @typedef {Row & {entry?: number, added_by?: string, plays?: number}} ListedRow With what its list says of it. */
+
+/** @template Item @typedef {{rows: Item[], total: number, headings?: number, initials?: import('./wire.js').Initial[]}} Page */
 /** @template Item @typedef {(offset: number, limit: number) => Promise<Page<Item>>} Source */
 
 /** @typedef {{title: string, songs: Row[] | Source<Row>, index: number}} Among A song's position in a list that has no id. */
@@ -14,9 +16,10 @@
 /**
  * @typedef {object} SongOptions
  * @property {Row} [within] Playing the song goes on with this album, artist, playlist or library.
- * @property {{order?: string, order_seed?: number, first_entry?: number, among?: Among}} [from] Its list's order, or its position there.
+ * @property {{order?: string, order_seed?: number, arrangement?: import('./wire.js').Arrangement, first_entry?: number, among?: Among}} [from] Its list's order, or its position there.
  * @property {string} [number] Replaces the cover.
  * @property {string} [detail]
+ * @property {HTMLElement[]} [columns] More cells, for a wide list.
  * @property {import('./ui/overlays.js').MenuItem[]} [items] More items for its menu.
  */
 

@@ -115,9 +115,10 @@ step('other views play on in the order that they show', async () => {
   for (const [path, heading, name = heading] of views) {
     await ann.go(path);
     await ann.says('h1', heading);
-    // Only rows near the window exist, and an artist's albums come first.
+    // Only rows near the window exist, and an artist's top songs and albums come first.
     await ann.waitFor('five songs', () => {
-      document.querySelector('.song-row')?.scrollIntoView({ block: 'center' });
+      document.querySelector('#top-songs')?.remove();
+      document.querySelector('.arranged, .song-row')?.scrollIntoView();
       return document.querySelector('.song-row:nth-child(5) b')?.textContent;
     });
     const shown = await ann.run(() => [...document.querySelectorAll('.song-row b')].map((it) => it.textContent));

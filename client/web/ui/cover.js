@@ -9,7 +9,7 @@ import { icon } from './icons.js';
 const PIXELS = { small: 96, medium: 300, large: 600 };
 const SAMPLE_SIDE = 12;
 /** @type {Record<string, import('./dom.js').IconName>} */
-const GLYPHS = { artist: 'artist', podcasts: 'podcast' };
+const GLYPHS = { artist: 'artist', podcasts: 'podcast', playlist: 'queue', mix: 'radio' };
 
 /** @type {WeakMap<Element, () => void>} */
 const loaders = new WeakMap();
@@ -26,6 +26,8 @@ export function cover(row, size = 'small', themed) {
   const [element, seed] = [h('span', `cover of-${row.type}`, icon(glyph)), row.album || row.title];
   tint(element, seed);
   if (themed) tint(themed, seed);
+  // With the cover of one of their songs, they would pass for that album.
+  if (row.type === 'playlist' || row.type === 'mix') return element;
   const show = (/** @type {string} */ src) => {
     if (!src) return;
     const image = h('img', { src, alt: '', decoding: 'async', draggable: false });

@@ -1,7 +1,6 @@
 // Moving a row by its grip or with the arrow keys, and removing it by a swipe.
 
 import { iconButton } from './dom.js';
-import { ROW_PX } from './list.js';
 import { attempt } from './overlays.js';
 
 /** @import {VirtualList} from './list.js' */
@@ -11,7 +10,7 @@ const REMOVE_SHARE = 0.35;
 /** Within this distance of an edge, a drag scrolls. */
 const EDGE_PX = 56;
 /** A shorter movement is a tap. */
-const SLOP_PX = 10;
+export const SLOP_PX = 10;
 
 /**
  * @template Item
@@ -37,8 +36,8 @@ export function grip(list, { index, id, title }, move) {
     if (down.button !== 0 || !scroller) return;
     const startPx = down.clientY + scroller.scrollTop;
     let [y, frame] = [down.clientY, 0];
-    const movedPx = () => Math.min((list.total - 1 - index) * ROW_PX, y + scroller.scrollTop - startPx);
-    const target = () => within(index + Math.round(movedPx() / ROW_PX));
+    const movedPx = () => Math.min((list.total - 1 - index) * list.rowPx, y + scroller.scrollTop - startPx);
+    const target = () => within(index + Math.round(movedPx() / list.rowPx));
     const follow = () => {
       const { top, bottom } = scroller.getBoundingClientRect();
       const beyondPx = Math.min(0, y - top - EDGE_PX) + Math.max(0, y - bottom + EDGE_PX);
@@ -46,7 +45,7 @@ export function grip(list, { index, id, title }, move) {
       const [to, px] = [target(), movedPx()];
       for (const [at, row] of list.rows) {
         const way = index < at && at <= to ? -1 : Number(to <= at && at < index);
-        row.element.style.translate = `0 ${at === index ? px : way * ROW_PX}px`;
+        row.element.style.translate = `0 ${at === index ? px : way * list.rowPx}px`;
       }
       frame = requestAnimationFrame(follow);
     };
@@ -81,7 +80,7 @@ export function swipe(list, index, row, remove) {
 }
 
 /** Follows the pointer. Resolves with false if the browser takes it to scroll. @param {(event: PointerEvent) => void} moved @returns {Promise<boolean>} */
-function track(moved) {
+export function track(moved) {
   const life = new AbortController();
   addEventListener('pointermove', moved, { signal: life.signal });
   return new Promise((resolve) => {

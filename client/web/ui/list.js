@@ -4,6 +4,7 @@ import { explain } from '../texts.js';
 import { h } from './dom.js';
 import { toast } from './overlays.js';
 
+/** Unless a style sheet sets `--row`. */
 export const ROW_PX = 56;
 const PAGE_ROWS = 60;
 const PAGES_KEPT = 40;
@@ -15,8 +16,13 @@ const RETRY_MS = 3_000;
 
 /** @template Item */
 export class VirtualList {
+  static PAGE_ROWS = PAGE_ROWS;
+  /** By their elements. @type {WeakMap<Element, Omit<VirtualList<unknown>, 'start'>>} */
+  static of = new WeakMap();
   element = h('ul', 'virtual');
   total = 0;
+  columns = 1;
+  rowPx = ROW_PX;
   /** The index of a row that is being dragged. It stays, and changes wait. @type {number | null} */
   held = null;
   /** @type {Map<number, {element: HTMLElement, item: Item | undefined}>} */
@@ -30,6 +36,7 @@ export class VirtualList {
   /** @param {{signal: AbortSignal, source: import('../types.js').Source<Item>, row: (item: Item, index: number) => HTMLElement, isGrid?: boolean}} options */
   constructor(options) {
     this.#options = options;
+    VirtualList.of.set(this.element, this);
     const { signal } = options;
     document.addEventListener('scroll', () => this.draw(), { capture: true, passive: true, signal });
     addEventListener('resize', () => this.draw(), { signal });
@@ -61,7 +68,10 @@ export class VirtualList {
     if (!this.element.isConnected || this.#options.signal.aborted) return;
     const { top, width } = this.element.getBoundingClientRect();
     const columns = this.#options.isGrid ? Math.max(2, Math.floor(width / CARD_PX.least)) : 1;
-    const rowPx = this.#options.isGrid ? Math.round(width / columns) + CARD_PX.caption : ROW_PX;
+    const rowPx = this.#options.isGrid
+      ? Math.round(width / columns) + CARD_PX.caption
+      : Number.parseInt(getComputedStyle(this.element).getPropertyValue('--row'), 10) || ROW_PX;
+    [this.columns, this.rowPx] = [columns, rowPx];
     const fullPx = Math.ceil(this.total / columns) * rowPx;
     const skippedPx =
       Math.max(0, fullPx - HEIGHT_PX_MAX) * Math.max(0, Math.min(1, -top / (HEIGHT_PX_MAX - innerHeight)));

@@ -78,14 +78,15 @@ export const confirm = (title, about, verb) =>
     });
   });
 
-/** Opens beside the event's target, or as a sheet on a phone. @param {MouseEvent} event @param {string} title @param {MenuItem[]} items */
+/** Opens beside the event's target, or as a sheet on a phone. @param {MouseEvent} event @param {string} title @param {(MenuItem | HTMLElement)[]} items */
 export function menu(event, title, items) {
-  const buttons = items.flatMap((item) =>
-    item ? [button(item[1], () => [element.close(), attempt(item[2])], { glyph: item[0] })] : [],
+  const parts = items.map((item) =>
+    Array.isArray(item) ? button(item[1], () => [element.close(), attempt(item[2])], { glyph: item[0] }) : item,
   );
+  const buttons = /** @type {HTMLElement[]} */ (parts.filter((part) => part && part.tabIndex >= 0));
   const anchor = /** @type {Element} */ (event.target).getBoundingClientRect();
   /** @type {HTMLDialogElement} */
-  const element = dialog(title, () => buttons, 'menu');
+  const element = dialog(title, () => parts, 'menu');
   const [x, y] = [event.clientX || anchor.left, event.clientY || anchor.bottom];
   element.style.setProperty('--x', `${Math.min(x, innerWidth - element.offsetWidth - MARGIN_PX)}px`);
   element.style.setProperty('--y', `${Math.max(0, Math.min(y, innerHeight - element.offsetHeight - MARGIN_PX))}px`);

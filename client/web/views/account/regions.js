@@ -40,7 +40,7 @@ export async function editRegions({ type, id, title, regions }) {
 export async function regionRules() {
   const { rules, total } = await loadRules();
   const how =
-    'Limit a folder under Library, and a song, an album or an artist in its menu. Accounts get a region under People, and rooms in their settings.';
+    'Limit a folder under Library, and a song in its details. Accounts get a region under People, and rooms in their settings. Once there is a rule, the menus of songs, albums and artists offer limits too.';
   if (total === 0)
     return empty('globe', 'All music is available everywhere', how, link('/server/library', 'button', 'Library'));
   const groups = Object.entries(GROUPS).map(([type, title]) => {

@@ -1,30 +1,28 @@
 // The whole library by albums, artists, songs, genres or playlists.
 
 import { add, mayAdd } from '../../state/adding.js';
-import { reload, setQuery } from '../../state/address.js';
 import { isGuest, nodes, rpc } from '../../state/app.js';
-import { catalog, listing } from '../../state/catalog.js';
+import { catalog } from '../../state/catalog.js';
 import { visit } from '../../state/visit.js';
 import { button, chips, h, heading, iconButton, link } from '../../ui/dom.js';
-import { capital, counted } from '../../ui/format.js';
-import { select } from '../../ui/forms.js';
-import { VirtualList } from '../../ui/list.js';
+import { capital } from '../../ui/format.js';
 import { empty } from '../../ui/states.js';
 import { chooseForLibrary } from '../room/uploads.js';
-import { newPlaylist } from './menu.js';
-import { card, songRow } from './rows.js';
+import { ArrangedList } from './arranged-list.js';
+import { arrangePlaylists } from './arrangement.js';
+import { loadRows } from './bulk.js';
+import { newPlaylist } from './collect.js';
 
 /** @import {Row, Source} from '../../types.js' */
 
-/** @type {Record<string, Record<string, string>>} */
+/** @type {Record<string, string[]>} */
 const ORDERS = {
-  album: { name: 'By name', added: 'Recently added', year: 'By year', random: 'Random', liked: 'Saved' },
-  artist: { name: 'By name', added: 'Recently added', all: 'With guest artists', liked: 'Followed' },
-  song: { name: 'By name', added: 'Recently added', year: 'By year', random: 'Random' },
-  genre: { name: 'By name' },
-  playlist: { name: 'Yours', public: 'Also public ones' },
+  album: ['name', 'artist', 'added', 'year', 'plays', 'played', 'rating', 'songs', 'length', 'random'],
+  artist: ['name', 'added', 'plays', 'played', 'rating', 'songs', 'length', 'random'],
+  song: ['name', 'artist', 'album', 'added', 'year', 'plays', 'played', 'rating', 'length', 'random'],
+  genre: ['name', 'plays', 'played', 'songs', 'length'],
+  playlist: ['name', 'added', 'songs', 'length'],
 };
-const seed = Math.floor(Math.random() * 2 ** 31);
 
 const types = () => Object.keys(ORDERS).filter((type) => type !== 'playlist' || !isGuest());
 
@@ -50,70 +48,60 @@ export const shuffleLibrary = () =>
   add({ type: 'library', id: 'library', title: 'the library' }, { when: visit.isJam ? 'end' : 'now', shuffle: true });
 
 /** @param {import('../../types.js').Context} context */
-export async function browseView({ signal, id, query }) {
+export async function browseView(context) {
+  const { id, query } = context;
   const type = types().find((type) => `${type}s` === id) ?? 'album';
-  const [order, within] = [query.get('order') ?? 'name', query.get('within') ?? ''];
-  const role = query.get('role') ?? '';
-  const options = {
-    within: { type: 'library', id: within || 'library', title: '' },
-    from: { order, order_seed: seed },
-  };
-  const row = type === 'song' ? (/** @type {Row} */ song) => songRow(song, options) : card;
-  const list = await new VirtualList({
-    signal,
-    source: source(type, order, within, role),
-    row,
-    isGrid: type !== 'song',
+  const scope = query.get('within');
+  const group = scope && (await catalog('Get', { ids: [scope] })).rows[0];
+  const list = await new ArrangedList(context, {
+    type,
+    within: group || { type: 'library', id: scope || 'library', title: 'All songs' },
+    memory: `${type}s`,
+    orders: ORDERS[type],
+    source: type === 'playlist' ? playlists() : undefined,
+    empty: () => nothing(type),
   }).start();
-  const orders = Object.entries(ORDERS[type]).filter(([name]) => name !== 'liked' || !isGuest());
-  const sort = select(Object.fromEntries(orders), order, {
-    id: 'order',
-    ariaLabel: 'Order',
-    hidden: orders.length < 2,
-  });
-  sort.onchange = () => [setQuery({ order: sort.value, within, role }), reload()];
+  const shuffle = type === 'song' ? () => list.play(visit.isJam ? 'end' : 'now', true) : shuffleLibrary;
   const create =
     type === 'playlist' && button('New playlist', () => newPlaylist(), { glyph: 'add', id: 'create-playlist' });
   return h(
     'div',
     'view',
     heading(
-      (within && (await catalog('Get', { ids: [within] })).rows[0]?.title) || 'Library',
-      create || (mayAdd('now') && list.total > 0 && button('Shuffle all', shuffleLibrary, { glyph: 'shuffle' })),
+      group ? group.title : 'Library',
+      create || (mayAdd('now') && list.total > 0 && button('Shuffle all', shuffle, { glyph: 'shuffle' })),
       !isGuest() && iconButton('share', 'Upload to the library', chooseForLibrary),
     ),
     libraryTabs(`/library/${type}s`),
-    h('div', 'setting', h('span', { id: 'total', className: 'quiet' }, counted(list.total, type)), sort),
-    list.total > 0 ? list.element : nothing(type, order),
+    list.element,
   );
 }
 
-/** @param {string} type @param {string} order @param {string} within @param {string} role @returns {Source<Row>} */
-function source(type, order, within, role) {
-  if (order === 'liked') return (offset, limit) => rpc('Playlists/Likes', { type, offset, limit });
-  if (type === 'artist') return listing({ type, within, ...(order !== 'all' && { order, role: 'main' }) });
-  if (type !== 'playlist') return listing({ type, order, within, seed, role });
-  return async (offset, limit) => {
-    const { playlists, total } = await rpc('Playlists/List', { public: order === 'public', offset, limit });
-    return { rows: playlists.map(({ row }) => row), total };
+/** Loads them once, and arranges them in the page. @returns {(how: import('./arrangement.js').Arrangement) => Source<Row>} */
+function playlists() {
+  /** By whether they include the public ones. @type {Map<boolean, import('../../wire.js').Row[]>} */
+  const loaded = new Map();
+  const load = (/** @type {boolean} */ all) =>
+    loadRows(async (offset, limit) => {
+      const { playlists, total } = await rpc('Playlists/List', { public: all, offset, limit });
+      return { rows: playlists.map(({ row }) => row), total };
+    }, Infinity);
+  return (how) => async (offset, limit) => {
+    const all = loaded.get(how.all) ?? (await load(how.all));
+    loaded.set(how.all, all);
+    const rows = arrangePlaylists(all, how);
+    return { rows: rows.slice(offset, offset + limit), total: rows.length };
   };
 }
 
-/** @param {string} type @param {string} order */
-function nothing(type, order) {
+/** @param {string} type */
+function nothing(type) {
   if (type === 'playlist')
     return empty(
       'queue',
       'No playlists yet',
       'Collect songs for later, alone or with others.',
       button('Create one', () => newPlaylist()),
-    );
-  if (order === 'liked')
-    return empty(
-      'heart',
-      'Nothing here yet',
-      `Tap the heart on an ${type}.`,
-      link(`/library/${type}s`, 'button', `Show all ${type}s`),
     );
   return emptyLibrary(`No ${type}s yet`);
 }

@@ -2,26 +2,31 @@
 
 import { add, mayAdd } from '../../state/adding.js';
 import { go } from '../../state/address.js';
-import { isGuest, rpc } from '../../state/app.js';
-import { catalog, listing } from '../../state/catalog.js';
+import { changes, isGuest, rpc, watch } from '../../state/app.js';
+import { catalog } from '../../state/catalog.js';
 import { loadLyrics } from '../../state/current.js';
+import { deck } from '../../state/deck.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, dotted, fill, h, iconButton, link, section } from '../../ui/dom.js';
 import { counted, duration } from '../../ui/format.js';
-import { VirtualList } from '../../ui/list.js';
+import { icon } from '../../ui/icons.js';
 import { empty, later } from '../../ui/states.js';
 import { likeButton } from './likes.js';
+import { stars } from './ratings.js';
 import { openMenu, pathOf, shelf, songRow } from './rows.js';
 import { radioButton, similarPreview } from './similar.js';
+import { songsOf, topSongs } from './songs.js';
 
+/** @import {ArrangedList} from './arranged-list.js' */
 /** @import {Row} from '../../types.js' */
 /** @import {Child} from '../../ui/dom.js' */
 
 const LONG_TITLE_CHARS = 24;
 
 /** @param {import('../../types.js').Context} context */
-export async function itemView({ signal, id }) {
+export async function itemView(context) {
+  const { signal, id } = context;
   const [row] = (await catalog('Get', { ids: [id] })).rows;
   // History and queues link an episode's show as an album.
   if (!row && id.startsWith('album-') && (await rpc('Podcasts/List', { id, limit: 1 })).total > 0 && !signal.aborted)
@@ -33,19 +38,12 @@ export async function itemView({ signal, id }) {
       'It was removed, or you have no access to it.',
       link('/search', 'button primary', 'Search'),
     );
-  const links = (/** @type {string} */ type, /** @type {Row['artists']} */ all = []) =>
-    all
-      .filter((other) => other.id !== id)
-      .slice(0, 3)
-      .map((other) => link(pathOf({ type, id: other.id }), 'strong', other.name));
-  const composer = row.composer && `Composed by ${row.composer}`;
-  const details = [...links('artist', row.artists), composer, row.date?.slice(0, 4), ...links('genre', row.genres)];
-  const head = hero(row, row.type, details, [
-    !isGuest() && row.type !== 'genre' && likeButton(row),
-    iconButton('more', 'More', (event) => openMenu(event, row)),
-  ]);
+  // A late answer must not take over the next page's button.
+  if (signal.aborted) return h('div', 'view');
+  const songs = row.type === 'song' ? undefined : songsOf(context, row);
+  const head = itemHead(row, songs);
   const similar = row.type !== 'genre' && later(() => similarPreview(row));
-  if (row.type === 'song')
+  if (!songs)
     return h(
       'div',
       'view',
@@ -54,22 +52,15 @@ export async function itemView({ signal, id }) {
       similar,
       later(() => words(id)),
     );
-  const isAlbum = row.type === 'album';
-  /** @param {Row} song @param {number} index */
-  const numbered = (song, index) => `${(song.disc ?? 0) > 1 ? `${song.disc}.` : ''}${song.number || index + 1}`;
-  const songs = new VirtualList({
-    signal,
-    source: listing({ type: 'song', within: id }),
-    row: (song, index) => songRow(song, { within: row, number: isAlbum ? numbered(song, index) : '' }),
-  });
-  if (!isAlbum) {
+  if (row.type !== 'album') {
     const isArtist = row.type === 'artist';
-    const [albums, appearances] = await Promise.all([
+    const [top, albums, appearances] = await Promise.all([
+      isArtist && topSongs(row),
       albumShelf('Albums', id, id, isArtist ? 'main' : ''),
       isArtist && albumShelf('Appears on', id, id, 'guest'),
       songs.start(),
     ]);
-    return h('div', 'view', head, albums, appearances, section('Songs', null, songs.element), similar);
+    return h('div', 'view', head, top, albums, appearances, section('Songs', null, songs.element), similar);
   }
   const artist = row.artists?.[0];
   return h(
@@ -80,6 +71,24 @@ export async function itemView({ signal, id }) {
     artist && later(() => albumShelf(`More by ${artist.name}`, artist.id, id, 'main')),
     similar,
   );
+}
+
+/** @param {Row} row @param {ArrangedList} [songs] */
+function itemHead(row, songs) {
+  const links = (/** @type {string} */ type, /** @type {Row['artists']} */ all = []) =>
+    all
+      .filter((other) => other.id !== row.id)
+      .slice(0, 3)
+      .map((other) => link(pathOf({ type, id: other.id }), 'strong', other.name));
+  const composer = row.composer && `Composed by ${row.composer}`;
+  const details = [...links('artist', row.artists), composer, row.date?.slice(0, 4), ...links('genre', row.genres)];
+  const mayMark = !isGuest() && row.type !== 'genre';
+  const actions = [
+    mayMark && likeButton(row),
+    iconButton('more', 'More', (event) => openMenu(event, row)),
+    mayMark && stars(row),
+  ];
+  return hero(row, row.type, details, actions, songs);
 }
 
 /** @param {string} id */
@@ -98,24 +107,54 @@ async function albumShelf(title, within, except, role) {
   );
 }
 
-/** A banner with the ways to play its row. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions */
-export function hero(row, kind, details, actions) {
+/** A banner with the ways to play its row. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions @param {ArrangedList} [songs] */
+export function hero(row, kind, details, actions, songs) {
   const size = [!!row.songs && counted(row.songs, 'song'), !!row.length_ms && duration(row.length_ms)];
   const isList = row.type !== 'song';
   const [isEmpty, plays] = [isList && !row.songs, !visit.isJam || (isList && visit.isDj)];
   const when = plays ? 'now' : 'end';
+  /** @param {'now' | 'end'} when */
+  const start = (when, shuffle = false) => (songs ? songs.play(when, shuffle) : add(row, { when, shuffle }));
+  const main = button(isList ? 'Add all' : 'Add', () => start(when), {
+    id: 'play-all',
+    className: 'primary large',
+    glyph: 'add',
+  });
+  if (plays)
+    showPlayback(
+      main,
+      () => isPlayingFrom(row) && !songs?.isRearranged,
+      () => start(when),
+    );
   const play = !isEmpty &&
     mayAdd(when) && [
-      button(plays ? 'Play' : isList ? 'Add all' : 'Add', () => add(row, { when }), {
-        id: 'play-all',
-        className: 'primary large',
-        glyph: plays ? 'play' : 'add',
-      }),
-      isList &&
-        iconButton('shuffle', plays ? 'Shuffle' : 'Add in random order', () => add(row, { when, shuffle: true })),
-      plays && visit.isJam && iconButton('add', 'Add all', () => add(row), { id: 'add-all' }),
+      main,
+      isList && iconButton('shuffle', plays ? 'Shuffle' : 'Add in random order', () => start(when, true)),
+      plays && visit.isJam && iconButton('add', 'Add all', () => start('end'), { id: 'add-all' }),
     ];
   return banner(row, kind, [...details, ...size], [...(play || []), !isEmpty && radioButton(row, true), ...actions]);
+}
+
+/** A room does not tell the id of a playlist, or of songs that were named one by one. @param {Row} row */
+function isPlayingFrom({ type, id, title, album }) {
+  const { song, list } = deck();
+  if (type === 'song') return song?.title === title && song.album === album;
+  return !!song && !!list && (list.id ? list.id === id : [title, `${title} (filtered)`].includes(list.title));
+}
+
+/** Of the one button that is on the page. */
+let drawPlayback = () => {};
+watch(undefined, () => drawPlayback());
+
+/** Makes a button pause and resume what it has started. @param {HTMLElement} element @param {() => boolean} isStarted @param {() => unknown} start */
+function showPlayback(element, isStarted, start) {
+  const isNew = changes();
+  element.onclick = () => (isStarted() ? deck().toggle() : start());
+  drawPlayback = () => {
+    const label = !isStarted() ? 'Play' : deck().isPlaying ? 'Pause' : 'Resume';
+    if (isNew(label)) fill(element, icon(label === 'Pause' ? 'pause' : 'play'), label);
+  };
+  drawPlayback();
 }
 
 /** The top of a page, in the colour of its cover. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions */

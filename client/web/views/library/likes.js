@@ -13,11 +13,16 @@ const lookUp = batched((ids) => rpc('Playlists/Liked', { ids }).catch(() => ({ i
 /** @param {Row} row */
 export const isLiked = async ({ id }) => (await lookUp(id)).ids.includes(id);
 
+/** @param {string[]} ids @param {boolean} likes */
+export async function setLikes(ids, likes) {
+  await rpc('Playlists/Like', { ids, undo: !likes });
+  for (const heart of document.querySelectorAll('.like'))
+    if (ids.includes(heart.getAttribute('value') ?? '')) heart.ariaPressed = `${likes}`;
+}
+
 /** @param {Row} row @param {boolean} likes */
 export async function setLiked(row, likes) {
-  const { id } = await resolve(row);
-  await rpc('Playlists/Like', { ids: [id], undo: !likes });
-  for (const heart of document.querySelectorAll(`.like[value="${CSS.escape(id)}"]`)) heart.ariaPressed = `${likes}`;
+  await setLikes([(await resolve(row)).id], likes);
   if (row.type === 'playlist') events.dispatchEvent(new Event('playlists'));
 }
 

@@ -1,24 +1,26 @@
 // The one menu of a song, an album, an artist or a playlist.
 
-import { randomHex } from '../../net/random.js';
 import { add, mayAdd } from '../../state/adding.js';
 import { go } from '../../state/address.js';
-import { events, isGuest, nodes, rpc } from '../../state/app.js';
+import { isGuest, nodes, rpc } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
 import { currentEpisode } from '../../state/current.js';
 import { startRadio } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
-import { cover } from '../../ui/cover.js';
-import { button, h, lines } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
-import { ask, field } from '../../ui/forms.js';
-import { attempt, dialog, menu, toast } from '../../ui/overlays.js';
+import { h } from '../../ui/dom.js';
+import { menu } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
-import { later } from '../../ui/states.js';
 import { editRegions } from '../account/regions.js';
 import { lazy } from '../lazy.js';
+import { choosePlaylist } from './collect.js';
+import { showDetails } from './details.js';
 import { isLiked, setLiked } from './likes.js';
+import { positionOf } from './positions.js';
+import { stars } from './ratings.js';
 import { pathOf } from './rows.js';
+import { selection } from './selection.js';
+
+export { newPlaylist } from './collect.js';
 
 /** @import {Row} from '../../types.js' */
 /** @import {MenuItem} from '../../ui/overlays.js' */
@@ -28,11 +30,12 @@ const LOOKUP_MS = 600;
 
 /** @param {MouseEvent} event @param {Row} given @param {{items?: MenuItem[], queueing?: MenuItem[]}} options `queueing` replaces the ways to queue it. */
 export async function itemMenu(event, given, { items = [], queueing } = {}) {
-  let [row, liked] = [given, false];
+  let [row, liked, hasRegions] = [given, false, false];
+  const position = given.type === 'song' && positionOf(event.target);
   const mayLike = !isGuest() && ['song', 'album', 'artist'].includes(row.type);
   const lookUp = async () => {
     row = await resolve(given);
-    liked = mayLike && (await isLiked(row));
+    [liked, hasRegions] = await Promise.all([mayLike && isLiked(row), usesRegions()]);
   };
   const episode = visit.current?.track === given.track && !queueing ? currentEpisode().value : null;
   // Somebody else's episode names no show.
@@ -45,97 +48,71 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
     mayAdd('next') && ['skip', 'Play next', () => add(row, { when: 'next' })],
     mayAdd() && ['queue', 'Add to the queue', () => add(row)],
   ];
-  /** @type {MenuItem[]} */
-  const artists = (row.artists ?? [])
-    .slice(0, 3)
-    .map(({ id, name }) => id !== row.id && ['artist', `Go to ${name}`, () => go(pathOf({ type: 'artist', id }))]);
-  const [likes, albumId] = [!liked, row.type === 'song' && row.album_id];
-  const isKnown = !!row.id && !row.id.startsWith('track-');
-  const isItem = isKnown && ['song', 'album', 'artist'].includes(row.type);
-  menu(event, row.title, [
-    ...ways,
-    isKnown && mayAdd('now') && ['radio', 'Start radio', () => startRadio(row)],
-    isItem && ['search', 'More like this', () => go(pathOf({ type: 'similar', id: row.id }))],
-    !isGuest() && ['add', 'Add to a playlist', () => choosePlaylist(row)],
-    mayLike && ['heart', verbs[Number(liked)], () => setLiked(row, likes)],
-    !isGuest() &&
-      (isItem || /^(likes$|playlist-)/.test(row.id)) && [
-        'download',
-        'Download',
-        async () => (await lazy.offline()).askToDownload(row),
+  const likes = !liked;
+  /** @type {(MenuItem | HTMLElement)[][]} */
+  const groups = [
+    [...ways, isKnown(row) && mayAdd('now') && ['radio', 'Start radio', () => startRadio(row)]],
+    isGuest()
+      ? []
+      : [
+          ['add', 'Add to a playlist', () => choosePlaylist([row])],
+          mayLike && ['heart', verbs[Number(liked)], () => setLiked(row, likes)],
+          (isItem(row) || /^(likes$|playlist-)/.test(row.id)) && [
+            'download',
+            'Download',
+            async () => (await lazy.offline()).askToDownload(row),
+          ],
+          isItem(row) && stars(row),
+        ],
+    destinations(row),
+    [
+      position && ['check', 'Select', () => lazy.lists().then(() => selection.toggle(position))],
+      (isItem(row) || row.type === 'genre') && [
+        'share',
+        'Share',
+        () => showLink(row.title, pathOf(row), 'For people who can use this library.'),
       ],
-    albumId && ['album', 'Go to the album', () => go(pathOf({ type: 'album', id: albumId }))],
-    ...artists,
-    (isItem || row.type === 'genre') && [
-      'share',
-      'Share',
-      () => showLink(row.title, pathOf(row), 'For people who can use this library.'),
+      isKnown(row) && row.type === 'song' && ['info', 'Details', () => showDetails(row)],
+      isItem(row) &&
+        hasRegions && ['globe', 'Limit to regions', () => editRegions({ type: 'item', id: row.id, title: row.title })],
     ],
-    isItem &&
-      nodes.person?.kind === 'operator' && [
-        'globe',
-        'Limit to regions',
-        () => editRegions({ type: 'item', id: row.id, title: row.title }),
-      ],
-    ...items,
-  ]);
+    [...items],
+  ];
+  menu(
+    event,
+    row.title,
+    groups
+      .filter((group) => group.some(Boolean))
+      .flatMap((group) => [h('hr', ''), ...group])
+      .slice(1),
+  );
 }
 
 /** @param {Row} row */
-function choosePlaylist(row) {
-  dialog('Add to a playlist', ({ close }) => [
-    button('New playlist', () => [close(), newPlaylist({ ids: [row.id] })], { glyph: 'add', id: 'new-playlist' }),
-    later(async () => {
-      const { playlists } = await rpc('Playlists/List', { limit: 500 });
-      return h(
-        'ul',
-        '',
-        playlists
-          .filter(({ role }) => role)
-          .map(({ row: list }) => {
-            const onclick = () => [close(), attempt(() => addTo(list, row))];
-            return h(
-              'li',
-              'row',
-              h(
-                'button',
-                { className: 'main', onclick },
-                cover(list),
-                lines(list.title, counted(list.songs ?? 0, 'song')),
-              ),
-            );
-          }),
-      );
-    }),
-  ]);
-}
+const isKnown = ({ id }) => !!id && !id.startsWith('track-');
 
-/** @param {Row} list @param {Row} row */
-async function addTo({ id: playlist, title }, row) {
-  const { count, first_entry: first } = await rpc('Playlists/Add', { playlist, ids: [row.id] });
-  const entries = Array.from({ length: count }, (_, at) => first + at);
-  toast(`Added to ${title}`, () => rpc('Playlists/Remove', { playlist, entries }));
-  events.dispatchEvent(new Event('playlists'));
-}
+/** @param {Row} row */
+const isItem = (row) => isKnown(row) && ['song', 'album', 'artist'].includes(row.type);
 
-/** Asks for a name. An empty playlist is opened. @param {{ids?: string[], room?: string, evening?: boolean}} [content] */
-export function newPlaylist(content) {
-  /** By name, so that sending the form again after a lost answer makes no second playlist. @type {Map<string, string>} */
-  const requests = new Map();
-  ask('New playlist', 'Create', [field('Name', 'name', { maxLength: 100 })], async ({ name }) => {
-    if (!requests.has(name)) requests.set(name, randomHex(16));
-    const { playlist, left_out: leftOut } = await rpc('Playlists/Create', {
-      name,
-      request: requests.get(name),
-      ...content,
-    });
-    events.dispatchEvent(new Event('playlists'));
-    if (!playlist) toast(`${name} was created, and has been deleted since`);
-    else if (leftOut > 0)
-      toast(
-        `Saved to ${name}, without ${counted(leftOut, 'song')}. A playlist takes the first 10,000 that you have access to`,
-      );
-    else if (content) toast(`Saved to ${name}`);
-    else go(pathOf(playlist.row));
-  });
+/** Whether an operator's server has any rule about regions. Most never do. */
+const usesRegions = () =>
+  nodes.person?.kind === 'operator' &&
+  rpc('Regions/Set').then(
+    ({ total }) => total > 0,
+    () => false,
+  );
+
+/** @param {Row} row @returns {MenuItem[]} */
+function destinations(row) {
+  /** @param {string} type @param {string} id */
+  const open = (type, id) => () => go(pathOf({ type, id }));
+  /** @type {MenuItem[]} */
+  const artists = (row.artists ?? [])
+    .slice(0, 3)
+    .map(({ id, name }) => id !== row.id && ['artist', `Go to ${name}`, open('artist', id)]);
+  return [
+    row.type === 'song' && !!row.album_id && ['album', 'Go to the album', open('album', row.album_id)],
+    ...artists,
+    isItem(row) && ['search', 'More like this', open('similar', row.id)],
+  ];
 }

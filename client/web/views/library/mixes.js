@@ -25,7 +25,6 @@ const mixRow = ({ id, kind, title, songs }) => ({
   artist: ABOUT[kind] ?? [...new Set(songs.map((song) => song.artist).filter(Boolean))].slice(0, 3).join(', '),
   songs: songs.length,
   length_ms: songs.reduce((sum, song) => sum + (song.length_ms ?? 0), 0),
-  cover: songs.find((song) => song.cover)?.cover,
 });
 
 export const mixShelf = async () => shelf('Made for you', (await loadMixes()).map(mixRow), '/mix');

@@ -4,68 +4,77 @@ import { go, reload } from '../../state/address.js';
 import { changed, events, isGuest, rpc } from '../../state/app.js';
 import { h, iconButton, link, live } from '../../ui/dom.js';
 import { grip } from '../../ui/drag.js';
+import { counted } from '../../ui/format.js';
 import { ask, field, select } from '../../ui/forms.js';
-import { VirtualList } from '../../ui/list.js';
 import { confirm, toast } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { empty } from '../../ui/states.js';
 import { inviteToPlaylist, stopEditing } from '../social/invite.js';
 import { personLink } from '../social/person.js';
+import { ArrangedList } from './arranged-list.js';
+import { PAGE_ROWS } from './bulk.js';
 import { hero } from './item.js';
 import { likeButton } from './likes.js';
-import { openMenu, pathOf, songRow } from './rows.js';
+import { openMenu, pathOf } from './rows.js';
+import { removers } from './selection.js';
 
-/** @import {Playlist, PlaylistEntry} from '../../types.js' */
+/** @import {ListedRow, Playlist} from '../../types.js' */
 
 /** @type {Record<string, string>} */
 const VISIBILITY = { private: 'Private', link: 'Shared by link', public: 'Public' };
+const ORDERS = ['', 'name', 'artist', 'album', 'added', 'year', 'plays', 'played', 'rating', 'length'];
 const RETRY_MS = 3_000;
 
 /** @param {import('../../types.js').Context} context */
-export async function playlistView({ signal, id }) {
-  /** @type {Playlist} */
-  let playlist;
-  /** @type {import('../../types.js').Source<PlaylistEntry>} */
-  const source = async (offset, limit) => {
+export async function playlistView(context) {
+  const { signal, id } = context;
+  let { playlist } = await rpc('Playlists/Show', { playlist: id, limit: 1 });
+  /** @type {import('../../types.js').Source<ListedRow>} */
+  const plain = async (offset, limit) => {
     const page = await rpc('Playlists/Show', { playlist: id, offset, limit });
     playlist = page.playlist;
     changed();
-    return { rows: page.entries, total: page.total };
+    return { rows: page.entries.map(({ song, entry, added_by }) => ({ ...song, entry, added_by })), total: page.total };
   };
-  /** @type {VirtualList<PlaylistEntry>} */
-  const list = await new VirtualList({
-    signal,
-    source,
-    row: (entry, index) => entryRow(list, playlist, entry, index),
-  }).start();
-  list.element.id = 'entries';
-  follow(signal, id, () => list.refresh());
   const hint =
     id === 'likes' ? 'Tap the heart on a song.' : 'Choose “Add to a playlist” in the menu of a song or an album.';
-  const none = live(
-    signal,
-    () => list.total,
-    () => list.total === 0 && empty('song', 'No songs yet', hint, link('/search', 'button', 'Find songs')),
-  );
+  /** @type {ArrangedList} */
+  const list = new ArrangedList(context, {
+    id: 'entries',
+    type: 'song',
+    within: playlist.row,
+    memory: id,
+    orders: ORDERS.filter((order) => id !== 'likes' || order !== 'added'),
+    plain,
+    row: (song, index) => entryRow(list, playlist, song, index),
+    empty: () => empty('song', 'No songs yet', hint, link('/search', 'button', 'Find songs')),
+  });
+  await list.start();
+  if (signal.aborted) return list.element;
+  if (mayEdit(playlist)) removers.set(list.element, (songs) => remove(list, songs));
+  follow(signal, id, async () => {
+    list.list?.refresh();
+    // Sorted rows come without the playlist's details.
+    if (!list.isPlain) await plain(0, 1);
+  });
   return h(
     'div',
     'view',
     live(
       signal,
       () => playlist,
-      () => head(playlist),
+      () => head(playlist, list),
     ),
     list.element,
-    none,
   );
 }
 
-/** @param {AbortSignal} signal @param {string} id @param {() => void} refresh */
+/** @param {AbortSignal} signal @param {string} id @param {() => Promise<void>} refresh */
 async function follow(signal, id, refresh) {
   for (let revision = 0; !signal.aborted; ) {
     try {
       const answer = await rpc('Playlists/Watch', { revision, playlist: id === 'likes' ? '' : id });
-      if (answer.revision > revision) refresh();
+      if (answer.revision > revision) await refresh();
       revision = Math.max(revision, answer.revision);
     } catch (caught) {
       const failure = /** @type {import('../../api.js').Failure} */ (caught);
@@ -76,33 +85,64 @@ async function follow(signal, id, refresh) {
   }
 }
 
-/** @param {VirtualList<PlaylistEntry>} list @param {Playlist} playlist @param {PlaylistEntry} item @param {number} index */
-function entryRow(list, { row: within, role, editors }, { entry, song, added_by: addedBy }, index) {
-  const mayEdit = !!role && within.id !== 'likes';
-  const [playlist, refresh] = [within.id, () => list.refresh()];
-  const remove = async () => {
-    await rpc('Playlists/Remove', { playlist, entries: [entry] }).then(refresh);
-    toast(`Removed ${song.title}`, () =>
-      rpc('Playlists/Add', { playlist, ids: [song.id], before: entry }).then(refresh),
-    );
-  };
-  const row = songRow(song, {
-    within,
-    from: { first_entry: entry },
-    detail: editors.length > 0 ? `added by ${addedBy}` : '',
-    items: [mayEdit && ['close', 'Remove from this playlist', remove]],
+/** @param {Playlist} playlist */
+const mayEdit = ({ role, row }) => !!role && row.id !== 'likes';
+
+/** @param {ArrangedList} songs @param {Playlist} playlist @param {ListedRow} song @param {number} index */
+function entryRow(songs, playlist, song, index) {
+  const [{ list }, { entry = 0, title }] = [songs, song];
+  const row = songs.songRow(song, index, {
+    detail: playlist.editors.length > 0 ? `added by ${song.added_by}` : '',
+    items: [mayEdit(playlist) && ['close', 'Remove from this playlist', () => remove(songs, [song])]],
   });
-  if (mayEdit)
-    row.append(
-      grip(list, { index, id: `reorder-${entry}`, title: song.title }, async (before) =>
-        rpc('Playlists/Move', { playlist, entries: [entry], before: (await list.at(before))?.entry }).then(refresh),
-      ),
-    );
+  if (!list || !mayEdit(playlist) || !songs.isPlain) return row;
+  const move = async (/** @type {number} */ before) => {
+    await rpc('Playlists/Move', {
+      playlist: playlist.row.id,
+      entries: [entry],
+      before: (await list.at(before))?.entry,
+    });
+    list.refresh();
+  };
+  row.append(grip(list, { index, id: `reorder-${entry}`, title }, move));
   return row;
 }
 
-/** @param {Playlist} playlist */
-function head(playlist) {
+/** @param {ArrangedList} list @param {ListedRow[]} songs */
+async function remove(list, songs) {
+  const [playlist, entries] = [list.options.within.id, songs.map(({ entry = 0 }) => entry)];
+  const runs =
+    songs.length > 1 ? await runsOf(playlist, new Set(entries)) : [{ ids: [songs[0].id], before: entries[0] }];
+  await rpc('Playlists/Remove', { playlist, entries });
+  list.list?.refresh();
+  toast(`Removed ${songs.length > 1 ? counted(songs.length, 'song') : songs[0].title}`, async () => {
+    for (const run of runs) await rpc('Playlists/Add', { playlist, ...run });
+    list.list?.refresh();
+  });
+}
+
+/** The additions that would put entries back: one for each run of neighbours. @param {string} playlist @param {Set<number>} wanted */
+async function runsOf(playlist, wanted) {
+  /** @type {{ids: string[], before: number}[]} */
+  const runs = [];
+  /** @type {string[]} */
+  let ids = [];
+  for (let [offset, total] = [0, 1]; offset < total && wanted.size + ids.length > 0; offset += PAGE_ROWS) {
+    const page = await rpc('Playlists/Show', { playlist, offset, limit: PAGE_ROWS });
+    total = page.total;
+    for (const { entry, song } of page.entries) {
+      if (wanted.delete(entry)) ids.push(song.id);
+      else if (ids.length > 0) {
+        runs.push({ ids, before: entry });
+        ids = [];
+      }
+    }
+  }
+  return ids.length > 0 ? [...runs, { ids, before: 0 }] : runs;
+}
+
+/** @param {Playlist} playlist @param {ArrangedList} songs */
+function head(playlist, songs) {
   const { row, role, visibility, description } = playlist;
   const isOwn = role === 'owner' && row.id !== 'likes';
   const share = async () => {
@@ -139,6 +179,7 @@ function head(playlist) {
       inviteToPlaylist(playlist),
       iconButton('more', 'More', more),
     ],
+    songs,
   );
 }
 

@@ -4,7 +4,7 @@ import { add, mayAdd } from '../../state/adding.js';
 import { changes, isGuest, watch } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
-import { fill, h, iconButton, lines, link, section, tint, write } from '../../ui/dom.js';
+import { dotted, fill, h, iconButton, lines, link, section, tint, write } from '../../ui/dom.js';
 import { capital, counted, minutes } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
 import { attempt } from '../../ui/overlays.js';
@@ -16,6 +16,9 @@ import { likeButton } from './likes.js';
 
 /** @type {Record<string, string>} */
 const UNAVAILABLE = { offline: 'Its folder is offline', missing: 'Missing', restricted: 'You have no access' };
+
+/** What the element of a row or a card shows. @type {WeakMap<Element, import('../../types.js').ListedRow>} */
+export const rowOf = new WeakMap();
 
 /** @param {{type: string, id: string}} row */
 export const pathOf = ({ type, id }) => `/${type === 'podcast' ? 'podcasts' : type}/${encodeURIComponent(id)}`;
@@ -36,13 +39,31 @@ watch(undefined, () => {
     row.classList.toggle('current', row.getAttribute('data-song') === key);
 });
 
+/** @param {Row} row */
+export const artistLinks = ({ artist, artists = [] }) =>
+  artists.length > 0
+    ? artists.flatMap(({ id, name }) => [', ', link(pathOf({ type: 'artist', id }), '', h('bdi', '', name))]).slice(1)
+    : artist;
+
+/** @param {Row} song */
+const albumLink = ({ album, album_id: id }) => (id && album ? link(pathOf({ type: 'album', id }), '', album) : album);
+
+/** @param {Row} row @param {HTMLElement} element */
+function showing(row, element) {
+  rowOf.set(element, row);
+  return element;
+}
+
 /** A tap plays the song when listening alone, and queues it in a jam. @param {Row} song @param {SongOptions} options */
-export function songRow(song, { within, from, number, detail, items } = {}) {
+export function songRow(song, { within, from, number, detail, items, columns } = {}) {
   const [problem, title] = [UNAVAILABLE[song.state ?? ''], song.title || 'Unavailable song'];
-  const [answer, names] = [
-    h('span', { className: 'answer', ariaLive: 'polite' }),
-    lines(title, problem, song.close && 'Close match', song.explicit && 'Explicit', song.artist, detail),
-  ];
+  const [answer, names] = [h('span', { className: 'answer', ariaLive: 'polite' }), lines(title)];
+  // A wide list has columns instead of the byline.
+  names.lastElementChild?.append(
+    h('span', 'queued'),
+    h('span', '', dotted([problem, song.close && 'Close match', song.explicit && 'Explicit', detail])),
+    h('span', 'byline', dotted([song.artist, !number && song.album])),
+  );
   names.lastChild?.before(answer);
   const say = (/** @type {string} */ text) => {
     if (text !== answer.textContent) fill(plus, icon(/^(Added|Upvoted)/.test(text) ? 'check' : 'add'));
@@ -75,12 +96,9 @@ export function songRow(song, { within, from, number, detail, items } = {}) {
       number ? h('span', 'number quiet', number) : cover(song),
       names,
     ),
-    !number &&
-      h(
-        'span',
-        'album quiet',
-        song.album_id && song.album ? link(pathOf({ type: 'album', id: song.album_id }), '', song.album) : song.album,
-      ),
+    h('span', 'artist quiet', artistLinks(song)),
+    !number && h('span', 'album quiet', albumLink(song)),
+    columns,
     !isGuest() && song.id && likeButton(song),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
     mayAdd() && plus,
@@ -88,23 +106,26 @@ export function songRow(song, { within, from, number, detail, items } = {}) {
   );
   row.dataset.song = songKey(song);
   row.classList.toggle('current', songKey(song) === songKey(visit.current));
-  return row;
+  return showing(song, row);
 }
 
 /** A row for any kind of item. @param {Row} row @param {Among} [among] */
 export const itemRow = (row, among) =>
   row.type === 'song'
     ? songRow(row, { from: { among } })
-    : h(
-        'li',
-        'row',
-        link(
-          pathOf(row),
-          'main',
-          cover(row),
-          lines(row.title, row.close && 'Close match', capital(row.type), row.type !== 'artist' && row.artist),
+    : showing(
+        row,
+        h(
+          'li',
+          'row',
+          link(
+            pathOf(row),
+            'main',
+            cover(row),
+            lines(row.title, row.close && 'Close match', capital(row.type), row.type !== 'artist' && row.artist),
+          ),
+          row.type !== 'podcast' && iconButton('more', `More about ${row.title}`, (event) => openMenu(event, row)),
         ),
-        row.type !== 'podcast' && iconButton('more', `More about ${row.title}`, (event) => openMenu(event, row)),
       );
 
 /** @param {Row} row */
@@ -113,15 +134,18 @@ export function card(row) {
     ? [row.artist, row.date?.slice(0, 4)]
     : [counted(row.songs ?? 0, 'song')];
   const play = () => add(row, { when: visit.isJam ? 'end' : 'now' });
-  return h(
-    'li',
-    { className: 'card', oncontextmenu: (event) => openMenu(event, row) },
-    link(pathOf(row), '', cover(row, 'medium'), lines(row.title, ...details)),
-    !isGuest() &&
-      mayAdd() &&
-      iconButton(visit.isJam ? 'add' : 'play', `${visit.isJam ? 'Queue' : 'Play'} ${row.title}`, play, {
-        className: 'primary',
-      }),
+  return showing(
+    row,
+    h(
+      'li',
+      { className: 'card', oncontextmenu: (event) => openMenu(event, row) },
+      link(pathOf(row), '', cover(row, 'medium'), lines(row.title, ...details)),
+      !isGuest() &&
+        mayAdd() &&
+        iconButton(visit.isJam ? 'add' : 'play', `${visit.isJam ? 'Queue' : 'Play'} ${row.title}`, play, {
+          className: 'primary',
+        }),
+    ),
   );
 }
 

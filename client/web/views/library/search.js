@@ -28,6 +28,9 @@ const TYPES = {
 const REST_MS = 250;
 /** Fewer results than this are followed by the songs of rooms. */
 const FEW = 20;
+const RETRY_MS = 3_000;
+/** The history entries that have shown a search. */
+const visited = new Set();
 const seed = Math.floor(Math.random() * 2 ** 31);
 
 /** A room may keep its guests out of the library. @param {import('../../api.js').Failure} failure @returns {Page<Row>} */
@@ -37,19 +40,9 @@ function noneIfClosed(failure) {
 }
 
 /** @param {import('../../types.js').Context} context */
-export function searchView({ signal, query }) {
+export async function searchView({ signal, query }) {
   let [type, life, shown] = [query.get('type') ?? '', new AbortController(), new AbortController()];
-  const input = h('input', {
-    id: 'search',
-    type: 'search',
-    maxLength: 200,
-    autocomplete: 'off',
-    spellcheck: false,
-    ariaLabel: 'Search',
-    placeholder: visit.isJam ? 'Find a song to add' : 'Songs, albums, artists',
-    value: query.get('q') ?? '',
-    autofocus: matchMedia('(hover: hover)').matches,
-  });
+  const input = searchField(query.get('q') ?? '');
   const [found, count] = [
     h('div', { id: 'found' }, loading()),
     h('p', { id: 'found-state', className: 'quiet small', role: 'status' }),
@@ -72,7 +65,7 @@ export function searchView({ signal, query }) {
     // Safari limits how often the address may change.
     if (found.isConnected) setTimeout(() => life === own && !signal.aborted && setQuery({ q: words, type }), REST_MS);
     const result = await (words ? results(words, type, own.signal) : suggestions()).catch((failure) => ({
-      parts: [failed(failure, search)],
+      parts: [failedForNow(failure, own.signal, search)],
       list: null,
     }));
     if (own.signal.aborted) return;
@@ -86,7 +79,10 @@ export function searchView({ signal, query }) {
   input.oninput = search;
   input.onblur = () => signal.aborted || !found.isConnected || setQuery({ q: input.value.trim(), type });
   signal.addEventListener('abort', () => [life.abort(), shown.abort()]);
-  search();
+  const first = search();
+  // After Back, the router can restore the scroll position only if the results are there.
+  if (visited.has(history.state?.key)) await first;
+  visited.add(history.state?.key);
   const box = h('div', 'inline', h('label', 'search-field', icon('search'), input), mayAdd() && filePicker());
   return h(
     'div',
@@ -96,6 +92,29 @@ export function searchView({ signal, query }) {
     count,
     found,
   );
+}
+
+/** @param {string} value */
+const searchField = (value) =>
+  h('input', {
+    id: 'search',
+    type: 'search',
+    maxLength: 200,
+    autocomplete: 'off',
+    spellcheck: false,
+    ariaLabel: 'Search',
+    placeholder: visit.isJam ? 'Find a song to add' : 'Songs, albums, artists',
+    value,
+    autofocus: matchMedia('(hover: hover)').matches,
+  });
+
+/** Tries again by itself, unless the node has refused. @param {import('../../api.js').Failure} failure @param {AbortSignal} signal @param {() => unknown} retry */
+function failedForNow(failure, signal, retry) {
+  if (['later', 'unknown'].includes(failure.outcome)) {
+    addEventListener('online', retry, { signal });
+    setTimeout(() => signal.aborted || retry(), Math.max(RETRY_MS, failure.wait_ms ?? 0));
+  }
+  return failed(failure, retry);
 }
 
 function filePicker() {

@@ -32,12 +32,18 @@ const SHORTCUTS = {
   '?': ['This list', showShortcuts],
 };
 
+/** library/keys.js handles these. */
+const LIST_KEYS = { '↑ ↓': ['Move through a list; with Shift, select'], X: ['Select a song'] };
+
 export function showShortcuts() {
   dialog('Keyboard shortcuts', () =>
     h(
       'div',
       'keys',
-      Object.entries(SHORTCUTS).flatMap(([key, [label]]) => [h('kbd', '', key), h('span', '', label)]),
+      Object.entries({ ...LIST_KEYS, ...SHORTCUTS }).flatMap(([key, [label]]) => [
+        h('kbd', '', key),
+        h('span', '', label),
+      ]),
     ),
   );
 }

@@ -1,0 +1,79 @@
+// The songs on the page of an album, an artist or a genre.
+
+import { isGuest, rpc } from '../../state/app.js';
+import { listing } from '../../state/catalog.js';
+import { visit } from '../../state/visit.js';
+import { button, h, section } from '../../ui/dom.js';
+import { icon } from '../../ui/icons.js';
+import { ArrangedList } from './arranged-list.js';
+import { loadRows } from './bulk.js';
+import { songRow } from './rows.js';
+
+/** @import {Context, Row, Source} from '../../types.js' */
+
+const ORDERS = ['', 'name', 'artist', 'album', 'added', 'year', 'plays', 'played', 'rating', 'length'];
+/** An album is loaded whole to find its discs. A larger one has the disc in each song's number instead. */
+const HEADED_SONGS_MAX = 2_000;
+const TOP_SONGS_SHOWN = 5;
+
+/** @param {Context} context @param {Row} within */
+export function songsOf(context, within) {
+  const options = {
+    type: 'song',
+    within,
+    memory: within.type,
+    orders: ORDERS,
+    plain: listing({ type: 'song', within: within.id }),
+  };
+  if (within.type !== 'album') return new ArrangedList(context, options);
+  const hasHeadings = (within.songs ?? 0) <= HEADED_SONGS_MAX;
+  /** @type {ArrangedList} */
+  const list = new ArrangedList(context, {
+    ...options,
+    memory: within.id,
+    orders: ORDERS.filter((order) => order !== 'album'),
+    plain: hasHeadings ? withDiscHeadings(options.plain) : options.plain,
+    row: (row, index) => {
+      if (row.type === 'disc') return h('li', 'row part disc', icon('album'), h('h2', '', row.title));
+      const disc = (row.disc ?? 0) > 1 && !(hasHeadings && list.isPlain) ? `${row.disc}.` : '';
+      return list.songRow(row, index, { number: `${disc}${row.number || index + 1}` });
+    },
+  });
+  return list;
+}
+
+/** @param {Source<Row>} source @returns {Source<Row>} */
+function withDiscHeadings(source) {
+  /** @type {Row[] | undefined} */
+  let songs;
+  return async (offset, limit) => {
+    songs ??= await loadRows(source, Infinity);
+    const discs = songs.map((song) => song.disc || 1);
+    const rows = songs.flatMap((song, at) => [
+      ...(discs.at(-1) !== 1 && discs[at] !== discs[at - 1]
+        ? [{ type: 'disc', id: '', title: `Disc ${discs[at]}` }]
+        : []),
+      { ...song, number: song.number || at + 1 },
+    ]);
+    return { rows: rows.slice(offset, offset + limit), total: rows.length, headings: rows.length - songs.length };
+  };
+}
+
+/** Nothing until some have been played or liked. @param {Row} artist */
+export async function topSongs({ id, title }) {
+  const { rows: songs } = await rpc('Browse/TopSongs', { id, room: isGuest() ? visit.code : '' });
+  const rows = songs.map((song, index) =>
+    songRow(song, { from: { among: { title: `Top songs of ${title}`, songs, index } } }),
+  );
+  const list = h('ul', { id: 'top-songs' }, rows.slice(0, TOP_SONGS_SHOWN));
+  const more = button(
+    'Show more',
+    () => {
+      list.append(...rows.slice(TOP_SONGS_SHOWN));
+      rows[TOP_SONGS_SHOWN].querySelector('button')?.focus();
+      more.remove();
+    },
+    { className: 'plain small' },
+  );
+  return rows.length > 0 && section('Top songs', rows.length > TOP_SONGS_SHOWN && more, list);
+}
