@@ -45,7 +45,7 @@ bench_subsonic() {
     run_python subsonic --supysonic "$venv/bin" "$@"
 }
 
-benchmark app "the page with 100,000 songs (--songs N): a guest's first load, search while typing, scrolling" --songs 300
+benchmark app "the page with 100,000 songs (--songs N): a guest's first load, search while typing, scrolling, sorting and filtering (--lists: only those two)" --songs 300
 bench_app() {
     install chromium
     need_puppeteer

@@ -1,13 +1,17 @@
-// `scripts/bench app`: what a guest loads and waits for, search while typing, and scrolling while the music plays.
+// `scripts/bench app`: what a guest loads and waits for, search while typing, scrolling while the music plays, and sorting.
 
 import { parseArgs } from 'node:util';
 import { launch } from './browsers.js';
-import { writeCollection } from './collection.js';
+import { name, writeCollection } from './collection.js';
 import { Server } from './server.js';
 import { Tab } from './tab.js';
 
 const { values } = parseArgs({
-  options: { songs: { type: 'string', default: '100000' }, runs: { type: 'string', default: '5' } },
+  options: {
+    songs: { type: 'string', default: '100000' },
+    runs: { type: 'string', default: '5' },
+    lists: { type: 'boolean' },
+  },
 });
 const quantile = (all, share) => [...all].sort((a, b) => a - b)[Math.floor(share * (all.length - 1))].toFixed(0);
 const spread = (all, unit) => `median ${quantile(all, 0.5)} ${unit}, worst ${quantile(all, 1)} ${unit}`;
@@ -50,12 +54,35 @@ async function scrolling() {
   return { frames, silences: silences - before.silences, underruns: underruns - before.underruns };
 }
 
-const server = new Server();
-const browser = await launch('chromium');
-try {
-  writeCollection(server.music, Math.ceil(values.songs / 10), 10, { covers: 300 });
-  await server.start();
-  server.claimAndScan();
+/** Runs in the page. From a change of a list's control until the frame with the new rows is drawn. */
+async function arranging(id, type, value) {
+  await new Promise((done) => setTimeout(done, 300));
+  const [control, startMs] = [document.getElementById(id), performance.now()];
+  control.value = value;
+  control.dispatchEvent(new Event(type));
+  while (document.querySelector('.arranged[aria-busy]')) await new Promise(requestAnimationFrame);
+  await new Promise((done) => setTimeout(done));
+  if (!document.querySelector('.arranged .song-row')) throw new Error(`no rows after ${id} ${value}`);
+  return performance.now() - startMs;
+}
+
+/** Each list is asked for once, so none comes from the node's cache. */
+async function measureLists() {
+  const ann = await Tab.open(browser, 'desktop');
+  await ann.logIn(server.url, 'Ann');
+  await ann.says('h1');
+  await ann.go('/library/songs');
+  await ann.says('.arranged .song-row');
+  const [sorts, filters, words] = [[], [], 'northern signals'];
+  for (const order of ['artist', 'album', 'added', 'year', 'plays', 'rating', 'random', 'length'])
+    sorts.push(await ann.run(arranging, 'order', 'change', order), await ann.run(arranging, 'reverse', 'click', ''));
+  for (const typed of new Set([...words].map((_, at) => words.slice(0, at + 1).trim())))
+    filters.push(await ann.run(arranging, 'filter', 'input', typed));
+  console.log(`sorting ${values.songs} songs, to the first rows (aim 100 ms): ${spread(sorts, 'ms')}`);
+  console.log(`filtering them, key to the first rows (aim 100 ms): ${spread(filters, 'ms')}`);
+}
+
+async function measureGuest() {
   for (const words of [
     ['create', 'Bench'],
     ['room', 'guests-search', 'on'],
@@ -99,6 +126,19 @@ try {
   console.log(
     `scrolling at a quarter of the CPU (aim: no gap): ${silences} silences, ${underruns} underruns; frames: ${spread(frames, 'ms')}`,
   );
+  await guest.page.close();
+}
+
+const server = new Server();
+const browser = await launch('chromium');
+try {
+  // Repeated titles would make filtering cheaper than it is in a real library.
+  const title = (song) => `${name(song)} ${song}`;
+  writeCollection(server.music, Math.ceil(values.songs / 10), 10, { covers: 300, title });
+  await server.start();
+  server.claimAndScan();
+  if (!values.lists) await measureGuest();
+  await measureLists();
 } finally {
   await Promise.all([browser.close(), server.remove()]);
 }

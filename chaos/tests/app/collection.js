@@ -43,7 +43,7 @@ const EXPLICIT_TAG = Buffer.from('ID3\x04\0\0\0\0\0\x1bTXXX\0\0\0\x11\0\0\0ITUNE
 
 /** From gzip's trailer, since Node.js 18 has no `zlib.crc32`. */
 const crc32 = (data) => gzipSync(data, { level: 0 }).subarray(-8).readUInt32LE();
-const name = (n) => `${FIRST[n % FIRST.length]} ${SECOND[n % SECOND.length]}`;
+export const name = (n) => `${FIRST[n % FIRST.length]} ${SECOND[n % SECOND.length]}`;
 const words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
 const chunk = (id, data) => Buffer.concat([Buffer.from(id), words(data.length), data, Buffer.alloc(data.length % 2)]);
 
@@ -113,7 +113,7 @@ function writeCover(path, n) {
 }
 
 /** The first album is "Amber Harbour", with "Velvet Gardens", "Northern Signals", "Paper Rivers" and so on. */
-export function writeCollection(dir, albums, songsEach, { covers = albums, secs = 150 } = {}) {
+export function writeCollection(dir, albums, songsEach, { covers = albums, secs = 150, title = name } = {}) {
   for (let n = 0; n < albums; n += 1) {
     const tags = {
       album: name(n * 5),
@@ -126,7 +126,7 @@ export function writeCollection(dir, albums, songsEach, { covers = albums, secs 
       writeSong(`${dir}/${n}/${number}.wav`, {
         ...tags,
         number,
-        title: name(song),
+        title: title(song),
         secs: secs + ((song * 37) % secs),
         soundSecs: song === 1 ? Infinity : 0.2,
       });
