@@ -103,7 +103,13 @@ test('an uploaded album keeps its cover and lyrics, can be deleted, and returns 
   const first = await dropAlbum();
   await ann.go(`/album/${first.album_id}`);
   await ann.says('.hero img');
-  await ann.choose('More', 'Delete 2 uploads');
+  // A menu opens without the items whose lookups are late.
+  await until('the whole menu', async () => {
+    await ann.tap('#view button', 'More');
+    await ann.says('.menu');
+    return ann.page.$eval('.menu', (menu) => menu.textContent.includes('Delete') || menu.close());
+  });
+  await ann.tap('.menu button', 'Delete 2 uploads');
   await shoot(ann, 'delete-upload');
   await ann.tap('#confirm');
   await ann.says('h1', 'Library');

@@ -8,6 +8,7 @@ import { button, chips, h, heading, iconButton, link } from '../../ui/dom.js';
 import { capital } from '../../ui/format.js';
 import { empty } from '../../ui/states.js';
 import { chooseForLibrary } from '../room/uploads.js';
+import { scanNotice } from '../server/scan.js';
 import { ArrangedList } from './arranged-list.js';
 import { arrangePlaylists } from './arrangement.js';
 import { loadRows } from './bulk.js';
@@ -70,9 +71,10 @@ export async function browseView(context) {
     heading(
       group ? group.title : 'Library',
       create || (mayAdd('now') && list.total > 0 && button('Shuffle all', shuffle, { glyph: 'shuffle' })),
-      !isGuest() && iconButton('share', 'Upload to the library', chooseForLibrary),
+      !isGuest() && iconButton('upload', 'Upload to the library', chooseForLibrary),
     ),
     libraryTabs(`/library/${type}s`),
+    scanNotice(context.signal),
     list.element,
   );
 }
@@ -120,5 +122,5 @@ export const emptyLibrary = (title) =>
         title,
         'Upload music, or start the server with a music folder.',
         button('Upload music', chooseForLibrary, { className: 'primary' }),
-        nodes.person?.kind === 'operator' && link('/server', 'button', 'See the scans'),
+        nodes.person?.kind === 'operator' && link('/server/library', 'button', 'See the scans'),
       );

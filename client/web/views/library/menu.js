@@ -12,6 +12,7 @@ import { menu } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { editRegions } from '../account/regions.js';
 import { lazy } from '../lazy.js';
+import { deleteUploadsItem, uploadsIn } from '../room/delete-upload.js';
 import { choosePlaylist } from './collect.js';
 import { showDetails } from './details.js';
 import { isLiked, setLiked } from './likes.js';
@@ -30,12 +31,12 @@ const LOOKUP_MS = 600;
 
 /** @param {MouseEvent} event @param {Row} given @param {{items?: MenuItem[], queueing?: MenuItem[]}} options `queueing` replaces the ways to queue it. */
 export async function itemMenu(event, given, { items = [], queueing } = {}) {
-  let [row, liked, hasRegions] = [given, false, false];
+  let [row, liked, hasRegions, songs] = [given, false, false, [given]];
   const position = given.type === 'song' && positionOf(event.target);
   const mayLike = !isGuest() && ['song', 'album', 'artist'].includes(row.type);
   const lookUp = async () => {
     row = await resolve(given);
-    [liked, hasRegions] = await Promise.all([mayLike && isLiked(row), usesRegions()]);
+    [liked, hasRegions, songs] = await Promise.all([mayLike && isLiked(row), usesRegions(), uploadsIn(row)]);
   };
   const episode = visit.current?.track === given.track && !queueing ? currentEpisode().value : null;
   // Somebody else's episode names no show.
@@ -76,7 +77,7 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
       isItem(row) &&
         hasRegions && ['globe', 'Limit to regions', () => editRegions({ type: 'item', id: row.id, title: row.title })],
     ],
-    [...items],
+    [...items, deleteUploadsItem(songs)],
   ];
   menu(
     event,

@@ -130,7 +130,7 @@ function filePicker() {
     input.value = '';
     attempt(async () => (await lazy.uploads()).uploadAll(files, false));
   };
-  return [iconButton('share', 'Add files from this device', () => input.click(), { id: 'drop' }), input];
+  return [iconButton('upload', 'Add files from this device', () => input.click(), { id: 'drop' }), input];
 }
 
 /** @param {string} words */
@@ -145,7 +145,7 @@ const wish = (words) =>
 
 const onward = () =>
   mayAdd()
-    ? button('Add files from this device', () => document.getElementById('files')?.click(), { glyph: 'share' })
+    ? button('Add files from this device', () => document.getElementById('files')?.click(), { glyph: 'upload' })
     : link('/', 'button', 'Home');
 
 /** @param {string} words @param {string} type @param {AbortSignal} signal */
