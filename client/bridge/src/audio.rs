@@ -1,0 +1,106 @@
+//! The sound in each codec. An encoder runs on its own thread, and only while somebody reads it.
+
+mod feed;
+pub(crate) mod flac;
+mod mp3;
+pub(crate) mod opus;
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+
+use crate::config::Format;
+use feed::Feed;
+pub(crate) use feed::{Packet, Reader};
+
+pub(crate) const RATE: u32 = 48_000;
+pub(crate) const CHANNELS: usize = 2;
+/// 20 ms: an Opus frame, and what Snapcast clients on microcontrollers expect.
+pub(crate) const BLOCK_FRAMES: usize = 960;
+pub(crate) const BLOCK_BYTES: usize = BLOCK_FRAMES * CHANNELS * 2;
+
+pub(crate) struct Audio {
+    pcm: Arc<Feed>,
+    /// By format. Only readers keep a feed alive.
+    encoded: Mutex<[Weak<Feed>; Format::ALL.len()]>,
+    ffmpeg: Option<PathBuf>,
+}
+
+impl Audio {
+    pub fn new(ffmpeg: Option<PathBuf>) -> Self {
+        let ffmpeg = ffmpeg.filter(|program| mp3::is_supported(program));
+        Self { pcm: Feed::new(), encoded: Mutex::default(), ffmpeg }
+    }
+
+    pub fn offers(&self, format: Format) -> bool {
+        format != Format::Mp3 || self.ffmpeg.is_some()
+    }
+
+    pub fn publish(&self, block: Packet) {
+        self.pcm.publish(block);
+    }
+
+    /// Ends all readers and encoders.
+    pub fn close(&self) {
+        self.pcm.close();
+    }
+
+    /// Packets without a container, from about a second ago on.
+    pub fn read(&self, format: Format) -> io::Result<Reader> {
+        if format == Format::Wav {
+            return self.pcm.read();
+        }
+        let mut encoded = self.encoded.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(Ok(reader)) = encoded[format as usize].upgrade().map(|feed| feed.read()) {
+            return Ok(reader);
+        }
+        let feed = Feed::new();
+        let (reader, pcm) = (feed.read()?, self.pcm.read()?);
+        let (output, ffmpeg) = (Arc::downgrade(&feed), self.ffmpeg.clone());
+        std::thread::Builder::new().name(format!("jam-{}", format.extension())).spawn(
+            move || {
+                let result = match (format, ffmpeg) {
+                    (Format::Flac, _) => flac::encoder().and_then(|it| encode(pcm, &output, it)),
+                    (Format::Opus, _) => opus::encoder().and_then(|it| encode(pcm, &output, it)),
+                    (Format::Mp3, Some(ffmpeg)) => mp3::encode(&ffmpeg, pcm, &output),
+                    _ => Err(io::ErrorKind::Unsupported.into()),
+                };
+                if let Some(feed) = output.upgrade() {
+                    tracing::warn!(
+                        ?format,
+                        ?result,
+                        "an encoder stopped; its players must reconnect"
+                    );
+                    feed.close();
+                }
+            },
+        )?;
+        encoded[format as usize] = Arc::downgrade(&feed);
+        Ok(reader)
+    }
+}
+
+fn encode(
+    mut pcm: Reader,
+    output: &Weak<Feed>,
+    mut encoder: impl FnMut(&[u8]) -> io::Result<Vec<u8>>,
+) -> io::Result<()> {
+    loop {
+        let block = pcm.next_blocking()?;
+        let Some(feed) = output.upgrade() else { return Ok(()) };
+        feed.publish(Packet { at_us: block.at_us, data: encoder(&block.data)?.into() });
+    }
+}
+
+/// A WAV header with the largest sizes, which players take for an unknown length.
+pub(crate) fn wav_header() -> Vec<u8> {
+    let (integer_pcm, frame_bytes, bits) = (1, 4, 16);
+    [
+        &b"RIFF\xff\xff\xff\xffWAVEfmt \x10\0\0\0"[..],
+        [integer_pcm, CHANNELS as u16].map(u16::to_le_bytes).as_flattened(),
+        [RATE, RATE * u32::from(frame_bytes)].map(u32::to_le_bytes).as_flattened(),
+        [frame_bytes, bits].map(u16::to_le_bytes).as_flattened(),
+        b"data\xff\xff\xff\xff",
+    ]
+    .concat()
+}

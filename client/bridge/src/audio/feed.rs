@@ -1,0 +1,92 @@
+//! A ring of packets with one writer, which never waits for the readers.
+
+use std::collections::VecDeque;
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+use tokio::sync::broadcast;
+
+/// Ten seconds. A reader that is further behind fails.
+const RING_PACKETS: usize = 512;
+/// One second, which fills a new player's buffer at once.
+const BACKLOG_PACKETS: usize = 50;
+
+#[derive(Clone)]
+pub(crate) struct Packet {
+    /// The bridge's time of its first frame. MP3 has none.
+    pub at_us: i64,
+    pub data: Bytes,
+}
+
+/// `None` once it is closed.
+pub(super) struct Feed(Mutex<Option<Ring>>);
+
+struct Ring {
+    backlog: VecDeque<Packet>,
+    sender: broadcast::Sender<Packet>,
+}
+
+impl Feed {
+    pub fn new() -> Arc<Self> {
+        let ring = Ring { backlog: VecDeque::new(), sender: broadcast::Sender::new(RING_PACKETS) };
+        Arc::new(Self(Mutex::new(Some(ring))))
+    }
+
+    fn ring(&self) -> MutexGuard<'_, Option<Ring>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn publish(&self, packet: Packet) {
+        if let Some(ring) = &mut *self.ring() {
+            if ring.backlog.len() == BACKLOG_PACKETS {
+                ring.backlog.pop_front();
+            }
+            ring.backlog.push_back(packet.clone());
+            // It fails only for want of readers.
+            ring.sender.send(packet).ok();
+        }
+    }
+
+    pub fn close(&self) {
+        self.ring().take();
+    }
+
+    pub fn read(self: &Arc<Self>) -> io::Result<Reader> {
+        let ring = self.ring();
+        let ring = ring.as_ref().ok_or_else(|| io::Error::other("the sound has ended"))?;
+        let (backlog, receiver) = (ring.backlog.clone(), ring.sender.subscribe());
+        Ok(Reader { backlog, receiver, _feed: self.clone() })
+    }
+}
+
+/// Yields consecutive packets, or fails.
+pub(crate) struct Reader {
+    backlog: VecDeque<Packet>,
+    receiver: broadcast::Receiver<Packet>,
+    _feed: Arc<Feed>,
+}
+
+impl Reader {
+    /// Skips to the present.
+    #[cfg(unix)]
+    pub fn catch_up(&mut self) {
+        self.backlog.clear();
+        self.receiver = self.receiver.resubscribe();
+    }
+
+    /// Cancel safe.
+    pub async fn next(&mut self) -> io::Result<Packet> {
+        match self.backlog.pop_front() {
+            Some(packet) => Ok(packet),
+            None => self.receiver.recv().await.map_err(io::Error::other),
+        }
+    }
+
+    pub fn next_blocking(&mut self) -> io::Result<Packet> {
+        match self.backlog.pop_front() {
+            Some(packet) => Ok(packet),
+            None => self.receiver.blocking_recv().map_err(io::Error::other),
+        }
+    }
+}

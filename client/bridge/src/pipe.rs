@@ -1,0 +1,81 @@
+//! Raw samples in a FIFO, whose reader may come, stall and go.
+
+use std::io;
+use std::os::unix::fs::FileTypeExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::AsyncWriteExt;
+use tokio::net::unix::pipe::{OpenOptions, Sender};
+
+use crate::config::{Config, Format};
+use crate::error::Error;
+use crate::protocol::{Context, Protocol};
+
+/// Only an attempt to open a FIFO tells whether it has a reader.
+const OPEN_INTERVAL: Duration = Duration::from_millis(200);
+/// A reader that takes nothing for this long is not listening, and continues at the present.
+const STALL: Duration = Duration::from_secs(2);
+
+pub(crate) struct Pipe(PathBuf);
+
+impl Protocol for Pipe {
+    const THREAD: &str = "jam-pipe";
+
+    fn is_enabled(config: &Config) -> bool {
+        config.pipe.is_some()
+    }
+
+    fn open(context: &Context) -> Result<Self, Error> {
+        let path = context.config.pipe.clone().expect("the pipe is enabled");
+        create(&path).map_err(|error| Error::Pipe(path.clone(), error))?;
+        Ok(Self(path))
+    }
+
+    async fn run(self, context: Arc<Context>) {
+        loop {
+            if let Ok(pipe) = OpenOptions::new().open_sender(&self.0)
+                && let Err(error) = write(pipe, &context).await
+            {
+                tracing::debug!(%error, "the pipe's reader left");
+            }
+            tokio::time::sleep(OPEN_INTERVAL).await;
+        }
+    }
+}
+
+fn create(path: &Path) -> io::Result<()> {
+    if !path.try_exists()? {
+        // Neither std nor rustix has this call on macOS.
+        let made = Command::new("mkfifo").arg("--").arg(path).output()?;
+        if !made.status.success() {
+            return Err(io::Error::other(String::from_utf8_lossy(&made.stderr).trim()));
+        }
+    }
+    if !path.metadata()?.file_type().is_fifo() {
+        return Err(io::Error::other("it exists and is not a FIFO"));
+    }
+    // Opening it as a test would give a waiting reader an end of file.
+    Ok(rustix::fs::access(path, rustix::fs::Access::WRITE_OK)?)
+}
+
+async fn write(mut pipe: Sender, context: &Context) -> io::Result<()> {
+    let mut sound = context.audio.read(Format::Wav)?;
+    loop {
+        sound.catch_up();
+        let attached = context.registry.attach(None);
+        // The sound outlasts this task, so an error means that the reader fell behind.
+        while let Ok(mut block) = sound.next().await {
+            let written = tokio::time::timeout(STALL, pipe.write_all_buf(&mut block.data)).await;
+            let Ok(written) = written else {
+                drop(attached);
+                // Without the rest of the block, the samples would be misaligned.
+                pipe.write_all_buf(&mut block.data).await?;
+                break;
+            };
+            written?;
+        }
+    }
+}

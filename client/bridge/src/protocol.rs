@@ -1,0 +1,144 @@
+//! What every protocol implements and is given. Each has a thread, so that no other's work delays Snapcast's timestamps.
+
+use std::sync::{Arc, OnceLock, mpsc};
+use std::thread::JoinHandle;
+use std::time::{Duration, UNIX_EPOCH};
+
+use jam_world::World;
+use tokio::sync::watch;
+
+use crate::audio::Audio;
+use crate::config::Config;
+use crate::device::{NAME_CHARS_MAX, printable};
+use crate::error::Error;
+use crate::registry::Registry;
+
+/// A way to get sound to devices.
+pub(crate) trait Protocol: Sized {
+    /// The name of its thread.
+    const THREAD: &str;
+
+    fn is_enabled(config: &Config) -> bool;
+    /// Does all that can make the bridge's start fail.
+    fn open(context: &Context) -> Result<Self, Error>;
+    /// Serves devices until it is dropped, together with the tasks that it spawned.
+    async fn run(self, context: Arc<Context>);
+}
+
+pub(crate) struct Context {
+    pub config: Config,
+    pub audio: Arc<Audio>,
+    pub registry: Registry,
+    pub clock: Clock,
+    pub title: watch::Sender<String>,
+    pub snapcast_port: OnceLock<u16>,
+    pub stream_port: OnceLock<u16>,
+}
+
+impl Context {
+    pub fn new(mut config: Config) -> Result<Self, Error> {
+        if !(200..=5000).contains(&config.buffer_ms()) {
+            return Err(Error::Invalid("the buffer must be between 200 ms and 5 s".into()));
+        }
+        if cfg!(windows) && config.pipe.is_some() {
+            return Err(Error::Invalid("Windows has no FIFOs; use the WAV stream".into()));
+        }
+        config.name = printable(&config.name, NAME_CHARS_MAX);
+        let world = World::real();
+        let registry = Registry::open(&config, world.disk.clone())?;
+        let clock = Clock::resume(world.clock.clone(), registry.table().saved.clock_offset_ns);
+        registry.save(|saved| saved.clock_offset_ns = clock.offset_ns)?;
+        let ffmpeg = (config.stream || config.upnp).then(|| config.ffmpeg.clone());
+        Ok(Self {
+            audio: Arc::new(Audio::new(ffmpeg)),
+            title: watch::Sender::default(),
+            snapcast_port: OnceLock::new(),
+            stream_port: OnceLock::new(),
+            config,
+            registry,
+            clock,
+        })
+    }
+}
+
+/// The time that devices are told.
+///
+/// Snapcast clients keep their estimate of it when they reconnect, and are silent for about a minute if it has jumped. So it
+/// continues exactly after a restart, and as well as the time of day allows after a reboot.
+pub(crate) struct Clock {
+    machine: Arc<dyn jam_world::Clock>,
+    /// From the monotonic clock.
+    pub offset_ns: i64,
+}
+
+impl Clock {
+    /// 2026-01-01. Snapcast's 32-bit seconds would overflow in 2038 with the Unix epoch.
+    const EPOCH: Duration = Duration::from_secs(1_767_225_600);
+    /// Less than any reboot takes.
+    const SAME_BOOT_NS: u64 = 5_000_000_000;
+
+    fn resume(machine: Arc<dyn jam_world::Clock>, saved_ns: i64) -> Self {
+        let wall = machine.wall().duration_since(UNIX_EPOCH + Self::EPOCH).unwrap_or_default();
+        let fresh_ns = wall.as_nanos() as i64 - machine.mono_ns();
+        let same_boot = fresh_ns.abs_diff(saved_ns) < Self::SAME_BOOT_NS;
+        Self { machine, offset_ns: if same_boot { saved_ns } else { fresh_ns } }
+    }
+
+    pub fn now_us(&self) -> i64 {
+        (self.machine.mono_ns() + self.offset_ns).div_euclid(1000)
+    }
+}
+
+/// The running protocols. They stop when this is dropped.
+pub(crate) struct Threads {
+    context: Arc<Context>,
+    /// Each thread holds a receiver until its sockets are closed.
+    stop: watch::Sender<bool>,
+    handles: Vec<JoinHandle<()>>,
+}
+
+impl Threads {
+    pub fn new(context: Arc<Context>) -> Self {
+        Self { context, stop: watch::Sender::new(false), handles: Vec::new() }
+    }
+
+    pub fn start<P: Protocol>(&mut self) -> Result<(), Error> {
+        if !P::is_enabled(&self.context.config) {
+            return Ok(());
+        }
+        let (context, mut stop) = (self.context.clone(), self.stop.subscribe());
+        let (report, opened) = mpsc::channel();
+        let thread = std::thread::Builder::new().name(P::THREAD.into()).spawn(move || {
+            let serve = async {
+                let protocol = P::open(&context)?;
+                report.send(Ok(())).ok();
+                tokio::select! {
+                    () = protocol.run(context) => Ok(()),
+                    _ = stop.changed() => Ok(()),
+                }
+            };
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+            report.send(runtime.map_err(Error::System).and_then(|it| it.block_on(serve))).ok();
+        })?;
+        self.handles.push(thread);
+        opened.recv().map_err(std::io::Error::other)?
+    }
+
+    pub async fn stop(&self) {
+        self.stop.send_replace(true);
+        self.stop.closed().await;
+        self.context.audio.close();
+        self.context.registry.close();
+    }
+}
+
+impl Drop for Threads {
+    fn drop(&mut self) {
+        self.stop.send_replace(true);
+        for thread in self.handles.drain(..) {
+            // A panic has already been printed.
+            thread.join().ok();
+        }
+        self.context.audio.close();
+    }
+}

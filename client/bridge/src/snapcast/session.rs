@@ -1,0 +1,216 @@
+//! One client's connection.
+//!
+//! A time request is stamped when it is read, and its reply when it is written, so the wait in between causes no error.
+//! Sound waits in the shared ring rather than in the socket, and replies overtake it there.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::net::tcp::{ReadHalf, WriteHalf};
+use tokio::sync::{mpsc, watch};
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use super::message::{self, Incoming, Outgoing, Settings};
+use crate::access::TIMEOUT;
+use crate::audio::{self, Packet, Reader};
+use crate::config::{Format, SnapcastCodec};
+use crate::device::{Change, Kind};
+use crate::protocol::Context;
+use crate::registry::{Attached, Live};
+
+/// Clients ask for the time about once a second.
+const IDLE_MAX: Duration = Duration::from_secs(30);
+/// A client's volume is saved once its knob has rested this long.
+const VOLUME_REST: Duration = Duration::from_millis(500);
+/// How old a client's first chunk may be. A larger burst would delay its first time replies.
+const FIRST_CHUNK_AGE_US: i64 = 100_000;
+
+pub(super) async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    if let Err(error) = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(4096) {
+        tracing::debug!(%error, "can't limit the unsent sound in a socket");
+    }
+    let (socket, output) = socket.split();
+    let mut receiver = Receiver { socket, context: &context, buffer: Vec::new(), read_at_us: 0 };
+    let Incoming::Hello { request, id, name } = timeout(TIMEOUT, receiver.next()).await?? else {
+        return Err(io::Error::other("a Snapcast client did not begin with Hello"));
+    };
+    let _online = context.registry.connect(&id, Live::new(Kind::Snapcast, &name));
+    let (shared, device) = (context.clone(), id.clone());
+    spawn_blocking(move || shared.registry.turn_on_if_awaited(&device));
+    let (reply, replies) = mpsc::channel(64);
+    let (volume, volumes) = watch::channel(0);
+    let sender = Sender { socket: output, context: &context, id: &id, buffer: Vec::new() };
+    tokio::select! {
+        biased;
+        result = receiver.run(reply, volume) => result,
+        result = sender.run(request, replies) => result,
+        result = save_volumes(&context, &id, volumes) => result,
+    }
+}
+
+async fn save_volumes(
+    context: &Arc<Context>,
+    id: &str,
+    mut volumes: watch::Receiver<u8>,
+) -> io::Result<()> {
+    while volumes.changed().await.is_ok() {
+        while let Ok(Ok(())) = timeout(VOLUME_REST, volumes.changed()).await {}
+        let Some(device) = context.registry.table().device(id).filter(|it| it.on) else { continue };
+        let (context, change) = (context.clone(), Change::Volume(*volumes.borrow()));
+        if let Err(error) =
+            spawn_blocking(move || context.registry.change(&device.id, change)).await?
+        {
+            tracing::debug!(%error, "can't save a client's volume");
+        }
+    }
+    Ok(())
+}
+
+struct Receiver<'a> {
+    socket: ReadHalf<'a>,
+    context: &'a Context,
+    buffer: Vec<u8>,
+    read_at_us: i64,
+}
+
+impl Receiver<'_> {
+    async fn next(&mut self) -> io::Result<Incoming> {
+        loop {
+            if let Some((message, length)) = message::parse(&self.buffer)? {
+                self.buffer.drain(..length);
+                return Ok(message);
+            }
+            if self.socket.read_buf(&mut self.buffer).await? == 0 {
+                return Err(io::ErrorKind::UnexpectedEof.into());
+            }
+            self.read_at_us = self.context.clock.now_us();
+        }
+    }
+
+    async fn run(
+        mut self,
+        replies: mpsc::Sender<Outgoing<'static>>,
+        volumes: watch::Sender<u8>,
+    ) -> io::Result<()> {
+        loop {
+            // A client that floods us must leave time for the others.
+            tokio::task::consume_budget().await;
+            match timeout(IDLE_MAX, self.next()).await?? {
+                Incoming::Time { request, sent_us } => {
+                    let reply = Outgoing::Time { request, latency_us: self.read_at_us - sent_us };
+                    replies.send(reply).await.map_err(io::Error::other)?;
+                }
+                Incoming::Volume(volume) => _ = volumes.send_replace(volume),
+                Incoming::Hello { .. } | Incoming::Other => {}
+            }
+        }
+    }
+}
+
+struct Sender<'a> {
+    socket: WriteHalf<'a>,
+    context: &'a Context,
+    id: &'a str,
+    buffer: Vec<u8>,
+}
+
+impl<'a> Sender<'a> {
+    async fn run(
+        mut self,
+        hello: u16,
+        mut replies: mpsc::Receiver<Outgoing<'static>>,
+    ) -> io::Result<()> {
+        let mut table = self.context.registry.watch();
+        let (mut request, mut sound) = (hello, None);
+        loop {
+            let settings = self.settings();
+            self.send(&[Outgoing::Settings { request, settings }]).await?;
+            request = 0;
+            if settings.muted {
+                sound = None;
+            } else if sound.is_none() {
+                sound = Some(self.start_sound().await?);
+            }
+            loop {
+                tokio::select! {
+                    biased;
+                    _ = table.changed() => if self.settings() != settings { break },
+                    Some(reply) = replies.recv() => self.send(&[reply]).await?,
+                    Some(pair) = async { Some(sound.as_mut()?.next_pair().await) } => {
+                        self.send(&pair?.each_ref().map(Outgoing::Chunk)).await?;
+                    }
+                }
+            }
+        }
+    }
+
+    fn settings(&self) -> Settings {
+        let device = self.context.registry.table().device(self.id).expect("it is online");
+        Settings {
+            buffer_ms: self.context.config.buffer_ms(),
+            latency: device.delay_ms.unwrap_or(0),
+            // This also silences what the client has buffered.
+            muted: !device.on,
+            volume: device.volume.unwrap_or(100),
+        }
+    }
+
+    async fn start_sound(&mut self) -> io::Result<Sound<'a>> {
+        let (name, header, format) = match self.context.config.snapcast_codec {
+            SnapcastCodec::Flac => ("flac", audio::flac::header(), Format::Flac),
+            SnapcastCodec::Pcm => ("pcm", audio::wav_header(), Format::Wav),
+        };
+        let sound = Sound {
+            reader: self.context.audio.read(format)?,
+            from_us: self.context.clock.now_us() - FIRST_CHUNK_AGE_US,
+            first: None,
+            _attached: self.context.registry.attach(Some(self.id)),
+        };
+        self.send(&[Outgoing::Codec { name, header: &header }]).await?;
+        Ok(sound)
+    }
+
+    async fn send(&mut self, messages: &[Outgoing<'_>]) -> io::Result<()> {
+        loop {
+            self.buffer.clear();
+            let now_us = self.context.clock.now_us();
+            messages.iter().for_each(|message| message.append_to(&mut self.buffer, now_us));
+            match self.socket.try_write(&self.buffer) {
+                Ok(length) if length == self.buffer.len() => return Ok(()),
+                Ok(length) => {
+                    return timeout(TIMEOUT, self.socket.write_all(&self.buffer[length..])).await?;
+                }
+                // The messages get a new stamp after the wait.
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                    timeout(TIMEOUT, self.socket.writable()).await??;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+}
+
+struct Sound<'a> {
+    reader: Reader,
+    from_us: i64,
+    first: Option<Packet>,
+    _attached: Attached<'a>,
+}
+
+impl Sound<'_> {
+    /// Writes are most of a client's cost, so each carries two chunks. Cancel safe.
+    async fn next_pair(&mut self) -> io::Result<[Packet; 2]> {
+        loop {
+            let packet = self.reader.next().await?;
+            match self.first.take() {
+                Some(first) => return Ok([first, packet]),
+                None => self.first = Some(packet).filter(|packet| packet.at_us >= self.from_us),
+            }
+        }
+    }
+}

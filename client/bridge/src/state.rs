@@ -1,0 +1,108 @@
+//! The private file with what survives a restart.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use jam_world::Disk;
+use serde::{Deserialize, Serialize};
+
+use crate::device::Kind;
+use crate::error::Error;
+
+pub(crate) const DEVICES_MAX: usize = 128;
+const FILE_BYTES_MAX: u64 = 1 << 20;
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Saved {
+    /// Tells this bridge from others, in mDNS and in the URL that a renderer plays. Not secret.
+    pub instance: u32,
+    pub secret: String,
+    pub clock_offset_ns: i64,
+    pub snapcast_port: Option<u16>,
+    pub stream_port: Option<u16>,
+    pub devices: BTreeMap<String, Settings>,
+}
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Settings {
+    pub kind: Kind,
+    pub name: String,
+    pub power: Power,
+    /// A renderer keeps its own volume, so it has one here only until it has been told.
+    pub volume: Option<u8>,
+    pub delay_ms: i32,
+}
+
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Power {
+    Undecided,
+    On,
+    Off,
+    /// Somebody stopped the renderer or changed its source. Its own play button still works.
+    Interrupted,
+}
+
+impl Saved {
+    pub fn parse(bytes: &[u8]) -> io::Result<Self> {
+        // serde's own message may quote the secret.
+        let saved: Self = serde_json::from_slice(bytes)
+            .map_err(|error| io::Error::other(format!("line {} is invalid", error.line())))?;
+        let valid = saved.secret.len() == 32
+            && saved.secret.bytes().all(|byte| byte.is_ascii_hexdigit())
+            && saved.devices.len() <= DEVICES_MAX
+            && saved.devices.values().all(|device| device.volume <= Some(100));
+        valid.then_some(saved).ok_or_else(|| io::Error::other("a value is out of range"))
+    }
+
+    /// The secret in one renderer's URL. Renderers tell their URL to anybody, so it must not reveal the main secret.
+    pub fn secret_of(&self, id: &str) -> String {
+        let key = blake3::derive_key("jam-bridge renderer URL", self.secret.as_bytes());
+        format!("{:.32}", blake3::keyed_hash(&key, id.as_bytes()).to_hex())
+    }
+
+    pub fn label(&self) -> String {
+        format!("jam-{:08x}", self.instance)
+    }
+}
+
+pub(crate) fn new_secret() -> String {
+    format!("{:032x}", rand::random::<u128>())
+}
+
+pub(crate) struct StateFile {
+    disk: Arc<dyn Disk>,
+    path: PathBuf,
+    _lock: Box<dyn Send + Sync>,
+}
+
+impl StateFile {
+    pub fn open(disk: Arc<dyn Disk>, path: &Path) -> Result<(Self, Saved), Error> {
+        let failed = |error| Error::State(path.into(), error);
+        let path = std::path::absolute(path).map_err(failed)?;
+        path.parent().map_or(Ok(()), jam_world::system::create_private_folder).map_err(failed)?;
+        let lock = disk.lock(&path.with_extension("lock")).map_err(failed)?;
+        let lock = lock.ok_or_else(|| Error::AlreadyRunning(path.clone()))?;
+        let saved = match disk.look(&path) {
+            Ok(file) if file.len > FILE_BYTES_MAX => Err(io::ErrorKind::FileTooLarge.into()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Saved {
+                instance: rand::random(),
+                secret: new_secret(),
+                clock_offset_ns: i64::MIN,
+                snapcast_port: None,
+                stream_port: None,
+                devices: BTreeMap::new(),
+            }),
+            _ => disk.read(&path).and_then(|bytes| Saved::parse(&bytes)),
+        };
+        Ok((Self { disk, path, _lock: lock }, saved.map_err(failed)?))
+    }
+
+    pub fn write(&self, saved: &Saved) -> Result<(), Error> {
+        let bytes = serde_json::to_vec_pretty(saved).expect("all keys are strings");
+        jam_world::replace_secret(&*self.disk, &self.path, &bytes)
+            .map_err(|error| Error::State(self.path.clone(), error))
+    }
+}

@@ -1,0 +1,158 @@
+//! The room as a radio station, at `/SECRET/room.EXTENSION`.
+//!
+//! Responses are written directly, because they need what HTTP servers hide: a body with neither a length nor chunks, and
+//! knowing which side ended it.
+
+pub(crate) mod body;
+pub(crate) mod request;
+
+use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use constant_time_eq::constant_time_eq;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::timeout;
+
+use crate::access::{self, TIMEOUT};
+use crate::config::{Config, Format, Length};
+use crate::device::Kind;
+use crate::error::Error;
+use crate::protocol::{Context, Protocol};
+use crate::state::{Power, Saved};
+use body::{Body, ICY_INTERVAL, LARGE_BYTES};
+use request::Request;
+
+pub(crate) const TITLE_CHARS_MAX: usize = 250;
+/// No seeking; streaming transfer; DLNA 1.5.
+pub(crate) const DLNA_FEATURES: &str =
+    "DLNA.ORG_OP=00;DLNA.ORG_CI=0;DLNA.ORG_FLAGS=01700000000000000000000000000000";
+
+pub(crate) struct Stream(TcpListener);
+
+impl Protocol for Stream {
+    const THREAD: &str = "jam-stream";
+
+    fn is_enabled(config: &Config) -> bool {
+        config.stream || config.upnp
+    }
+
+    fn open(context: &Context) -> Result<Self, Error> {
+        let (config, last) = (&context.config, context.registry.table().saved.stream_port);
+        let listener = access::listen(config.bind, config.stream_port.unwrap_or(0), last)?;
+        let port = listener.local_addr()?.port();
+        context.registry.save(|saved| saved.stream_port = Some(port))?;
+        context.stream_port.get_or_init(|| port);
+        Ok(Self(listener))
+    }
+
+    async fn run(self, context: Arc<Context>) {
+        access::accept(self.0, &context.config, |socket| serve(socket, context.clone())).await;
+    }
+}
+
+pub(crate) fn urls(context: &Context) -> Vec<(Format, String)> {
+    let Some(port) = context.stream_port.get().filter(|_| context.config.stream) else {
+        return Vec::new();
+    };
+    let address = SocketAddr::new(access::own_address(context.config.bind), *port);
+    let secret = context.registry.table().saved.secret.clone();
+    let formats = Format::ALL.into_iter().filter(|format| context.audio.offers(*format));
+    formats.map(|it| (it, format!("http://{address}/{secret}/room.{}", it.extension()))).collect()
+}
+
+/// Who holds a valid secret.
+struct Holder {
+    renderer: Option<String>,
+}
+
+fn authorize(config: &Config, saved: &Saved, secret: &str) -> Option<Holder> {
+    let matches = |valid: &str| constant_time_eq(valid.as_bytes(), secret.as_bytes());
+    if config.stream && matches(&saved.secret) {
+        return Some(Holder { renderer: None });
+    }
+    let (id, _) = saved.devices.iter().find(|(id, device)| {
+        let approved = matches!(device.power, Power::On | Power::Interrupted);
+        config.upnp && device.kind == Kind::Upnp && approved && matches(&saved.secret_of(id))
+    })?;
+    Some(Holder { renderer: Some(id.clone()) })
+}
+
+async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
+    let request = match timeout(TIMEOUT, read_request(&mut socket)).await?? {
+        Ok(request) => request,
+        Err(status) => return refuse(socket, status).await,
+    };
+    let config = &context.config;
+    let holder = authorize(config, &context.registry.table().saved, &request.secret);
+    let Some(Holder { renderer }) = holder else { return refuse(socket, request::NOT_FOUND).await };
+    if !context.audio.offers(request.format) {
+        return refuse(socket, "501 MP3 needs ffmpeg on the bridge's machine").await;
+    }
+    let length = request.length(config.stream_length);
+    // A player that believes the length looks for tags at the end. Any other range is a reconnect, and is ignored.
+    if request.seeks && length == Length::Large {
+        return refuse(socket, "416 Range Not Satisfiable").await;
+    }
+    let head = head(&request, length, &config.name);
+    if request.head_only {
+        return socket.write_all(head.as_bytes()).await;
+    }
+    // A renderer that reached WAV's limit by itself would seem to have been stopped.
+    let limited = length == Length::Large || (renderer.is_some() && request.format == Format::Wav);
+    let mut body = Body::new(&context, &request, length, limited.then_some(LARGE_BYTES))?;
+    let attached = context.registry.attach(renderer.as_deref());
+    let send = async {
+        socket.write_all(head.as_bytes()).await?;
+        while let Some(bytes) = body.next().await? {
+            timeout(TIMEOUT, socket.write_all(&bytes)).await??;
+        }
+        io::Result::Ok(())
+    };
+    let mut table = context.registry.watch();
+    let result = tokio::select! {
+        biased;
+        _ = table.wait_for(|it| authorize(config, &it.saved, &request.secret).is_none()) => Ok(()),
+        result = send => result,
+    };
+    if let Err(ErrorKind::BrokenPipe | ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted) =
+        result.as_ref().map_err(io::Error::kind)
+    {
+        attached.closed_by_device();
+    }
+    result
+}
+
+async fn read_request(socket: &mut TcpStream) -> io::Result<Result<Request, &'static str>> {
+    let mut bytes = Vec::with_capacity(request::BYTES_MAX);
+    while socket.read_buf(&mut bytes).await? > 0 {
+        if let Some(parsed) = Request::parse(&bytes).transpose() {
+            return Ok(parsed);
+        }
+    }
+    Err(ErrorKind::UnexpectedEof.into())
+}
+
+async fn refuse(mut socket: TcpStream, status: &str) -> io::Result<()> {
+    let headers = "Allow: GET, HEAD\r\nContent-Length: 0\r\nConnection: close";
+    socket.write_all(format!("HTTP/1.1 {status}\r\n{headers}\r\n\r\n").as_bytes()).await
+}
+
+fn head(request: &Request, length: Length, name: &str) -> String {
+    let mut head = format!(
+        "HTTP/1.1 200 OK\r\nContent-Type: {}\r\nConnection: close\r\nAccept-Ranges: none\r\n\
+         Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\nicy-name: {name}\r\n\
+         transferMode.dlna.org: Streaming\r\ncontentFeatures.dlna.org: {DLNA_FEATURES}\r\n",
+        request.format.media_types()[0],
+    );
+    match length {
+        Length::Chunked => head += "Transfer-Encoding: chunked\r\n",
+        Length::Large => head += &format!("Content-Length: {LARGE_BYTES}\r\n"),
+        Length::Auto | Length::None => {}
+    }
+    if request.titles {
+        head += &format!("icy-metaint: {ICY_INTERVAL}\r\n");
+    }
+    head + "\r\n"
+}

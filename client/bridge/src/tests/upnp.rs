@@ -1,0 +1,166 @@
+use super::renderer::{Model, Renderer};
+use super::stream::status;
+use super::*;
+use crate::State;
+use crate::registry::{Request, StreamEnd};
+use crate::upnp::policy::{Facts, Source, Transport, Verdict, decide};
+
+fn rig(renderers: &[&Renderer], configure: impl FnOnce(&mut Config)) -> Rig {
+    Rig::new(|config| {
+        (config.upnp, config.to) = (true, vec!["den".into()]);
+        config.renderers = renderers.iter().map(|renderer| renderer.url.clone()).collect();
+        configure(config);
+    })
+}
+
+/// Waits until the bridge has acted on the renderer's present state. A poll begins with setting the volume.
+async fn polled(rig: &Rig, den: &Renderer) {
+    for steps in [1, 2] {
+        rig.change("Den", Change::Volume(steps * 2));
+        den.until(|model| model.volume == steps).await;
+    }
+}
+
+async fn playing(rig: &Rig, den: &Renderer, plays: usize) {
+    den.until(|model| model.plays == plays).await;
+    rig.device("Den", |device| device.state == State::Playing).await;
+    polled(rig, den).await;
+}
+
+#[tokio::test]
+async fn a_renderer_plays_only_while_it_is_on() {
+    let den = Renderer::start("1", "Den").await;
+    den.model.send_modify(|model| model.volume = 10);
+    let rig = rig(&[&den], |config| (config.to, config.allow_all) = (Vec::new(), true));
+    assert_eq!(rig.device("Den", |it| it.volume == Some(20)).await.state, State::Available);
+    assert!(rig.bridge.change("Den", Change::Delay(5)).is_err());
+    rig.change("Den", Change::On(true));
+    playing(&rig, &den, 1).await;
+    assert_eq!(den.model.borrow().title, "Rock & <Roll>  X: y");
+    let uri = den.model.borrow().uri.clone();
+    assert!(!uri.contains(&rig.bridge.context.registry.table().saved.secret));
+    rig.change("Den", Change::On(false));
+    den.until(|model| !model.playing).await;
+    assert_eq!(status(&uri, "").await, 404);
+}
+
+#[tokio::test]
+async fn a_renderer_is_started_again_after_a_new_secret_and_a_restart() {
+    let den = Renderer::start("1", "Den").await;
+    let rig = rig(&[&den], |config| config.to.clear());
+    rig.device("Den", |_| true).await;
+    rig.change("Den", Change::On(true));
+    playing(&rig, &den, 1).await;
+    let old = den.model.borrow().uri.clone();
+    rig.bridge.revoke_secret().expect("it is saved");
+    playing(&rig, &den, 2).await;
+    assert_eq!(status(&old, "").await, 404);
+    playing(&rig.restart().await, &den, 3).await;
+}
+
+#[tokio::test]
+async fn a_stopped_renderer_stays_stopped_until_its_play_button_is_pressed() {
+    let den = Renderer::start("1", "Den").await;
+    let rig = rig(&[&den], |_| ());
+    playing(&rig, &den, 1).await;
+    den.model.send_modify(Model::stop);
+    rig.device("Den", |device| !device.on && device.problem.is_some()).await;
+    let rig = rig.restart().await;
+    polled(&rig, &den).await;
+    assert_eq!(den.model.borrow().plays, 1);
+    den.model.send_modify(|model| model.play(&den.model));
+    playing(&rig, &den, 2).await;
+}
+
+#[tokio::test]
+async fn another_source_is_displaced_only_on_request() {
+    let den = Renderer::start("1", "Den").await;
+    den.model.send_modify(|model| model.switch_to("tv:1"));
+    let rig = rig(&[&den], |_| ());
+    rig.device("Den", |device| !device.on && device.problem.is_some()).await;
+    assert_eq!(den.model.borrow().uri, "tv:1");
+    rig.change("Den", Change::On(true));
+    playing(&rig, &den, 1).await;
+    den.model.send_modify(|model| model.switch_to("tv:2"));
+    rig.device("Den", |device| !device.on).await;
+    rig.change("Den", Change::On(false));
+    polled(&rig, &den).await;
+    let model = den.model.borrow();
+    assert!(model.playing && model.uri == "tv:2");
+}
+
+#[tokio::test]
+async fn a_sonos_group_gets_mp3_radio_through_its_coordinator() {
+    let hall = Renderer::start("RINCON_1_MR", "Hall").await;
+    let twin = Renderer::start("RINCON_2_MR", "Hall").await;
+    let den = Renderer::start("RINCON_3_MR", "Den").await;
+    for member in [&twin, &den] {
+        member.model.send_modify(|model| model.switch_to("x-rincon:RINCON_1"));
+    }
+    let rig = rig(&[&den, &twin, &hall], |config| config.ffmpeg = "ffmpeg".into());
+    assert_eq!(rig.until(|status| status.attached == 3).await.devices.len(), 2);
+    playing(&rig, &den, 0).await;
+    assert_eq!(hall.model.borrow().volume, 0);
+    rig.change("Den", Change::On(false));
+    hall.until(|model| !model.playing).await;
+    assert_eq!(den.model.borrow().uri, "x-rincon:RINCON_1");
+}
+
+#[tokio::test]
+async fn refusals_are_explained_and_redirects_are_not_followed() {
+    let elsewhere = Renderer::start("0", "Elsewhere").await;
+    let redirect = format!("307 Moved\r\nLocation: {}", elsewhere.url);
+    let moved = Renderer::start("1", "Moved").await;
+    moved.model.send_modify(|model| model.fault = Some(("GET", redirect.clone())));
+    let mute = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let mute_url = format!("http://{}/", mute.local_addr().expect("an address"));
+    for (answer, problem) in [(redirect, "error 307"), ("403 No".into(), "allow UPnP")] {
+        let den = Renderer::start("2", "Den").await;
+        den.model.send_modify(|model| model.fault = Some(("#Play", answer)));
+        let rig = rig(&[&moved, &den], |config| config.renderers.insert(0, mute_url.clone()));
+        let device = rig.device("Den", |device| device.problem.is_some()).await;
+        assert!(!device.on && device.problem.is_some_and(|text| text.contains(problem)));
+    }
+    assert!(moved.model.borrow().requests > 0);
+    assert_eq!(elsewhere.model.borrow().requests, 0);
+}
+
+#[test]
+fn only_evidence_of_a_fault_restarts_a_renderer() {
+    let seconds = Duration::from_secs;
+    let stopped = Facts {
+        request: None,
+        transport: Transport::Stopped,
+        source: Source::Ours,
+        streaming: false,
+        stream_end: StreamEnd::ClosedByDevice,
+        starting: false,
+        waited: seconds(20),
+        outage: None,
+    };
+    let broken = Facts { stream_end: StreamEnd::Broken, ..stopped };
+    let empty = Facts { source: Source::Empty, ..stopped };
+    let paused = Facts { transport: Transport::Paused, ..broken };
+    for (facts, verdict) in [
+        (stopped, Verdict::Release),
+        (empty, Verdict::Release),
+        (paused, Verdict::Release),
+        (broken, Verdict::Start),
+        (Facts { source: Source::Other, ..broken }, Verdict::Release),
+        (Facts { outage: Some(seconds(60)), ..stopped }, Verdict::Release),
+        (Facts { outage: Some(seconds(60)), ..empty }, Verdict::Start),
+        (Facts { outage: Some(seconds(3600)), ..broken }, Verdict::Release),
+        (Facts { transport: Transport::Failed, ..stopped }, Verdict::Start),
+        (Facts { transport: Transport::Playing, ..stopped }, Verdict::Start),
+        (Facts { transport: Transport::Playing, ..empty }, Verdict::Release),
+        (Facts { starting: true, waited: seconds(1), ..stopped }, Verdict::Wait),
+        (Facts { starting: true, ..stopped }, Verdict::Release),
+        (Facts { starting: true, stream_end: StreamEnd::None, ..stopped }, Verdict::Start),
+        (
+            Facts { request: Some(Request::IfIdle), source: Source::Other, ..paused },
+            Verdict::Occupied,
+        ),
+    ] {
+        assert_eq!(decide(facts), verdict, "{facts:?}");
+    }
+}

@@ -1,0 +1,73 @@
+//! Finds UPnP/DLNA renderers, and tells them to play the HTTP stream. Each renderer has a task of its own.
+
+mod control;
+pub(crate) mod description;
+mod http;
+pub(crate) mod policy;
+mod renderer;
+pub(crate) mod ssdp;
+pub(crate) mod xml;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+
+use crate::config::Config;
+use crate::error::Error;
+use crate::protocol::{Context, Protocol};
+pub(crate) use http::Location;
+
+const RENDERERS_MAX: usize = 64;
+const RENDERERS_PER_ADDRESS_MAX: usize = 16;
+/// How often a configured renderer is tried while it is offline.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+
+pub(crate) struct Upnp {
+    configured: Vec<Location>,
+}
+
+impl Protocol for Upnp {
+    const THREAD: &str = "jam-upnp";
+
+    fn is_enabled(config: &Config) -> bool {
+        config.upnp
+    }
+
+    fn open(context: &Context) -> Result<Self, Error> {
+        if context.config.upnp_format.is_some_and(|format| !context.audio.offers(format)) {
+            return Err(Error::Invalid(
+                "MP3 needs ffmpeg; install it or use another format".into(),
+            ));
+        }
+        let locations = context.config.renderers.iter().map(|url| {
+            let advice = "give the http:// URL of the renderer's description, with its IP address";
+            Location::parse(url)
+                .ok_or_else(|| Error::Invalid(format!("can't use {url:?}; {advice}")))
+        });
+        Ok(Self { configured: locations.collect::<Result<_, _>>()? })
+    }
+
+    async fn run(self, context: Arc<Context>) {
+        let (found, mut answers) = mpsc::channel(RENDERERS_MAX);
+        tokio::spawn(ssdp::search(context.config.clone(), found));
+        let mut tasks: HashMap<Location, JoinHandle<()>> = HashMap::new();
+        let mut retry = tokio::time::interval(RETRY_INTERVAL);
+        loop {
+            let locations = tokio::select! {
+                _ = retry.tick() => self.configured.clone(),
+                Some(location) = answers.recv() => vec![location],
+            };
+            tasks.retain(|_, task| !task.is_finished());
+            for location in locations {
+                let neighbours = tasks.keys().filter(|other| other.ip() == location.ip()).count();
+                if tasks.len() < RENDERERS_MAX && neighbours < RENDERERS_PER_ADDRESS_MAX {
+                    let serve = renderer::serve(context.clone(), location.clone());
+                    tasks.entry(location).or_insert_with(|| tokio::spawn(serve));
+                }
+            }
+        }
+    }
+}

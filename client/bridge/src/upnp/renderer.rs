@@ -1,0 +1,269 @@
+//! Polls one renderer, and makes it follow its settings.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::time::{sleep, timeout};
+
+use super::control::{Control, Failure};
+use super::http::Location;
+use super::policy::{Facts, Source, Transport, Verdict, decide};
+use crate::config::Format;
+use crate::device::{Change, Kind};
+use crate::protocol::Context;
+use crate::registry::{Live, StreamEnd, Table};
+use crate::state::Power;
+
+const POLL_WHILE_ON: Duration = Duration::from_secs(2);
+const POLL_WHILE_OFF: Duration = Duration::from_secs(10);
+/// Limits the requests that a volume slider or a failing renderer causes.
+const POLL_GAP: Duration = Duration::from_millis(100);
+/// Unanswered polls in a row after which it is offline.
+const MISSES_MAX: u32 = 2;
+/// Starts in a row that may fail: one for each format.
+const ATTEMPTS_MAX: usize = Format::ALL.len();
+/// A start that played for this long before an error did not fail.
+const STABLE: Duration = Duration::from_secs(30);
+
+/// Returns when the renderer is offline.
+pub(super) async fn serve(context: Arc<Context>, location: Location) {
+    let control = match Control::connect(&location).await {
+        Ok(control) => control,
+        Err(error) => return tracing::debug!(ip = %location.ip(), %error, "can't use a renderer"),
+    };
+    let (context, id) = (&*context, control.description.id.as_str());
+    // It answers at two addresses, or another device claims its id.
+    if context.registry.table().live.get(id).is_some_and(|live| live.sessions > 0) {
+        return;
+    }
+    let mut live = Live::new(Kind::Upnp, &control.description.name);
+    live.renderer.fixed_volume = control.description.rendering.is_none();
+    let _online = context.registry.connect(id, live);
+    let now = Instant::now();
+    let progress = Progress { starting: false, started: now, seen: now, failures: 0, format: 0 };
+    Renderer { context, id, control: &control, progress }.run().await;
+}
+
+struct Renderer<'a> {
+    context: &'a Context,
+    id: &'a str,
+    control: &'a Control,
+    progress: Progress,
+}
+
+struct Progress {
+    starting: bool,
+    started: Instant,
+    /// When it was last started or seen playing.
+    seen: Instant,
+    failures: usize,
+    /// Counts through its formats.
+    format: usize,
+}
+
+impl Renderer<'_> {
+    async fn run(mut self) {
+        let (registry, id) = (&self.context.registry, self.id);
+        let inputs = |table: &Table| {
+            let live = &table.live[id];
+            (table.saved.devices.get(id).cloned(), live.streams, live.renderer.request)
+        };
+        let (mut table, mut misses, mut refusal) = (registry.watch(), 0, None);
+        while misses < MISSES_MAX {
+            let before = inputs(&registry.table());
+            match self.poll().await {
+                Err(Failure::Unreachable(_)) => {
+                    misses += 1;
+                    registry
+                        .report(id, |live| _ = live.renderer.lost_at.get_or_insert(Instant::now()));
+                }
+                Err(failure) => {
+                    (misses, refusal) = (0, Some(failure.to_string()));
+                    registry.report(id, |live| live.problem.clone_from(&refusal));
+                }
+                Ok(()) => {
+                    misses = 0;
+                    if let Some(past) = refusal.take() {
+                        registry.report(id, |live| _ = live.problem.take_if(|it| *it == past));
+                    }
+                }
+            }
+            let on = registry.table().power(id) == Power::On;
+            let interval = if on { POLL_WHILE_ON } else { POLL_WHILE_OFF };
+            sleep(POLL_GAP).await;
+            timeout(interval, table.wait_for(|table| inputs(table) != before)).await.ok();
+        }
+    }
+
+    async fn poll(&mut self) -> Result<(), Failure> {
+        let (registry, id) = (&self.context.registry, self.id);
+        // The volume comes first, so that the renderer never starts louder than was asked.
+        self.send_volume().await?;
+        let (transport, url) = self.control.observe().await?;
+        let coordinator = url.strip_prefix("x-rincon:").filter(|_| self.control.description.sonos);
+        let coordinator = coordinator.map(|udn| Kind::Upnp.id(udn));
+        registry.report(id, |live| live.renderer.coordinator.clone_from(&coordinator));
+        registry.turn_on_if_awaited(id);
+        let (power, facts) = self.facts(transport, &url);
+        let sounding = matches!(transport, Transport::Playing | Transport::Busy);
+        match power {
+            Power::On if coordinator.is_some() => self.defer_to_coordinator(facts),
+            Power::On => self.keep_playing(facts).await?,
+            Power::Interrupted if decide(facts) == Verdict::Healthy => {
+                registry.record(id, |settings, _| {
+                    if settings.power == Power::Interrupted {
+                        settings.power = Power::On;
+                    }
+                });
+            }
+            Power::Off | Power::Undecided if sounding && facts.source == Source::Ours => {
+                self.control.stop().await?;
+            }
+            _ => {}
+        }
+        let volume = self.control.volume().await;
+        registry.report(id, |live| (live.renderer.volume, live.renderer.lost_at) = (volume, None));
+        Ok(())
+    }
+
+    fn facts(&self, transport: Transport, url: &str) -> (Power, Facts) {
+        let table = self.context.registry.table();
+        let live = &table.live[self.id];
+        let source = match url {
+            "" => Source::Empty,
+            _ if url.contains(&table.saved.label()) => Source::Ours,
+            _ => Source::Other,
+        };
+        let facts = Facts {
+            request: live.renderer.request,
+            transport,
+            source,
+            streaming: live.streams > 0,
+            stream_end: live.renderer.stream,
+            starting: self.progress.starting,
+            waited: self.progress.seen.elapsed(),
+            outage: live.renderer.lost_at.map(|since| since.elapsed()),
+        };
+        (table.power(self.id), facts)
+    }
+
+    async fn send_volume(&self) -> Result<(), Failure> {
+        let registry = &self.context.registry;
+        let wanted = registry.table().saved.devices.get(self.id).and_then(|it| it.volume);
+        let Some(volume) = wanted else { return Ok(()) };
+        let result = self.control.set_volume(volume).await;
+        if !matches!(result, Err(Failure::Unreachable(_))) {
+            registry.record(self.id, |settings, live| {
+                settings.volume.take_if(|latest| *latest == volume);
+                live.renderer.volume = if result.is_ok() { wanted } else { live.renderer.volume };
+            });
+        }
+        result
+    }
+
+    /// A member of a Sonos group would leave the group if it were given a URL.
+    fn defer_to_coordinator(&self, facts: Facts) {
+        let registry = &self.context.registry;
+        if let Some(request) = facts.request {
+            if registry.table().player(self.id) == self.id {
+                let problem = "the speaker that leads its Sonos group has not been found";
+                return registry.report(self.id, |live| live.problem = Some(problem.into()));
+            }
+            let device = registry.table().device(self.id).expect("it is online");
+            if let Err(error) = registry.apply(&device, Change::On(true), request) {
+                tracing::warn!(%error, "can't turn on a Sonos group");
+            }
+        }
+        self.turn_off(facts, Power::Off, None);
+    }
+
+    /// Does nothing if the owner has made a change since `facts`.
+    fn turn_off(&self, facts: Facts, power: Power, problem: Option<String>) {
+        self.context.registry.record(self.id, |settings, live| {
+            if settings.power == Power::On && live.renderer.request == facts.request {
+                (settings.power, live.renderer.request, live.problem) = (power, None, problem);
+            }
+        });
+    }
+
+    async fn keep_playing(&mut self, facts: Facts) -> Result<(), Failure> {
+        match decide(facts) {
+            Verdict::Healthy => {
+                (self.progress.starting, self.progress.seen) = (false, Instant::now());
+                let settle = |live: &mut Live| (live.renderer.request, live.problem) = (None, None);
+                self.context.registry.report(self.id, settle);
+            }
+            Verdict::Wait => {}
+            Verdict::Release => self.turn_off(facts, Power::Interrupted, None),
+            Verdict::Occupied => {
+                let problem = "it was playing something else; turn it on to take it over";
+                self.turn_off(facts, Power::Off, Some(problem.into()));
+            }
+            Verdict::Start if self.progress.may_start(facts) => match self.start().await {
+                Err(Failure::Unreachable(error)) => return Err(error.into()),
+                Err(failure) => self.turn_off(facts, Power::Off, Some(failure.to_string())),
+                Ok(()) => self.context.registry.report(self.id, |it| it.renderer.request = None),
+            },
+            Verdict::Start => {
+                let address = self.stream_address();
+                let problem =
+                    format!("it did not play the stream; check that it can reach {address}");
+                self.turn_off(facts, Power::Off, Some(problem));
+            }
+        }
+        Ok(())
+    }
+
+    /// Plays the first format that it accepts.
+    async fn start(&mut self) -> Result<(), Failure> {
+        let Context { config, audio, registry, .. } = self.context;
+        let mut formats = self.control.formats().await;
+        formats.retain(|(it, _)| {
+            audio.offers(*it) && config.upnp_format.is_none_or(|only| only == *it)
+        });
+        self.control.stop().await?;
+        registry.report(self.id, |live| live.renderer.stream = StreamEnd::None);
+        self.progress.starting = true;
+        let mut result = Ok(());
+        for _ in 0..formats.len() {
+            let (format, media_type) = formats[self.progress.format % formats.len()];
+            result = self.control.load(&self.url(format), media_type, &config.name).await;
+            if result.is_ok() {
+                result = self.control.play().await;
+            }
+            let Err(Failure::Refused(..)) = result else { break };
+            self.progress.format += 1;
+        }
+        (self.progress.started, self.progress.seen) = (Instant::now(), Instant::now());
+        result
+    }
+
+    fn stream_address(&self) -> SocketAddr {
+        let bind = self.context.config.bind;
+        let ip = if bind.is_unspecified() { self.control.own_ip } else { bind };
+        SocketAddr::new(ip, *self.context.stream_port.get().expect("the stream starts first"))
+    }
+
+    fn url(&self, format: Format) -> String {
+        let radio = self.control.description.sonos && format == Format::Mp3;
+        let scheme = if radio { "x-rincon-mp3radio" } else { "http" };
+        let saved = &self.context.registry.table().saved;
+        let (address, secret) = (self.stream_address(), saved.secret_of(self.id));
+        format!("{scheme}://{address}/{secret}/{}.{}", saved.label(), format.extension())
+    }
+}
+
+impl Progress {
+    /// Whether another start is worth trying. After one that failed, it moves on to the next format.
+    fn may_start(&mut self, facts: Facts) -> bool {
+        let excused = facts.stream_end == StreamEnd::Broken || facts.outage.is_some();
+        if facts.request.is_some() || self.seen - self.started >= STABLE {
+            self.failures = 0;
+        } else if !excused {
+            self.failures += 1;
+            self.format += 1;
+        }
+        self.failures < ATTEMPTS_MAX
+    }
+}
