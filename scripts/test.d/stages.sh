@@ -155,7 +155,7 @@ stage_changed() {
         filter+=" | package(=$package)"
         case $package in
         jam-audio | jam-client) install ffmpeg lame ;;
-        jam-files | jam-podcasts) install ffmpeg ;;
+        jam-bridge | jam-files | jam-podcasts) install ffmpeg ;;
         esac
     done
     # `-p` would select other features and rebuild the dependencies.
