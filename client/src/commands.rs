@@ -1,6 +1,7 @@
 //! What each command does. Each takes what it needs and says how it ended.
 
 pub mod add;
+mod bridge;
 pub(crate) mod calibrate;
 mod catalog;
 mod certs;
@@ -90,6 +91,7 @@ pub(crate) async fn run_main(
 pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), Failure> {
     match verb {
         AnyVerb::Host(args) => Box::pin(host::run(typed, args)).await,
+        AnyVerb::Bridge(args) => bridge::run(typed, args).boxed_local().await,
         AnyVerb::AppPassword { verb } => {
             Box::pin(people::app_passwords::run(&typed.logged_in(), verb)).await
         }

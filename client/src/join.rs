@@ -4,7 +4,7 @@
 
 mod controls;
 mod device;
-mod expelled;
+pub(crate) mod expelled;
 mod followed;
 pub(crate) mod keys;
 mod line;

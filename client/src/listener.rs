@@ -15,6 +15,7 @@
 //! # }
 //! ```
 
+pub(crate) mod bridge_link;
 pub mod clock;
 pub mod follow;
 pub mod plays;
@@ -102,6 +103,22 @@ pub struct Listener {
     news: mpsc::Receiver<News>,
     following: Fuse<BoxFuture<'static, Failure>>,
     tasks: JoinSet<()>,
+    pub(crate) relay: Option<Relay>,
+}
+
+/// What differs in the reports of a listener that passes its sound on.
+pub(crate) struct Relay {
+    /// How far its player runs ahead. That is left out of its need, or it would delay everybody's commands.
+    pub ahead_ns: i64,
+    /// Whom it plays to. With nobody, it sends no reports, and so does not count as a listener.
+    pub audience: Option<String>,
+}
+
+impl Relay {
+    fn adapt(&self, report: wire::ListenerReport) -> Option<wire::ListenerReport> {
+        let need_ns = report.need_ns.map(|ns| (ns - self.ahead_ns).max(0));
+        Some(wire::ListenerReport { device: self.audience.clone()?, need_ns, ..report })
+    }
 }
 
 /// How it goes at one moment.
@@ -191,6 +208,7 @@ impl Listener {
             news,
             following: follower.run().boxed().fuse(),
             tasks,
+            relay: None,
         })
     }
 
@@ -242,7 +260,11 @@ impl Listener {
             // Without a clock the room's own last instant is the best guess at what will be needed first.
             self.want(room, now.unwrap_or_else(|| room.last_effective()));
         }
-        self.report.send_replace(Some(self.own_report(&status, clock.as_deref())));
+        let report = self.own_report(&status, clock.as_deref());
+        self.report.send_replace(match &self.relay {
+            Some(relay) => relay.adapt(report),
+            None => Some(report),
+        });
         let current = room.as_deref().zip(status.entry).and_then(|(room, entry)| room.entry(entry));
         let song_here = current.is_some_and(|entry| self.has_sound(&entry, status.frame));
         let followed = self.followed.load().as_deref().copied();
@@ -331,5 +353,17 @@ impl Listener {
     fn need_ns(&self, status: &PlayerStatus) -> Option<i64> {
         let expected_ns = || Some(self.way.ns()? + status.response.reach_ns?);
         status.response.need_ns.or_else(expected_ns)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bridge_leaves_its_buffer_out_of_its_need() {
+        let relay = Relay { ahead_ns: 500_000_000, audience: Some("bridge".into()) };
+        let report = wire::ListenerReport { need_ns: Some(545_000_000), ..Default::default() };
+        assert_eq!(relay.adapt(report).and_then(|it| it.need_ns), Some(45_000_000));
     }
 }

@@ -41,7 +41,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Playback commands", &["play", "pause", "toggle", "seek", "skip", "vote", "back", "repeat"]),
     (
         "Listening commands",
-        &["join", "listen", "here", "speakers", "volume", "outputs", "calibrate"],
+        &["join", "listen", "here", "speakers", "bridge", "volume", "outputs", "calibrate"],
     ),
     ("Offline commands", &["download", "downloads"]),
     ("History commands", &["recent", "stats", "friends", "privacy", "report"]),

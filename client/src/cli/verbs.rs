@@ -5,6 +5,7 @@ mod aliases;
 pub(super) mod any;
 pub(super) mod app_passwords;
 mod backup;
+pub(super) mod bridge;
 mod certs;
 mod cluster;
 mod code_login;

@@ -19,6 +19,7 @@ mod recover;
 mod rejoin;
 mod restore;
 mod sources;
+mod speakers;
 mod subsonic;
 mod swap;
 mod takeover;

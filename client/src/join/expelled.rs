@@ -14,7 +14,7 @@ use crate::error::Failure;
 use crate::net::news::News;
 
 /// Fails if the news puts the user out of the room. `room` has that news folded in.
-pub(super) fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(), Failure> {
+pub(crate) fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(), Failure> {
     let why = match news {
         News::Happened(Event {
             kind: EventKind::MemberChanged { person, change: MemberChange::Kick },
@@ -31,7 +31,7 @@ pub(super) fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(
 }
 
 /// A node ends a kicked member's stream before the event, with the refusal that a stranger gets. `room` is the last known state.
-pub(super) fn explain(failure: Failure, room: Option<&Room>) -> Failure {
+pub(crate) fn explain(failure: Failure, room: Option<&Room>) -> Failure {
     let is_outside = failure.to_string().contains(&Denial::NotInvited.to_string());
     let why = match room.filter(|_| is_outside).map(|room| room.settings().access) {
         None => return failure,

@@ -6,6 +6,7 @@ use clap::{ArgMatches, Command, FromArgMatches, Subcommand};
 
 use super::add_items::AddItems;
 use super::app_passwords::AppPasswordVerb;
+use super::bridge::BridgeArgs;
 use super::code_login::CodeLogin;
 use super::downloads::OfflineVerb;
 use super::host::HostArgs;
@@ -29,6 +30,11 @@ pub(crate) enum AnyVerb {
         after_help = "Examples:\n  jam host ~/Music\n  jam host --join TOKEN     on a second or third machine\n  jam host --recover        when the other machines are gone\n  jam host --restore FILE ~/Music\n\nCtrl-C stops the party, and the same command resumes it."
     )]
     Host(HostArgs),
+    /// Play a room on Snapcast and UPnP speakers, or as a radio stream
+    #[command(
+        after_help = "Examples:\n  jam bridge --snapcast --allow-all\n  jam bridge --stream --to \"Living room\"\n  jam bridge --pipe /tmp/snapfifo\n  jam bridge devices on kitchen"
+    )]
+    Bridge(BridgeArgs),
     /// Create, list or revoke passwords for Subsonic apps
     #[command(after_help = "Examples:\n  jam app-password create phone\n  jam app-password list")]
     AppPassword {
@@ -146,6 +152,7 @@ impl AnyVerb {
         match self {
             Self::Host(_) => false,
             Self::Machines(_) | Self::RemoveMachine(_) | Self::CodeLogin(_) => true,
+            Self::Bridge(args) => args.changes_something(),
             Self::AppPassword { verb } => !matches!(verb, None | Some(AppPasswordVerb::List)),
             Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),

@@ -9,6 +9,7 @@ use clap::{ArgMatches, Args, FromArgMatches, ValueEnum};
 use jam_cli::time_span;
 
 use super::backup::BackupPlace;
+use super::bridge::BridgeFlags;
 use crate::error::Failure;
 
 /// `jam host`
@@ -74,6 +75,8 @@ pub(crate) struct HostArgs {
     /// `--listen` was typed, or is in the environment.
     #[arg(skip)]
     pub has_listen: bool,
+    #[command(flatten)]
+    pub bridge: BridgeFlags,
 }
 
 #[derive(ValueEnum, Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,6 +102,7 @@ impl HostArgs {
     }
 
     pub fn validate(&self) -> Result<(), Failure> {
+        self.bridge.validate()?;
         let modes = [self.recover, self.restore.is_some(), self.join.is_some()];
         match modes.into_iter().filter(|is_given| *is_given).count() {
             0 | 1 => Ok(()),

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::folder::Folder;
 use super::party::{Link, Party};
-use super::{banner, music, node, quorum, watch};
+use super::{banner, music, node, quorum, speakers, watch};
 use crate::cli::{HostArgs, JoinArgs, Options, RoomArg};
 use crate::commands::{for_join, podcasts};
 use crate::error::Failure;
@@ -102,6 +102,7 @@ impl<'a> Player<'a> {
         tokio::select! {
             ended = &mut playing => ended,
             never = background => match never {},
+            never = speakers::run(&party).boxed_local() => match never {},
             never = podcasts::keep_refreshing(&party.user, tell) => match never {},
             () = end.recv() => {
                 // The player has received the same signal.

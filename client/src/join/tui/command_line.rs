@@ -74,6 +74,9 @@ fn is_for_screen(verb: &AnyVerb) -> bool {
     if let AnyVerb::Podcast(args) = verb {
         return !args.reads_stdin();
     }
+    if let AnyVerb::Bridge(args) = verb {
+        return args.verb.is_some();
+    }
     if let AnyVerb::Listening(verb) = verb {
         return !verb.plays();
     }

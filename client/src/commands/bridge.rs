@@ -1,0 +1,176 @@
+//! `jam bridge`: a listener whose player runs ahead of the room, and feeds [`jam_bridge`] instead of a sound card.
+//!
+//! It is not one of an account's speakers and records no plays, so it adds nothing to the log.
+
+mod devices;
+mod events;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::OptionFuture;
+use jam_bridge::{Bridge, Input, State, Status};
+use jam_proto::author::Author;
+use jam_proto::error_code::ErrorCode;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use super::{View, people};
+use crate::audio::{OutputSpec, PlayerConfig, Sink, Trims, VirtualSpec};
+use crate::cli::target::Target;
+use crate::cli::{BridgeArgs, BridgeFlags, Options};
+use crate::error::Failure;
+use crate::join::expelled;
+use crate::join::signals::EndSignals;
+use crate::listener::bridge_link::{BridgeLink, explain};
+use crate::listener::{Listener, ListenerConfig, Relay};
+use crate::print::text;
+use crate::songs::disk::DiskCache;
+
+/// The default of `jam join`, which uses the same folder.
+const CACHE_BYTES: u64 = 1 << 30;
+const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(super) async fn run(typed: &Options, mut args: BridgeArgs) -> Result<(), Failure> {
+    if let Some(verb) = args.verb {
+        return devices::run(&typed.logged_in(), args.room.word(), verb).await;
+    }
+    args.flags.validate()?;
+    if !args.flags.is_on() {
+        let why = "say what to serve: --snapcast, --stream, --upnp, --to NAME or --pipe PATH";
+        return Err(Failure::Usage(why.into()));
+    }
+    let options = people::follow_link(typed, &mut args.room).await?;
+    let target = Target::find(&options, args.room.word()).await?;
+    let mut end =
+        EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
+    let stop = async {
+        tokio::select! {
+            Some(()) = OptionFuture::from(args.stay.map(sleep)) => {}
+            () = end.recv() => {}
+        }
+    };
+    serve(&options, target, &args.flags, !args.no_normalize, stop).await
+}
+
+/// Bridges the room until `stop`, or until the user may no longer hear it. Dropping the future closes all streams too.
+pub(super) async fn serve(
+    options: &Options,
+    mut target: Target,
+    flags: &BridgeFlags,
+    normalizes: bool,
+    stop: impl Future<Output = ()>,
+) -> Result<(), Failure> {
+    let (user, state_file) = (options.author()?, state_file(options, flags)?);
+    // No port opens for somebody who may not hear the room.
+    let room = View::of(&mut target).await?.room;
+    let config = flags.config(room.name(), state_file.clone())?;
+    let ahead_ns = i64::try_from(config.buffer.as_nanos()).unwrap_or(i64::MAX);
+    let (bridge, input) = Bridge::start(config).map_err(|error| match error {
+        jam_bridge::Error::Invalid(why) => Failure::Usage(why),
+        error => Failure::refused(ErrorCode::Local, explain(&error)),
+    })?;
+    let bridge = Arc::new(bridge);
+    let mut listener = listen(options, &target, player(input, ahead_ns, normalizes))?;
+    let instance = state_file.to_string_lossy();
+    let mut link = BridgeLink::new(&listener, bridge.clone(), &instance, flags.only_me);
+    let (refusal, refusals) = watch::channel(None);
+    let ended = tokio::select! {
+        failure = follow(&mut listener, &bridge, &user, ahead_ns) => Err(failure),
+        never = link.run(refusal) => match never {},
+        never = events::print(options, &room, &bridge, refusals) => match never {},
+        () = stop => Ok(()),
+    };
+    let ended = ended.map_err(|failure| expelled::explain(failure, listener.room().as_deref()));
+    // Without an answer, the leader drops the bridge within seconds.
+    let _ = tokio::join!(bridge.shutdown(), timeout(FAREWELL_TIMEOUT, link.leave()));
+    listener.stop().await;
+    ended
+}
+
+fn state_file(options: &Options, flags: &BridgeFlags) -> Result<PathBuf, Failure> {
+    let path = match &flags.bridge_state {
+        Some(path) => path.clone(),
+        None => options.state_dir()?.join("bridge.json"),
+    };
+    std::path::absolute(path).map_err(|error| Failure::local("can't use --bridge-state", error))
+}
+
+fn listen(options: &Options, target: &Target, player: PlayerConfig) -> Result<Listener, Failure> {
+    let (cluster, folder) = (&target.cluster, options.cache_dir()?.join("songs"));
+    let cannot = format!("can't use the song cache in {}", folder.display());
+    let cache = DiskCache::open(cluster.dialer().world(), folder, CACHE_BYTES);
+    let config = ListenerConfig {
+        dialer: cluster.dialer().clone(),
+        cluster: cluster.id().to_vec(),
+        addresses: cluster.addresses(),
+        room: target.room.clone(),
+        user: options.user()?,
+        cache: cache.map_err(|error| Failure::local(cannot, error))?,
+        quality: Default::default(),
+        player,
+    };
+    Listener::start_among(config, cluster.directory())
+}
+
+fn player(input: Input, ahead_ns: i64, normalizes: bool) -> PlayerConfig {
+    PlayerConfig {
+        output: OutputSpec::Virtual(VirtualSpec::default()),
+        host: None,
+        volume: 1.0,
+        normalizes,
+        trim_ns: Some(ahead_ns),
+        trims: Trims::default(),
+        trace: None,
+        sink: Some(Box::new(Feed(input))),
+        urgent: true,
+    }
+}
+
+/// Follows the room until it ends for the user.
+async fn follow(listener: &mut Listener, bridge: &Bridge, user: &Author, ahead_ns: i64) -> Failure {
+    let (status, mut shown) = (bridge.status(), None);
+    loop {
+        listener.relay = Some(Relay { ahead_ns, audience: audience(&status.borrow()) });
+        let look = listener.look();
+        let entry = look.room.zip(look.status.entry).and_then(|(room, id)| room.entry(id));
+        let title = entry.map(|entry| match entry.artist.as_str() {
+            "" => entry.title.clone(),
+            artist => format!("{artist} - {}", entry.title),
+        });
+        if title != shown {
+            bridge.set_title(title.as_deref().unwrap_or_default());
+            shown = title;
+        }
+        let welcome = match listener.next(listener.look_every()).await {
+            Ok(Some(news)) => expelled::check(user, &news, listener.room().as_deref()),
+            other => other.map(drop),
+        };
+        if let Err(failure) = welcome {
+            return failure;
+        }
+    }
+}
+
+/// How the room's list of listeners describes the bridge; `None` while no device receives sound.
+fn audience(status: &Status) -> Option<String> {
+    let playing = status.devices.iter().filter(|it| it.state == State::Playing);
+    let in_step = playing.filter(|device| device.kind.in_step()).count();
+    let label = format!("bridge to {}", text::count(status.attached, "device"));
+    match status.attached.saturating_sub(in_step) {
+        0 => (status.attached > 0).then_some(label),
+        others => Some(format!("{label}, {others} not in step")),
+    }
+}
+
+struct Feed(Input);
+
+impl Sink for Feed {
+    fn take(&mut self, _first_frame: u64, at_mono_ns: i64, sound: &[f32]) {
+        self.0.push(at_mono_ns, sound);
+    }
+
+    /// The next timestamp shows the gap.
+    fn silence(&mut self, _first_frame: u64, _frames: u64) {}
+}

@@ -1,0 +1,90 @@
+//! What a running bridge prints.
+
+use std::convert::Infallible;
+use std::future::pending;
+use std::io::{IsTerminal, stdout};
+
+use jam_bridge::{Bridge, State, Status};
+use jam_proto::room::Room;
+use serde_json::{Value, json};
+use tokio::sync::watch;
+
+use super::devices;
+use crate::cli::Options;
+use crate::join::screen;
+use crate::listener::bridge_link::device_to_wire;
+use crate::print::text;
+
+/// An object for programs, and a text for people.
+type Event = (Value, String);
+
+/// Prints where the bridge serves, and then each change of its devices.
+pub(super) async fn print(
+    options: &Options,
+    room: &Room,
+    bridge: &Bridge,
+    mut refusals: watch::Receiver<Option<String>>,
+) -> Infallible {
+    let (mut status, mut shown) = (bridge.status(), Status::default());
+    status.mark_changed();
+    let mut events = vec![started(room, bridge)];
+    loop {
+        for (object, text) in events {
+            let line = if options.json { object.to_string() } else { text };
+            // Output that is blocked or closed must not hold up the music.
+            let _ = tokio::task::spawn_blocking(move || screen::print_above(&line)).await;
+        }
+        events = tokio::select! {
+            Ok(()) = status.changed(), if !options.quiet => {
+                let before = std::mem::replace(&mut shown, status.borrow_and_update().clone());
+                changes(&before, &shown)
+            }
+            Ok(()) = refusals.changed() => refusals.borrow().iter().map(|why| refused(why)).collect(),
+            else => pending().await,
+        };
+    }
+}
+
+fn started(room: &Room, bridge: &Bridge) -> Event {
+    let (snapcast, urls) = (bridge.snapcast_address(), bridge.stream_urls());
+    let mut lines = vec![format!("Bridging {} to network speakers.", text::clean(room.name()))];
+    lines.extend(snapcast.map(|address| format!("Snapcast: {address}")));
+    // Anything but a terminal may be a log, and the URLs hold the secret.
+    if stdout().is_terminal() {
+        lines.extend(urls.iter().map(|(_, url)| format!("Stream: {url}")));
+    } else if !urls.is_empty() {
+        lines.push("Stream: `jam bridge urls` prints its URLs".into());
+    }
+    let formats: Vec<_> = urls.iter().map(|(format, _)| format.extension()).collect();
+    let code = room.code().as_str();
+    let object = json!({"event": "bridge", "room": code, "snapcast": snapcast, "formats": formats});
+    (object, lines.join("\n"))
+}
+
+fn changes(before: &Status, now: &Status) -> Vec<Event> {
+    let is_known = |status: &Status, id: &str| status.devices.iter().any(|it| it.id == id);
+    let changed = now.devices.iter().filter(|device| !before.devices.contains(device));
+    let gone = before.devices.iter().filter(|device| !is_known(now, &device.id));
+    let mut events = Vec::new();
+    for (device, state) in
+        changed.map(|it| (it, it.state)).chain(gone.map(|it| (it, State::Offline)))
+    {
+        let mut device = device_to_wire(device);
+        device.state = state.as_str().into();
+        let mut line = devices::summary(&device);
+        if state == State::Available && !is_known(before, &device.id) {
+            line += "; `jam bridge devices on NAME` turns it on";
+        }
+        events.push((json!({"event": "bridge_device", "device": device}), line));
+    }
+    if now.attached != before.attached {
+        let line = format!("Bridged to {}.", text::count(now.attached, "device"));
+        events.push((json!({"event": "bridge_attached", "attached": now.attached}), line));
+    }
+    events
+}
+
+fn refused(why: &str) -> Event {
+    let line = format!("The speakers can't be controlled: {}", text::clean(why));
+    (json!({"event": "notice", "kind": "bridge_unlisted", "message": line}), line)
+}

@@ -1,0 +1,38 @@
+//! Bridges the party to network speakers. A bridge that fails is restarted, and the party goes on.
+
+use std::convert::Infallible;
+use std::future::pending;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::banner;
+use super::party::Party;
+use crate::cli::target::Target;
+use crate::commands::bridge;
+use crate::error::Failure;
+
+const RETRY_PAUSE: Duration = Duration::from_secs(3);
+
+pub(super) async fn run(party: &Party<'_>) -> Infallible {
+    let mut reported = None;
+    while party.args.bridge.is_on()
+        && let Err(failure) = Box::pin(serve(party)).await
+    {
+        if reported.replace(failure.code()) != Some(failure.code()) {
+            let text = format!("Network speakers are silent: {failure}. Jam keeps trying.");
+            banner::notice(&party.user, "no_bridge", &text).await;
+        }
+        sleep(RETRY_PAUSE).await;
+    }
+    pending().await
+}
+
+async fn serve(party: &Party<'_>) -> Result<(), Failure> {
+    let Party { args, user, room, .. } = party;
+    let mut flags = args.bridge.clone();
+    let listens_on = Some(args.listen.ip()).filter(|ip| !ip.is_unspecified());
+    flags.bridge_address = flags.bridge_address.or(listens_on);
+    let target = Target::new(user, user.find().await?, room.clone());
+    bridge::serve(user, target, &flags, true, pending()).await
+}

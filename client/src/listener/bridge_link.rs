@@ -1,0 +1,187 @@
+//! A bridge's link to the cluster: it reports the devices, and applies the changes that come back.
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::error::Error as _;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_bridge::{Bridge, Change, Device, Error, Status};
+use jam_proto::ids::device_label;
+use jam_proto::limits::REQUEST_BYTES_MAX;
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::bridges_client::BridgesClient;
+use jam_world::{World, system};
+use prost::Message;
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::Listener;
+use super::retry::Retrying;
+use crate::error::call_error::CallError;
+
+/// Devices that come and go cause no more reports than this.
+const REPORT_PAUSE: Duration = Duration::from_millis(100);
+const REFUSED_PAUSE: Duration = Duration::from_secs(3);
+/// Outcomes that are kept, to answer a repeated change.
+const REMEMBERED_MAX: usize = 256;
+const ERROR_CHARS_MAX: usize = 300;
+
+pub(crate) struct BridgeLink {
+    bridge: Arc<Bridge>,
+    world: World,
+    nodes: Retrying,
+    /// The fields that all reports share.
+    template: wire::BridgeReport,
+    applied: VecDeque<wire::BridgeOutcome>,
+}
+
+impl BridgeLink {
+    /// `instance` tells the bridges of one machine apart. A restarted bridge has the same id, so it replaces its old entry.
+    pub fn new(listener: &Listener, bridge: Arc<Bridge>, instance: &str, only_me: bool) -> Self {
+        let world = listener.nodes.dialer().world().clone();
+        let name = device_label(&system::host_name().unwrap_or_else(|| "bridge".into()));
+        let identity = format!("{}\0{name}\0{}\0{instance}", world.clock.boot_id(), listener.user);
+        let id = hex::encode(&blake3::hash(identity.as_bytes()).as_bytes()[..8]);
+        let template = wire::BridgeReport {
+            room: listener.room_code.to_string(),
+            user: listener.user.clone(),
+            bridge: Some(wire::Bridge { id, name, ..Default::default() }),
+            only_me,
+            ..Default::default()
+        };
+        let nodes = Retrying::new(listener.nodes.clone());
+        Self { bridge, world, nodes, template, applied: VecDeque::new() }
+    }
+
+    /// Reports until it is dropped. `refusal` says why the cluster takes no reports, while it takes none.
+    pub async fn run(&mut self, refusal: watch::Sender<Option<String>>) -> Infallible {
+        let (mut status, mut outcomes) = (self.bridge.status(), Vec::new());
+        loop {
+            let current = status.borrow_and_update().clone();
+            let report = self.report(&current, outcomes.clone());
+            let outdated = async {
+                sleep(REPORT_PAUSE).await;
+                status.changed().await
+            };
+            let answer = tokio::select! {
+                answer = self.send(report) => answer,
+                Ok(()) = outdated => continue,
+            };
+            let why = answer.as_ref().err().map(|error| error.message.clone());
+            refusal.send_if_modified(|old| std::mem::replace(old, why.clone()) != why);
+            outcomes.clear();
+            let Ok(answer) = answer else {
+                sleep(REFUSED_PAUSE).await;
+                continue;
+            };
+            for change in answer.changes {
+                outcomes.push(self.apply_once(change).await);
+            }
+        }
+    }
+
+    /// Leaves the list. It tries for as long as it is awaited.
+    pub async fn leave(&self) {
+        // If this is refused, the leader drops the bridge within seconds.
+        let _ = self.send(wire::BridgeReport { leaving: true, ..self.template.clone() }).await;
+    }
+
+    async fn send(&self, mut report: wire::BridgeReport) -> Result<wire::BridgeChanges, CallError> {
+        report.sequence = self.world.clock.mono_ns();
+        let sent = self.nodes.clone().call(move |node| {
+            let report = report.clone();
+            async move { node.service(BridgesClient::new).report(report).await }
+        });
+        sent.await
+    }
+
+    fn report(&self, status: &Status, outcomes: Vec<wire::BridgeOutcome>) -> wire::BridgeReport {
+        let mut report = wire::BridgeReport { outcomes, ..self.template.clone() };
+        // The margin is for the streams and the sequence number.
+        let space = REQUEST_BYTES_MAX.saturating_sub(report.encoded_len() + 2048);
+        let bridge = report.bridge.get_or_insert_default();
+        bridge.attached = u32::try_from(status.attached).unwrap_or(u32::MAX);
+        bridge.devices = fitting(status.devices.iter().map(device_to_wire).collect(), space);
+        for (format, url) in self.bridge.stream_urls() {
+            bridge.streams.push(wire::BridgeStream { format: format.extension().into(), url });
+        }
+        report
+    }
+
+    async fn apply_once(&mut self, change: wire::ChangeBridgeRequest) -> wire::BridgeOutcome {
+        if let Some(known) = self.applied.iter().find(|it| it.request == change.request) {
+            return known.clone();
+        }
+        let (bridge, request) = (self.bridge.clone(), change.request.clone());
+        let error = match self.world.blocking(move || apply(&bridge, &change)).await {
+            Ok(Ok(())) => String::new(),
+            Ok(Err(error)) => explain(&error).chars().take(ERROR_CHARS_MAX).collect(),
+            Err(error) => error.to_string(),
+        };
+        let outcome = wire::BridgeOutcome { request, error };
+        self.applied.truncate(REMEMBERED_MAX - 1);
+        self.applied.push_front(outcome.clone());
+        outcome
+    }
+}
+
+fn apply(bridge: &Bridge, asked: &wire::ChangeBridgeRequest) -> Result<(), Error> {
+    let change = match (asked.action.as_str(), u8::try_from(asked.value)) {
+        ("on", _) => Change::On(true),
+        ("off", _) => Change::On(false),
+        ("volume", Ok(percent @ 0..=100)) => Change::Volume(percent),
+        ("volume", _) => return Err(Error::Invalid("a volume is from 0 to 100".into())),
+        ("delay", _) => Change::Delay(asked.value),
+        ("forget", _) => Change::Forget,
+        ("revoke", _) => return bridge.revoke_secret(),
+        _ => return Err(Error::Invalid("use on, off, volume, delay, forget or revoke".into())),
+    };
+    bridge.change(&asked.device, change).map(drop)
+}
+
+/// An error with its cause.
+pub(crate) fn explain(error: &Error) -> String {
+    error.source().map_or_else(|| error.to_string(), |cause| format!("{error} ({cause})"))
+}
+
+pub(crate) fn device_to_wire(device: &Device) -> wire::BridgeDevice {
+    wire::BridgeDevice {
+        id: device.id.clone(),
+        name: device.name.clone(),
+        kind: device.kind.as_str().into(),
+        in_step: device.kind.in_step(),
+        on: device.on,
+        state: device.state.as_str().into(),
+        volume: device.volume.map(u32::from),
+        delay_ms: device.delay_ms,
+        problem: device.problem.clone().unwrap_or_default(),
+    }
+}
+
+/// As many devices as fit into `space` bytes. Those that are on are the last to be left out.
+fn fitting(mut devices: Vec<wire::BridgeDevice>, space: usize) -> Vec<wire::BridgeDevice> {
+    // With its tag and length.
+    let size = |device: &wire::BridgeDevice| device.encoded_len() + 3;
+    let mut total: usize = devices.iter().map(size).sum();
+    while total > space {
+        let last_off = devices.iter().rposition(|device| !device.on);
+        total -= size(&devices.remove(last_off.unwrap_or(devices.len() - 1)));
+    }
+    devices
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_names_do_not_push_a_playing_device_out_of_the_report() {
+        let device =
+            |n| wire::BridgeDevice { name: "🎵".repeat(64), on: n == 255, ..Default::default() };
+        let devices = fitting((0..256).map(device).collect(), 10_000);
+        assert!(devices.last().is_some_and(|device| device.on));
+        let bytes = wire::Bridge { devices, ..Default::default() }.encoded_len();
+        assert!((9_700..=10_000).contains(&bytes), "{bytes}");
+    }
+}
