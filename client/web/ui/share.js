@@ -28,8 +28,8 @@ export async function qrCode(text) {
   return canvas;
 }
 
-/** A link as a QR code and as text, with a button to pass it on. @param {string} url @param {string} about */
-export async function linkBox(url, about) {
+/** A link as text, with buttons to pass it on. @param {string} url */
+export function copyBox(url) {
   const text = h('input', { id: 'invite-link', readOnly: true, value: url, ariaLabel: 'Link' });
   const copy = () => {
     text.select();
@@ -38,12 +38,17 @@ export async function linkBox(url, about) {
   };
   // Sharing fails when the user cancels it.
   const share = 'share' in navigator && button('Share', () => navigator.share({ url }).catch(() => {}));
+  return h('div', 'inline', text, button('Copy', copy, { className: 'primary' }), share);
+}
+
+/** A link as a QR code and as text, with a button to pass it on. @param {string} url @param {string} about */
+export async function linkBox(url, about) {
   return [
     await qrCode(url),
     h('p', { id: 'invite-state', className: 'quiet centered' }, about),
     isLoopback(url) &&
       h('p', 'problem', 'This link works only on this computer, because the server has no network address.'),
-    h('div', 'inline', text, button('Copy', copy, { className: 'primary' }), share),
+    copyBox(url),
   ];
 }
 

@@ -12,6 +12,7 @@ export const lazy = {
   devices: () => styled('player', import('./player/devices.js')),
   menu: () => styled('library', import('./library/menu.js')),
   item: () => styled('library', import('./library/item.js')),
+  bridge: () => styled('bridge', import('./player/bridge.js')),
   invite: () => import('./room/invite.js'),
   uploads: () => import('./room/uploads.js'),
   settings: () => import('./room/settings.js'),

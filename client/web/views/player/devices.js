@@ -10,6 +10,7 @@ import { button, h, lines, live } from '../../ui/dom.js';
 import { toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { attempt, dialog } from '../../ui/overlays.js';
+import { lazy } from '../lazy.js';
 import { boundMs } from '../room/status.js';
 
 const TRIM_ABOUT =
@@ -41,6 +42,7 @@ export function openDevices() {
         () => [thisDevice(), ...others().map(otherDevice)],
         h('ul', { id: 'speakers' }),
       ),
+      networkSpeakers(signal),
       h(
         'details',
         '',
@@ -70,6 +72,13 @@ function offerRoom() {
         : button('Play on other speakers', move, { id: 'move-to-room', disabled: offline.isOn }),
     ];
   });
+}
+
+/** @param {AbortSignal} signal */
+function networkSpeakers(signal) {
+  const section = h('section', { id: 'bridges', hidden: true });
+  attempt(async () => (await lazy.bridge()).showBridges(section, signal));
+  return section;
 }
 
 function accuracy() {

@@ -1,0 +1,217 @@
+// The device picker's network speakers: the devices of the room's bridges.
+
+import { rpc } from '../../state/app.js';
+import { visit } from '../../state/visit.js';
+import { explain } from '../../texts.js';
+import { button, fill, h, iconButton, lines, write } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
+import { ask, field, select, setting } from '../../ui/forms.js';
+import { icon } from '../../ui/icons.js';
+import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
+import { copyBox } from '../../ui/share.js';
+
+/** @import {Bridge, BridgeDevice, BridgeList} from '../../wire.js' */
+/** @typedef {'on' | 'off' | 'volume' | 'delay' | 'forget' | 'revoke'} Action */
+/** @typedef {(action: Action, value?: number) => Promise<BridgeList>} Change */
+
+const POLL_MS = { controlling: 1_000, watching: 5_000 };
+/** @type {Record<string, string>} */
+const STATES = { offline: 'Offline', available: 'Off', connecting: 'Connecting…', playing: 'Sound is on' };
+/** @type {Record<string, string>} */
+const FORMATS = { wav: 'WAV (least delay)', flac: 'FLAC', opus: 'Opus (least data)', mp3: 'MP3 (with titles)' };
+
+/** Keeps `section` current until `signal` aborts. It stays hidden without a bridge. @param {HTMLElement} section @param {AbortSignal} signal */
+export async function showBridges(section, signal) {
+  const [room, view] = [visit.code, new BridgesView(section)];
+  while (room && !signal.aborted) {
+    if (!document.hidden) await view.refresh(room);
+    await new Promise((resolve) => setTimeout(resolve, view.pollMs));
+  }
+}
+
+class BridgesView {
+  #summary = h('p', { id: 'bridged', className: 'quiet small' });
+  #problem = h('p', { className: 'problem small', role: 'status' });
+  #list = h('ul', '');
+  /** Rows outlive a refresh, so that it does not interrupt a drag. @type {Map<string, DeviceRow | StreamRow>} */
+  #rows = new Map();
+  /** A list that was requested before the last change is outdated. */
+  #changes = 0;
+  pollMs = POLL_MS.watching;
+
+  /** @param {HTMLElement} section */
+  constructor(section) {
+    this.section = section;
+    section.append(h('h3', '', 'Network speakers'), this.#summary, this.#problem, this.#list);
+  }
+
+  /** @param {string} room */
+  async refresh(room) {
+    const changes = this.#changes;
+    try {
+      const list = await rpc('Bridges/List', { room });
+      if (changes === this.#changes) this.#draw(room, list);
+    } catch (failure) {
+      write(this.#problem, `This list may be outdated. ${explain(failure)}`);
+    }
+  }
+
+  /** @param {string} room @param {BridgeList} list */
+  #draw(room, { bridges, attached }) {
+    const before = this.#rows;
+    this.#rows = new Map();
+    for (const bridge of bridges) {
+      const via = bridges.length > 1 ? `via ${bridge.name}` : '';
+      for (const device of bridge.devices) {
+        const key = `${bridge.id}/${device.id}`;
+        const old = before.get(key);
+        const row = old instanceof DeviceRow ? old : new DeviceRow(key, device, this.#changer(room, bridge, device.id));
+        this.#rows.set(key, row.show(device, via));
+      }
+      if (bridge.streams.length === 0) continue;
+      const old = before.get(bridge.id);
+      const row = old instanceof StreamRow ? old : new StreamRow(bridge, this.#changer(room, bridge, ''));
+      this.#rows.set(bridge.id, row.show(bridge, via));
+    }
+    const elements = [...this.#rows.values()].map((row) => row.element);
+    if (`${[...before.keys()]}` !== `${[...this.#rows.keys()]}`) fill(this.#list, elements);
+    const idle = elements.length > 0 ? 'None is playing this room.' : 'The bridge has found none yet.';
+    write(this.#summary, attached > 0 ? `This room plays on ${counted(attached, 'network device')}.` : idle);
+    write(this.#problem, '');
+    this.section.hidden = bridges.length === 0 && attached === 0;
+    this.pollMs = bridges.length > 0 ? POLL_MS.controlling : POLL_MS.watching;
+  }
+
+  /** Sends one change at a time, so the last one wins. @param {string} room @param {Bridge} bridge @param {string} device @returns {Change} */
+  #changer(room, { id }, device) {
+    /** @type {Promise<unknown>} */
+    let previous = Promise.resolve();
+    return async (action, value = 0) => {
+      const sent = previous.then(() => rpc('Bridges/Change', { room, bridge: id, device, action, value }));
+      previous = Promise.allSettled([sent]);
+      const list = await sent;
+      this.#changes += 1;
+      this.#draw(room, list);
+      return list;
+    };
+  }
+}
+
+class DeviceRow {
+  #label = h('span', 'contents');
+  #problem = h('p', 'problem small');
+  /** Controls that the user is moving, or whose change is on its way. @type {Set<HTMLInputElement>} */
+  #held = new Set();
+  #via = '';
+
+  /** @param {string} key @param {BridgeDevice} device @param {Change} change */
+  constructor(key, device, change) {
+    this.device = device;
+    this.change = change;
+    this.power = h('input', { type: 'checkbox', role: 'switch', id: `power-${key}` });
+    this.volume = h('input', { type: 'range', id: `volume-${key}` });
+    this.more = iconButton('more', 'More', (event) => this.#openMenu(event), { id: `more-${key}` });
+    this.level = h('div', 'level', icon('sound'), this.volume);
+    this.#bind(this.power, () => [this.power.checked ? 'on' : 'off']);
+    this.#bind(this.volume, () => ['volume', this.volume.valueAsNumber]);
+    const head = h('div', 'row', icon('speaker'), this.#label, this.more, this.power);
+    this.element = h('li', '', head, this.level, this.#problem);
+  }
+
+  /** @param {BridgeDevice} device @param {string} via */
+  show(device, via) {
+    [this.device, this.#via] = [device, via];
+    const { name, state, on, volume, delay_ms: delayMs, problem } = device;
+    const step = device.in_step ? 'In step' : 'Not in step';
+    const label = lines(
+      name,
+      STATES[state] ?? state,
+      (state === 'playing' || !device.in_step) && step,
+      !!delayMs && `${delayMs} ms`,
+      via,
+    );
+    if (label.textContent !== this.#label.textContent) fill(this.#label, label);
+    this.#label.parentElement?.classList.toggle('current', state === 'playing');
+    this.power.ariaLabel = `Play on ${name}`;
+    this.volume.ariaLabel = `Volume of ${name}`;
+    this.more.ariaLabel = `More for ${name}`;
+    if (!this.#held.has(this.power)) this.power.checked = on;
+    if (!this.#held.has(this.volume)) this.volume.valueAsNumber = volume ?? 0;
+    this.level.hidden = volume === null || state === 'offline';
+    write(this.#problem, problem);
+    return this;
+  }
+
+  /** Sends a control's latest value, and then shows what the bridge has. @param {HTMLInputElement} control @param {() => Parameters<Change>} read */
+  #bind(control, read) {
+    let isSending = false;
+    control.oninput = () => this.#held.add(control);
+    control.onblur = () => void (isSending || this.#held.delete(control));
+    control.onchange = async () => {
+      if (isSending) return;
+      isSending = true;
+      for (let sent = ''; sent !== `${read()}`; ) {
+        sent = `${read()}`;
+        await attempt(() => this.change(...read()));
+      }
+      isSending = false;
+      this.#held.delete(control);
+      this.show(this.device, this.#via);
+    };
+  }
+
+  /** @param {MouseEvent} event */
+  #openMenu(event) {
+    const { name, delay_ms: delayMs } = this.device;
+    const fields = [
+      h('p', 'quiet', 'If this speaker sounds late, raise its delay, and Jam plays it that much earlier.'),
+      field('Milliseconds', 'delay', { type: 'number', value: `${delayMs}`, min: '-1000', max: '2000' }),
+    ];
+    const setDelay = () => ask(`Delay of ${name}`, 'Save', fields, ({ delay }) => this.change('delay', Number(delay)));
+    const forget = async () =>
+      (await confirm(`Forget ${name}?`, 'This deletes its approval and its settings.', 'Forget')) &&
+      this.change('forget');
+    menu(event, name, [delayMs !== null && ['history', 'Speaker delay', setDelay], ['close', 'Forget', forget]]);
+  }
+}
+
+class StreamRow {
+  #label = h('span', 'contents');
+
+  /** @param {Bridge} bridge @param {Change} change */
+  constructor(bridge, change) {
+    this.bridge = bridge;
+    this.change = change;
+    const open = button('Get link', () => dialog('Radio stream', () => this.#links()), { id: `stream-${bridge.id}` });
+    this.element = h('li', 'row', icon('radio'), this.#label, open);
+  }
+
+  /** @param {Bridge} bridge @param {string} via */
+  show(bridge, via) {
+    this.bridge = bridge;
+    const label = lines('Radio stream', 'Not in step', via);
+    if (label.textContent !== this.#label.textContent) fill(this.#label, label);
+    return this;
+  }
+
+  #links() {
+    const box = h('div', 'contents');
+    const labels = Object.fromEntries(this.bridge.streams.map(({ format }) => [format, FORMATS[format] ?? format]));
+    const chosen = select(labels, 'flac', { id: 'stream-format' });
+    const draw = () => fill(box, copyBox(this.bridge.streams.find(({ format }) => format === chosen.value)?.url ?? ''));
+    const revoke = async () => {
+      if (!(await confirm('Replace the link?', 'Players with the old link stop at once.', 'Replace'))) return;
+      await this.change('revoke');
+      draw();
+      toast('The old link no longer works');
+    };
+    chosen.onchange = draw;
+    draw();
+    return [
+      h('p', 'quiet', 'Open this link in VLC, mpv or a network player. Anybody on your network who has it can listen.'),
+      setting('Format', chosen),
+      box,
+      button('Replace the link', () => attempt(revoke), { id: 'revoke-stream', className: 'danger' }),
+    ];
+  }
+}
