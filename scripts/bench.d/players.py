@@ -154,6 +154,7 @@ class Snapcast:
     # There is but one server, so it comes back as soon as a supervisor would start it.
     mended_after_secs = 1
     keeps_place = False
+    codec = "pcm"
 
     def __init__(self, options, folder, raw):
         self.folder, self.raw, self.turn = folder, raw, 0
@@ -166,7 +167,7 @@ class Snapcast:
         with open(f"{self.folder}/conf", "w") as conf:
             conf.write(f"[server]\ndatadir = {self.folder}\n[http]\nenabled = false\n[tcp]\nenabled = false\n"
                        f"[stream]\nbind_to_address = 127.0.0.1\nport = {self.port}\n"
-                       f"source = pipe://{fifo}?name=default&sampleformat=48000:16:2&mode=read\ncodec = pcm\n")
+                       f"source = pipe://{fifo}?name=default&sampleformat=48000:16:2&mode=read\ncodec = {self.codec}\n")
         self.mend()
         wait_for(lambda: answers(self.port), "snapserver does not answer")
         # The server reads at the rate of the music. Open both ways, the pipe outlives the server.

@@ -16,6 +16,15 @@ bench_sync() {
         ${runs:+"--runs=$runs"} "$@"
 }
 
+benchmark bridge "snapclients behind jam bridge: skew, and the CPU for 20 of them; beside snapserver" --secs 3 --settle-secs 3 --clients 2
+bench_bridge() {
+    need_snapcast
+    python_packages numpy==2.2.6
+    programs jam-ear
+    build_card
+    "$venv/bin/python" scripts/bench.d/bridge.py --card "$out/card.so" --bin "$bin" ${runs:+"--runs=$runs"} "$@"
+}
+
 benchmark players "a player's time to first sound, CPU and memory; beside Snapcast and mpv" --secs 1
 bench_players() {
     need_snapcast

@@ -49,6 +49,12 @@ prepare() {
     scenarios | all-scenarios | planted) install ffmpeg iproute2 python3; need_fault_tools ;;
     realtime) install curl ffmpeg; need_browser; need_sound_servers ;;
     web) install ffmpeg hyperrogue-music iproute2; need_browser ;;
+    speakers)
+        install ffmpeg gstreamer1.0-alsa gstreamer1.0-plugins-base gstreamer1.0-plugins-good iproute2 python3
+        unpack_server gmediarender
+        unpack_server snapclient
+        python_packages numpy==2.2.6
+        ;;
     ignored)
         prepare web
         need_sound_servers
@@ -179,6 +185,11 @@ stage_app() { JAM_BIN=$bin node --test --test-concurrency=1 --test-reporter=spec
 stage_subsonic() { JAM_BIN=$bin scripts/test.d/subsonic; }
 stage_views() { JAM_BIN=$bin scripts/test.d/web; }
 stage_demo() { JAM_BIN=$bin scripts/demo --headless; }
+
+stage_speakers() {
+    unshare --net true 2>/dev/null || { skip "the stage speakers" "needs root and network namespaces"; return; }
+    JAM_BIN=$bin PYTHONPATH=scripts/bench.d "${venv:?}/bin/python" -B chaos/tests/speakers/test_speakers.py
+}
 
 stage_all_scenarios() {
     local names name broken=()

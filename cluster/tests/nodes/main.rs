@@ -5,6 +5,7 @@
 mod admission;
 mod app_passwords;
 mod backups;
+mod bridges;
 mod browsers;
 mod caps;
 mod clock_files;
