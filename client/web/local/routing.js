@@ -64,8 +64,9 @@ function indexOf(songs, id, { among, first_entry: entry = 0 }) {
 }
 
 /** Those that can play now. @param {Row} row @param {Placement} placement */
-async function songsOf(row, { among, ids = [row.id], order, arrangement }) {
-  const saved = () => ids.flatMap((id) => rowsWithin(offlineLists(), 'song', id, arrangement ?? { order }));
+async function songsOf(row, { among, ids = [row.id], order, order_seed: seed, ...more }) {
+  const arrangement = more.arrangement ?? (order ? { order, seed } : undefined);
+  const saved = () => ids.flatMap((id) => rowsWithin(offlineLists(), 'song', id, arrangement));
   /** @type {import('../types.js').Source<Row>} */
   const arranged = async (offset, limit) => {
     const { entries, total } = await rpc('Browse/Page', { type: 'song', within: row.id, arrangement, offset, limit });
@@ -120,7 +121,7 @@ async function requestHere(row, placement) {
 
 hooks.add = (row, placement) => {
   if (placement.when === 'now') {
-    const isDownloaded = stored.lists.some(({ id }) => id === row.id) && !placement.order;
+    const isDownloaded = stored.lists.some(({ id }) => id === row.id);
     if (offline.isOn || (isDownloaded && isAlone())) return attempt(() => playListHere(row, placement));
     starts += 1;
     if (decks.local && !visit.isJam) local.stop();
