@@ -108,7 +108,18 @@ test('a download plays from its own page, with or without a connection', async (
   await tab.tap('#tab-queue');
   await tab.lists('#queue', ['Lossless', 'Northern Signals', 'Paper Rivers']);
   await shoot(tab, 'local-queue');
+  await tab.tap('#tab-search');
+  await tab.fill('#search', 'ferries');
+  await tab.tap('#found a', 'Artist');
+  await tab.says('#view .current', 'Velvet Gardens');
   await tab.page.setOfflineMode(false);
+  const isReported = async (url) => {
+    const { result, transact } = await import(`${url}/web/app/offline/store.js`);
+    const { batch, waiting } = await transact(({ plays }) => result(plays.get('ledger')));
+    return batch.plays.length === 0 && waiting.every((play) => play.openIn);
+  };
+  await tab.lacks('#trouble:not(:empty)');
+  await tab.waitFor('the report of these plays', isReported, server.url);
 });
 
 test('the app starts and plays without its node, and the play counts once when the node is back', async () => {

@@ -42,6 +42,7 @@ export async function insist(step) {
 export async function stayOfflineUntil(connected, isStart = false) {
   for (const isOn of [true, false]) {
     offline.isOn = isOn;
+    document.body.classList.toggle('offline', isOn);
     events.dispatchEvent(new Event('connection'));
     changed();
     await connected;

@@ -5,8 +5,8 @@ import { go } from '../../state/address.js';
 import { isGuest, nodes, rpc } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
 import { currentEpisode } from '../../state/current.js';
+import { deck } from '../../state/deck.js';
 import { startRadio } from '../../state/radio.js';
-import { visit } from '../../state/visit.js';
 import { h } from '../../ui/dom.js';
 import { menu } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
@@ -38,7 +38,9 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
     row = await resolve(given);
     [liked, hasRegions, songs] = await Promise.all([mayLike && isLiked(row), usesRegions(), uploadsIn(row)]);
   };
-  const episode = visit.current?.track === given.track && !queueing ? currentEpisode().value : null;
+  const playing = deck().song;
+  const isCurrent = playing?.id === given.id || (!!given.track && playing?.track === given.track);
+  const episode = isCurrent && !queueing ? currentEpisode().value : null;
   // Somebody else's episode names no show.
   if (episode?.song.album_id && !isGuest()) return (await lazy.episode()).episodeMenu(event, episode);
   await Promise.race([lookUp(), new Promise((done) => setTimeout(done, LOOKUP_MS))]);

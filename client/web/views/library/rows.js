@@ -2,6 +2,7 @@
 
 import { add, mayAdd } from '../../state/adding.js';
 import { changes, isGuest, watch } from '../../state/app.js';
+import { deck } from '../../state/deck.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { dotted, fill, h, iconButton, lines, link, section, tint, write } from '../../ui/dom.js';
@@ -33,7 +34,7 @@ export function openMenu(event, row, options) {
 const songKey = (song) => (song ? `${song.title}\n${song.album}` : '');
 const isNewSong = changes();
 watch(undefined, () => {
-  const key = songKey(visit.current);
+  const key = songKey(deck().song);
   if (!isNewSong(key)) return;
   for (const row of document.querySelectorAll('[data-song]'))
     row.classList.toggle('current', row.getAttribute('data-song') === key);
@@ -105,7 +106,7 @@ export function songRow(song, { within, from, number, detail, items, columns } =
     iconButton('more', `More about ${title}`, more, { className: 'more' }),
   );
   row.dataset.song = songKey(song);
-  row.classList.toggle('current', songKey(song) === songKey(visit.current));
+  row.classList.toggle('current', songKey(song) === songKey(deck().song));
   return showing(song, row);
 }
 

@@ -2,7 +2,7 @@
 
 import { mayAdd } from '../../state/adding.js';
 import { setQuery } from '../../state/address.js';
-import { isGuest, nodes } from '../../state/app.js';
+import { isGuest, nodes, offline } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h, iconButton, link, section, write } from '../../ui/dom.js';
@@ -179,7 +179,7 @@ async function results(words, type, signal) {
 
 /** Uploads that are not in the library are known only to their rooms. @param {string} words @param {Row[]} except */
 async function roomSongs(words, except) {
-  if (!visit.room) return null;
+  if (!visit.room || offline.isOn) return null;
   const [list, more] = [h('ul', ''), button('Show more', () => attempt(load))];
   let offset = 0;
   const load = async () => {

@@ -1,14 +1,13 @@
 // The player's parts that can wait for the first sound: links, the heart, the menu, and the full screen's side.
 
-import { changed, changes, isGuest, watch } from '../../state/app.js';
+import { changed, changes, isGuest, offline, watch } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
 import { currentEpisode, currentLyrics } from '../../state/current.js';
-import { deck, decks, queuePath } from '../../state/deck.js';
+import { deck, queuePath } from '../../state/deck.js';
 import { dotted, fill, h, iconButton, link, live } from '../../ui/dom.js';
 import { later } from '../../ui/states.js';
 import { likeButton } from '../library/likes.js';
 import { openMenu, pathOf } from '../library/rows.js';
-import { episodeMenu } from '../podcasts/episode.js';
 import { startCaptions } from './captions.js';
 import { liveScope } from './cues.js';
 import { words } from './lyrics.js';
@@ -23,7 +22,7 @@ roomy.onchange = changed;
 
 export function startExtras() {
   startCaptions();
-  live(undefined, () => deck().song?.id, actions, slots.extras);
+  live(undefined, () => [deck().song?.id, offline.isOn], actions, slots.extras);
   slots.timing.append(speedButton(), sleepButton());
   const isNew = changes();
   watch(undefined, async () => {
@@ -40,11 +39,7 @@ export function startExtras() {
 function actions() {
   const { song } = deck();
   if (!song) return null;
-  const more = (/** @type {MouseEvent} */ event) => {
-    const episode = decks.local && currentEpisode().value;
-    return episode ? episodeMenu(event, episode) : openMenu(event, song);
-  };
-  return [!isGuest() && likeButton(song), iconButton('more', 'More about this song', more)];
+  return [!isGuest() && likeButton(song), iconButton('more', 'More about this song', (event) => openMenu(event, song))];
 }
 
 /** Links only to what the user may open. @param {Row} song @param {boolean} isEpisode */
@@ -59,7 +54,10 @@ function credits({ artist, artists = [], album, album_id: albumId }, isEpisode) 
 
 /** @param {AbortSignal} signal */
 function side(signal) {
-  const hasWords = () => !!(currentEpisode().value || currentLyrics().value?.lines.length);
+  const hasWords = () => {
+    const episode = currentEpisode().value;
+    return !!(episode ? episode.notes || episode.chapters.length : currentLyrics().value?.lines.length);
+  };
   const key = () => [deck().key, hasWords(), !currentEpisode().value, deck().may('seek')];
   const queue = later(() => queueContent(signal));
   return [

@@ -58,7 +58,7 @@ export function playerBar() {
   const art = live(
     undefined,
     () => [row().id, isExpanded()],
-    () => cover(row(), isExpanded() ? 'large' : 'small', root),
+    () => cover(deck().isEpisode ? { ...row(), type: 'podcasts' } : row(), isExpanded() ? 'large' : 'small', root),
     h('div', 'art'),
   );
   art.onclick = toggleExpanded;

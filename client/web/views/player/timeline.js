@@ -6,7 +6,7 @@ import { h, write } from '../../ui/dom.js';
 import { minutes } from '../../ui/format.js';
 
 /** In CSS pixels. */
-const BAR = { width: 2, every: 4, least: 2 };
+const BAR = { width: 2, every: 4, least: 2, flat: 4 };
 export const SEEK_STEP_MS = 5_000;
 
 /** @param {AbortSignal} [signal] */
@@ -67,6 +67,7 @@ function paint(canvas, peaks, played, colour) {
     const part = peaks.subarray(Math.floor((bar * peaks.length) / bars), Math.ceil(((bar + 1) * peaks.length) / bars));
     const tall = Math.max(BAR.least, (height * part.reduce((sum, peak) => sum + peak / part.length, 0)) / loudest);
     pen.fillStyle = bar < played ? colour : '#8887';
-    pen.fillRect(bar * BAR.every, (height - tall) / 2, BAR.width, tall);
+    if (peaks.length === 0) pen.fillRect(bar * BAR.every, (height - BAR.flat) / 2, BAR.every, BAR.flat);
+    else pen.fillRect(bar * BAR.every, (height - tall) / 2, BAR.width, tall);
   }
 }
