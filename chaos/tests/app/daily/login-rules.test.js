@@ -87,6 +87,16 @@ test('a wall gets neither the account nor a higher role', async () => {
   await assert.rejects(approval({ action: 'open', key: hex(16) }, guest.headers), /a guest can't/);
 });
 
+test('a new leader gives a waiting device a new code, and keeps one that was approved', async () => {
+  const [pending, approved] = [await waiting(), await waiting()];
+  await approval(approved.approve);
+  const { nodes } = await post(0, 'api/Cluster/Status', ann, {});
+  await trio.jam('cluster', 'transfer', `${nodes.find(({ role }) => role !== 'leader').id}`);
+  await until('a new code', async () => (await pending.poll()).code !== pending.approve.code);
+  await assert.rejects(approval(pending.approve), /invite_void/);
+  assert.equal((await approved.poll()).login.person.name, 'Ann');
+});
+
 test('an account may try only a few codes', async () => {
   const tries = Array.from({ length: 15 }, () => approval({ action: 'open', key: 'BBBB-BBBB' }));
   await assert.rejects(Promise.all(tries), /too_fast.*device codes/);

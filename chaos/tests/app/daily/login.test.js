@@ -79,6 +79,8 @@ test('a browser that shows a code learns that it was declined', async () => {
   await ann.fill('#code', 'hello\n');
   await ann.says('.problem', '8 letters');
   await check(ann, 'link');
+  await ann.fill('#code', 'BBBB-BBBB\n');
+  await ann.says('.problem', 'No device shows this code');
   await ann.fill('#code', `${await codeOn(phone)}\n`);
   await ann.tap('#cancel');
   await phone.says('.problem', 'declined');
@@ -149,6 +151,21 @@ test('an existing account links itself, and logs in through the provider', async
   await ann.says('#tab-server');
   await phone.load(`${server.url}/login/callback?code=1&state=2`);
   await phone.says('#door-about', 'another browser');
+});
+
+test('an account without a password deletes itself, which frees its identity', async () => {
+  provider.names.visitor = 'Vic';
+  await tv.load(`${server.url}/account`);
+  await tv.tap('a', 'Log in');
+  await tv.tap('#with-provider');
+  await tv.fill('#subject', 'visitor\n');
+  await tv.tap('#open-account');
+  await tv.tap('#delete-account');
+  await tv.fill('#name', 'Vic\n');
+  provider.names.visitor = 'Victoria';
+  await tv.tap('#with-provider');
+  await tv.tap('#open-account');
+  await tv.says('h1', 'Victoria');
 });
 
 test('the host of `jam host` chooses a password without knowing the generated one', async (context) => {
