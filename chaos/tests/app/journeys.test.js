@@ -47,6 +47,9 @@ step('the first account needs the claim, and sees the scan and the nodes', async
   await ann.tap('.chips a', 'Overview');
   await ann.says('#nodes', 'Leader');
   await ann.says('#survival', 'it waits for two more machines');
+  await ann.tap('#add-machine');
+  await ann.says('dialog code', 'jam cluster add 2=');
+  await ann.tap('#close-dialog');
 });
 
 step('the library shows covers, markup as text, and the last disc of a long album', async () => {

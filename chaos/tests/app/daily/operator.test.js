@@ -62,7 +62,8 @@ async function dropAlbum() {
 
 test('Library shows a scan, and the shuffle does not favour the songs that were found first', async () => {
   const { songs } = copyCollection(`${dir}/later`);
-  for (let n = 0; n < 12; n += 1) writeSong(`${dir}/Music/Abe/${n}.wav`, { title: `Early ${n}`, artist: 'Abe' });
+  for (let n = 0; n < 12; n += 1)
+    writeSong(`${dir}/Music/Abe/${n}.wav`, { title: `Early ${n}`, artist: 'Abe', album: 'Dawn' });
   url = `http://127.0.0.1:${await freePort()}`;
   hostFlags = `--json --headless --output=none --listen=${new URL(url).host}`;
   host = shell('host', `jam host ${dir}/Music --data=${dir}/host ${hostFlags}`);
@@ -113,7 +114,8 @@ test('an uploaded album keeps its cover and lyrics, can be deleted, and returns 
   await shoot(ann, 'delete-upload');
   await ann.tap('#confirm');
   await ann.says('h1', 'Library');
-  assert.deepEqual((await ann.rpc('Catalog/Get', { ids: [first.id, first.album_id] })).rows, []);
+  assert.deepEqual((await ann.rpc('Catalog/Get', { ids: [first.album_id] })).rows, []);
+  assert.deepEqual((await ann.rpc('Catalog/Search', { words: 'reedling', close: false })).rows, []);
   reed = await dropAlbum();
   assert.deepEqual([reed.id, reed.cover], [first.id, first.id]);
   await ann.go(`/song/${reed.id}`);
@@ -122,7 +124,7 @@ test('an uploaded album keeps its cover and lyrics, can be deleted, and returns 
 
 test('the overview shows the risk, the disk, the version and the backups, and downloads one', async () => {
   await ann.tap('#tab-server');
-  await ann.says('#survival', 'The music depends on');
+  await ann.says('#survival', 'The music stops if its only machine fails');
   await ann.says('#nodes', 'MB · Database');
   await ann.says('.figures', (await jam('--version')).stdout.match(/\d+\.\d+\.\d+/)[0]);
   await ann.says('#backups', 'Automatic, on the same disk');
@@ -215,12 +217,14 @@ test('the download restores the account and the upload', async () => {
   await jam('cluster', 'restore', backup, `--data=${dir}/den`);
   const port = await freePort();
   url = `http://127.0.0.1:${port}/jam`;
-  const den = shell('den', `jamd --found ${await node('den', port)} --public-url=${url}`);
+  // Under this name, the page is not a secure context.
+  const publicUrl = `http://jam.example:${port}/jam`;
+  const den = shell('den', `jamd --found ${await node('den', port)} --public-url=${publicUrl}`);
   const isReady = async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok;
   await until('the restored node', () => den.isRunning() && existsSync(`${dir}/den/admin-token`) && isReady());
   const song = await ask(`/audio/${reed.track}`, await logIn(), 'GET');
   assert.ok(Buffer.from(await song.arrayBuffer()).equals(readFileSync(`${dir}/Pia/0/2.wav`)));
-  await ann.logIn(`${url}/`, 'ann', password);
+  await ann.logIn(`${publicUrl}/`, 'ann', password);
   await ann.tap('#tab-server');
   await ann.says('#backups', 'There is no backup yet');
 });
@@ -243,6 +247,7 @@ test('machines join by the commands of the page, which then says what the cluste
   await ann.says('#nodes', 'Down');
   await ann.says('#backups', 'may know of a later backup');
   await ann.tap('#download-backup');
+  await ann.says('dialog', 'Neither is this connection');
   await ann.tap('#with-songs');
   const { files } = await download(`${dir}/small`);
   assert.match((await jam('cluster', 'backup', 'check', `${dir}/small/${files[0]}`)).stdout, /without the songs/);

@@ -74,7 +74,7 @@ export async function browseView(context) {
       !isGuest() && iconButton('upload', 'Upload to the library', chooseForLibrary),
     ),
     libraryTabs(`/library/${type}s`),
-    scanNotice(context.signal),
+    scanNotice(context.signal, list.total === 0),
     list.element,
   );
 }

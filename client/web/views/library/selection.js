@@ -5,6 +5,7 @@ import { isGuest } from '../../state/app.js';
 import { fill, h, iconButton, write } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { attempt, menu, toast } from '../../ui/overlays.js';
+import { deleteUploadsItem } from '../room/delete-upload.js';
 import { likeSongs, queueSongs, SONGS_MAX } from './bulk.js';
 import { choosePlaylist } from './collect.js';
 import { lengthOf, positionOf, rowAt } from './positions.js';
@@ -102,6 +103,7 @@ class Selection {
       !isGuest() && ['heart', 'Like', this.#action((songs) => likeSongs(songs, true))],
       !isGuest() && ['heart', 'Unlike', this.#action((songs) => likeSongs(songs, false))],
       remove && ['close', 'Remove from this playlist', remove],
+      deleteUploadsItem(this.songs),
       list && ['check', 'Select all', () => this.selectAll(list)],
     ]);
   }

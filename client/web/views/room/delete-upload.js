@@ -31,7 +31,7 @@ export function deleteUploadsItem(songs) {
 /** @param {Row[]} songs */
 async function deleteUploads(songs) {
   const name = songs.length === 1 ? songs[0].title : counted(songs.length, 'song');
-  const about = 'This applies to everybody. Queues play on, and uploading the same files again undoes it.';
+  const about = 'This applies to everybody, but changes no queue or playlist. To undo it, upload the same files again.';
   if (!(await confirm(`Delete ${name} from the library?`, about, 'Delete'))) return;
   await rpc('Library/Remove', { ids: songs.map(({ id }) => id) }).catch((failure) => {
     const why = 'only its uploader or an operator may delete an upload, so nothing was deleted';
@@ -39,7 +39,8 @@ async function deleteUploads(songs) {
   });
   toast(`Deleted ${name}`);
   const shown = currentPath().match(/^\/(?:album|artist|song)\/(.+)/)?.[1];
-  const isGone = shown && (await catalog('Get', { ids: [shown] })).rows.length === 0;
+  // A deleted song keeps its id, for playlists.
+  const isGone = shown && (shown === songs[0].id || (await catalog('Get', { ids: [shown] })).rows.length === 0);
   if (isGone) go('/library', { replace: true });
   else reload();
 }

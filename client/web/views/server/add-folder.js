@@ -18,7 +18,7 @@ async function build() {
   const draw = () => fill(steps, stepsFor(installation, path.querySelector('input')?.value.trim() || placeholder));
   path.oninput = draw;
   draw();
-  return [h('p', 'quiet', 'Folders are named on the machine itself, so that no login opens its files.'), path, steps];
+  return [h('p', 'quiet', 'For safety, a folder can be added only on the machine that has it.'), path, steps];
 }
 
 /** @param {import('../../calls.js').Installation} installation @param {string} path */

@@ -57,7 +57,7 @@ function manualSteps(ids) {
     h(
       'p',
       'quiet',
-      'Then start jamd there with the flags that this prints, an empty data folder, and the cluster’s peer token or a certificate.',
+      'Then start jamd there with that --id, all nodes in --peers, an empty data folder, and the cluster’s peer token or a certificate.',
     ),
   ];
 }

@@ -4,7 +4,7 @@ import { nodes, rpc } from '../../state/app.js';
 import { lastBackups, size } from '../../state/server.js';
 import { explain } from '../../texts.js';
 import { button, h, lines, section } from '../../ui/dom.js';
-import { capital, counted, dateTime } from '../../ui/format.js';
+import { capital, counted } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
 import { figures } from '../library/stats.js';
 import { addMachine } from './add-machine.js';
@@ -51,7 +51,9 @@ function build(status) {
     figures({
       'Machines up': `${all.filter(({ alive }) => alive).length} of ${all.length}`,
       Version: [...versions].join(', ') || 'Unknown',
-      'Last backup': backups[0] ? dateTime(backups[0].unix) : none,
+      'Last backup': backups[0]
+        ? new Date(backups[0].unix * 1000).toLocaleDateString(undefined, { dateStyle: 'medium' })
+        : none,
     }),
     section(
       'Machines',
@@ -67,9 +69,10 @@ function survival({ all, failover }) {
   const voters = all.filter(({ role }) => role !== 'learner');
   const count = `Voters that are up: ${voters.filter(({ alive }) => alive).length} of ${voters.length}.`;
   if (!failover) return h('p', { id: 'survival' }, count);
-  const needed = failover.machines.filter((it) => !it.survives_loss).map(({ name }) => name);
+  const needed = failover.machines.filter((it) => !it.survives_loss).map(({ name }) => `“${name}”`);
   const isSafe = failover.has_quorum && needed.length === 0;
-  const risk = failover.has_quorum ? `The music depends on ${needed.join(' and ')}` : 'Too few machines are running';
+  const which = all.length === 1 ? 'its only machine' : `the machine ${needed.join(' or ')}`;
+  const risk = failover.has_quorum ? `The music stops if ${which} fails` : 'Too few machines are running';
   return h(
     'div',
     { id: 'survival', className: isSafe ? 'safe' : '' },

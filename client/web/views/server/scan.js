@@ -11,12 +11,12 @@ const REST_MS = 15_000;
 
 let nextCheckMs = 0;
 
-/** Hidden unless a scan runs. New songs load on request, so that no list moves under a finger. @param {AbortSignal} signal */
-export function scanNotice(signal) {
-  const [title, count] = [h('b', { role: 'status' }), h('span', 'quiet')];
+/** Hidden unless a scan runs. New songs load on request, so that no list moves under a finger. @param {AbortSignal} signal @param {boolean} isEmpty The view has no rows. */
+export function scanNotice(signal, isEmpty) {
+  const [title, count] = [h('b', { role: 'status' }), h('span', 'quiet wraps')];
   // A first scan reads files while it lists them, so it has no total.
   const bar = h('progress', { ariaLabel: 'Scan' });
-  const show = button('Show new songs', reload, { hidden: true });
+  const show = button('Refresh', reload, { hidden: true });
   const row = h('div', 'setting', h('span', 'lines', title, count, bar), show);
   const notice = h('div', { id: 'scan', className: 'group', hidden: true }, row);
   /** @type {number | undefined} */
@@ -30,7 +30,7 @@ export function scanNotice(signal) {
     if (!status || signal.aborted) return;
     const { items, scanning, sources } = status;
     itemsShown ??= items;
-    if (itemsShown === 0 && items > 0 && !document.querySelector('dialog')) return reload();
+    if (isEmpty && items > itemsShown && !document.querySelector('dialog, input:focus')) return reload();
     const running = sources.filter((it) => it.scanning);
     const files = running.reduce((sum, it) => sum + it.files_seen, 0);
     write(title, scanning ? `Scanning ${running.map(({ name }) => name).join(', ')}` : 'The scan has ended');
