@@ -8,6 +8,7 @@ pub(crate) mod opus;
 use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
 
 use crate::config::Format;
 use feed::Feed;
@@ -43,6 +44,20 @@ impl Audio {
     /// Ends all readers and encoders.
     pub fn close(&self) {
         self.pcm.close();
+    }
+
+    /// Waits until the backlog is full, which it is except in the bridge's first second. A player that starts without one has
+    /// no reserve, and drops out at every delay.
+    pub async fn wait_for_backlog(&self) {
+        let filled = async {
+            let mut reader = self.pcm.read()?;
+            for _ in 0..feed::BACKLOG_PACKETS {
+                reader.next().await?;
+            }
+            io::Result::Ok(())
+        };
+        // The caller's own reader reports the end of the sound.
+        let _ = tokio::time::timeout(Duration::from_secs(1), filled).await;
     }
 
     /// Packets without a container, from about a second ago on.

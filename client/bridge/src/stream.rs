@@ -105,6 +105,7 @@ async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
     let attached = context.registry.attach(renderer.as_deref());
     let send = async {
         socket.write_all(head.as_bytes()).await?;
+        context.audio.wait_for_backlog().await;
         while let Some(bytes) = body.next().await? {
             timeout(TIMEOUT, socket.write_all(&bytes)).await??;
         }

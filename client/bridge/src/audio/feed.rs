@@ -10,7 +10,7 @@ use tokio::sync::broadcast;
 /// Ten seconds. A reader that is further behind fails.
 const RING_PACKETS: usize = 512;
 /// One second, which fills a new player's buffer at once.
-const BACKLOG_PACKETS: usize = 50;
+pub(super) const BACKLOG_PACKETS: usize = 50;
 
 #[derive(Clone)]
 pub(crate) struct Packet {
