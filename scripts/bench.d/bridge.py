@@ -77,7 +77,7 @@ def main() -> None:
     for name, default in ("secs", 30), ("settle-secs", 20), ("clients", 20), ("runs", 1):
         parser.add_argument(f"--{name}", type=int, default=default, help=f"default: {default}")
     options, runs = parser.parse_args(), []
-    song_secs = options.settle_secs + 2 * options.secs + 60
+    song_secs = options.settle_secs + 2 * options.secs + 30
     for _ in range(options.runs):
         # The cards write in the players' audio threads, so they write to memory.
         with (

@@ -66,7 +66,7 @@ class Rig(contextlib.ExitStack):
         def are_playing() -> bool:
             return [device.get("state") for device in self.lines("bridge", "devices")].count("playing") == count
 
-        wait_for(are_playing, f"{count} devices are not playing", 60)
+        wait_for(are_playing, f"{count} devices are not playing", 60, poll_secs=0.5)
 
     def phases(self, name: str) -> skew.Phases:
         if not Path(f"{self.folder}/{name}.idx").exists():

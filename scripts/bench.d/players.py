@@ -56,12 +56,12 @@ def answers(port):
         return sock.connect_ex(("127.0.0.1", port)) == 0
 
 
-def wait_for(ready, trouble, secs=30):
+def wait_for(ready, trouble, secs=30, poll_secs=0.05):
     end = time.monotonic() + secs
     while not ready():
         if time.monotonic() > end:
             raise SystemExit(f"sync: {trouble} after {secs} s")
-        time.sleep(0.05)
+        time.sleep(poll_secs)
 
 
 class Jam:

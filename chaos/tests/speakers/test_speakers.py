@@ -56,7 +56,7 @@ def position(rig):
 
 
 def play_to(rig, secs):
-    wait_for(lambda: position(rig) >= secs, f"the room has not reached {secs} s", 60)
+    wait_for(lambda: position(rig) >= secs, f"the room has not reached {secs} s", 60, poll_secs=0.5)
 
 
 def instants(phases, from_secs, to_secs):
@@ -81,7 +81,7 @@ def play(rig):
     rig.cluster.command("play")
     play_to(rig, LEADER_KILL)
     rig.cluster.kill_one()
-    # The renderer is seconds behind the room.
+    # The renderer may be seconds behind the room.
     play_to(rig, CHECKED_TO + 5)
     kill(bridge)
     # Without --to: the bridge remembers its devices.
@@ -105,7 +105,7 @@ class Speakers(unittest.TestCase):
         subprocess.run(
             ["gcc", "-O2", "-shared", "-fPIC", "-DPIC", "-DEXACT_WAKEUPS", source, "-lasound", "-o", card], check=True
         )
-        with Rig(os.environ["JAM_BIN"], card, cls.folder, 90) as rig:
+        with Rig(os.environ["JAM_BIN"], card, cls.folder, 60) as rig:
             try:
                 cls.back = play(rig)
             finally:
@@ -117,11 +117,12 @@ class Speakers(unittest.TestCase):
         phases = self.phases[name]
         found = instants(phases, from_secs, to_secs)
         recognized_secs = len(found) * skew.STEP_NS / 1e9
-        self.assertAlmostEqual(recognized_secs, to_secs - from_secs, delta=0.1)
+        self.assertGreater(len(found), 1, "it was not heard")
         jump_us = max(abs(phases[b] - phases[a]) for a, b in pairwise(found))
         runs, underruns = heard.runs(f"{self.folder}/{name}")
         gap_ms = heard.longest_gap_ms(heard.sounding(runs), found[0], found[-1])
         print(f"{name}: {recognized_secs:.2f} s recognized, longest gap {gap_ms} ms, largest jump {jump_us:.0f} µs")
+        self.assertAlmostEqual(recognized_secs, to_secs - from_secs, delta=0.1)
         self.assertEqual((gap_ms, [at for at in underruns if found[0] <= at <= found[-1]]), (0, []))
         self.assertLess(jump_us, JUMP_US_MAX)
 
@@ -149,4 +150,4 @@ class Speakers(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(warnings="ignore")

@@ -27,7 +27,7 @@ function connectSnapclient(port) {
   const socket = connect(port, '127.0.0.1');
   const sized = (body) => Buffer.concat([Buffer.from(Uint32Array.of(body.length).buffer), body]);
   const send = (kind, body) => socket.write(Buffer.concat([Buffer.of(kind), Buffer.alloc(21), sized(body)]));
-  send(HELLO, sized(Buffer.from(JSON.stringify({ ID: 'kitchen', HostName: KITCHEN }))));
+  send(HELLO, sized(Buffer.from(JSON.stringify({ ID: '02:00:00:00:00:01', HostName: KITCHEN }))));
   const probes = setInterval(() => send(TIME, Buffer.alloc(8)), 1_000);
   socket.on('error', () => socket.destroy()).on('close', () => clearInterval(probes));
   socket.on('data', (bytes) => {
@@ -79,7 +79,7 @@ test('the host turns a speaker on, and sets its volume and delay', async () => {
 });
 
 test('a guest sees only that the room is bridged', async () => {
-  await sam.go('/people');
+  await sam.go(`/j/${room}/people`);
   await sam.says('#listeners', 'bridge to 1 device');
   await sam.tap('#step');
   await sam.says('#bridged', 'plays on 1 network device');
