@@ -8,7 +8,7 @@ mod renderer;
 pub(crate) mod ssdp;
 pub(crate) mod xml;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -54,6 +54,7 @@ impl Protocol for Upnp {
         let (found, mut answers) = mpsc::channel(RENDERERS_MAX);
         tokio::spawn(ssdp::search(context.config.clone(), found));
         let mut tasks: HashMap<Location, JoinHandle<()>> = HashMap::new();
+        let mut untried: HashSet<_> = self.configured.iter().collect();
         let mut retry = tokio::time::interval(RETRY_INTERVAL);
         loop {
             let locations = tokio::select! {
@@ -64,7 +65,8 @@ impl Protocol for Upnp {
             for location in locations {
                 let neighbours = tasks.keys().filter(|other| other.ip() == location.ip()).count();
                 if tasks.len() < RENDERERS_MAX && neighbours < RENDERERS_PER_ADDRESS_MAX {
-                    let serve = renderer::serve(context.clone(), location.clone());
+                    let expected = untried.remove(&location);
+                    let serve = renderer::serve(context.clone(), location.clone(), expected);
                     tasks.entry(location).or_insert_with(|| tokio::spawn(serve));
                 }
             }

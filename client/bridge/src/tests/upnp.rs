@@ -59,6 +59,23 @@ async fn a_renderer_is_started_again_after_a_new_secret_and_a_restart() {
 }
 
 #[tokio::test]
+async fn a_rebooted_renderer_plays_again_no_louder_than_before() {
+    let den = Renderer::start("1", "Den").await;
+    let rig = rig(&[&den], |_| ());
+    playing(&rig, &den, 1).await;
+    den.model.send_modify(|model| model.volume = 5);
+    rig.device("Den", |device| device.volume == Some(10)).await;
+    den.model.send_modify(|model| {
+        model.stop();
+        (model.uri, model.volume, model.fault) = (String::new(), 50, Some(("", "booting".into())));
+    });
+    rig.device("Den", |device| device.state == State::Offline).await;
+    den.model.send_modify(|model| model.fault = None);
+    den.until(|model| model.plays == 2).await;
+    assert_eq!(den.model.borrow().volume, 5);
+}
+
+#[tokio::test]
 async fn a_stopped_renderer_stays_stopped_until_its_play_button_is_pressed() {
     let den = Renderer::start("1", "Den").await;
     let rig = rig(&[&den], |_| ());

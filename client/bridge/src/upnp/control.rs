@@ -19,7 +19,7 @@ const MASTER: (&str, &str) = ("Channel", "Master");
 /// Never quotes the renderer, which might repeat its secret URL.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Failure {
-    #[error("it does not answer: {0}")]
+    #[error("no usable answer: {0}")]
     Unreachable(#[from] io::Error),
     #[error("it refuses control; allow UPnP in its settings or its app")]
     Forbidden,

@@ -26,10 +26,13 @@ const ATTEMPTS_MAX: usize = Format::ALL.len();
 /// A start that played for this long before an error did not fail.
 const STABLE: Duration = Duration::from_secs(30);
 
-/// Returns when the renderer is offline.
-pub(super) async fn serve(context: Arc<Context>, location: Location) {
+/// Returns when the renderer is offline. If it is `expected`, its absence is a warning.
+pub(super) async fn serve(context: Arc<Context>, location: Location, expected: bool) {
     let control = match Control::connect(&location).await {
         Ok(control) => control,
+        Err(error) if expected => {
+            return tracing::warn!("can't use the renderer at {} yet: {error}", location.ip());
+        }
         Err(error) => return tracing::debug!(ip = %location.ip(), %error, "can't use a renderer"),
     };
     let (context, id) = (&*context, control.description.id.as_str());
@@ -123,7 +126,10 @@ impl Renderer<'_> {
             _ => {}
         }
         let volume = self.control.volume().await;
-        registry.report(id, |live| (live.renderer.volume, live.renderer.lost_at) = (volume, None));
+        registry.report(id, |live| {
+            live.renderer.volume = volume.or(live.renderer.volume);
+            live.renderer.lost_at = None;
+        });
         Ok(())
     }
 
@@ -207,8 +213,9 @@ impl Renderer<'_> {
             },
             Verdict::Start => {
                 let address = self.stream_address();
-                let problem =
-                    format!("it did not play the stream; check that it can reach {address}");
+                let problem = format!(
+                    "it did not play the stream; check that it can reach {address} from an allowed network"
+                );
                 self.turn_off(facts, Power::Off, Some(problem));
             }
         }
@@ -223,20 +230,39 @@ impl Renderer<'_> {
             audio.offers(*it) && config.upnp_format.is_none_or(|only| only == *it)
         });
         self.control.stop().await?;
+        self.restore_volume().await;
         registry.report(self.id, |live| live.renderer.stream = StreamEnd::None);
         self.progress.starting = true;
         let mut result = Ok(());
         for _ in 0..formats.len() {
             let (format, media_type) = formats[self.progress.format % formats.len()];
-            result = self.control.load(&self.url(format), media_type, &config.name).await;
-            if result.is_ok() {
-                result = self.control.play().await;
+            let mut attempt = self.control.load(&self.url(format), media_type, &config.name).await;
+            if attempt.is_ok() {
+                attempt = self.control.play().await;
             }
-            let Err(Failure::Refused(..)) = result else { break };
+            if !matches!(attempt, Err(Failure::Refused(..))) {
+                result = attempt;
+                break;
+            }
+            // A refusal to play a format that it accepted says more than refusals of the others.
+            if !matches!(result, Err(Failure::Refused("Play", _))) {
+                result = attempt;
+            }
             self.progress.format += 1;
         }
         (self.progress.started, self.progress.seen) = (Instant::now(), Instant::now());
         result
+    }
+
+    /// Some renderers reboot at full volume.
+    async fn restore_volume(&self) {
+        let before = self.context.registry.table().live[self.id].renderer.clone();
+        if let (Some(_), Some(volume)) = (before.lost_at, before.volume)
+            && self.control.volume().await > Some(volume)
+            && let Err(error) = self.control.set_volume(volume).await
+        {
+            tracing::warn!(%error, "can't restore a renderer's volume");
+        }
     }
 
     fn stream_address(&self) -> SocketAddr {
@@ -257,7 +283,8 @@ impl Renderer<'_> {
 impl Progress {
     /// Whether another start is worth trying. After one that failed, it moves on to the next format.
     fn may_start(&mut self, facts: Facts) -> bool {
-        let excused = facts.stream_end == StreamEnd::Broken || facts.outage.is_some();
+        let broke_while_playing = facts.stream_end == StreamEnd::Broken && !facts.starting;
+        let excused = broke_while_playing || facts.outage.is_some();
         if facts.request.is_some() || self.seen - self.started >= STABLE {
             self.failures = 0;
         } else if !excused {
