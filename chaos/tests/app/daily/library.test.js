@@ -12,6 +12,8 @@ let collection, blue;
 
 const find = async (words, type) => (await ann.rpc('Catalog/Search', { words, type })).rows[0];
 const open = async (tab, title, type) => {
+  // The previous view stays while the next one loads, and may have the same title.
+  await tab.run(() => document.querySelector('h1')?.remove());
   await tab.go(`/${type}/${(await find(title, type)).id}`);
   await tab.says('h1', title);
 };
@@ -208,11 +210,11 @@ test('likes are filtered, and lead to an artist with top songs and appearances',
 test('search takes keys, keeps its position after Back, and retries by itself', async () => {
   await ann.go('/search');
   await ann.fill('#search', 'billy eilish\n');
-  await focuses('Billie EilishArtist');
-  await press('ArrowDown');
-  await ann.says('#found li:nth-child(2):focus-within');
+  await ann.says('#found a[href*="/artist/"]:focus', 'Billie Eilish');
   await press('ArrowUp');
-  await focuses('Billie EilishArtist');
+  await ann.says('#search:focus');
+  await press('ArrowDown');
+  await focuses('Billie Eilish');
   await press('Enter');
   await ann.says('h1', 'Billie Eilish');
 

@@ -63,7 +63,6 @@ export class ArrangedList {
     this.shown = this.wanted;
     this.#toolbar = toolbar(this);
     this.element.append(this.#toolbar.element, this.#body);
-    this.element.dataset.within = options.within.type;
     context.signal.addEventListener('abort', () => this.#life.abort());
     if (!started.has(options.within.id)) this.#noteStart();
   }
