@@ -101,8 +101,8 @@ test('an uploaded album keeps its cover and lyrics, can be deleted, and returns 
   const tags = { title: 'Reedling', album: 'Amber Harbour', artist: 'The Night Ferries', year: 2024, number: 2 };
   writeSong(`${dir}/Pia/0/2.wav`, { ...tags, secs: 1000 });
   writeFileSync(`${dir}/Pia/0/2.lrc`, '[00:01.00]Low tide');
-  const first = await dropAlbum();
-  await ann.go(`/album/${first.album_id}`);
+  reed = await dropAlbum();
+  await ann.go(`/album/${reed.album_id}`);
   await ann.says('.hero img');
   // A menu opens without the items whose lookups are late.
   await until('the whole menu', async () => {
@@ -114,10 +114,10 @@ test('an uploaded album keeps its cover and lyrics, can be deleted, and returns 
   await shoot(ann, 'delete-upload');
   await ann.tap('#confirm');
   await ann.says('h1', 'Library');
-  assert.deepEqual((await ann.rpc('Catalog/Get', { ids: [first.album_id] })).rows, []);
-  assert.deepEqual((await ann.rpc('Catalog/Search', { words: 'reedling', close: false })).rows, []);
-  reed = await dropAlbum();
-  assert.deepEqual([reed.id, reed.cover], [first.id, first.id]);
+  assert.deepEqual((await ann.rpc('Catalog/Get', { ids: [reed.album_id] })).rows, []);
+  assert.equal((await ann.rpc('Sources/Status')).uploads, 0);
+  const again = await dropAlbum();
+  assert.deepEqual([again.id, again.cover], [reed.id, reed.id]);
   await ann.go(`/song/${reed.id}`);
   await ann.says('#view', 'Low tide');
 });

@@ -31,7 +31,9 @@ export function deleteUploadsItem(songs) {
 /** @param {Row[]} songs */
 async function deleteUploads(songs) {
   const name = songs.length === 1 ? songs[0].title : counted(songs.length, 'song');
-  const about = 'This applies to everybody, but changes no queue or playlist. To undo it, upload the same files again.';
+  const about =
+    'Queues and playlists keep their songs, and the uploader can still find a file until the server clears it away. ' +
+    'To undo this, upload the same files again.';
   if (!(await confirm(`Delete ${name} from the library?`, about, 'Delete'))) return;
   await rpc('Library/Remove', { ids: songs.map(({ id }) => id) }).catch((failure) => {
     const why = 'only its uploader or an operator may delete an upload, so nothing was deleted';
