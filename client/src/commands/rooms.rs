@@ -204,7 +204,7 @@ fn status_json(view: &View, order: Option<&wire::OrderPage>) -> Value {
         "revision": view.room.revision().0,
         "playing": sounding.playing,
         "repeat": repeat_name(view.room.repeat()),
-        "silent_because": why_silent(view),
+        "silent_because": why_silent(view, order),
         "entry": entry.map(|entry| entry.id.0),
         "track": entry.map(|entry| entry.track.to_string()),
         "title": entry.map(|entry| &entry.title),
@@ -252,9 +252,10 @@ fn listener_json(listener: &wire::Listener) -> Value {
     })
 }
 
-fn why_silent(view: &View) -> Option<String> {
+fn why_silent(view: &View, order: Option<&wire::OrderPage>) -> Option<String> {
     let sounding = view.sounding();
-    text::silence(sounding.playing, sounding.entry.is_some(), view.room.stopped())
+    text::evening_over(order)
+        .or_else(|| text::silence(sounding.playing, sounding.entry.is_some(), view.room.stopped()))
 }
 
 fn status_text(view: &View, order: Option<&wire::OrderPage>) -> String {
@@ -262,7 +263,7 @@ fn status_text(view: &View, order: Option<&wire::OrderPage>) -> String {
     let mut out = format!("{}  {}\n", text::clean(view.room.name()), view.room.code());
     let remarks = Remarks::of(view, order);
     out += &text::expiry_line(view.reply.expires_in_secs);
-    match (&sounding.entry, why_silent(view)) {
+    match (&sounding.entry, why_silent(view, order)) {
         (Some(entry), why) => {
             let mark = if sounding.playing { "▶" } else { "⏸" };
             let (at, length) = (text::clock(sounding.position), text::clock(entry.length()));

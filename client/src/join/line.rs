@@ -95,7 +95,9 @@ impl LineView<'_> {
             PlayerState::Starved if !self.song_here => {
                 Some("the song is still downloading".to_owned())
             }
-            _ => text::silence(sounding.playing, sounding.entry.is_some(), room.stopped()),
+            _ => text::evening_over(self.order.map(|it| &it.head)).or_else(|| {
+                text::silence(sounding.playing, sounding.entry.is_some(), room.stopped())
+            }),
         };
         let Some(entry) = sounding.entry else {
             return text::wrap(&format!("⏸ {}", why.unwrap_or_default()), width);

@@ -8,6 +8,7 @@ use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::EntryId;
 use jam_proto::room::{Action, LastAction};
 use jam_proto::time::Flicks;
+use jam_proto::wire::v1::OrderPage;
 pub use rules::{
     configured, expiry, expiry_line, id, member_changed, noted, role, tally, turn, whom_to_ask,
 };
@@ -162,6 +163,12 @@ pub fn pad(text: &str, width: usize) -> String {
     let fitted = fit(text, width);
     let missing = width.saturating_sub(fitted.width());
     fitted + &" ".repeat(missing)
+}
+
+/// Why a room is silent after its last song.
+pub(crate) fn evening_over(order: Option<&OrderPage>) -> Option<String> {
+    let is_over = order.is_some_and(|it| it.requests_closed && it.current.is_none());
+    is_over.then(|| "the last song is over; `jam recap` shows the evening".to_owned())
 }
 
 /// A table with columns as wide as they need to be, the last one ragged; two spaces between them.

@@ -9,7 +9,7 @@ import { visit } from './visit.js';
 /** @import {Entry, Failure} from '../api.js' */
 /** @import {OrderPage, OrderRow} from '../wire.js' */
 /** @typedef {Omit<OrderRow, 'song'> & {song: import('../types.js').Row, at: number}} Waiting `at` is 0 for the next song. */
-/** @typedef {Omit<OrderPage, 'revision' | 'current' | 'rows'> & {rows: Waiting[], isWhole: boolean}} Order Unless `isWhole`, it has only entries. */
+/** @typedef {Omit<OrderPage, 'revision' | 'current' | 'rows' | 'requests_closed'> & {rows: Waiting[], isWhole: boolean}} Order Unless `isWhole`, it has only entries. */
 
 const ROWS = { near: 20, max: 500 };
 /** The pause between fetches grows with the room, since each change reaches everybody at once. */

@@ -66,6 +66,7 @@ impl Shard {
         let code = &RoomCode::parse(&change.room).map_err(Malformed::from)?;
         self.expect_role(code, by, Role::Dj)?;
         let act = Act { code, by, times };
+        let begins_evening = self.is_new_evening(code, now_unix);
         let mut events = match (closes, self.last_song(code).map(|it| it.repeat)) {
             (true, None) => self.close_requests(now_unix, act)?,
             (false, Some(repeat)) => self.open_requests(Repeat::from_wire(repeat)?, now_unix, act),
@@ -73,6 +74,9 @@ impl Shard {
         };
         // Clients learn of a change by the revision.
         events.push(self.append(code, EventKind::OrderChanged, &Author::upkeep(), times));
+        if begins_evening {
+            self.edit_evening(code, |evening| evening.songs = Vec::new());
+        }
         self.mark_used(code, times);
         applied.events.push((code.clone(), events));
         Ok(Answer::of(true))

@@ -50,7 +50,10 @@ impl Shard {
                 Kind::SetLease(_) if !sender.operates => return Err(Denial::NeedsOperator.into()),
                 Kind::SetLease(secs) => shard.plays.set_lease(*secs),
                 _ if sender.author == Author::default() => return Err(Denial::NeedsLogin.into()),
-                Kind::Record(record) => shard.record(record, sender, times.stamp)?,
+                Kind::Record(record) => {
+                    shard.record(record, sender, times.stamp)?;
+                    shard.date_set_list(record, times.stamp);
+                }
                 Kind::Report(report) => return shard.record_outside(report, sender, times.stamp),
                 Kind::Privacy(change) => shard.set_privacy(change, sender)?,
             }

@@ -87,6 +87,7 @@ impl View {
             list: whole.map(|list| describe(list, rows::list_title(&self.state, code, list))),
             radio: station.map(|station| station.title.clone()).unwrap_or_default(),
             can_undo_clear: self.state.can_undo_clear(code),
+            requests_closed: self.state.are_requests_closed(code),
         }
     }
 

@@ -10,11 +10,13 @@ use crate::level::FeatureLevel;
 use crate::room::Span;
 use crate::shard::{Shard, Times};
 use crate::time::{Flicks, SharedTime};
-use crate::wire::log::v1::SetListSong;
+use crate::wire::log::v1::{RecordPlays, SetListSong};
 
 /// More than a day of music.
 const SONGS_MAX: usize = 500;
 const TEXT_BYTES_MAX: usize = 200;
+/// Every listener reports its plays, and one report in so long is enough.
+const DATED_EVERY_SECS: i64 = 60;
 
 impl Shard {
     /// Follows an event just before it is appended.
@@ -58,6 +60,24 @@ impl Shard {
         for span in spans.take(SONGS_MAX).collect::<Vec<_>>() {
             self.list_span(code, &Span { playing: span.playing && !is_alone, ..span });
         }
+    }
+
+    /// Shared time stands still while all nodes are off. Reports of plays carry the date, and so reveal such a break.
+    pub(in crate::shard) fn date_set_list(&mut self, report: &RecordPlays, now: SharedTime) {
+        let Ok(code) = RoomCode::parse(&report.room) else { return };
+        let Some(evening) = self.evenings.get(&code) else { return };
+        let (heard, passed_secs) =
+            (evening.heard, report.now_unix.saturating_sub(evening.heard_unix));
+        if passed_secs < DATED_EVERY_SECS || evening.songs.is_empty() {
+            return;
+        }
+        let running_secs = (now.as_millis() - SharedTime(heard).as_millis()) / 1000;
+        let was_off =
+            evening.heard_unix != 0 && passed_secs.saturating_sub(running_secs) >= BREAK_SECS;
+        self.edit_evening(&code, |evening| {
+            evening.songs.retain(|song| !was_off || song.began > heard);
+            (evening.heard, evening.heard_unix) = (now.0, report.now_unix);
+        });
     }
 
     fn list_span(&mut self, code: &RoomCode, span: &Span) {

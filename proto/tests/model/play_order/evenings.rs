@@ -137,6 +137,31 @@ fn the_next_evening_begins_empty_and_keeps_the_recap_until_its_own() {
 }
 
 #[test]
+fn a_week_with_all_nodes_off_separates_two_evenings() {
+    const WEEK: i64 = 7 * 24 * 3600;
+    let mut jam = party();
+    for now_unix in [WEEK, 2 * WEEK, 2 * WEEK + 600] {
+        jam.listen(1);
+        jam.catch_up();
+        let record = log::RecordPlays { room: code().to_string(), spans: Vec::new(), now_unix };
+        let caller = Some(log::Caller { user: ANN.into(), ..Default::default() });
+        let kind = Some(log::plays_change::Kind::Record(record));
+        assert_eq!(jam.send(ANN, Command::Pause { entry: jam.entry() }), Ok(()));
+        jam.apply(log::log_entry::Op::Plays(Box::new(log::PlaysChange { caller, kind })));
+    }
+    jam.last_song(true);
+    assert_eq!(jam.set_list(), [152, 2]);
+
+    jam.listen(1);
+    let (room, kind) = (code().to_string(), Some(Party::LastSong(false)));
+    let reopen = log::ChangeParty { room, now_unix: 3 * WEEK, kind };
+    assert_eq!(jam.ask(ANN, Kind::ChangeParty(reopen)), Ok(()));
+    jam.does(CAT, Control::Request(vec![154], false));
+    jam.last_song(true);
+    assert_eq!(jam.set_list(), [154]);
+}
+
+#[test]
 fn wishes_are_merged_limited_withdrawn_and_cleared() {
     let (mut jam, wish) = (party(), |text: &str| Party::Wish(text.to_owned()));
     let remove = |ids: Vec<u64>| Party::RemoveWishes(log::WishIds { ids });

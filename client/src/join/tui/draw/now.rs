@@ -92,7 +92,8 @@ fn silence(model: &Model, room: &Room, sounding: &Sounding) -> Option<String> {
         _ => None,
     };
     let of_room = text::silence(sounding.playing, sounding.entry.is_some(), room.stopped());
-    of_room.or(own.map(str::to_owned))
+    let ended = text::evening_over(model.order.window.as_deref().map(|it| &it.head));
+    ended.or(of_room).or(own.map(str::to_owned))
 }
 
 fn song(
