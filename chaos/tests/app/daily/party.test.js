@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { launch } from '../browsers.js';
 import { copyCollection } from '../collection.js';
-import { Server } from '../server.js';
+import { Server, until } from '../server.js';
 import { shoot } from '../shots.js';
 import { Tab } from '../tab.js';
 
@@ -111,6 +111,7 @@ test('the last song closes requests, can be cancelled, and ends with a recap', a
   assert.equal(server.jam('last-song').title, songs[1].title);
   server.jam('seek', `${Math.floor(songs[1].length_ms / 1000) - 1}`);
   await wall.says('#wall-end li', songs[1].title);
+  assert.match(server.jam('status').silent_because, /the last song is over/);
   await shoot(wall, 'wall-end');
   await wall.load('about:blank');
   await ann.tap('#open-recap');
@@ -127,6 +128,12 @@ test('the recap and the wishes outlast the room and a crash', async () => {
   await ann.says('.gate a', 'See the recap');
   await server.kill();
   await server.start();
+  await until('the node', () =>
+    fetch(`${server.url}/readyz`).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  );
   assert.equal(server.jam('recap', room).songs.length, 2);
   await sam.load(`${server.url}/search`);
   await sam.tap('#open-recap');

@@ -47,7 +47,8 @@ export const artistLinks = ({ artist, artists = [] }) =>
     : artist;
 
 /** @param {Row} song */
-const albumLink = ({ album, album_id: id }) => (id && album ? link(pathOf({ type: 'album', id }), '', album) : album);
+export const albumLink = ({ album, album_id: id }) =>
+  id && album ? link(pathOf({ type: 'album', id }), '', album) : album;
 
 /** @param {Row} row @param {HTMLElement} element */
 function showing(row, element) {

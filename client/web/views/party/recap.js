@@ -12,7 +12,7 @@ import { menu } from '../../ui/overlays.js';
 import { download } from '../../ui/share.js';
 import { empty, later } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
-import { albumLink, artistLink } from '../room/song-links.js';
+import { albumLink, artistLinks } from '../library/rows.js';
 import { wishTile } from './wishes.js';
 
 /** @import {Recap, RecapSong} from '../../wire.js' */
@@ -59,9 +59,9 @@ function hero(recap) {
   const text = h(
     'div',
     'text',
-    h('span', 'eyebrow', 'Recap'),
+    h('span', 'eyebrow', `Recap · ${recapDate(recap)}`),
     h('h1', { dir: 'auto', className: recap.name.length > 24 ? 'long' : '' }, recap.name),
-    h('p', 'quiet', dotted([recapDate(recap), ...figures(recap)])),
+    h('p', 'quiet', dotted(figures(recap))),
     h(
       'div',
       'actions',
@@ -105,7 +105,11 @@ const recapRow = ({ song, by, own, upvotes }, at) =>
       'main',
       h('span', 'number quiet', `${at + 1}`),
       cover(song),
-      lines(song.title, by && h('span', 'who', own ? 'you' : by), artistLink(song)),
+      lines(
+        song.title,
+        by && h('span', 'who', own ? 'you' : by),
+        song.artist && h('span', 'credit', artistLinks(song)),
+      ),
       upvotes > 0 &&
         h(
           'span',
@@ -129,7 +133,8 @@ export const wallRecap = () =>
     );
     return [
       h('h2', '', 'Thanks for coming'),
-      reply?.recap && h('p', 'quiet', dotted([...figures(reply.recap), 'The recap is on your phone'])),
+      reply?.recap && h('p', 'quiet', dotted(figures(reply.recap))),
+      reply?.recap && h('p', '', 'The recap is on your phone.'),
       top.length > 0 && h('h3', 'eyebrow', 'Most upvoted'),
       h('ol', '', items),
     ];

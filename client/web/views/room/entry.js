@@ -142,7 +142,7 @@ function entryForm(code, secret, role) {
         autocapitalize: 'words',
       }),
     first,
-    isSilentFirst && h('p', 'quiet small', 'This device stays silent. Not where the music is?'),
+    isSilentFirst && h('p', 'quiet small', 'This device stays silent. Joining from elsewhere?'),
     second,
   );
 }

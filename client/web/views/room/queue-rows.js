@@ -13,8 +13,7 @@ import { grip, swipe } from '../../ui/drag.js';
 import { counted, minutes } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
 import { attempt, menu } from '../../ui/overlays.js';
-import { openMenu } from '../library/rows.js';
-import { albumLink, artistLink } from './song-links.js';
+import { albumLink, artistLinks, openMenu } from '../library/rows.js';
 
 /** @import {Waiting} from '../../state/order.js' */
 /** @import {Heading} from '../../state/sections.js' */
@@ -63,13 +62,14 @@ export function waitingRow(list, item, index, isWhole) {
   const names = lines(
     title,
     (isShared || section === 'pick') && h('span', 'who', own ? 'you' : item.by),
-    artistLink(song),
+    song.artist && h('span', 'credit', artistLinks(song)),
   );
   const remarks = dotted([isShared && item.after_ms !== null && h('span', 'wait', waitOf(item)), item.note]);
   if (remarks.length > 0) names.append(h('small', { className: 'quiet', title: item.note }, remarks));
   const row = h(
     'li',
-    { className: 'row', oncontextmenu: more },
+    // Dragging a link would interrupt the swipe.
+    { className: 'row', oncontextmenu: more, ondragstart: () => false },
     h('div', 'main', cover(song), names, isShared && isWhole && upvoteButton(item)),
     h('span', 'album quiet', albumLink(song)),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
