@@ -3,7 +3,7 @@
 import { LocalQueue } from '../local/queue.js';
 import { isAlone, playHere } from '../local/routing.js';
 import { add, mayAdd } from './adding.js';
-import { rpc } from './app.js';
+import { hasAccount, rpc } from './app.js';
 import { setPosition } from './bookmarks.js';
 import { currentEpisode } from './current.js';
 import { deck, decks } from './deck.js';
@@ -38,11 +38,18 @@ export async function playEpisode(episode, fromMs) {
 /** Outside any room. Call it inside a tap. @param {Episode} episode @param {number} [fromMs] */
 export const playEpisodeHere = ({ song, book }, fromMs) =>
   playHere(async () => {
+    learnNodes();
     const parts = book && song.album_id ? await partsOf(song.album_id) : [];
     const index = parts.findIndex(({ id }) => id === song.id);
     const items = (index < 0 ? [song] : parts).map((song) => ({ song, isEpisode: true }));
     return new LocalQueue({ id: song.album_id, title: song.album }, items, Math.max(0, index));
   }, fromMs);
+
+/** Only a room's socket names the other nodes, which a stream needs when its own fails. */
+async function learnNodes() {
+  const own = !visit.room && hasAccount() && (await rpc('Speakers/PersonalRoom').catch(() => null));
+  if (own && !visit.room) await visit.open(own.room, { isResumed: true });
+}
 
 /** @param {string} id */
 async function partsOf(id) {
