@@ -73,6 +73,10 @@ async function measureLists() {
   await ann.says('h1');
   await ann.go('/library/songs');
   await ann.says('.arranged .song-row');
+  await ann.run(() => {
+    performance.clearResourceTimings();
+    performance.setResourceTimingBufferSize(10_000);
+  });
   const [sorts, filters, words] = [[], [], 'northern signals'];
   for (const order of ['artist', 'album', 'added', 'year', 'plays', 'rating', 'random', 'length'])
     sorts.push(await ann.run(arranging, 'order', 'change', order), await ann.run(arranging, 'reverse', 'click', ''));
@@ -80,6 +84,10 @@ async function measureLists() {
     filters.push(await ann.run(arranging, 'filter', 'input', typed));
   console.log(`sorting ${values.songs} songs, to the first rows (aim 100 ms): ${spread(sorts, 'ms')}`);
   console.log(`filtering them, key to the first rows (aim 100 ms): ${spread(filters, 'ms')}`);
+  const requests = await ann.run(() =>
+    performance.getEntriesByName(`${origin}/web/api/Browse/Page`).map(({ duration }) => duration),
+  );
+  console.log(`of that, the request to the node: ${spread(requests, 'ms')}`);
 }
 
 async function measureGuest() {
