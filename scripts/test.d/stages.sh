@@ -14,7 +14,6 @@ need_node() { command -v node >/dev/null || install nodejs; }
 need_browser() {
     command -v chromium >/dev/null || install chromium
     need_puppeteer
-    need_oidc_provider
 }
 
 need_fault_tools() {
@@ -46,6 +45,7 @@ prepare() {
         unpack_server pebble
         ;;
     app) install ffmpeg libfaketime python3; need_browser; unpack_server nginx ;;
+    daily) prepare app; need_oidc_provider ;;
     scenarios | all-scenarios | planted) install ffmpeg iproute2 python3; need_fault_tools ;;
     realtime) install curl ffmpeg; need_browser; need_sound_servers ;;
     web) install ffmpeg hyperrogue-music iproute2; need_browser ;;
@@ -182,6 +182,7 @@ stage_ignored() {
 
 stage_web() { tests --profile ignored --run-ignored all -E 'binary(browser) | test(/^web_(api|core)::/)'; }
 stage_app() { JAM_BIN=$bin node --test --test-concurrency=1 --test-reporter=spec chaos/tests/app/*.test.js; }
+stage_daily() { JAM_BIN=$bin node --test --test-concurrency=1 --test-reporter=spec chaos/tests/app/daily/*.test.js; }
 stage_subsonic() { JAM_BIN=$bin scripts/test.d/subsonic; }
 stage_views() { JAM_BIN=$bin scripts/test.d/web; }
 stage_demo() { JAM_BIN=$bin scripts/demo --headless; }
