@@ -1,7 +1,7 @@
 """Snapclients behind `jam bridge` and behind snapserver at the same time, with FLAC, on loopback.
 
-Two clients of each play on cards at +80 and -60 ppm. Then more join, which discard their sound, and the CPU time of
-each server is read. The bridge also fetches, decodes and resamples the song, while snapserver reads a pipe.
+Three clients of each play on cards at +80, -60 and 0 ppm. Then others join, which discard their sound, and each
+server's CPU time is read. The bridge also fetches, decodes and resamples the song, while snapserver reads a pipe.
 """
 # mypy: allow-untyped-calls
 
@@ -14,7 +14,7 @@ from pathlib import Path
 from bridged import Process, Rig, p99_us
 from players import TICKS_PER_SEC, Snapcast, stop, wait_for
 
-PPM = (80, -60)
+PPM = (80, -60, 0)
 # Each row has the figure of the bridge and, if there is one, that of snapserver.
 Rows = dict[str, list[float]]
 
@@ -57,15 +57,16 @@ def measure(rig: Rig, options: argparse.Namespace) -> Rows:
     many = cpu_percent(servers, options.secs)
     rig.close()
 
-    heard = {name: rig.phases(name) for name in ("join", "jam0", "jam1", "snap0", "snap1")}
+    heard = {name: rig.phases(name) for name in ("join", "jam0", "jam1", "jam2", "snap0", "snap1")}
     return {
-        "snapclient to `jam join`, p99 of the worse one, µs": [
+        "snapclient at 0 ppm to `jam join`, p99, µs": [p99_us(heard["join"], heard["jam2"], from_ns, to_ns)],
+        "the worse drifting one to `jam join`, p99, µs": [
             max(p99_us(heard["join"], heard[f"jam{k}"], from_ns, to_ns) for k in (0, 1))
         ],
-        "between two snapclients, p99, µs": [
+        "between the drifting ones, p99, µs": [
             p99_us(heard[f"{side}0"], heard[f"{side}1"], from_ns, to_ns) for side in ports
         ],
-        "CPU with those two, % of a core": few,
+        "CPU with those three, % of a core": few,
         f"CPU with {options.clients} clients, % of a core": many,
     }
 
