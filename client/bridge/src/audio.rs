@@ -75,7 +75,7 @@ impl Audio {
         std::thread::Builder::new().name(format!("jam-{}", format.extension())).spawn(
             move || {
                 let result = match (format, ffmpeg) {
-                    (Format::Flac, _) => flac::encoder().and_then(|it| encode(pcm, &output, it)),
+                    (Format::Flac, _) => encode(pcm, &output, flac::encoder()),
                     (Format::Opus, _) => opus::encoder().and_then(|it| encode(pcm, &output, it)),
                     (Format::Mp3, Some(ffmpeg)) => mp3::encode(&ffmpeg, pcm, &output),
                     _ => Err(io::ErrorKind::Unsupported.into()),

@@ -134,7 +134,7 @@ impl FromStr for Format {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SnapcastCodec {
-    /// Lossless, at about half of PCM's rate.
+    /// Lossless, and smaller than PCM.
     Flac,
     /// Uncompressed, at 1.5 Mbit/s.
     Pcm,

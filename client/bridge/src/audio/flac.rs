@@ -1,19 +1,21 @@
 //! FLAC (RFC 9639), one frame for each block.
-
-use std::io;
+//!
+//! The encoder always uses left/side stereo, the fixed predictor of order 2, and one Rice partition. flacenc searches for
+//! better choices and can't be told not to, which costs more CPU than serving twenty clients. A LAN has room for the difference.
 
 use crc::{CRC_8_SMBUS, CRC_16_UMTS, Crc};
-use flacenc::bitsink::MemSink;
-use flacenc::component::{BitRepr, StreamInfo};
-use flacenc::error::Verify;
-use flacenc::source::{Fill, FrameBuf};
 
-use super::{BLOCK_FRAMES, CHANNELS, RATE};
+use super::{BLOCK_BYTES, BLOCK_FRAMES, CHANNELS, RATE};
 
 static HEADER_CRC: Crc<u8> = Crc::<u8>::new(&CRC_8_SMBUS);
 static FRAME_CRC: Crc<u16> = Crc::<u16>::new(&CRC_16_UMTS);
 /// Frame numbers have 31 bits, which last 16 months.
 const NUMBER_MASK: u32 = u32::MAX >> 1;
+
+const CONSTANT: u32 = 0x00;
+const VERBATIM: u32 = 0x02;
+const FIXED_ORDER_2: u32 = 0x14;
+const RICE_PARAMETER_MAX: u32 = 14;
 
 /// The signature and STREAMINFO, with the frame sizes, length and checksum unknown.
 pub(crate) fn header() -> Vec<u8> {
@@ -22,54 +24,100 @@ pub(crate) fn header() -> Vec<u8> {
     [&b"fLaC\x80\0\0\x22"[..], &block, &block, &[0; 6], &format.to_be_bytes(), &[0; 16]].concat()
 }
 
-pub(super) fn encoder() -> io::Result<impl FnMut(&[u8]) -> io::Result<Vec<u8>>> {
-    let mut config = flacenc::config::Encoder::default();
-    // Fixed predictors alone are cheaper for both sides, and a LAN has room for the difference.
-    config.subframe_coding.use_lpc = false;
-    let config = config.into_verified().map_err(|(_, error)| failed(error))?;
-    let info = StreamInfo::new(RATE as usize, CHANNELS, 16).map_err(failed)?;
-    let mut samples = FrameBuf::with_size(CHANNELS, BLOCK_FRAMES).map_err(failed)?;
-    let mut number = 0;
-    Ok(move |block: &[u8]| {
-        samples.fill_le_bytes(block, 2).map_err(failed)?;
-        let frame = flacenc::encode_fixed_size_frame(&config, &samples, number as usize, &info);
-        number = (number + 1) & NUMBER_MASK;
-        let mut bytes = MemSink::<u8>::new();
-        frame.map_err(failed)?.write(&mut bytes).map_err(failed)?;
-        Ok(bytes.into_inner())
-    })
-}
-
-fn failed(error: impl std::fmt::Display) -> io::Error {
-    io::Error::other(error.to_string())
+pub(crate) fn encoder() -> impl FnMut(&[u8]) -> std::io::Result<Vec<u8>> {
+    let mut number = u32::MAX;
+    move |block| {
+        number = number.wrapping_add(1);
+        Ok(frame(number, &subframes(block, Bits::compressed)))
+    }
 }
 
 /// One of the encoder's frames for a player of the stream.
 ///
 /// Players take the frame number for the position, so each player's frames count from zero. They also wait for a number of
 /// bytes before they decode, so silence is sent uncompressed.
-pub(crate) fn reframe(frame: &[u8], number: u32) -> Vec<u8> {
-    const LEFT_RIGHT_16_BITS: u8 = 0x18;
-    const VERBATIM: u8 = 0x02;
-    // Four fixed bytes, the number, two bytes of block size, and a checksum.
-    let number_end = 4 + frame[4].leading_ones().max(1) as usize;
-    let subframes = &frame[number_end + 3..frame.len() - 2];
-    let silent = subframes.iter().all(|byte| *byte == 0);
-    let mut out = frame[..3].to_vec();
-    out.push(if silent { LEFT_RIGHT_16_BITS } else { frame[3] });
-    out.extend(coded_number(number & NUMBER_MASK));
-    out.extend_from_slice(&frame[number_end..number_end + 2]);
-    out.push(HEADER_CRC.checksum(&out));
-    if silent {
-        for _ in 0..CHANNELS {
-            out.push(VERBATIM);
-            out.extend_from_slice(&[0; BLOCK_FRAMES * 2]);
-        }
-    } else {
-        out.extend_from_slice(subframes);
+pub(crate) fn reframe(encoded: &[u8], number: u32) -> Vec<u8> {
+    let header_bytes = 7 + encoded[4].leading_ones().max(1) as usize;
+    let sound = &encoded[header_bytes..encoded.len() - 2];
+    if sound.iter().all(|byte| *byte == 0) {
+        return frame(number, &subframes(&[0; BLOCK_BYTES], Bits::verbatim));
     }
+    frame(number, sound)
+}
+
+fn frame(number: u32, subframes: &[u8]) -> Vec<u8> {
+    // The sync code; the block size follows, 48 kHz; left/side, 16 bits.
+    let mut out = vec![0xff, 0xf8, 0x7a, 0x88];
+    out.extend(coded_number(number & NUMBER_MASK));
+    out.extend((BLOCK_FRAMES as u16 - 1).to_be_bytes());
+    out.push(HEADER_CRC.checksum(&out));
+    out.extend_from_slice(subframes);
     out.extend(FRAME_CRC.checksum(&out).to_be_bytes());
     out
+}
+
+fn subframes(block: &[u8], write: fn(&mut Bits, &[i32], u32)) -> Vec<u8> {
+    let (mut left, mut side) = ([0; BLOCK_FRAMES], [0; BLOCK_FRAMES]);
+    for (index, &[a, b, c, d]) in block.as_chunks().0.iter().enumerate() {
+        left[index] = i32::from(i16::from_le_bytes([a, b]));
+        side[index] = left[index] - i32::from(i16::from_le_bytes([c, d]));
+    }
+    let mut bits = Bits { bytes: Vec::with_capacity(BLOCK_BYTES), pending: 0, length: 0 };
+    write(&mut bits, &left, 16);
+    write(&mut bits, &side, 17);
+    // Completes a partial byte, and no more.
+    bits.put(0, 7);
+    bits.bytes
+}
+
+/// Writes the most significant bit first.
+struct Bits {
+    bytes: Vec<u8>,
+    pending: u64,
+    length: u32,
+}
+
+impl Bits {
+    /// The low `width` bits of `value`; at most 32.
+    fn put(&mut self, value: u32, width: u32) {
+        self.pending = (self.pending << width) | (u64::from(value) & ((1 << width) - 1));
+        self.length += width;
+        while self.length >= 8 {
+            self.length -= 8;
+            self.bytes.push((self.pending >> self.length) as u8);
+        }
+    }
+
+    fn subframe(&mut self, kind: u32, samples: &[i32], width: u32) {
+        self.put(kind, 8);
+        samples.iter().for_each(|sample| self.put(*sample as u32, width));
+    }
+
+    fn verbatim(&mut self, samples: &[i32], width: u32) {
+        self.subframe(VERBATIM, samples, width);
+    }
+
+    fn compressed(&mut self, samples: &[i32], width: u32) {
+        if samples.iter().all(|sample| *sample == samples[0]) {
+            return self.subframe(CONSTANT, &samples[..1], width);
+        }
+        let zigzag = |error: i32| ((error << 1) ^ (error >> 31)) as u32;
+        let residuals: Vec<u32> =
+            samples.windows(3).map(|it| zigzag(it[2] - 2 * it[1] + it[0])).collect();
+        let parameter = (residuals.iter().sum::<u32>() / residuals.len() as u32).max(1).ilog2();
+        // From here on, Rice codes are no shorter than the samples.
+        if parameter >= RICE_PARAMETER_MAX {
+            return self.verbatim(samples, width);
+        }
+        self.subframe(FIXED_ORDER_2, &samples[..2], width);
+        // The coding method and the partition order are six zeros.
+        self.put(parameter, 6 + 4);
+        for residual in residuals {
+            let (zeros, stop) = (residual >> parameter, 1 << parameter);
+            (0..zeros / 16).for_each(|_| self.put(0, 16));
+            self.put(stop | (residual & (stop - 1)), zeros % 16 + 1 + parameter);
+        }
+    }
 }
 
 /// UTF-8, extended to 31 bits.

@@ -1,3 +1,4 @@
+use rand::{RngExt, SeedableRng};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
@@ -77,12 +78,38 @@ async fn ffmpeg_plays_with_each_length() {
 }
 
 #[tokio::test]
+async fn flac_is_lossless_at_every_level_and_at_the_extremes() {
+    let mut random = rand::rngs::StdRng::seed_from_u64(1);
+    let mut samples = Vec::new();
+    for shift in 0..16 {
+        samples.extend((0..1920).map(|_| random.random::<i16>() >> shift));
+        // A lone click has the longest Rice codes.
+        samples.extend((0..1920).map(|n| if n == 100 { i16::MIN >> shift } else { 0 }));
+    }
+    let (low, high) = (i16::MIN, i16::MAX);
+    for pattern in [[0; 4], [low, high, low, high], [high, low, low, high], [5, 5, -5, -5]] {
+        samples.extend(pattern.repeat(480));
+    }
+    let pcm: Vec<_> = samples.into_iter().flat_map(i16::to_le_bytes).collect();
+    let frames: Vec<_> = pcm.chunks(3840).flat_map(flac::encoder()).collect();
+    let renumbered = frames
+        .iter()
+        .zip(0..)
+        .map(|(frame, n)| flac::reframe(&flac::reframe(frame, 1 << (n % 31)), n));
+    let rig = Rig::new(|_| ());
+    assert!(frames.concat().len() < pcm.len() / 2);
+    for body in [frames.concat(), renumbered.flatten().collect()] {
+        assert!(rig.decode(&[flac::header(), body].concat()) == pcm);
+    }
+}
+
+#[tokio::test]
 async fn a_pause_is_exact_silence_at_the_full_rate() {
     let rig = Rig::new(|config| config.stream = true);
     rig.signal.lock().expect("no panic").paused = true;
     rig.advance(20);
     let (_, mut body) = request("GET", &url(&rig, Format::Flac), "").await;
-    let file = take(&mut body, flac::header().len() + 20 * (3840 + 12)).await;
+    let file = take(&mut body, flac::header().len() + 20 * (960 * (16 + 17) / 8 + 12)).await;
     assert!(rig.decode(&file) == [0; 20 * 3840]);
 }
 
