@@ -21,7 +21,7 @@ struct Rig {
     bridge: Bridge,
     signal: Arc<Mutex<Signal>>,
     folder: tempfile::TempDir,
-    _player: JoinSet<()>,
+    player: JoinSet<()>,
 }
 
 struct Signal {
@@ -77,12 +77,18 @@ impl Rig {
                 played.lock().expect("no panic").push(1024);
             }
         });
-        Self { bridge, signal, folder, _player: player }
+        Self { bridge, signal, folder, player }
     }
 
     async fn restart(self) -> Self {
         self.bridge.shutdown().await;
         Self::start(self.bridge.context.config.clone(), self.folder)
+    }
+
+    /// From now on only [`Self::advance`] plays, so a reader can keep pace on any machine.
+    fn leave_real_time(&mut self) {
+        self.player.abort_all();
+        self.advance(50);
     }
 
     /// Plays ahead of real time.

@@ -175,12 +175,15 @@ async fn a_change_that_is_invalid_or_cannot_be_saved_changes_nothing() {
 
 #[tokio::test]
 async fn a_stalled_client_is_dropped_without_disturbing_another() {
-    let rig = open_to_all(SnapcastCodec::Pcm);
+    let mut rig = open_to_all(SnapcastCodec::Pcm);
     let (mut stalled, mut good) = (Client::join(&rig, "a").await, Client::join(&rig, "b").await);
     stalled.next(CHUNK).await;
+    good.next(CHUNK).await;
     let mut pcm = Vec::new();
+    rig.leave_real_time();
     for _ in 0..1500 {
         rig.advance(1);
+        good.send(TIME, json!(1000)).await;
         pcm.extend(&good.next(CHUNK).await.1[12..]);
     }
     unbroken_from(&pcm);

@@ -165,10 +165,11 @@ async fn a_revoked_secret_ends_its_streams_and_stays_revoked() {
 
 #[tokio::test]
 async fn a_stalled_player_is_dropped_without_disturbing_another() {
-    let rig = Rig::new(|config| config.stream = true);
+    let mut rig = Rig::new(|config| config.stream = true);
     let (_, mut stalled) = request("GET", &url(&rig, Format::Wav), "").await;
     let (_, mut good) = request("GET", &url(&rig, Format::Wav), "").await;
     let mut file = Vec::new();
+    rig.leave_real_time();
     for _ in 0..1500 {
         rig.advance(1);
         file.extend(take(&mut good, 3840).await);
