@@ -7,6 +7,7 @@ server's CPU time is read. The bridge also fetches, decodes and resamples the so
 
 import argparse
 import statistics
+import subprocess
 import tempfile
 import time
 from pathlib import Path
@@ -35,6 +36,8 @@ def measure(rig: Rig, options: argparse.Namespace) -> Rows:
     rig.callback(snapcast.close)
     snapcast.serve("")
     assert snapcast.server
+    if rig.urgent:
+        subprocess.run(["chrt", "--all-tasks", "--pid", *rig.urgent[1:], str(snapcast.server.pid)], check=True)
     servers, ports = (
         [rig.bridge("--bridge-address=127.0.0.1"), snapcast.server],
         {"jam": rig.port, "snap": snapcast.port},

@@ -5,6 +5,7 @@ import argparse
 import contextlib
 import json
 import os
+import signal
 import subprocess
 import tempfile
 from pathlib import Path
@@ -13,9 +14,10 @@ from typing import Any
 import cards
 import heard
 import skew
-from players import Jam, answers, free_port, quiet, stop, wait_for
+from players import Jam, free_port, quiet, stop, wait_for
 
 Process = subprocess.Popen[bytes]
+REAL_TIME = ["chrt", "--rr", "10"]
 
 
 class Rig(contextlib.ExitStack):
@@ -23,9 +25,14 @@ class Rig(contextlib.ExitStack):
 
     def __init__(self, programs: str, card: str, folder: str, song_secs: int) -> None:
         super().__init__()
+        # The processes have their own sessions, so they would outlive a terminated script.
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
         # Without a bus, Snapcast announces nothing.
         os.environ.update(HOME=folder, DBUS_SYSTEM_BUS_ADDRESS="disabled:", JAM_RENDITIONS="none", no_proxy="*")
         self.card, self.folder, self.port, self.raw = card, folder, free_port(), f"{folder}/song.raw"
+        # Players go before the nodes and the analysis, where the system allows it.
+        may_raise = subprocess.run([*REAL_TIME, "true"], stderr=subprocess.DEVNULL).returncode == 0
+        self.urgent = REAL_TIME if may_raise else []
         heard.write_song(self.raw, song_secs)
         self.cluster = Jam(argparse.Namespace(bin=programs), folder, self.raw)
         self.callback(self.cluster.close)
@@ -34,7 +41,11 @@ class Rig(contextlib.ExitStack):
 
     def open_room(self, *songs: str) -> None:
         self.cluster.start_nodes()
-        wait_for(lambda: all(map(answers, self.cluster.ports)), "the nodes do not answer")
+
+        def are_ready() -> bool:
+            return [node.get("ready") for node in self.lines("cluster", "status")[-1].get("nodes", [])] == [True] * 3
+
+        wait_for(are_ready, "the nodes are not ready", poll_secs=0.5)
         self.cluster.command("create", "Speakers")
         self.cluster.command("add", *songs)
 
@@ -46,7 +57,9 @@ class Rig(contextlib.ExitStack):
     def start(self, name: str, command: list[str], ppm: float = 0) -> Process:
         """Its default sound card records under `name`."""
         with open(f"{self.folder}/{name}.log", "ab") as log:
-            process: Process = quiet(command, log, cards.environment(self.card, f"{self.folder}/{name}", ppm))
+            process: Process = quiet(
+                self.urgent + command, log, cards.environment(self.card, f"{self.folder}/{name}", ppm)
+            )
         self.callback(stop, process)
         return process
 

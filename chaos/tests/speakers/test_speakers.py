@@ -108,9 +108,10 @@ class Speakers(unittest.TestCase):
         with Rig(os.environ["JAM_BIN"], card, cls.folder, 60) as rig:
             try:
                 cls.back = play(rig)
-            finally:
-                for name in "bridge", "renderer":
-                    print(Path(f"{cls.folder}/{name}.log").read_text()[-2000:])
+            except BaseException:
+                for log in Path(cls.folder).glob("*.log"):
+                    print(log.name, log.read_text()[-1000:], sep="\n")
+                raise
         cls.phases = {name: rig.phases(name) for name in ("join", "renderer", "ffmpeg", *SNAPCLIENTS)}
 
     def expect_unbroken(self, name, from_secs, to_secs):
