@@ -200,6 +200,21 @@ async fn links_use_the_public_url() {
     }
 }
 
+#[tokio::test]
+async fn the_public_url_is_remembered_until_it_is_cleared() {
+    let ann = Home::new("ann");
+    let (_, first) = ann.silent(&["--public-url=http://jam.example:7700"]).await;
+    for wrong in ["http://0.0.0.0:7700", "http://[::]:7700", "http://jam.example/?x=1"] {
+        assert_eq!(Ran::of(&mut ann.host(&["--public-url", wrong])).code, 2, "{wrong}");
+    }
+    let (_, second) = ann.silent(&[]).await;
+    assert_eq!(second["link"], first["link"]);
+    for words in [vec!["--public-url=none"], vec![]] {
+        let (_host, line) = ann.silent(&words).await;
+        assert!(text(&line["link"]).starts_with("http://127.0.0.1:"), "{line}");
+    }
+}
+
 #[test]
 fn mistakes_get_a_sentence() {
     let ann = Home::new("ann");

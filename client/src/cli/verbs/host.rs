@@ -1,12 +1,13 @@
 //! The arguments of `jam host`.
 
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches, ValueEnum};
 use jam_cli::time_span;
+use tonic::transport::Uri;
 
 use super::backup::BackupPlace;
 use super::bridge::BridgeFlags;
@@ -51,8 +52,8 @@ pub(crate) struct HostArgs {
     /// What quitting does to a party with other machines [default: ask at a terminal, else leave]
     #[arg(long, value_name = "CHOICE")]
     pub on_quit: Option<OnQuit>,
-    /// A URL at which people reach this machine, such as http://nas.lan:7700; links use the first one
-    #[arg(long, value_name = "URL", value_delimiter = ',')]
+    /// A URL at which people reach this machine, such as http://nas.lan:7700; links use the first one, and `none` clears them [default: those of the last run]
+    #[arg(long, value_name = "URL", value_delimiter = ',', value_parser = public_url)]
     pub public_url: Vec<String>,
     /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the system's device]
     #[arg(long, value_name = "OUTPUT")]
@@ -108,6 +109,19 @@ impl HostArgs {
             0 | 1 => Ok(()),
             _ => Err(Failure::Usage("give only one of --recover, --restore and --join".to_owned())),
         }
+    }
+}
+
+/// Refuses what can't start a link. The node checks the rest.
+fn public_url(text: &str) -> Result<String, &'static str> {
+    let url = text.parse::<Uri>().unwrap_or_default();
+    let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+    if host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
+        Err("must be an address that guests can open, such as http://192.168.1.20:7700")
+    } else if text.contains(['?', '#']) {
+        Err("must have no query or fragment, such as http://nas.lan:7700")
+    } else {
+        Ok(text.to_owned())
     }
 }
 

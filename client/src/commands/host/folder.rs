@@ -65,7 +65,7 @@ pub(super) struct State {
     pub last_run: Option<LastRun>,
 }
 
-/// The flags that `--recover` carries over.
+/// The flags that `--recover` carries over. Every start carries over `public_url`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct LastRun {
     pub listen: SocketAddr,
@@ -84,12 +84,19 @@ impl LastRun {
         if !args.has_listen {
             args.listen = self.listen;
         }
-        if args.public_url.is_empty() {
-            args.public_url.clone_from(&self.public_url);
-        }
         args.output = args.output.take().or_else(|| self.output.clone());
         args.host = args.host.take().or_else(|| self.host.clone());
     }
+}
+
+/// Without `--public-url`, those of the last run apply. `none` clears them.
+pub(super) fn resolve_public_url(path: &Path, args: &mut HostArgs) {
+    if args.public_url.is_empty()
+        && let Some(last_run) = read_state(path).ok().flatten().and_then(|it| it.last_run)
+    {
+        args.public_url = last_run.public_url;
+    }
+    args.public_url.retain(|url| url != "none");
 }
 
 /// A Subsonic server, without its password.
