@@ -84,7 +84,7 @@ pub(crate) async fn run_main(
     if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::LoggedOut) {
         downloads::check_in(typed).await;
     }
-    ended
+    ended.map_err(|failure| typed.mention_host(failure))
 }
 
 /// Does what the command line says.

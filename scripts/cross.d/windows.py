@@ -85,6 +85,7 @@ def position() -> list[Any]:
 
 def host_kill_and_resume(linux_jam: Path) -> None:
     """Host with a guest, and come back from a kill of jam.exe and from one of jamd.exe."""
+    assert "is a file" in jam("host", "song.wav")["error"]["message"]
     host, link = start_host(r"C:\users\ann\Music")
     assert wine.ADDRESS in link, link
     expect_song("the host", record_host)

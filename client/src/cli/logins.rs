@@ -6,6 +6,7 @@ use std::cmp::Reverse;
 use std::path::PathBuf;
 
 use jam_link::Address;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 use jam_proto::wire::v1::ClusterStatusReply;
 use jam_world::World;
@@ -68,6 +69,27 @@ impl Options {
     pub(crate) fn has_host_login(&self) -> bool {
         let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
         self.login.as_ref().is_some_and(|login| hosts.iter().any(|path| path == login.path()))
+    }
+
+    /// Points to a running `jam host` if a saved login led to another cluster, which does not answer.
+    pub(crate) fn mention_host(&self, failure: Failure) -> Failure {
+        if failure.code() != ErrorCode::Unreachable
+            || !self.given_servers().is_empty()
+            || self.has_admin_token()
+            || self.logged_in().has_host_login()
+        {
+            return failure;
+        }
+        let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
+        let Some((_, host)) = self.logins().into_iter().find(|(path, _)| hosts.contains(path))
+        else {
+            return failure;
+        };
+        let servers = host.reach.servers.join(",");
+        let message = format!(
+            "{failure}. For the party on this machine, add `--servers {servers}`, or end the other login with `jam logout`"
+        );
+        Failure::refused(ErrorCode::Unreachable, message)
     }
 
     /// The same with the admin token of a `jam host` that has no quorum, if these options lead to that host or nowhere.

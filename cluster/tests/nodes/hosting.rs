@@ -215,6 +215,18 @@ async fn the_public_url_is_remembered_until_it_is_cleared() {
     }
 }
 
+#[tokio::test]
+async fn a_former_guest_is_pointed_to_their_own_party() {
+    let (ann, sam) = (Home::new("ann"), Home::new("sam"));
+    let (mut visited, line) = ann.silent(&[]).await;
+    sam.jam(&["join", text(&line["link"]), "--output=none", "--for=0.1"]);
+    visited.end(Signal::TERM);
+    let (_host, own) = sam.silent(&[]).await;
+    let (failed, servers) = (sam.jam(&["--deadline=2", "skip"]), text(&own["servers"]));
+    assert!(text(&failed["error"]["message"]).contains(servers), "{failed}");
+    assert_eq!(sam.jam(&["whoami", "--servers", servers])["kind"], "operator");
+}
+
 #[test]
 fn mistakes_get_a_sentence() {
     let ann = Home::new("ann");

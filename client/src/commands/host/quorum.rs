@@ -96,8 +96,9 @@ pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> 
                 differs_since = None;
             } else if differs_since.get_or_insert_with(Instant::now).elapsed() >= SETTLE_TIME {
                 report(admin, reported.as_ref(), &now, &recover_command(admin, args, folder)).await;
-                if matches!(now, Condition::NoQuorum(_)) && rejoin::has_joined_successor(folder) {
-                    let text = "This machine has also joined a recovered copy of this party. To return to that one, quit and run `jam host --rejoin`.";
+                if matches!(now, Condition::NoQuorum(_))
+                    && let Some(text) = rejoin_hint(folder)
+                {
                     banner::notice(admin, "waiting", text).await;
                 }
                 (reported, differs_since) = (Some(now), None);
@@ -105,6 +106,16 @@ pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> 
         }
         sleep(SLOW_POLL).await;
     }
+}
+
+/// The missing machines may be running as a new cluster.
+fn rejoin_hint(folder: &Folder) -> Option<&'static str> {
+    if rejoin::has_joined_successor(folder) {
+        return Some(
+            "This machine has also joined a recovered copy of this party. To return to that one, quit and run `jam host --rejoin`.",
+        );
+    }
+    folder.state().is_joined.then_some("If the party was restored or recovered on another machine, get a new token there with `jam cluster invite`, then quit and run `jam host --join TOKEN`.")
 }
 
 async fn condition(admin: &Options) -> Option<Condition> {

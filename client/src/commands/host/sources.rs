@@ -145,7 +145,10 @@ pub(super) fn validate(folder: &Path) -> Result<PathBuf, Failure> {
         Ok(false) => "is empty; put songs into it, mount its drive, or name another folder",
         Err(error) => match error.kind() {
             ErrorKind::NotFound => "does not exist; check the path, or mount its drive",
-            ErrorKind::NotADirectory => "is a file; name the folder that holds your songs",
+            // Windows reports a file as an invalid name.
+            kind if kind == ErrorKind::NotADirectory || folder.is_file() => {
+                "is a file; name the folder that holds your songs"
+            }
             _ => return Err(unreadable(error)),
         },
     };
