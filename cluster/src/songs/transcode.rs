@@ -93,7 +93,12 @@ impl Job for Rendering {
                     Failure::NotTaken => REFUSED_RETRY_AFTER,
                     _ => RETRY_AFTER,
                 };
-                tracing::warn!(song = %id, %error, ?again_in, "could not transcode a song");
+                // After a restore without songs, this is true of every queued one until it is copied again or marked as lost.
+                if matches!(error, Failure::Songs(SongError::NotHere(_))) {
+                    tracing::debug!(song = %id, ?again_in, "a song to transcode is not here yet");
+                } else {
+                    tracing::warn!(song = %id, %error, ?again_in, "could not transcode a song");
+                }
                 self.passed_over.push((id, Instant::now() + again_in));
             }
         }
