@@ -53,6 +53,7 @@ prepare() {
         install ffmpeg gstreamer1.0-alsa gstreamer1.0-plugins-base gstreamer1.0-plugins-good iproute2 python3
         unpack_server gmediarender
         unpack_server snapclient
+        unpack_server snapserver
         python_packages numpy==2.2.6
         ;;
     ignored)

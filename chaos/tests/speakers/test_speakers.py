@@ -94,6 +94,22 @@ def play(rig):
     return back
 
 
+def play_through_snapserver(rig):
+    """With the guide's source line. Fails unless snapserver plays, also after its restart."""
+    fifo, config, log = (Path(f"{rig.folder}/snapserver.{end}") for end in ("fifo", "conf", "log"))
+    config.write_text(
+        f"[server]\ndatadir={rig.folder}\n[http]\nenabled=false\n[tcp]\nenabled=false\n"
+        f"[stream]\nsource = pipe://{fifo}?name=Jam&mode=read&sampleformat=48000:16:2\n"
+    )
+    rig.start("pipe", [*rig.jam, "bridge", f"--pipe={fifo}", f"--bridge-state={rig.folder}/pipe.json"])
+    wait_for(fifo.exists, "the bridge made no FIFO")
+    for _ in range(2):
+        server = rig.start("snapserver", ["snapserver", "-c", str(config)])
+        wait_for(lambda: "idle => playing" in log.read_text(), "snapserver gets no sound from the pipe")
+        kill(server)
+        log.unlink()
+
+
 class Speakers(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -108,6 +124,7 @@ class Speakers(unittest.TestCase):
         with Rig(os.environ["JAM_BIN"], card, cls.folder, 60) as rig:
             try:
                 cls.back = play(rig)
+                play_through_snapserver(rig)
             except BaseException:
                 for log in Path(cls.folder).glob("*.log"):
                     print(log.name, log.read_text()[-1000:], sep="\n")

@@ -35,21 +35,33 @@ impl Protocol for Pipe {
     }
 
     async fn run(self, context: Arc<Context>) {
+        let mut idle_writer = None;
         loop {
-            if let Ok(pipe) = OpenOptions::new().open_sender(&self.0)
-                && let Err(error) = write(pipe, &context).await
-            {
-                tracing::debug!(%error, "the pipe's reader left");
+            if let Ok(pipe) = OpenOptions::new().open_sender(&self.0) {
+                // What this reader leaves unread is discarded only when all ends are closed.
+                drop(idle_writer.take());
+                if let Err(error) = write(pipe, &context).await {
+                    tracing::debug!(%error, "the pipe's reader left");
+                }
+            } else {
+                // Each time, because the FIFO may have been replaced.
+                idle_writer = open_without_reader(&self.0).ok();
             }
             tokio::time::sleep(OPEN_INTERVAL).await;
         }
     }
 }
 
+/// While a FIFO has no writer, snapserver reads an end of file and closes it too quickly to be noticed.
+fn open_without_reader(path: &Path) -> io::Result<Sender> {
+    let _reader = OpenOptions::new().open_receiver(path)?;
+    OpenOptions::new().open_sender(path)
+}
+
 fn create(path: &Path) -> io::Result<()> {
     if !path.try_exists()? {
         // Neither std nor rustix has this call on macOS.
-        let made = Command::new("mkfifo").arg("--").arg(path).output()?;
+        let made = Command::new("mkfifo").args(["-m", "600", "--"]).arg(path).output()?;
         if !made.status.success() {
             return Err(io::Error::other(String::from_utf8_lossy(&made.stderr).trim()));
         }

@@ -1,3 +1,5 @@
+use std::os::unix::fs::MetadataExt;
+
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe::OpenOptions;
 
@@ -8,6 +10,7 @@ async fn a_reader_comes_stalls_and_goes() {
     let rig = Rig::new(|config| config.pipe = Some(config.state_file.with_file_name("fifo")));
     let path = rig.bridge.context.config.pipe.clone().expect("a pipe");
     assert_eq!(rig.attached(), 0);
+    assert_eq!(path.metadata().expect("it was created").mode() & 0o077, 0);
     for stalls in [true, false] {
         let mut reader = OpenOptions::new().open_receiver(&path).expect("it was created");
         rig.until(|status| status.attached == 1).await;
