@@ -107,8 +107,12 @@ pub(crate) async fn accept<F>(
         if tuned.and(socket.set_nodelay(true)).is_ok() {
             let served = serve(socket);
             let task = tokio::spawn(async move {
-                if let Err(error) = served.await {
-                    tracing::debug!(%peer, %error, "a device's connection ended");
+                match served.await {
+                    Err(error) if error.kind() == std::io::ErrorKind::TimedOut => {
+                        tracing::warn!("disconnected {peer}: it fell behind or did not respond");
+                    }
+                    Err(error) => tracing::debug!(%peer, %error, "a device's connection ended"),
+                    Ok(()) => {}
                 }
             });
             open.push((peer, task));

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use tokio::sync::broadcast;
+use tokio::sync::broadcast::error::RecvError;
 
 /// Ten seconds. A reader that is further behind fails.
 const RING_PACKETS: usize = 512;
@@ -60,7 +61,6 @@ impl Feed {
     }
 }
 
-/// Yields consecutive packets, or fails.
 pub(crate) struct Reader {
     backlog: VecDeque<Packet>,
     receiver: broadcast::Receiver<Packet>,
@@ -75,18 +75,46 @@ impl Reader {
         self.receiver = self.receiver.resubscribe();
     }
 
-    /// Cancel safe.
+    /// Yields consecutive packets, or fails. Cancel safe.
     pub async fn next(&mut self) -> io::Result<Packet> {
         match self.backlog.pop_front() {
             Some(packet) => Ok(packet),
-            None => self.receiver.recv().await.map_err(io::Error::other),
+            None => self.receiver.recv().await.map_err(|error| match error {
+                RecvError::Lagged(_) => io::Error::new(io::ErrorKind::TimedOut, error),
+                RecvError::Closed => io::Error::other(error),
+            }),
         }
     }
 
+    /// For encoders. One that is far behind skips ahead, since its failure or a burst would disconnect all of its readers.
     pub fn next_blocking(&mut self) -> io::Result<Packet> {
-        match self.backlog.pop_front() {
-            Some(packet) => Ok(packet),
-            None => self.receiver.blocking_recv().map_err(io::Error::other),
+        if self.receiver.len() > RING_PACKETS / 2 {
+            tracing::warn!("this machine is too busy to encode the sound; some is skipped");
+            self.backlog.clear();
+            while self.receiver.len() > BACKLOG_PACKETS {
+                self.receiver.try_recv().ok();
+            }
+        }
+        match self.backlog.pop_front().map_or_else(|| self.receiver.blocking_recv(), Ok) {
+            Err(RecvError::Lagged(_)) => self.next_blocking(),
+            result => result.map_err(io::Error::other),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_encoder_that_falls_behind_continues_with_the_last_second() {
+        for behind in [300, 2000] {
+            let feed = Feed::new();
+            let mut encoder = feed.read().expect("it is open");
+            (0..behind).for_each(|at_us| feed.publish(Packet { at_us, data: Bytes::new() }));
+            feed.close();
+            let read = std::iter::from_fn(|| encoder.next_blocking().ok());
+            assert!(read.map(|packet| packet.at_us).eq(behind - 50..behind));
         }
     }
 }
