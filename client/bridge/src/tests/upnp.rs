@@ -152,6 +152,7 @@ fn only_evidence_of_a_fault_restarts_a_renderer() {
         streaming: false,
         stream_end: StreamEnd::ClosedByDevice,
         starting: false,
+        resuming: false,
         waited: seconds(20),
         outage: None,
     };
@@ -163,6 +164,9 @@ fn only_evidence_of_a_fault_restarts_a_renderer() {
         (empty, Verdict::Release),
         (paused, Verdict::Release),
         (broken, Verdict::Start),
+        (Facts { resuming: true, ..empty }, Verdict::Start),
+        (Facts { resuming: true, ..paused }, Verdict::Release),
+        (Facts { resuming: true, source: Source::Other, ..stopped }, Verdict::Release),
         (Facts { source: Source::Other, ..broken }, Verdict::Release),
         (Facts { outage: Some(seconds(60)), ..stopped }, Verdict::Release),
         (Facts { outage: Some(seconds(60)), ..empty }, Verdict::Start),

@@ -51,18 +51,26 @@ impl Control {
 
     /// What it is doing, and with which URL.
     pub async fn observe(&self) -> Result<(Transport, String), Failure> {
+        let transport = self.transport().await?;
+        let media = call(&self.description.transport, "GetMediaInfo", &[INSTANCE]).await?;
+        match media.value("CurrentURI").unwrap_or_default() {
+            // If its stream ended between the two calls, it would seem to play another source.
+            "" if transport != Transport::Stopped => Ok((self.transport().await?, String::new())),
+            url => Ok((transport, url.into())),
+        }
+    }
+
+    async fn transport(&self) -> Result<Transport, Failure> {
         let info = call(&self.description.transport, "GetTransportInfo", &[INSTANCE]).await?;
         let failed = info.value("CurrentTransportStatus") == Some("ERROR_OCCURRED");
-        let transport = match info.value("CurrentTransportState") {
+        Ok(match info.value("CurrentTransportState") {
             Some("STOPPED" | "NO_MEDIA_PRESENT") if failed => Transport::Failed,
             Some("STOPPED" | "NO_MEDIA_PRESENT") => Transport::Stopped,
             Some("PAUSED_PLAYBACK") => Transport::Paused,
             Some("PLAYING") => Transport::Playing,
             Some(_) => Transport::Busy,
             None => return Err(Failure::Invalid("GetTransportInfo")),
-        };
-        let media = call(&self.description.transport, "GetMediaInfo", &[INSTANCE]).await?;
-        Ok((transport, media.value("CurrentURI").unwrap_or_default().into()))
+        })
     }
 
     /// The formats to try, each with the renderer's name for it. Those that it lists come first.

@@ -37,6 +37,8 @@ pub(crate) struct Facts {
     pub stream_end: StreamEnd,
     /// Whether it was told to play, and has not been seen playing since.
     pub starting: bool,
+    /// Whether it has barely played since a restart after a broken stream. The old stream's end may still stop it.
+    pub resuming: bool,
     /// Since it was told to play, or last seen playing.
     pub waited: Duration,
     /// How long it did not answer before this.
@@ -80,6 +82,7 @@ pub(crate) fn decide(facts: Facts) -> Verdict {
         Paused => Verdict::Release,
         Failed => Verdict::Start,
         _ if stream_end == StreamEnd::Broken || rebooted || never_fetched => Verdict::Start,
+        Stopped if facts.resuming => Verdict::Start,
         Stopped => Verdict::Release,
         Playing | Busy if streaming || patient => Verdict::Wait,
         Playing | Busy => Verdict::Start,

@@ -25,6 +25,8 @@ const MISSES_MAX: u32 = 2;
 const ATTEMPTS_MAX: usize = Format::ALL.len();
 /// A start that played for this long before an error did not fail.
 const STABLE: Duration = Duration::from_secs(30);
+/// A renderer that stops this soon after it was resumed is started once more.
+const RESUMING: Duration = Duration::from_secs(5);
 
 /// Returns when the renderer is offline. If it is `expected`, its absence is a warning.
 pub(super) async fn serve(context: Arc<Context>, location: Location, expected: bool) {
@@ -44,7 +46,14 @@ pub(super) async fn serve(context: Arc<Context>, location: Location, expected: b
     live.renderer.fixed_volume = control.description.rendering.is_none();
     let _online = context.registry.connect(id, live);
     let now = Instant::now();
-    let progress = Progress { starting: false, started: now, seen: now, failures: 0, format: 0 };
+    let progress = Progress {
+        starting: false,
+        resumed: false,
+        started: now,
+        seen: now,
+        failures: 0,
+        format: 0,
+    };
     Renderer { context, id, control: &control, progress }.run().await;
 }
 
@@ -57,6 +66,8 @@ struct Renderer<'a> {
 
 struct Progress {
     starting: bool,
+    /// Whether its last start followed a stream that broke while it played.
+    resumed: bool,
     started: Instant,
     /// When it was last started or seen playing.
     seen: Instant,
@@ -148,6 +159,8 @@ impl Renderer<'_> {
             streaming: live.streams > 0,
             stream_end: live.renderer.stream,
             starting: self.progress.starting,
+            resuming: self.progress.resumed
+                && self.progress.seen - self.progress.started < RESUMING,
             waited: self.progress.seen.elapsed(),
             outage: live.renderer.lost_at.map(|since| since.elapsed()),
         };
@@ -284,7 +297,8 @@ impl Progress {
     /// Whether another start is worth trying. After one that failed, it moves on to the next format.
     fn may_start(&mut self, facts: Facts) -> bool {
         let broke_while_playing = facts.stream_end == StreamEnd::Broken && !facts.starting;
-        let excused = broke_while_playing || facts.outage.is_some();
+        self.resumed = broke_while_playing && facts.request.is_none();
+        let excused = broke_while_playing || facts.resuming || facts.outage.is_some();
         if facts.request.is_some() || self.seen - self.started >= STABLE {
             self.failures = 0;
         } else if !excused {
