@@ -108,6 +108,9 @@ impl BridgesService {
         while leads_since.elapsed() < WARM_UP && !self.registry().has(&caller.room, wanted) {
             sleep(WARM_UP_POLL).await;
         }
+        self.registry().expel(&caller.room, |author| {
+            self.group.read(|state| state.may_enter(author.id(), &caller.room).is_ok())
+        });
         if let Some(change) = call.change {
             let outcome = self.registry().request(&caller, change)?;
             match timeout(CALL_TIMEOUT, outcome).await {

@@ -90,7 +90,7 @@ impl Registry {
         if change.encoded_len() > CHANGE_BYTES_MAX {
             return Err(ApiError::Limit(format!("a change has at most {CHANGE_BYTES_MAX} bytes")));
         }
-        let gone = "this bridge is not running; start it with `jam bridge`";
+        let gone = "this bridge is not running";
         let entry = self.0.get_mut(&(caller.room.clone(), change.bridge.clone()));
         let entry = entry.ok_or_else(|| ApiError::Invalid(gone.into()))?;
         entry.expect_control(caller)?;
@@ -116,6 +116,11 @@ impl Registry {
     /// Whether the room has this bridge, or any.
     pub fn has(&self, room: &RoomCode, id: Option<&str>) -> bool {
         self.in_room(room).any(|entry| id.is_none_or(|id| id == entry.bridge.id))
+    }
+
+    /// Drops the room's bridges whose person may no longer enter it. They can't report that they leave.
+    pub fn expel(&mut self, room: &RoomCode, may_enter: impl Fn(&Author) -> bool) {
+        self.0.retain(|(code, _), entry| code != room || may_enter(&entry.run_by));
     }
 
     pub fn expire(&mut self, now: Instant) {
