@@ -21,7 +21,7 @@ pub enum Error {
     #[error("can't listen on {0}; stop the program that uses it, or choose another port")]
     Listen(SocketAddr, #[source] io::Error),
     /// Another bridge holds this state file.
-    #[error("another bridge is using {0}; stop it first")]
+    #[error("another bridge is using {0}; stop it, or give this one its own --bridge-state")]
     AlreadyRunning(PathBuf),
     /// The state file can't be read or written.
     #[error("can't use the bridge's settings in {0}; repair or delete the file")]

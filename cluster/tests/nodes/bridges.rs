@@ -72,7 +72,7 @@ async fn the_owner_controls_a_speaker_through_an_edge_and_after_failures() {
     assert_eq!(kitchen.received().loud, 0, "it is not approved");
     assert_eq!(turn_on("anonymous").await, Ok(true));
     kitchen.hears_music().await;
-    ann.done(&["bridge", "devices", "off", "kitchen"]).await;
+    ann.done(&["bridge", "devices", "off", "all"]).await;
     assert_eq!(turn_on("anonymous").await, Ok(false), "a repeat is applied once");
     ann.done(&["bridge", "devices", "on", "kitchen"]).await;
 
@@ -80,7 +80,15 @@ async fn the_owner_controls_a_speaker_through_an_edge_and_after_failures() {
     cluster.kill(leader);
     device(&ann, "playing").await;
     assert_eq!(ann.done(&["bridge", "devices", "volume", "KITCHEN", "40"]).await["volume"], 40);
-    ann.done(&["bridge", "devices", "delay", "kitchen", "-30"]).await;
+    for (name, change, volume) in
+        [(" kitchen ", "+5", 45), ("all", "+90", 100), ("all", "-60%", 40)]
+    {
+        assert_eq!(
+            ann.done(&["bridge", "devices", "volume", name, change]).await["volume"],
+            volume
+        );
+    }
+    ann.done(&["bridge", "devices", "delay", "kitchen", "-30ms"]).await;
     assert_eq!(ann.refusal(&["bridge", "devices", "delay", "kitchen", "9000"]).0, "invalid");
     assert!(ann.refusal(&["bridge", "devices", "on", "attic"]).1.contains("no speaker is called"));
     kitchen.until("its volume", |it| it.told["volume"] == 40).await;

@@ -71,7 +71,7 @@ pub(crate) enum StreamEnd {
 
 impl Live {
     pub fn new(kind: Kind, name: &str) -> Self {
-        let name = printable(name, NAME_CHARS_MAX);
+        let name = single_spaced(&printable(name, NAME_CHARS_MAX));
         let name = if name.is_empty() { "Speaker".into() } else { name };
         let renderer = RendererState::default();
         Self { kind, name, sessions: 0, streams: 0, problem: None, renderer }
@@ -158,5 +158,11 @@ impl Table {
 }
 
 pub(super) fn is_called(device: &Device, wanted: &str) -> bool {
-    device.id.eq_ignore_ascii_case(wanted) || device.name.to_lowercase() == wanted.to_lowercase()
+    device.id.eq_ignore_ascii_case(wanted)
+        || device.name.to_lowercase() == single_spaced(wanted).to_lowercase()
+}
+
+/// As a web page shows it.
+fn single_spaced(name: &str) -> String {
+    Vec::from_iter(name.split_whitespace()).join(" ")
 }

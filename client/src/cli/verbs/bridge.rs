@@ -62,17 +62,17 @@ pub(crate) enum BridgeDeviceVerb {
     /// Stop playing on a speaker
     #[command(after_help = "Example:\n  jam bridge devices off kitchen")]
     Off {
-        /// Its name or id
+        /// Its name or id, or `all`
         name: String,
     },
     /// Set a speaker's volume
     #[command(after_help = "Example:\n  jam bridge devices volume kitchen 40")]
     Volume {
-        /// Its name or id
+        /// Its name or id, or `all` for those that are on
         name: String,
-        /// From 0 to 100
-        #[arg(value_parser = value_parser!(i32).range(0..=100))]
-        percent: i32,
+        /// From 0 to 100, or a step such as +5 or -5
+        #[arg(allow_hyphen_values = true, value_parser = volume)]
+        percent: Volume,
     },
     /// Make a Snapcast speaker that sounds late play earlier
     #[command(after_help = "Example:\n  jam bridge devices delay kitchen 120")]
@@ -80,7 +80,7 @@ pub(crate) enum BridgeDeviceVerb {
         /// Its name or id
         name: String,
         /// By how many milliseconds it is late; negative if it is early
-        #[arg(allow_negative_numbers = true)]
+        #[arg(allow_hyphen_values = true, value_parser = delay_ms)]
         ms: i32,
     },
     /// Delete a speaker's approval, volume and delay
@@ -89,6 +89,31 @@ pub(crate) enum BridgeDeviceVerb {
         /// Its name or id
         name: String,
     },
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Volume {
+    percent: i32,
+    is_step: bool,
+}
+
+impl Volume {
+    /// `None` for a step from an unknown volume.
+    pub fn applied_to(self, current: Option<u32>) -> Option<i32> {
+        let base = if self.is_step { current?.min(100) as i32 } else { 0 };
+        Some((base + self.percent).clamp(0, 100))
+    }
+}
+
+fn volume(text: &str) -> Result<Volume, &'static str> {
+    match text.trim_end_matches('%').parse::<i32>() {
+        Ok(percent @ -100..=100) => Ok(Volume { percent, is_step: text.starts_with(['+', '-']) }),
+        _ => Err("must be from 0 to 100, or a step such as +5 or -5"),
+    }
+}
+
+fn delay_ms(text: &str) -> Result<i32, &'static str> {
+    text.trim_end_matches("ms").parse().map_err(|_| "must be milliseconds, such as 120 or -30")
 }
 
 #[derive(Args, Debug, Clone)]

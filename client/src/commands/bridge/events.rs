@@ -69,11 +69,15 @@ fn changes(before: &Status, now: &Status) -> Vec<Event> {
     for (device, state) in
         changed.map(|it| (it, it.state)).chain(gone.map(|it| (it, State::Offline)))
     {
+        // Only its settings keep an offline device in the list.
+        let is_forgotten = device.state == State::Offline && !is_known(now, &device.id);
         let mut device = device_to_wire(device);
         device.state = state.as_str().into();
         let mut line = devices::summary(&device);
-        if state == State::Available && !is_known(before, &device.id) {
-            line += "; `jam bridge devices on NAME` turns it on";
+        if is_forgotten {
+            line = format!("{}: forgotten", text::clean(&device.name));
+        } else if state == State::Available && !is_known(before, &device.id) {
+            line += &format!("; `jam bridge devices on {}` turns it on", device.id);
         }
         events.push((json!({"event": "bridge_device", "device": device}), line));
     }

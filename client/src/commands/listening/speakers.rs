@@ -1,7 +1,10 @@
 //! `jam listen`, `jam here`, `jam speakers` and `jam volume`.
 
+use std::time::Duration;
+
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
+use jam_proto::wire::v1::bridges_client::BridgesClient;
 use jam_proto::wire::v1::{self as wire, Speaker, SpeakerList};
 use serde_json::json;
 use tokio::time::timeout;
@@ -113,7 +116,22 @@ pub(super) async fn volume(
         list = adjust(&mut cluster, set).await?;
     }
     print(options, &list, |speaker| chosen.iter().any(|it| it.id == speaker.id));
+    if change == Some(VolumeChange::Muted(true)) && !options.json {
+        mention_bridges(options, &mut cluster, chosen[0].room.clone()).await;
+    }
     Ok(())
+}
+
+/// Only a hint, so it neither fails nor waits for long.
+async fn mention_bridges(options: &Options, cluster: &mut ClusterConnection, room: String) {
+    let asked = wire::ListBridgesRequest { room, user: options.user().unwrap_or_default() };
+    let answer = cluster.ask("the bridges", async |node, _| {
+        node.service(BridgesClient::new).list(asked.clone()).await
+    });
+    let Ok(Ok(list)) = timeout(Duration::from_secs(1), answer).await else { return };
+    if list.bridges.iter().flat_map(|bridge| &bridge.devices).any(|it| it.state == "playing") {
+        options.output().remark("network speakers play on; use `jam bridge devices off all`");
+    }
 }
 
 pub(super) async fn set_cap(options: &Options, cap: u32) -> Result<(), Failure> {
