@@ -117,12 +117,16 @@ async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
         _ = table.wait_for(|it| authorize(config, &it.saved, &request.secret).is_none()) => Ok(()),
         result = send => result,
     };
-    if let Err(ErrorKind::BrokenPipe | ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted) =
-        result.as_ref().map_err(io::Error::kind)
-    {
+    if result.as_ref().is_err_and(|error| is_closed_by_peer(error.kind())) {
         attached.closed_by_device();
     }
     result
+}
+
+/// An abort comes from this machine, except on Windows, where it also follows the peer's close.
+pub(crate) fn is_closed_by_peer(error: ErrorKind) -> bool {
+    matches!(error, ErrorKind::BrokenPipe | ErrorKind::ConnectionReset)
+        || (cfg!(windows) && error == ErrorKind::ConnectionAborted)
 }
 
 async fn read_request(socket: &mut TcpStream) -> io::Result<Result<Request, &'static str>> {

@@ -185,3 +185,11 @@ fn only_evidence_of_a_fault_restarts_a_renderer() {
         assert_eq!(decide(facts), verdict, "{facts:?}");
     }
 }
+
+#[cfg(unix)]
+#[test]
+fn a_connection_that_this_machine_ends_is_a_fault() {
+    use std::io::ErrorKind::{BrokenPipe, ConnectionAborted, TimedOut};
+    let errors = [ConnectionAborted, TimedOut, BrokenPipe];
+    assert_eq!(errors.map(crate::stream::is_closed_by_peer), [false, false, true]);
+}
