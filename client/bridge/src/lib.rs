@@ -73,6 +73,11 @@ impl Bridge {
         self.context.registry.change(device, change)
     }
 
+    /// The names in [`Config::to`] that have turned no device on yet.
+    pub fn awaited(&self) -> Vec<String> {
+        self.context.registry.table().awaited.clone()
+    }
+
     /// Sets what players of the MP3 stream show, such as `Artist - Title`.
     pub fn set_title(&self, title: &str) {
         self.context.title.send_replace(device::printable(title, stream::TITLE_CHARS_MAX));

@@ -161,3 +161,14 @@ fn only_private_local_subnets_and_named_networks_are_allowed() {
     assert_eq!(["::1", "192.168.1.9", "::ffff:192.168.1.9", "10.9.1.1"].map(allowed), [true; 4]);
     assert_eq!(["192.168.2.9", "203.0.113.6", "10.8.1.1", "fd00::1"].map(allowed), [false; 4]);
 }
+
+#[tokio::test]
+async fn names_are_single_spaced_sorted_by_number_and_awaited_until_seen() {
+    let rig = Rig::new(|config| config.to = vec!["room 2".into(), "Typo".into()]);
+    let registry = &rig.bridge.context.registry;
+    let live = |name: &str| crate::registry::Live::new(crate::Kind::Snapcast, name);
+    let _online = [registry.connect("a", live("Room 10")), registry.connect("b", live("Room  2"))];
+    registry.turn_on_if_awaited("b");
+    assert_eq!(rig.bridge.awaited(), ["Typo"]);
+    assert_eq!(rig.until(|_| true).await.devices[0].name, "Room 2");
+}

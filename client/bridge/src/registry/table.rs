@@ -139,7 +139,7 @@ impl Table {
         };
         let devices = self.live.keys().filter_map(|id| self.device(id));
         let mut devices: Vec<_> = devices.filter(|device| !is_part(device)).collect();
-        devices.sort_by_cached_key(|device| device.name.to_lowercase());
+        devices.sort_by_cached_key(|device| sort_key(&device.name));
         let streaming = self.live.keys().filter(|id| self.live[self.player(id)].streams > 0);
         Status { devices, attached: self.anonymous + streaming.count() }
     }
@@ -165,4 +165,10 @@ pub(super) fn is_called(device: &Device, wanted: &str) -> bool {
 /// As a web page shows it.
 fn single_spaced(name: &str) -> String {
     Vec::from_iter(name.split_whitespace()).join(" ")
+}
+
+/// Puts `Room 2` before `Room 10`.
+fn sort_key(name: &str) -> (String, Option<u64>) {
+    let stem = name.trim_end_matches(|c: char| c.is_ascii_digit());
+    (stem.to_lowercase(), name[stem.len()..].parse().ok())
 }

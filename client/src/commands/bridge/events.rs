@@ -55,6 +55,10 @@ fn started(room: &Room, bridge: &Bridge) -> Event {
     } else if !urls.is_empty() {
         lines.push("Stream: `jam bridge urls` prints its URLs".into());
     }
+    for name in bridge.awaited() {
+        let name = text::clean(&name);
+        lines.push(format!("Waiting for '{name}'; `jam bridge devices` lists the speakers found."));
+    }
     let formats: Vec<_> = urls.iter().map(|(format, _)| format.extension()).collect();
     let code = room.code().as_str();
     let object = json!({"event": "bridge", "room": code, "snapcast": snapcast, "formats": formats});
