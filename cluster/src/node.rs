@@ -9,6 +9,8 @@ mod apps;
 mod bridges;
 mod enroll;
 mod folder;
+#[doc(hidden)]
+pub mod fuzz;
 mod joined;
 mod library;
 mod listening;

@@ -18,6 +18,7 @@ mod song_tickets;
 pub(crate) mod ticket;
 pub mod tokens;
 
+pub(crate) use approvals::parse_code;
 pub(crate) use directory::Directory;
 pub use directory::Settings;
 pub(crate) use housekeeping::{erase_forgotten, keep_files};

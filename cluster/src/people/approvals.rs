@@ -111,7 +111,7 @@ fn is_offer(key: &str) -> bool {
 }
 
 /// Ignores case, spaces and punctuation.
-fn parse_code(typed: &str) -> Result<String, ApiError> {
+pub(crate) fn parse_code(typed: &str) -> Result<String, ApiError> {
     let letters = typed.replace(|it: char| !it.is_alphanumeric(), "").to_ascii_uppercase();
     if letters.len() != CODE_LETTERS || !letters.bytes().all(|it| ALPHABET.contains(&it)) {
         return Err(ApiError::Invalid(format!(

@@ -206,3 +206,6 @@ impl Filter {
 fn invalid<T>(message: &str) -> Result<T, ApiError> {
     Err(ApiError::Invalid(message.to_owned()))
 }
+
+#[cfg(test)]
+mod tests;
