@@ -68,12 +68,14 @@ step('the library shows covers, markup as text, and the last disc of a long albu
   );
   await ann.audit('albums');
   await ann.scrollTo('.card', HOSTILE);
-  const { title, titles } = collection.albums.find(({ discs }) => discs === 3);
+  const { title, titles, discs } = collection.albums.find(({ discs }) => discs === 3);
   await ann.scrollTo('.card', title);
   await ann.tap('.card a', title);
   await ann.says('.hero', `${titles.length} songs`);
-  await ann.scrollTo('#view li', titles.at(-1));
-  await ann.says('#view li', '3.12');
+  await ann.scrollTo('#view .disc', 'Disc 3');
+  const last = `#view .song-row[aria-posinset="${titles.length + discs}"]`;
+  await ann.scrollTo(last, titles.at(-1));
+  await ann.says(`${last} .number`, '12');
 });
 
 step('an album plays, and navigation keeps the page and its player', async () => {

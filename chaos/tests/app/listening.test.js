@@ -109,7 +109,9 @@ test('explicit songs and other regions are refused with the reason', async () =>
   await ann.says('#toast', 'explicit');
 
   await ann.go(`/song/${(await find('Electric Weather')).id}`);
-  await ann.choose('More', 'Limit to regions', '.hero');
+  await ann.choose('More', 'Details', '.hero');
+  await ann.says('.song-facts');
+  await ann.tap('dialog button', 'Limit to regions');
   await ann.fill('#regions', '?!\n');
   await ann.says('dialog [role=alert]', 'region');
   await ann.fill('#regions', 'US, CA\n');

@@ -39,10 +39,11 @@ export const lazy = {
   friends: () => styled('social', import('./social/people.js')),
   stats: () => import('./library/stats.js'),
   server: () => import('./account/server.js'),
-  wall: () => styled('party', import('./room/wall.js')),
   party: () => styled('party', import('./party/party.js')),
   recap: () => styled('party', import('./party/recap.js')),
   wishes: () => styled('party', import('./party/wishes.js')),
+  // Last: tests wait for it before they stop the page's node.
+  wall: () => styled('party', import('./room/wall.js')),
 };
 
 /** Modules come only from the page's own node, so they are loaded while it is still up. */
