@@ -158,7 +158,7 @@ step('a guest adds a misspelled song, is told when it plays, and is asked about 
 
 step('everybody sees who skipped and who paused, and Back closes the full player', async () => {
   await ann.tap('#skip');
-  await sam.says('#activity', 'skipped by Ann');
+  await sam.says('#activity', 'Previous song skipped by Ann');
   await ann.page.keyboard.type(' ');
   await sam.says('#activity', 'Paused by Ann');
   await sam.tap('#expand');

@@ -2,7 +2,7 @@
 
 const REPEAT = 'M4 12v-1a4 4 0 0 1 4-4h12l-3-3M20 12v1a4 4 0 0 1-4 4H4l3 3';
 /** @param {number} x @param {number} y @param {number} r */
-const ring = (x, y, r) => `M${x - r} ${y}a${r} ${r} 0 1 0 ${2 * r} 0a${r} ${r} 0 1 0 ${-2 * r} 0`;
+export const ring = (x, y, r) => `M${x - r} ${y}a${r} ${r} 0 1 0 ${2 * r} 0a${r} ${r} 0 1 0 ${-2 * r} 0`;
 
 const PATHS = {
   play: 'M8 5v14l11-7z',
@@ -61,12 +61,15 @@ const PATHS = {
 /** @typedef {keyof typeof PATHS} IconName */
 
 /** @param {IconName} name */
-export function icon(name) {
+export const icon = (name) => drawing(PATHS[name], ['play', 'pause', 'skip', 'back'].includes(name));
+
+/** @param {string} outline An SVG path. */
+export function drawing(outline, isSolid = false) {
   const [svg, path] = ['svg', 'path'].map((tag) => document.createElementNS('http://www.w3.org/2000/svg', tag));
   svg.setAttribute('viewBox', '0 0 24 24');
   svg.setAttribute('aria-hidden', 'true');
-  svg.classList.toggle('solid', ['play', 'pause', 'skip', 'back'].includes(name));
-  path.setAttribute('d', PATHS[name]);
+  svg.classList.toggle('solid', isSolid);
+  path.setAttribute('d', outline);
   svg.append(path);
   return svg;
 }

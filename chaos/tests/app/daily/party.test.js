@@ -58,9 +58,12 @@ test('requests and reactions reach the wall, and a phone says when its song is n
   await request(songs[1]);
   await wall.says('#wall-news', `Sam requested ${songs[1].title}`);
   await sam.says('#party', 'Your song is next');
+  await sam.says('.answer', 'Added · plays next, in');
+  const fits = (it) => it.scrollWidth <= it.clientWidth && it.scrollHeight <= it.clientHeight + 2;
+  assert.ok(await sam.page.$eval('.answer:not(:empty)', fits), 'the time is cut off');
   await sam.tap('#react');
   await sam.tap('.reactions button', 'On fire');
-  await wall.says('#wall-reactions', '🔥');
+  await wall.says('#wall-reactions [title="On fire"] svg');
   await shoot(wall, 'wall');
   await shoot(sam, 'react');
   await sam.tap('#close-dialog');
@@ -98,6 +101,8 @@ test('the last song closes requests, can be cancelled, and ends with a recap', a
   await ann.tap('#confirm');
   await sam.says('#party', 'Last song');
   await wall.says('.news', 'Last song');
+  for (const control of ['#drop', '.plus']) await sam.says(`${control}[aria-disabled=true]`);
+  for (const control of ['#back', '#repeat']) await ann.says(`${control}:disabled`);
   await request(songs[2]);
   await sam.says('#toast', 'Requests are closed');
   assert.throws(
@@ -107,6 +112,8 @@ test('the last song closes requests, can be cancelled, and ends with a recap', a
   await shoot(ann, 'last-song');
   await ann.tap('#open-requests');
   await ann.lists('#queue', [songs[0].title]);
+  await sam.lacks('[aria-disabled=true]');
+  await ann.says('#back:enabled');
   await sam.load('about:blank');
   assert.equal(server.jam('last-song').title, songs[1].title);
   server.jam('seek', `${Math.floor(songs[1].length_ms / 1000) - 1}`);
@@ -116,6 +123,9 @@ test('the last song closes requests, can be cancelled, and ends with a recap', a
   await wall.load('about:blank');
   await ann.tap('#open-recap');
   await ann.lists('#set-list', [songs[0].title, songs[1].title]);
+  await ann.says('#set-list .votes');
+  const edges = await ann.page.$$eval('.recap .album', (cells) => cells.map((it) => it.offsetLeft));
+  assert.equal(new Set(edges).size, 1, 'the albums form one column');
   await shoot(ann, 'recap');
   await ann.tap('#save-recap');
   await ann.fill('#name', 'Friday\n');

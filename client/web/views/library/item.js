@@ -1,6 +1,6 @@
 // The page of an album, an artist, a genre or a song.
 
-import { add, mayAdd } from '../../state/adding.js';
+import { add, mayAdd, requesting } from '../../state/adding.js';
 import { go } from '../../state/address.js';
 import { changes, isGuest, rpc, watch } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
@@ -122,15 +122,15 @@ export function hero(row, kind, details, actions, songs) {
   });
   if (plays)
     showPlayback(
-      main,
+      plays ? main : requesting(main),
       () => isPlayingFrom(row) && !songs?.isRearranged,
       () => start(when),
     );
   const play = !isEmpty &&
     mayAdd(when) && [
       main,
-      isList && iconButton('shuffle', plays ? 'Shuffle' : 'Add in random order', () => start(when, true)),
-      plays && visit.isJam && iconButton('add', 'Add all', () => start('end'), { id: 'add-all' }),
+      isList && requesting(iconButton('shuffle', plays ? 'Shuffle' : 'Add in random order', () => start(when, true))),
+      plays && visit.isJam && requesting(iconButton('add', 'Add all', () => start('end'), { id: 'add-all' })),
     ];
   return banner(row, kind, [...details, ...size], [...(play || []), !isEmpty && radioButton(row, true), ...actions]);
 }

@@ -1,6 +1,6 @@
 // Songs as rows, and albums, artists and playlists as cards.
 
-import { add, mayAdd } from '../../state/adding.js';
+import { add, mayAdd, requesting } from '../../state/adding.js';
 import { changes, isGuest, watch } from '../../state/app.js';
 import { deck } from '../../state/deck.js';
 import { visit } from '../../state/visit.js';
@@ -103,7 +103,7 @@ export function songRow(song, { within, from, number, detail, items, columns } =
     columns,
     !isGuest() && song.id && likeButton(song),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
-    mayAdd() && plus,
+    mayAdd() && requesting(plus),
     iconButton('more', `More about ${title}`, more, { className: 'more' }),
   );
   row.dataset.song = songKey(song);
@@ -144,9 +144,9 @@ export function card(row) {
       link(pathOf(row), '', cover(row, 'medium'), lines(row.title, ...details)),
       !isGuest() &&
         mayAdd() &&
-        iconButton(visit.isJam ? 'add' : 'play', `${visit.isJam ? 'Queue' : 'Play'} ${row.title}`, play, {
+        requesting(iconButton(visit.isJam ? 'add' : 'play', `${visit.isJam ? 'Queue' : 'Play'} ${row.title}`, play, {
           className: 'primary',
-        }),
+        })),
     ),
   );
 }

@@ -1,6 +1,6 @@
 // Search while typing, with suggestions before the first key.
 
-import { mayAdd } from '../../state/adding.js';
+import { mayAdd, requesting } from '../../state/adding.js';
 import { setQuery } from '../../state/address.js';
 import { isGuest, nodes, offline } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
@@ -130,7 +130,7 @@ function filePicker() {
     input.value = '';
     attempt(async () => (await lazy.uploads()).uploadAll(files, false));
   };
-  return [iconButton('upload', 'Add files from this device', () => input.click(), { id: 'drop' }), input];
+  return [requesting(iconButton('upload', 'Add files from this device', () => input.click(), { id: 'drop' })), input];
 }
 
 /** @param {string} words */

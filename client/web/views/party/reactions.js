@@ -3,17 +3,27 @@
 import { rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
-import { button, h, iconButton, write } from '../../ui/dom.js';
+import { h, iconButton, write } from '../../ui/dom.js';
+import { drawing, ring } from '../../ui/icons.js';
 import { dialog } from '../../ui/overlays.js';
 
-/** By the kinds of `ReactRequest`. */
-export const REACTIONS = new Map([
-  ['heart', { emoji: '❤️', label: 'Love it' }],
-  ['fire', { emoji: '🔥', label: 'On fire' }],
-  ['dance', { emoji: '💃', label: 'Dance' }],
-  ['clap', { emoji: '👏', label: 'Applause' }],
-  ['laugh', { emoji: '😂', label: 'Laugh' }],
+/** By the kinds of `ReactRequest`. They are drawn, since a TV or a kiosk may have no emoji font. */
+const REACTIONS = new Map([
+  ['heart', { label: 'Love it', hue: 345, outline: 'M12 20C-2 11 6 1 12 8c6-7 14 3 0 12z' }],
+  ['fire', { label: 'On fire', hue: 18, outline: 'M12 2.5c1 4.5 7 6.5 7 12a7 7 0 0 1-14 0q0-3 2.5-5.5q.5 2 2 2.5q-.5-5.5 2.5-9zM12 15c-4 4.5 4 4.5 0 0z' }],
+  ['dance', { label: 'Dance', hue: 285, outline: `${ring(12, 4.5, 2)}M5 4l2 5h9l4 3M12 9l-4 7h8zM10 16l-1 5.5M14 16l4 2-1 3` }],
+  ['clap', { label: 'Applause', hue: 165, outline: 'M4 18l2-3 1-5 4-4v11l-4 4zM20 18l-2-3-1-5-4-4v11l4 4zM12 1.5V3M5 3.5l1.5 1.5M19 3.5L17.5 5M2 9h2M20 9h2' }],
+  ['laugh', { label: 'Laugh', hue: 38, outline: `${ring(12, 12, 9.5)}M7.5 13.5a4.5 4.5 0 0 0 9 0zM7 10l1.5-1.5L10 10M14 10l1.5-1.5L17 10` }],
 ]);
+
+/** Nothing for a kind that only a newer node knows. @param {string} kind */
+export function reactionBadge(kind) {
+  const reaction = REACTIONS.get(kind);
+  if (!reaction) return null;
+  const badge = h('span', { className: 'reaction', title: reaction.label }, drawing(reaction.outline));
+  badge.style.setProperty('--hue', `${reaction.hue}`);
+  return badge;
+}
 
 export const reactButton = () => iconButton('smile', 'React', openReactions, { id: 'react' });
 
@@ -24,19 +34,19 @@ function openReactions() {
     'Reactions appear on the wall screen, with your name.',
   );
   let isSending = false;
-  /** One at a time: past the rate limit a call waits, and further taps must not pile up. @param {string} kind @param {string} emoji */
-  const send = async (kind, emoji) => {
+  /** One at a time: past the rate limit a call waits, and further taps must not pile up. @param {string} kind @param {string} label */
+  const send = async (kind, label) => {
     if (isSending) return;
     isSending = true;
     const told = rpc('Party/React', { room: visit.code, kind }).then(
-      ({ shown }) => (shown ? `Sent ${emoji}` : 'The wall is full of reactions. Try again in a moment.'),
+      ({ shown }) => (shown ? `Sent “${label}”` : 'The wall is full of reactions. Try again in a moment.'),
       explain,
     );
     write(state, await told);
     isSending = false;
   };
-  const buttons = [...REACTIONS].map(([kind, { emoji, label }]) =>
-    button(emoji, () => send(kind, emoji), { ariaLabel: label, title: label }),
+  const buttons = [...REACTIONS].map(([kind, { label }]) =>
+    h('button', { type: 'button', ariaLabel: label, onclick: () => send(kind, label) }, reactionBadge(kind)),
   );
   dialog('React', () => [h('div', 'reactions', buttons), state]);
 }

@@ -5,7 +5,7 @@ import { showOrder, watchOrder } from '../../state/order.js';
 import { News } from '../../state/party-news.js';
 import { visit } from '../../state/visit.js';
 import { avatar, h } from '../../ui/dom.js';
-import { REACTIONS } from './reactions.js';
+import { reactionBadge } from './reactions.js';
 
 const LINE = { everyMs: 1_500, lastsMs: 8_000, max: 3 };
 /** styles/party.css has the same time. */
@@ -25,7 +25,7 @@ export function wallNews(signal) {
   followRequests(signal, news);
   followReactions(signal, ({ kind, by }) => {
     if (kind === 'hello') return news.seePeople([by]);
-    const float = h('p', '', h('span', '', REACTIONS.get(kind)?.emoji), h('bdi', '', by));
+    const float = h('p', '', reactionBadge(kind), h('bdi', '', by));
     float.style.setProperty('--x', `${Math.random()}`);
     showFor(floats, float, FLOAT);
   });

@@ -100,7 +100,7 @@ function controls() {
   const key = () => {
     const { isPlaying, isShared, song, repeat, list } = deck();
     return [
-      !decks.local && [visit.room?.you, visit.state?.votes],
+      !decks.local && [visit.room?.you, visit.state?.votes, visit.state?.requests_closed],
       isPlaying,
       isShared,
       !song,
@@ -116,6 +116,7 @@ function controls() {
 function buttons(it) {
   const [{ repeat, list }, disabled] = [it, !it.song];
   const plays = it.isPlaying && !disabled;
+  const isClosed = !decks.local && !!visit.state?.requests_closed;
   const verb = `${plays ? 'Pause' : 'Play'}${it.isShared ? ' for everybody' : ''}`;
   return [
     it.may('move') &&
@@ -124,7 +125,7 @@ function buttons(it) {
         disabled,
         ariaPressed: list && `${list.shuffle}`,
       }),
-    it.may('back') && iconButton('back', 'Previous song', () => it.back(), { id: 'back' }),
+    it.may('back') && iconButton('back', 'Previous song', () => it.back(), { id: 'back', disabled: isClosed }),
     slots.rewind,
     it.may('pause') && iconButton(plays ? 'pause' : 'play', verb, () => it.toggle(), { id: 'toggle', disabled }),
     slots.forward,
@@ -134,6 +135,7 @@ function buttons(it) {
     it.may('back') &&
       iconButton(repeat === 'one' ? 'repeatOne' : 'repeat', `Repeat: ${repeat}`, () => it.cycleRepeat(), {
         id: 'repeat',
+disabled: isClosed,
         ariaPressed: `${repeat !== 'off'}`,
       }),
   ];

@@ -48,8 +48,8 @@ export function activity() {
       .join(', ');
     parts.push(`${votes.by.length} of ${votes.needed} votes to skip: ${names}${votes.by.length > 3 ? ', …' : ''}`);
   } else if (last && (player.nowNs() ?? Infinity) - last.at_ns < NEWS_NS) {
-    if (last.what === 'voted') parts.push('Last song skipped by vote');
-    const verb = { skipped: 'last song skipped', went_back: 'turned back', cleared: 'queue cleared' }[last.what];
+    if (last.what === 'voted') parts.push('Previous song skipped by vote');
+    const verb = { skipped: 'previous song skipped', went_back: 'turned back', cleared: 'queue cleared' }[last.what];
     const isRefilled = last.what === 'cleared' && visit.entries.slice(1).some((it) => it.added_by.name !== 'autoplay');
     if (verb && last.by.name && !isRefilled && !state.requests_closed)
       parts.push(`${capital(verb)} by ${visit.nameOf(last.by)}`);
