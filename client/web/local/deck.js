@@ -128,6 +128,13 @@ class LocalDeck {
     await ending;
   }
 
+  /** Stops because a room takes over. Fires `displaced` on the app's events first. */
+  giveWay() {
+    if (!decks.local) return;
+    events.dispatchEvent(new Event('displaced'));
+    this.stop();
+  }
+
   async play() {
     const hearing = this.#hearing;
     this.isPlaying = true;
@@ -264,7 +271,7 @@ class LocalDeck {
   }
 
   #tick() {
-    if (player.state !== 'remote' || visit.isWall) return void this.stop();
+    if (player.state !== 'remote' || visit.isWall) return this.giveWay();
     this.#adjust();
     // Downloads of earlier releases have no length.
     if (this.song && Number.isFinite(audio.duration)) this.song.length_ms ||= Math.round(audio.duration * 1000);

@@ -39,6 +39,7 @@ export async function playHere(build, fromMs) {
   const queue = await build();
   if (own !== starts) return;
   owner = nodes.person?.id;
+  if (!visit.isJam) keepInTab('displaced', '');
   pauseIfAlone();
   local.start(queue, { fromMs });
 }
@@ -155,23 +156,37 @@ export async function moveToRoom() {
   await seek(positionMs);
 }
 
-/** Brings back, paused, what this tab played before a reload. */
-export function restore() {
-  const saved = JSON.parse(recallInTab('local') || 'null');
-  keepInTab('local', '');
+/** Brings back, paused, what this tab played before a reload, or before a jam. @param {'local' | 'displaced'} key */
+export function restore(key = 'local') {
+  const saved = JSON.parse(recallInTab(key) || 'null');
+  keepInTab(key, '');
   if (!saved || saved.person !== nodes.person?.id) return;
   owner = saved.person;
   const queue = Object.assign(new LocalQueue(saved.list, saved.items, saved.index), saved.modes);
   local.start(queue, { fromMs: saved.positionMs, isPaused: true });
 }
 
-function remember() {
+function remember(key = 'local') {
   const { list, repeat, isShuffled } = local.queue;
   const saved = { ...queueWindow(), list, modes: { repeat, isShuffled }, positionMs: local.positionMs };
-  keepInTab('local', decks.local ? JSON.stringify({ ...saved, person: owner }) : '');
+  keepInTab(key, decks.local ? JSON.stringify({ ...saved, person: owner }) : '');
 }
 // A phone may discard a hidden page without a further event.
 document.addEventListener('visibilitychange', () => document.hidden && remember());
-addEventListener('pagehide', remember);
+addEventListener('pagehide', () => remember());
 
-events.addEventListener('room', () => decks.local && visit.room && !visit.isResumed && local.stop());
+events.addEventListener('room', () => visit.room && !visit.isResumed && local.giveWay());
+events.addEventListener('displaced', () => remember('displaced'));
+
+let wasInJam = false;
+
+/** What a jam has displaced returns after it, unless the user's own room has played since. */
+export function restoreAfterJam() {
+  if (visit.room && !visit.state) return;
+  const hasLeft = wasInJam && !visit.isJam;
+  wasInJam = visit.isJam;
+  if (visit.isJam || decks.local || !recallInTab('displaced')) return;
+  if (visit.isPlaying && visit.current) keepInTab('displaced', '');
+  else if (hasLeft) restore('displaced');
+}
+events.addEventListener('tick', restoreAfterJam);

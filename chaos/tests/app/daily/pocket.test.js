@@ -204,6 +204,16 @@ test('a book streams at twice the speed and the same pitch, and shares its posit
   await passes(3400);
 });
 
+test('the book waits, paused, during a visit to a jam', async () => {
+  await switchTo('Friday night');
+  await tab.says('#room-name', 'Friday night');
+  await tab.waitFor('the book to leave', () => document.getElementById('title').textContent !== 'Part 1');
+  await switchTo('My music');
+  await tab.says('#title', 'Part 1');
+  await tab.tap('#toggle', 'Play');
+  await passes(3400);
+});
+
 test('a stream outlasts a restart, converts what the browser cannot play, and moves into the room', async () => {
   await server.kill();
   await seekTo(2000);

@@ -2,7 +2,7 @@
 
 import { keepInTab, recallInTab } from '../../kept.js';
 import { local } from '../../local/deck.js';
-import { moveToRoom } from '../../local/routing.js';
+import { moveToRoom, restoreAfterJam } from '../../local/routing.js';
 import { currentPath, go, reload } from '../../state/address.js';
 import { hasAccount, isGuest, player, rpc } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
@@ -61,6 +61,7 @@ async function toOwn() {
   sound.stop();
   if (code) await visit.open(code);
   else visit.leave();
+  restoreAfterJam();
   showAgain();
 }
 
@@ -71,7 +72,7 @@ async function toJam(code) {
   // The entry page asks whether this device should sound.
   if (!before && code !== visit.code) return go(`/j/${code}`);
   const pausing = !sound.elsewhere && pauseIfAlone();
-  local.stop();
+  local.giveWay();
   if (before === 'on') player.listen();
   else sound.stop();
   await pausing;
