@@ -110,15 +110,15 @@ const recapRow = ({ song, by, own, upvotes }, at) =>
         by && h('span', 'who', own ? 'you' : by),
         song.artist && h('span', 'credit', artistLinks(song)),
       ),
-      upvotes > 0 &&
+    ),
+    h('span', 'album quiet', albumLink(song)),
+upvotes > 0 ? 
         h(
           'span',
           { className: 'votes', role: 'img', ariaLabel: counted(upvotes, 'upvote') },
           icon('upvote'),
           `${upvotes}`,
-        ),
-    ),
-    h('span', 'album quiet', albumLink(song)),
+        ) : h('span', 'votes'),
     h('span', 'length quiet', minutes(song.length_ms)),
   );
 
