@@ -157,7 +157,8 @@ async fn a_kick_a_ban_and_a_logout_each_close_all_streams() {
         wait("the listener", async || (state().await == "paused").then_some(())).await;
         who.done(words).await;
         if code == "not_member" {
-            assert!(ann.refusal(&["bridge", "revoke"]).1.contains("has no bridge"));
+            let why = ann.refusal(&["bridge", "revoke"]).1;
+            assert!(why.contains(&format!("'{}' has no bridge", words[0])), "{why}");
         }
         for mut player in [stream, kitchen] {
             player.until(words[0], |it| it.is_closed).await;

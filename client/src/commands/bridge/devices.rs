@@ -35,9 +35,11 @@ pub(super) async fn run(
         })
         .await?;
     if list.bridges.is_empty() {
-        return Err(invalid(
-            "this room has no bridge that you control; start one with `jam bridge`, or ask the room's owner",
-        ));
+        let room = super::View::of(&mut target).await?.room;
+        return Err(invalid(&format!(
+            "'{}' has no bridge that you control; name another room with --room, or start `jam bridge`",
+            room.name()
+        )));
     }
     let ListBridgesRequest { room, user } = asked;
     let change = ChangeBridgeRequest { room, user, request: request_id(), ..Default::default() };
