@@ -70,6 +70,8 @@ test('a QR code logs one phone in, after a confirmation that names it', async ()
   await tv.load(link);
   await tv.tap('#come-in');
   await tv.says('.problem', 'already used');
+  await tv.says('h1', 'That did not work');
+  await tv.says('.gate a', 'Log in with a code');
 });
 
 test('a browser that shows a code learns that it was declined', async () => {

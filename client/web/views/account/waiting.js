@@ -32,7 +32,14 @@ export function scannedView(signal, offer) {
   const start = () => {
     history.replaceState(history.state, '', location.pathname);
     const about = 'Check that it shows the same code.';
-    view.replaceWith(gate('Confirm on your other device', about, codeBox(signal, { offer }), cancel));
+    /** @param {HTMLElement} problem */
+    const fail = (problem) => {
+      const onward = link('/login/code', 'button primary', 'Log in with a code');
+      waiting.replaceWith(gate('That did not work', '', problem, onward, cancel));
+      onward.focus();
+    };
+    const waiting = gate('Confirm on your other device', about, codeBox(signal, { offer }, fail), cancel);
+    view.replaceWith(waiting);
   };
   const cancel = link('/', 'button plain', 'Cancel');
   const replaced = nodes.person ? ` It replaces your login as ${nodes.person.name}.` : '';
@@ -45,8 +52,8 @@ export function scannedView(signal, offer) {
   return view;
 }
 
-/** @param {AbortSignal} signal @param {{offer?: string, is_wall?: boolean}} request */
-function codeBox(signal, request) {
+/** @param {AbortSignal} signal @param {{offer?: string, is_wall?: boolean}} request @param {(problem: HTMLElement) => void} [fail] Replaces the offer of a new code. */
+function codeBox(signal, request, fail) {
   const box = h('div', 'contents');
   const code = h('p', { id: 'own-code', className: 'device-code', role: 'status' });
   const status = h('p', { id: 'code-status', className: 'quiet', role: 'status' });
@@ -69,9 +76,11 @@ function codeBox(signal, request) {
     write(code, '');
     fill(box, code, status);
     wait().catch(({ message }) => {
-      const again = request.offer ? null : button('Get a new code', start, { id: 'new-code', className: 'primary' });
-      fill(box, h('p', { className: 'problem', role: 'alert' }, explain({ message })), again);
-      again?.focus();
+      const problem = h('p', { className: 'problem', role: 'alert' }, explain({ message }));
+      if (fail) return fail(problem);
+      const again = button('Get a new code', start, { id: 'new-code', className: 'primary' });
+      fill(box, problem, again);
+      again.focus();
     });
   };
   start();
