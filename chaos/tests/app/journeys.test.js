@@ -46,7 +46,7 @@ step('the first account needs the claim, and sees the scan and the nodes', async
   await ann.audit('server');
   await ann.tap('.chips a', 'Overview');
   await ann.says('#nodes', 'Leader');
-  await ann.says('#survival', 'it waits for two more machines');
+  await ann.says('#survival', 'To survive that, it waits for two more machines');
   await ann.tap('#add-machine');
   await ann.says('dialog code', 'jam cluster add 2=');
   await ann.tap('#close-dialog');

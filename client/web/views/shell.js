@@ -148,8 +148,9 @@ function header() {
     write(trouble, nodes.proxyProblem || (links[offline.isOn ? 'offline' : visit.trouble] ?? ''));
     const wasListening =
       player.state === 'remote' && !!recall('listens') && !sound.elsewhere && visit.isPlaying && !!visit.current;
+    const isMissingOut = sound.isInterrupted && !!visit.current;
     listen.hidden =
-      !visit.state || !(wasListening || sound.state === 'blocked' || sound.isInterrupted || sound.speaker?.needsTap);
+      !visit.state || !(wasListening || sound.state === 'blocked' || isMissingOut || sound.speaker?.needsTap);
   });
   notices.append(trouble, listen);
   const back = iconButton('left', 'Back', () => history.back());

@@ -193,6 +193,12 @@ test('likes are filtered, and lead to an artist with top songs and appearances',
   await ann.says('#toast', 'Liked 2 songs');
   await ann.go('/playlist/likes');
   await ann.says('#total', '2 songs');
+  await holding('Control', () => ann.tap('#entries .main', blue[5]));
+  await press('Delete');
+  await ann.lists('#entries', [blue[1]]);
+  await ann.says('#toast', 'Unliked');
+  await ann.tap('#undo');
+  await ann.says('#total', '2 songs');
   await ann.fill('#filter', blue[5]);
   await ann.lists('#entries', [blue[5]]);
   await ann.lacks('.arranged[aria-busy]');

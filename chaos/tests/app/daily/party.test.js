@@ -133,6 +133,21 @@ test('the last song closes requests, can be cancelled, and ends with a recap', a
   assert.equal(server.jam('recap', '--save', 'Again').songs, 2);
 });
 
+test('a toast stays above the banner and the selection bar', async () => {
+  await ann.go(`/album/${songs[0].album_id}`);
+  await ann.choose('More about', 'Select', '#view .song-row');
+  await ann.says('#selection');
+  await ann.says('#party', 'Requests are closed');
+  const isClear = await ann.run(async () => {
+    (await import('/web/app/ui/overlays.js')).toast('Saved');
+    const [toast, ...bars] = ['toast', 'selection', 'party'].map((id) => document.getElementById(id).getBoundingClientRect());
+    return bars.every(({ top }) => toast.bottom <= top);
+  });
+  assert.ok(isClear);
+  await ann.go(`/recap/${room}`);
+  await ann.says('#set-list');
+});
+
 test('the recap and the wishes outlast the room and a crash', async () => {
   server.jam('close', room);
   await ann.says('.gate a', 'See the recap');

@@ -145,6 +145,11 @@ test('in a jam, the headset and the sleep timer mute only this device', async ()
   await isMuted(true);
   await tab.says('#listen');
   assert.equal(server.jam('status', jam).playing, true);
+  server.jam('skip', jam);
+  await tab.says('#title', 'Nothing is playing');
+  await tab.lacks('#listen:not([hidden])');
+  server.jam('add', jam, '--find', 'Velvet Gardens');
+  await tab.says('#listen');
 });
 
 test('a reload stays in the room that was chosen, also on its queue', async () => {

@@ -14,7 +14,7 @@ import { personLink } from '../social/person.js';
 import { ArrangedList } from './arranged-list.js';
 import { PAGE_ROWS } from './bulk.js';
 import { hero } from './item.js';
-import { likeButton } from './likes.js';
+import { likeButton, setLikes } from './likes.js';
 import { openMenu, pathOf } from './rows.js';
 import { removers } from './selection.js';
 
@@ -52,6 +52,7 @@ export async function playlistView(context) {
   await list.start();
   if (signal.aborted) return list.element;
   if (mayEdit(playlist)) removers.set(list.element, (songs) => remove(list, songs));
+  if (id === 'likes') removers.set(list.element, (songs) => unlike(list, songs));
   follow(signal, id, async () => {
     list.list?.refresh();
     // Sorted rows come without the playlist's details.
@@ -119,6 +120,14 @@ async function remove(list, songs) {
     for (const run of runs) await rpc('Playlists/Add', { playlist, ...run });
     list.list?.refresh();
   });
+}
+
+/** @param {ArrangedList} list @param {ListedRow[]} songs */
+async function unlike(list, songs) {
+  const ids = songs.map(({ id }) => id);
+  const set = (/** @type {boolean} */ likes) => setLikes(ids, likes).then(() => list.list?.refresh());
+  await set(false);
+  toast(`Unliked ${songs.length > 1 ? counted(songs.length, 'song') : songs[0].title}`, () => set(true));
 }
 
 /** The additions that would put entries back: one for each run of neighbours. @param {string} playlist @param {Set<number>} wanted */
