@@ -128,6 +128,7 @@ test('the last song closes requests, can be cancelled, and ends with a recap', a
   assert.equal(new Set(edges).size, 1, 'the albums form one column');
   await shoot(ann, 'recap');
   await ann.tap('#save-recap');
+  await ann.waitFor('a suggested name', () => /^Friday night, .*\d{4}/.test(document.getElementById('name').value));
   await ann.fill('#name', 'Friday\n');
   await ann.says('#toast', 'Saved to Friday');
   assert.equal(server.jam('recap', '--save', 'Again').songs, 2);

@@ -83,10 +83,10 @@ async function append({ id: playlist, title }, ids) {
 }
 
 /** Asks for a name. An empty playlist is opened. @param {{ids?: string[], room?: string, evening?: boolean}} [content] */
-export function newPlaylist(content) {
+export function newPlaylist(content, suggestion = '') {
   /** By name, so that sending the form again after a lost answer makes no second playlist. @type {Map<string, string>} */
   const requests = new Map();
-  ask('New playlist', 'Create', [field('Name', 'name', { maxLength: 100 })], async ({ name }) => {
+  ask('New playlist', 'Create', [field('Name', 'name', { maxLength: 100, value: suggestion })], async ({ name }) => {
     if (!requests.has(name)) requests.set(name, randomHex(16));
     const { playlist, left_out: leftOut } = await rpc('Playlists/Create', {
       name,

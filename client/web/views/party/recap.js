@@ -18,6 +18,8 @@ import { wishTile } from './wishes.js';
 /** @import {Recap, RecapSong} from '../../wire.js' */
 
 const WALL_SONGS = 3;
+/** Leaves space for the date in a playlist's name. */
+const NAME_CHARS_MAX = 60;
 
 /** @param {import('../../types.js').Context} context */
 export async function recapView({ id }) {
@@ -55,6 +57,7 @@ function hero(recap) {
   const ids = recap.songs.map(({ song }) => song.id).filter(Boolean);
   const [maySave, missing] = [!isGuest() && ids.length > 0, recap.songs.length - ids.length];
   const songs = [...recap.most_upvoted, ...recap.songs].map(({ song }) => song);
+  const name = `${[...recap.name].slice(0, NAME_CHARS_MAX).join('')}, ${recapDate(recap)}`;
   const root = h('div', 'hero');
   const text = h(
     'div',
@@ -66,7 +69,7 @@ function hero(recap) {
       'div',
       'actions',
       maySave &&
-        button('Save as a playlist', () => newPlaylist({ ids }), {
+        button('Save as a playlist', () => newPlaylist({ ids }, name), {
           id: 'save-recap',
           className: 'primary',
           glyph: 'add',
