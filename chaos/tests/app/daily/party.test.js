@@ -141,7 +141,9 @@ test('a toast stays above the banner and the selection bar', async () => {
   await ann.says('#party', 'Requests are closed');
   const isClear = await ann.run(async () => {
     (await import('/web/app/ui/overlays.js')).toast('Saved');
-    const [toast, ...bars] = ['toast', 'selection', 'party'].map((id) => document.getElementById(id).getBoundingClientRect());
+    const [toast, ...bars] = ['toast', 'selection', 'party'].map((id) =>
+      document.getElementById(id).getBoundingClientRect(),
+    );
     return bars.every(({ top }) => toast.bottom <= top);
   });
   assert.ok(isClear);

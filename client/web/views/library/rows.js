@@ -144,9 +144,11 @@ export function card(row) {
       link(pathOf(row), '', cover(row, 'medium'), lines(row.title, ...details)),
       !isGuest() &&
         mayAdd() &&
-        requesting(iconButton(visit.isJam ? 'add' : 'play', `${visit.isJam ? 'Queue' : 'Play'} ${row.title}`, play, {
-          className: 'primary',
-        })),
+        requesting(
+          iconButton(visit.isJam ? 'add' : 'play', `${visit.isJam ? 'Queue' : 'Play'} ${row.title}`, play, {
+            className: 'primary',
+          }),
+        ),
     ),
   );
 }

@@ -10,10 +10,35 @@ import { dialog } from '../../ui/overlays.js';
 /** By the kinds of `ReactRequest`. They are drawn, since a TV or a kiosk may have no emoji font. */
 const REACTIONS = new Map([
   ['heart', { label: 'Love it', hue: 345, outline: 'M12 20C-2 11 6 1 12 8c6-7 14 3 0 12z' }],
-  ['fire', { label: 'On fire', hue: 18, outline: 'M12 2.5c1 4.5 7 6.5 7 12a7 7 0 0 1-14 0q0-3 2.5-5.5q.5 2 2 2.5q-.5-5.5 2.5-9zM12 15c-4 4.5 4 4.5 0 0z' }],
-  ['dance', { label: 'Dance', hue: 285, outline: `${ring(12, 4.5, 2)}M5 4l2 5h9l4 3M12 9l-4 7h8zM10 16l-1 5.5M14 16l4 2-1 3` }],
-  ['clap', { label: 'Applause', hue: 165, outline: 'M4 18l2-3 1-5 4-4v11l-4 4zM20 18l-2-3-1-5-4-4v11l4 4zM12 1.5V3M5 3.5l1.5 1.5M19 3.5L17.5 5M2 9h2M20 9h2' }],
-  ['laugh', { label: 'Laugh', hue: 38, outline: `${ring(12, 12, 9.5)}M7.5 13.5a4.5 4.5 0 0 0 9 0zM7 10l1.5-1.5L10 10M14 10l1.5-1.5L17 10` }],
+  [
+    'fire',
+    {
+      label: 'On fire',
+      hue: 18,
+      outline: 'M12 2.5c1 4.5 7 6.5 7 12a7 7 0 0 1-14 0q0-3 2.5-5.5q.5 2 2 2.5q-.5-5.5 2.5-9zM12 15c-4 4.5 4 4.5 0 0z',
+    },
+  ],
+  [
+    'dance',
+    { label: 'Dance', hue: 285, outline: `${ring(12, 4.5, 2)}M5 4l2 5h9l4 3M12 9l-4 7h8zM10 16l-1 5.5M14 16l4 2-1 3` },
+  ],
+  [
+    'clap',
+    {
+      label: 'Applause',
+      hue: 165,
+      outline:
+        'M4 18l2-3 1-5 4-4v11l-4 4zM20 18l-2-3-1-5-4-4v11l4 4zM12 1.5V3M5 3.5l1.5 1.5M19 3.5L17.5 5M2 9h2M20 9h2',
+    },
+  ],
+  [
+    'laugh',
+    {
+      label: 'Laugh',
+      hue: 38,
+      outline: `${ring(12, 12, 9.5)}M7.5 13.5a4.5 4.5 0 0 0 9 0zM7 10l1.5-1.5L10 10M14 10l1.5-1.5L17 10`,
+    },
+  ],
 ]);
 
 /** Nothing for a kind that only a newer node knows. @param {string} kind */

@@ -115,13 +115,14 @@ const recapRow = ({ song, by, own, upvotes }, at) =>
       ),
     ),
     h('span', 'album quiet', albumLink(song)),
-upvotes > 0 ? 
-        h(
+    upvotes > 0
+      ? h(
           'span',
           { className: 'votes', role: 'img', ariaLabel: counted(upvotes, 'upvote') },
           icon('upvote'),
           `${upvotes}`,
-        ) : h('span', 'votes'),
+        )
+      : h('span', 'votes'),
     h('span', 'length quiet', minutes(song.length_ms)),
   );
 

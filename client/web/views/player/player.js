@@ -135,7 +135,7 @@ function buttons(it) {
     it.may('back') &&
       iconButton(repeat === 'one' ? 'repeatOne' : 'repeat', `Repeat: ${repeat}`, () => it.cycleRepeat(), {
         id: 'repeat',
-disabled: isClosed,
+        disabled: isClosed,
         ariaPressed: `${repeat !== 'off'}`,
       }),
   ];

@@ -72,19 +72,15 @@ function survival({ all, failover }) {
   const needed = failover.machines.filter((it) => !it.survives_loss).map(({ name }) => `“${name}”`);
   const isSafe = failover.has_quorum && needed.length === 0;
   const missing = [...new Set(failover.machines.map((it) => it.waits_for).filter(Boolean))].join(', and for ');
-  const about = failover.has_quorum && missing ? `To survive that, it waits for ${missing}.` : failover.overview.join(' ');
+  const about =
+    failover.has_quorum && missing ? `To survive that, it waits for ${missing}.` : failover.overview.join(' ');
   const which = all.length === 1 ? 'its only machine' : `the machine ${needed.join(' or ')}`;
   const risk = failover.has_quorum ? `The music stops if ${which} fails` : 'Too few machines are running';
   return h(
     'div',
     { id: 'survival', className: isSafe ? 'safe' : '' },
     icon(isSafe ? 'check' : 'warning'),
-    h(
-      'div',
-      '',
-      h('h2', '', isSafe ? 'The music goes on if any one machine fails' : risk),
-      h('p', 'quiet', about),
-    ),
+    h('div', '', h('h2', '', isSafe ? 'The music goes on if any one machine fails' : risk), h('p', 'quiet', about)),
   );
 }
 
