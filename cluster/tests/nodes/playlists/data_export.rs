@@ -11,6 +11,7 @@ use serde_json::Value;
 use tonic::Status;
 
 use super::stage::Stage;
+use crate::cluster::wait;
 
 async fn read(stage: &Stage, cursor: &str) -> Result<DataExportPart, Status> {
     let asked = wire::DataExportRequest { cursor: cursor.into(), user: "ann".into() };
@@ -48,6 +49,10 @@ async fn an_account_has_every_field_in_the_shape_of_its_listing() {
     ] {
         ann.all(command);
     }
+    // A liked song is copied in the background, which changes its row.
+    let copied =
+        async || Some(ann.last("me export")).filter(|it| it["likes"][0]["state"] == "copied");
+    wait("the copy", copied).await;
     let all = ann.last("me export");
     let mut fields: Vec<_> = all.as_object().expect("an object").keys().cloned().collect();
     fields.sort();
