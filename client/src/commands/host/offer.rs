@@ -71,7 +71,7 @@ mod tests {
     #[test]
     fn a_folder_is_found_with_or_without_escapes() {
         let home = tempfile::tempdir().expect("a folder");
-        std::fs::create_dir(home.path().join("Ann's Songs")).expect("created");
+        std::fs::create_dir_all(home.path().join("Ann's Songs/Live")).expect("created");
         for typed in ["Ann's Songs", r"Ann\'s\ Songs"] {
             let found = super::typed_folder(&format!("{}/{typed}", home.path().display()));
             assert!(found.is_ok_and(|path| path.ends_with("Ann's Songs")), "{typed}");
