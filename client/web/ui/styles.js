@@ -24,7 +24,7 @@ export function loadStyles(name) {
 }
 
 /**
- * A module together with its sheet: `styled('wall', import('./room/wall.js'))`.
+ * A module together with its sheet: `styled('party', import(…))`.
  * @template Module
  * @param {string} name
  * @param {Promise<Module>} module

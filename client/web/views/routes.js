@@ -140,16 +140,16 @@ function startBackgroundWork() {
   const showOnLockScreen = () => {
     if (!queuePath() || player.state === 'joining') return;
     events.removeEventListener('tick', showOnLockScreen);
-    lazy.lockScreen().then(({ startLockScreen }) => startLockScreen());
+    lazy.lockScreen().then(({ startLockScreen }) => startLockScreen(), console.error);
   };
   events.addEventListener('tick', showOnLockScreen);
   const load = () => {
     if (!document.body.classList.contains('framed') || player.state === 'joining') return;
     events.removeEventListener('tick', load);
-    lazy.shortcuts().then(({ startShortcuts }) => startShortcuts());
-    lazy.party().then(({ startParty }) => startParty());
-    lazy.invite().then(({ watchWall }) => watchWall());
-    lazy.extras().then(({ startExtras }) => startExtras());
+    lazy.shortcuts().then(({ startShortcuts }) => startShortcuts(), console.error);
+    lazy.party().then(({ startParty }) => startParty(), console.error);
+    lazy.invite().then(({ watchWall }) => watchWall(), console.error);
+    lazy.extras().then(({ startExtras }) => startExtras(), console.error);
     loadAll();
   };
   events.addEventListener('tick', load);
