@@ -63,7 +63,7 @@ test('requests and reactions reach the wall, and a phone says when its song is n
   assert.ok(await sam.page.$eval('.answer:not(:empty)', fits), 'the time is cut off');
   await sam.tap('#react');
   await sam.tap('.reactions button', 'On fire');
-  await wall.says('#wall-reactions [title="On fire"] svg');
+  await wall.says('#wall-reactions [title="On fire"]:has(svg)');
   await shoot(wall, 'wall');
   await shoot(sam, 'react');
   await sam.tap('#close-dialog');
