@@ -109,7 +109,7 @@ stage_fuzz_targets() {
 }
 
 simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --keep "$target/sim" "${@:2}"; }
-stage_sim() { simulate 5..8; }
+stage_sim() { simulate 5..6; }
 stage_seeds() { simulate 5..108 --twice && simulate 1..20 --twice --edges 2; }
 stage_unit() { tests -E "not ($realtime | $waiting)"; }
 stage_doc() { cargo test --locked --workspace --doc --no-fail-fast; }

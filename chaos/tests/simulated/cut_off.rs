@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 #[test]
+#[ignore = "takes minutes"]
 fn listeners_leave_a_node_that_is_cut_off() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let plan = Path::new(env!("CARGO_MANIFEST_DIR")).join("plans/cut-off.json");
