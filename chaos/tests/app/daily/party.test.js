@@ -101,6 +101,7 @@ test('the last song closes requests, can be cancelled, and ends with a recap', a
   await ann.tap('#confirm');
   await sam.says('#party', 'Last song');
   await wall.says('.news', 'Last song');
+  await sam.fill('#search', songs[3].title);
   for (const control of ['#drop', '.plus']) await sam.says(`${control}[aria-disabled=true]`);
   for (const control of ['#back', '#repeat']) await ann.says(`${control}:disabled`);
   await request(songs[2]);
