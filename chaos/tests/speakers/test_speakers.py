@@ -96,7 +96,7 @@ def play(rig):
 
 def play_through_snapserver(rig):
     """With the guide's source line. Fails unless snapserver plays, also after its restart."""
-    fifo, config, log = (Path(f"{rig.folder}/snapserver.{end}") for end in ("fifo", "conf", "log"))
+    fifo, config, log = (Path(f"{rig.folder}/snapserver.{end}") for end in ("fifo", "ini", "log"))
     config.write_text(
         f"[server]\ndatadir={rig.folder}\n[http]\nenabled=false\n[tcp]\nenabled=false\n"
         f"[stream]\nsource = pipe://{fifo}?name=Jam&mode=read&sampleformat=48000:16:2\n"
