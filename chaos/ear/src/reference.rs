@@ -40,6 +40,8 @@ const PLACES: usize = 16;
 const PART: usize = 2048;
 /// No clock is off by more.
 const RATE_OFF_MAX: f64 = 1e-3;
+/// A match that is further than this from a likeness of 1 may have the wrong rate.
+const STEERED_REST: f32 = 0.005;
 /// Two places are the same sound if one leaves no more than this of what the other leaves, and of what numbers are rounded by. Such
 /// places are the song's own copies of a part; two bars that were played leave far more of each other.
 const SAME: f32 = 1.02;
@@ -211,7 +213,31 @@ impl Reference {
         }
         places.sort_by(|a, b| a.track.cmp(&b.track).then(a.at.total_cmp(&b.at)));
         let best = places.iter().max_by(|a, b| a.likeness.total_cmp(&b.likeness))?;
-        self.closest(sound, &places, self.rate(sound, best))
+        let found = self.closest(sound, &places, self.rate(sound, best))?;
+        if 1.0 - found.1.likeness > STEERED_REST
+            && let Some(fit) = self.fit_steered(sound, best)
+            && 1.0 - fit.likeness <= STEERED_REST
+        {
+            return Some((best.track, fit));
+        }
+        Some(found)
+    }
+
+    /// Fits the start of `sound` from a player that is catching up. Its ends are then several frames from `place`, which is
+    /// too far for [`Self::fit`], so each end is searched.
+    fn fit_steered(&self, sound: &[f32], place: &Place) -> Option<Fit> {
+        let apart = sound.len().checked_sub(PART).filter(|apart| *apart > PART)?;
+        let reach = (SEARCH_LEN as f64 * RATE_OFF_MAX).ceil() as usize;
+        let find = |from: usize| {
+            let near = (place.at + from as f64, 1.0);
+            Some(self.search_near(&sound[from..][..PART], place.track, near, reach)?.position)
+        };
+        let first = find(0)?;
+        let rate = (find(apart)? - first) / apart as f64;
+        // At the nominal rate, a part is aligned at its middle.
+        let start = first - (rate - 1.0) * PART as f64 / 2.0;
+        ((rate - 1.0).abs() < RATE_OFF_MAX)
+            .then(|| self.fit(&sound[..PART], place.track, start, rate))
     }
 
     /// How fast `sound` is played at a place: song frames per recorded one. A clock that is off blurs what differs between two places.

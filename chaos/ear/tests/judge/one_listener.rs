@@ -27,6 +27,18 @@ fn sound_as_it_should_be_is_called_so() {
 }
 
 #[test]
+fn a_recording_may_begin_while_the_player_catches_up() {
+    let one = song(1, 48_000, 6.0);
+    for ppm in (-9..=9).map(|hundreds| f64::from(hundreds) * 100.0) {
+        let mut stage = Stage::new(ppm);
+        stage.play(&one, 2.0 + ppm / 1000.0, 1.0);
+        let heard = hear(&[&one], &stage);
+        assert_clean(&heard, &format!("{ppm} ppm"));
+        assert!(heard.sounding_secs() > 0.95, "{ppm} ppm: {}", heard.sounding_secs());
+    }
+}
+
+#[test]
 fn songs_that_follow_each_other_are_one_sound() {
     let (one, two, other) = (song(1, 44_100, 5.013), song(2, 48_000, 6.0), song(3, 44_100, 9.0));
     for ppm in [0.0, 80.0, -60.0] {
