@@ -117,6 +117,11 @@ fn play_without_node(secs: f64) -> Result<Value> {
     let ledger = folder(&site, "ann")?.join("ledger");
     let unconfirmed = fs::read(&ledger)?;
     restart(&mut site)?;
+    // Any command reports the plays, and exports have a rate limit.
+    wait_until("the report", || {
+        site.jam("ann", "likes")?;
+        Ok((fs::read(&ledger)? != unconfirmed).then_some(()))
+    })?;
     let plays = wait_until("the play", || {
         Ok(Some(summary(&site, "me export")?["plays"].take()).filter(|it| it[0].is_object()))
     })?;

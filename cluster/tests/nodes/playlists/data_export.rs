@@ -50,8 +50,7 @@ async fn an_account_has_every_field_in_the_shape_of_its_listing() {
         ann.all(command);
     }
     // A liked song is copied in the background, which changes its row.
-    let copied =
-        async || Some(ann.last("me export")).filter(|it| it["likes"][0]["state"] == "copied");
+    let copied = async || Some(ann.last("likes")).filter(|it| it["state"] == "copied");
     wait("the copy", copied).await;
     let all = ann.last("me export");
     let mut fields: Vec<_> = all.as_object().expect("an object").keys().cloned().collect();
