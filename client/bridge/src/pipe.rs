@@ -87,7 +87,11 @@ async fn write(mut pipe: Sender, context: &Context) -> io::Result<()> {
                 pipe.write_all_buf(&mut block.data).await?;
                 break;
             };
-            written?;
+            if written.is_err() {
+                // Before the reader counts as gone, or the next one could get the rest of its frame.
+                drop(pipe);
+                return written;
+            }
         }
     }
 }
