@@ -291,7 +291,7 @@ fn node_flags(schedule: &Schedule, place: u64, mesh: &ProxyMesh, detours: String
         .filter(|(peer, _): &(u64, _)| *peer <= cluster.nodes || *peer == place)
         .map(|(place, address): (u64, _)| format!("{place}={address}"))
         .collect();
-    // Loopback addresses are exempt from this limit unless the flag is given.
+    // The party has to get in also where an operator has set this limit.
     let limit = super::guests::are_wanted(&schedule.scenario)
         .then(|| ("--strangers-per-address", STRANGERS_PER_ADDRESS.to_string()));
     let own_door = cluster.peer_door.then(|| ("--peer-listen", mesh.peer_address(place)));

@@ -46,7 +46,7 @@ pub struct AccessFlags {
     /// the PROXY protocol, version 2)
     #[arg(long, value_name = "CIDR,…", default_value = "", hide_default_value = true)]
     pub trusted_proxies: Proxies,
-    /// How many unauthenticated connections one address (or one IPv6 /64) may have at a time [default: 256; no limit for loopback]
+    /// How many unauthenticated connections one address (or one IPv6 /64) may have at a time [default: any that are free]
     #[arg(long, value_name = "N", value_parser = strangers)]
     pub strangers_per_address: Option<usize>,
 }

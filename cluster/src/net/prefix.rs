@@ -39,9 +39,4 @@ impl Prefix {
     pub fn address(self) -> IpAddr {
         self.0
     }
-
-    /// Whether it is this machine's own: all its programs have that one.
-    pub fn is_loopback(self) -> bool {
-        self.0.is_loopback()
-    }
 }

@@ -68,12 +68,13 @@ impl Door {
         Ok(visit)
     }
 
-    /// If an address is at its limit, closes its unauthenticated connection that has been idle longest.
+    /// If there is no room for `from`, closes the unauthenticated connection that has been idle longest. Those that were served go
+    /// first: a browser repeats a request that fails on a reused connection, but not on a new one.
     pub(super) fn evict_idle(&self, from: SocketAddr, now: Instant) {
         // A visit locks the slots while it holds its own lock, so they are unlocked before any visit is asked.
         let crowding = self.slots().crowding(from);
         let idle = crowding.iter().filter_map(|visit| Some((visit.idle_since(now)?, visit)));
-        if let Some((_, visit)) = idle.min_by_key(|(since, _)| *since) {
+        if let Some((_, visit)) = idle.min_by_key(|(since, visit)| (!visit.has_asked(), *since)) {
             visit.evict();
         }
     }

@@ -20,8 +20,8 @@ pub const STRANGERS_MAX: usize = 1024;
 pub(crate) const CLIENTS_MAX: usize = 6912;
 /// Of nodes. Each has about six to each other one.
 pub(super) const NODES_MAX: usize = 1024;
-/// Unauthenticated connections of one address, unless a flag overrides it. A browser loads the page over six, so about 40 phones
-/// behind one address can do so at the same moment. Idle connections give way to new ones.
+/// An address with more unauthenticated connections is the first to give one up when all slots are taken. It is no limit: a browser
+/// loads the page over six, and a whole party may be behind one address.
 pub const STRANGERS_PER_ADDRESS: usize = 256;
 /// A stranger that has been here for so long makes room for a newcomer when there is none.
 pub(super) const UNDISTURBED: Duration = Duration::from_secs(1);
@@ -78,8 +78,8 @@ impl Slot {
 }
 
 impl<V> Slots<V> {
-    /// An empty book. `per_address`: how many strangers one address may have; `None` is the default, of which this machine itself is
-    /// free. `proxies` may have as many as there are.
+    /// An empty book. `per_address`: how many strangers one address may have; `None`: as many as there are slots, as `proxies`
+    /// always may.
     pub fn new(per_address: Option<usize>, proxies: Proxies) -> Self {
         Self {
             per_address,
@@ -95,10 +95,7 @@ impl<V> Slots<V> {
 
     /// When there is room for one more stranger, whose address is not known yet.
     pub fn room_at(&self, now: Instant) -> Instant {
-        match self.strangers.first_key_value() {
-            Some((_, oldest)) if self.strangers.len() >= STRANGERS_MAX => oldest.came + UNDISTURBED,
-            _ => now,
-        }
+        self.next_to_go().next().map_or(now, |(_, oldest)| oldest.came + UNDISTURBED)
     }
 
     /// A stranger comes. Answers with its place, and with who must go for it.
@@ -113,9 +110,8 @@ impl<V> Slots<V> {
     ) -> Result<(Slot, Option<V>), Full> {
         let prefix = self.enter_prefix(from)?;
         let mut goes = None;
-        if self.strangers.len() >= STRANGERS_MAX
-            && let Some((_, oldest)) = self.strangers.pop_first()
-        {
+        let number = self.next_to_go().next().map(|(number, _)| *number);
+        if let Some(oldest) = number.and_then(|number| self.strangers.remove(&number)) {
             self.leave_prefix(oldest.prefix);
             goes = Some(oldest.visit);
         }
@@ -176,13 +172,13 @@ impl<V> Slots<V> {
         }
     }
 
-    /// The unauthenticated connections of an address that is at its limit; otherwise none.
+    /// The strangers of which one has to go before `from` can connect: its own if it is at its limit. None if there is room.
     pub fn crowding(&self, from: SocketAddr) -> Vec<V>
     where
         V: Clone,
     {
         if !self.is_at_limit(from) {
-            return Vec::new();
+            return self.next_to_go().map(|(_, it)| it.visit.clone()).collect();
         }
         let prefix = Prefix::of(from.ip());
         self.strangers
@@ -190,6 +186,17 @@ impl<V> Slots<V> {
             .filter(|it| it.prefix == prefix)
             .map(|it| it.visit.clone())
             .collect()
+    }
+
+    /// While all slots are taken: the strangers of the address that is furthest above its share, or else all. The oldest come first.
+    fn next_to_go(&self) -> impl Iterator<Item = (&u64, &Stranger<V>)> {
+        let is_full = self.strangers.len() >= STRANGERS_MAX;
+        let candidates = is_full.then(|| {
+            let above = self.prefixes.iter().filter(|(_, count)| **count > STRANGERS_PER_ADDRESS);
+            let crowded = above.max_by_key(|(_, count)| **count).map(|(prefix, _)| *prefix);
+            self.strangers.iter().filter(move |(_, it)| crowded.is_none_or(|of| of == it.prefix))
+        });
+        candidates.into_iter().flatten()
     }
 
     fn enter_prefix(&mut self, from: SocketAddr) -> Result<Prefix, Full> {
@@ -202,15 +209,9 @@ impl<V> Slots<V> {
     }
 
     fn is_at_limit(&self, from: SocketAddr) -> bool {
-        let prefix = Prefix::of(from.ip());
-        let share = match self.per_address {
-            _ if self.proxies.trusts(from.ip()) => usize::MAX,
-            Some(share) => share,
-            // All of a machine's own programs have one address.
-            None if prefix.is_loopback() => usize::MAX,
-            None => STRANGERS_PER_ADDRESS,
-        };
-        self.prefixes.get(&prefix).copied().unwrap_or(0) >= share
+        let limit = self.per_address.filter(|_| !self.proxies.trusts(from.ip()));
+        let count = self.prefixes.get(&Prefix::of(from.ip())).copied().unwrap_or(0);
+        limit.is_some_and(|limit| count >= limit)
     }
 
     fn leave_prefix(&mut self, prefix: Prefix) {
@@ -241,8 +242,8 @@ mod tests {
     async fn an_address_has_its_share_of_strangers() {
         let now = Instant::now();
         for (given, first, same, other, share) in [
-            (None, "10.0.0.1", "::ffff:10.0.0.1", "10.0.0.2", 256),
-            (None, "2001:db8::1", "2001:db8::ffff:2", "2001:db8:0:1::1", 256),
+            (Some(256), "10.0.0.1", "::ffff:10.0.0.1", "10.0.0.2", 256),
+            (Some(256), "2001:db8::1", "2001:db8::ffff:2", "2001:db8:0:1::1", 256),
             (Some(3), "127.0.0.1", "127.0.0.1", "127.0.0.2", 3),
         ] {
             let mut slots = Slots::new(given, Proxies::default());
@@ -284,6 +285,19 @@ mod tests {
             assert!(slots.arrive(address("127.0.0.1"), (), now).is_ok());
         }
         assert_eq!(slots.arrive(address("127.0.0.1"), (), now).map(|(_, goes)| goes), Ok(Some(())));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_address_above_its_share_makes_room_for_itself_and_for_others() {
+        let mut slots = Slots::new(None, Proxies::default());
+        let (now, crowded) = (Instant::now(), ip(1));
+        slots.arrive(ip(0), 0, now).expect("a slot");
+        for number in 1..STRANGERS_MAX {
+            assert_eq!(slots.arrive(crowded, number, now).expect("a slot").1, None);
+        }
+        assert!(!slots.crowding(ip(2)).contains(&0));
+        let mut evicted = |from| slots.arrive(from, 0, now).expect("a slot").1;
+        assert_eq!([crowded, ip(2), crowded].map(&mut evicted), [1, 2, 3].map(Some));
     }
 
     #[tokio::test(start_paused = true)]

@@ -16,6 +16,7 @@ use tokio::time::Instant;
 use tonic::transport::Channel;
 use tower::ServiceExt;
 
+mod crowded;
 mod proxied;
 mod stuck;
 mod upgraded;
@@ -54,13 +55,13 @@ impl Net for Line {
 }
 
 #[derive(Debug)]
-struct Incoming(Mutex<mpsc::UnboundedReceiver<DuplexStream>>);
+struct Incoming(Mutex<mpsc::UnboundedReceiver<DuplexStream>>, [u8; 4]);
 
 impl Listener for Incoming {
     fn accept(&self) -> BoxFuture<'_, io::Result<Accepted>> {
         async move {
             match self.0.lock().await.recv().await {
-                Some(stream) => Ok((Box::new(stream) as Stream, ([127, 0, 0, 1], 1).into())),
+                Some(stream) => Ok((Box::new(stream) as Stream, (self.1, 1).into())),
                 None => std::future::pending().await,
             }
         }
@@ -76,6 +77,11 @@ struct Open {
 
 impl Open {
     fn new() -> Self {
+        Self::for_address([127, 0, 0, 1])
+    }
+
+    /// All connections come from there.
+    fn for_address(from: [u8; 4]) -> Self {
         let access = Access { token: Some(TOKEN.to_owned()), ..Access::default() };
         let took = async |request: axum::extract::Request| {
             let body = to_bytes(request.into_body(), usize::MAX).await.expect("a body");
@@ -91,7 +97,7 @@ impl Open {
         let (dial, incoming) = mpsc::unbounded_channel();
         let (stop, stopped) = watch::channel(false);
         tokio::spawn(serve(
-            Box::new(Incoming(Mutex::new(incoming))),
+            Box::new(Incoming(Mutex::new(incoming), from)),
             router,
             Arc::default(),
             Rules::default(),

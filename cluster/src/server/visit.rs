@@ -202,6 +202,11 @@ impl Visit {
         is_idle.then_some(state.quiet_since)
     }
 
+    /// Whether a request has come.
+    pub(super) fn has_asked(&self) -> bool {
+        self.state().has_asked
+    }
+
     /// Frees its slot and ends it, unless it has authenticated meanwhile.
     pub(super) fn evict(&self) {
         let state = &mut *self.state();

@@ -1,0 +1,44 @@
+//! A party behind one address loads the page.
+
+use super::*;
+
+const PHONES: usize = 200;
+/// As browsers open them.
+const CONNECTIONS: usize = 6;
+const FILES_EACH: usize = 10;
+
+/// Whether the whole answer came.
+async fn fetch(stream: &mut Stream) -> bool {
+    let mut answer = Vec::new();
+    // The way there, on a busy Wi-Fi.
+    sleep(Duration::from_millis(300)).await;
+    let mut is_open =
+        stream.write_all(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n").await.is_ok();
+    while is_open && !answer.ends_with(b"ready") {
+        is_open = stream.read_buf(&mut answer).await.is_ok_and(|bytes| bytes > 0);
+    }
+    is_open
+}
+
+/// As in a browser, a request is repeated if a reused connection turns out to be closed, but not if a new one does.
+async fn load(door: &Open) -> bool {
+    let mut open: Option<Stream> = None;
+    for _ in 0..FILES_EACH {
+        if let Some(stream) = &mut open
+            && fetch(stream).await
+        {
+            continue;
+        }
+        if !fetch(open.insert(door.raw(b"").await)).await {
+            return false;
+        }
+    }
+    true
+}
+
+#[tokio::test(start_paused = true)]
+async fn two_hundred_phones_at_one_address_load_the_page_at_once() {
+    let door = Open::for_address([192, 0, 2, 1]);
+    let loaded = join_all((0..PHONES * CONNECTIONS).map(|_| load(&door))).await;
+    assert_eq!(loaded.chunks(CONNECTIONS).filter(|phone| !phone.contains(&false)).count(), PHONES);
+}
