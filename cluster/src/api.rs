@@ -44,6 +44,7 @@ pub(crate) mod sources;
 mod status;
 pub(crate) mod time;
 mod transfer;
+pub(crate) mod upgraded;
 pub(crate) mod watching;
 
 use std::time::Duration;

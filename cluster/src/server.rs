@@ -140,7 +140,7 @@ impl Server {
         let is_proxy = |connection: &Connection| self.rules.proxies.trusts(connection.from.ip());
         if is_proxy(&connection) {
             // Whom it is for is known before anything counts for anybody.
-            let (from, hearing) = (connection.from, connection.hear_proxy());
+            let (from, hearing) = (connection.from, Box::pin(connection.hear_proxy()));
             let Some(heard) = self.greet(from, hearing, &visit, stop.clone()).await else { return };
             connection = heard;
         }
@@ -151,7 +151,7 @@ impl Server {
         let (server, serving) = (self.clone(), tasks.clone());
         let work = async move {
             if let Some(tls) = &server.rules.tls {
-                let (from, shaking) = (connection.from, connection.shake_hands(tls));
+                let (from, shaking) = (connection.from, Box::pin(connection.shake_hands(tls)));
                 let Some(shaken) = server.greet(from, shaking, &visit, stop.clone()).await else {
                     return;
                 };
@@ -192,7 +192,8 @@ impl Server {
         stop: watch::Receiver<bool>,
     ) {
         let line = self.lines.open(connection.from);
-        self.serve_http(tasks, connection, &visit, &line, stop).await;
+        // Boxed, so that an upgraded connection does not keep room for HTTP's state.
+        Box::pin(self.serve_http(tasks, connection, &visit, &line, stop)).await;
         // It is closed by now, unless it was upgraded. Whoever has it then learns that the node stops in the same way as an answer does.
         visit.upgrade();
         let closing = line.closing();

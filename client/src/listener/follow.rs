@@ -177,7 +177,7 @@ impl Follower {
                     if now.saturating_duration_since(heard) > SILENCE_TIMEOUT {
                         return Ended::Lost("the node stopped responding".into());
                     }
-                    self.config.nodes.close_sound_except(&watch.address);
+                    self.config.nodes.close_idle_sound(&watch.address);
                     let departs = self.config.nodes.departure().is_some();
                     let is_outdated = self.look(&watch, now).is_some() || departs;
                     // The clock's probes already spread departures over a second.

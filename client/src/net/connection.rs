@@ -10,6 +10,7 @@ mod node_client;
 pub mod nodes;
 mod signed;
 mod stranger;
+mod streaming;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,8 +24,8 @@ use tonic::{Response, Status};
 
 use self::find::{NotFound, best_answer, majority_answers, other_answer};
 pub use self::find::{Settles, each_once};
-pub(crate) use self::node_client::OPTIONS;
 pub use self::node_client::{Dialer, NodeClient};
+pub(crate) use self::node_client::{OPTIONS, SNAPSHOT_BYTES_MAX};
 pub use self::signed::{Credential, Signed};
 pub use self::stranger::ask_as_stranger;
 use crate::error::Failure;

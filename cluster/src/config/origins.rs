@@ -12,6 +12,7 @@ use std::net::IpAddr;
 use axum::response::{IntoResponse, Response};
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Version, header};
+use jam_link::upgrade;
 
 use crate::raft::status::Member;
 
@@ -190,7 +191,8 @@ fn check_rpc<B>(request: &Request<B>) -> Result<(), (StatusCode, String)> {
         let sentence = "this is a gRPC service: it requires POST";
         return Err((StatusCode::METHOD_NOT_ALLOWED, sentence.to_owned()));
     }
-    if request.version() == Version::HTTP_2 && has_grpc_content(request.headers()) {
+    let has_streams = request.version() == Version::HTTP_2 || upgrade::is_requested(request);
+    if has_streams && has_grpc_content(request.headers()) {
         return Ok(());
     }
     let sentence =

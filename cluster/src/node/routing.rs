@@ -10,6 +10,7 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use futures_util::FutureExt;
 use http::StatusCode;
+use jam_link::upgrade;
 use tokio::sync::watch;
 use tonic::Status;
 use tonic::service::Routes;
@@ -18,6 +19,7 @@ use tower::ServiceExt;
 use crate::api::access_log::RAFT_PATHS;
 use crate::api::admission::Admission;
 use crate::api::http::{Pages, is_segment_fetch, segment};
+use crate::api::upgraded;
 use crate::config::origins::has_grpc_content;
 use crate::error::api_error::ApiError;
 use crate::error::http_error::HttpError;
@@ -71,6 +73,10 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
                         .map(Ok)
                         .boxed()
                         .left_future();
+                }
+                Some(main) if upgrade::is_requested(&request) => {
+                    let response = upgraded::accept(main.router.clone(), request);
+                    return ready(Ok(response)).boxed().left_future();
                 }
                 Some(main) => &main.router,
                 None => &waiting,

@@ -57,7 +57,7 @@ impl NoAnswer {
     }
 
     /// From the last cause: "Connection refused" rather than "transport error".
-    fn of(address: Address, error: &(dyn Error + 'static)) -> Self {
+    pub(crate) fn of(address: Address, error: &(dyn Error + 'static)) -> Self {
         let mut cause = error;
         while let Some(source) = cause.source() {
             cause = source;

@@ -4,8 +4,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, TryFutureExt};
 use http::Uri;
 use hyper_util::rt::TokioIo;
 use jam_world::{Net, Stream};
@@ -24,16 +24,19 @@ pub(crate) fn connector(
 ) -> ServiceFn<impl Fn(Uri) -> Dialled + Clone> {
     service_fn(move |uri: Uri| {
         let address = uri.authority().map_or(String::new(), ToString::to_string);
-        let dialled = open(net.clone(), address);
-        async move {
-            let stream = match connect_timeout {
-                Some(longest) => timeout(longest, dialled).await?,
-                None => dialled.await,
-            };
-            stream.map(TokioIo::new)
-        }
-        .boxed()
+        open_within(net.clone(), address, connect_timeout).map_ok(TokioIo::new).boxed()
     })
+}
+
+pub(crate) async fn open_within(
+    net: Arc<dyn Net>,
+    address: String,
+    connect_timeout: Option<Duration>,
+) -> io::Result<Stream> {
+    match connect_timeout {
+        Some(longest) => timeout(longest, open(net, address)).await?,
+        None => open(net, address).await,
+    }
 }
 
 /// Connects to `HOST:PORT`, and encrypts the connection if this network does that. For what is not gRPC.

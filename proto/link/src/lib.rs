@@ -7,6 +7,7 @@
 //! - [`first_success`]: several nodes, or several addresses of one, tried a little apart
 //! - [`Backoff`]: how long to wait before trying again
 //! - [`ProbeStream`]: clock probes
+//! - [`upgrade`]: a listener's streams without HTTP/2
 //! - [`Detours`]: addresses that are reached by other ones
 //! - [`tls`]: encrypted connections
 //!
@@ -46,6 +47,7 @@ mod pool;
 mod probe_stream;
 mod stagger;
 pub mod tls;
+pub mod upgrade;
 
 pub use address::{Address, Addresses, NotAnAddress};
 pub use backoff::Backoff;

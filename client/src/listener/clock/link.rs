@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_link::{Address, Backoff, Options, ProbeStream, connect};
+use jam_link::{Address, Backoff, Options, ProbeStream};
 use jam_proto::sync::clock_follower::{Burst, LinkId, ProbePolicy, Prober};
+use jam_proto::wire::v1::time_client::TimeClient;
 use jam_proto::wire::v1::{ListenerReport, TimeProbe};
 use jam_world::Clock;
 use tokio::sync::{mpsc, watch};
@@ -90,10 +91,10 @@ impl Link {
             return Err("it is no longer a member".into());
         }
         let dialer = self.nodes.dialer();
-        let channel = connect(dialer.world(), &self.address, PROBES).await;
-        let door = dialer.door(channel.map_err(|no_answer| no_answer.why)?);
+        let dialed = dialer.dial_stream(&self.address, PROBES).await;
+        let (connection, _) = dialed.map_err(|no_answer| no_answer.why)?;
         let (machine, prober) = (dialer.world().clock.clone(), Prober::new(self.id));
-        let sync = |probes| async move { door.time().sync(probes).await };
+        let sync = |probes| async move { TimeClient::new(connection).sync(probes).await };
         let opening = ProbeStream::open(machine.clone(), sync);
         match timeout(prober.reply_timeout(), opening).await {
             Ok(Ok(probes)) => Ok(Exchange { machine, probes, prober, members: Default::default() }),

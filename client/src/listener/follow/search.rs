@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use jam_link::{ATTEMPT_DELAY, Address};
+use jam_link::{ATTEMPT_DELAY, Address, KeepAlive, Options};
 use jam_proto::error_code::ErrorKind;
 use jam_proto::place;
 use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::watch_message::Kind;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tonic::Streaming;
@@ -17,10 +18,12 @@ use super::freshness::Freshness;
 use crate::error::Failure;
 use crate::error::call_error::CallError;
 use crate::listener::clock::Commits;
-use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
+use crate::net::connection::{NodeClient, OPTIONS, SNAPSHOT_BYTES_MAX};
 use crate::net::news::Outdated;
 
+/// The room's stream shows whether the node is alive, so pings are rare.
+const HOME: Options = Options { keep_alive: Some(KeepAlive::millis(15_000, 4000)), ..OPTIONS };
 /// Once a node has answered that is not up to date, the others get so long to be better.
 const BETTER_NODE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A node may wait this long for a room that was made a moment ago elsewhere.
@@ -110,10 +113,12 @@ impl Search {
     }
 
     async fn ask(&self, address: Address) -> Result<Watch, Ended> {
-        let dialed = self.nodes.dialer().dial(&address).await;
-        let door = dialed.map_err(|no_answer| Ended::Lost(no_answer.to_string()))?;
+        let dialed = self.nodes.dialer().dial_stream(&address, HOME).await;
+        let (connection, door) = dialed.map_err(|no_answer| Ended::Lost(no_answer.to_string()))?;
         let greeted = async {
-            let mut stream = door.rooms().watch(self.request.clone()).await?.into_inner();
+            let mut rooms =
+                RoomsClient::new(connection).max_decoding_message_size(SNAPSHOT_BYTES_MAX);
+            let mut stream = rooms.watch(self.request.clone()).await?.into_inner();
             let first = stream.message().await?;
             Ok::<_, tonic::Status>((first, stream))
         };

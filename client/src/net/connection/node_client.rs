@@ -28,6 +28,7 @@ use tonic::codegen::http::{Request, Response};
 use tonic::transport::Channel;
 
 use super::signed::{Credential, Signed};
+use super::streaming::GrpcOnly;
 use crate::net::login::Login;
 
 /// How a client connects to a node.
@@ -39,6 +40,9 @@ pub(crate) const OPTIONS: Options = Options {
     window_bytes: Some(1 << 20),
 };
 
+/// A snapshot of a room holds its whole queue, 10,000 entries of up to 1 KiB.
+pub(crate) const SNAPSHOT_BYTES_MAX: usize = 64 << 20;
+
 /// An open connection to a node, and the services behind it.
 #[derive(Clone)]
 pub struct NodeClient(Signed);
@@ -46,8 +50,7 @@ pub struct NodeClient(Signed);
 impl NodeClient {
     /// Commands, status, watching.
     pub fn rooms(&self) -> RoomsClient<Signed> {
-        // A snapshot of a room holds its whole queue, 10,000 entries of up to 1 KiB.
-        RoomsClient::new(self.0.clone()).max_decoding_message_size(64 << 20)
+        RoomsClient::new(self.0.clone()).max_decoding_message_size(SNAPSHOT_BYTES_MAX)
     }
     /// Who listens to a room.
     pub fn listeners(&self) -> ListenersClient<Signed> {
@@ -127,12 +130,13 @@ impl NodeClient {
 pub struct Dialer {
     world: World,
     credential: Credential,
+    pub(super) grpc_only: GrpcOnly,
 }
 
 impl Dialer {
     /// From a machine, with the token that every request carries.
     pub fn new(world: World, credential: impl Into<Credential>) -> Self {
-        Self { world, credential: credential.into() }
+        Self { world, credential: credential.into(), grpc_only: GrpcOnly::default() }
     }
 
     /// The machine.

@@ -47,6 +47,14 @@ impl Signed {
         Self { channel, credential, is_indexed: Arc::default() }
     }
 
+    /// The current token.
+    pub(super) fn bearer(&self) -> Bearer {
+        match &self.credential {
+            Credential::Fixed(bearer) => bearer.clone(),
+            Credential::Login(login) => login.saved().bearer(),
+        }
+    }
+
     fn send(
         &mut self,
         mut request: Request<Body>,

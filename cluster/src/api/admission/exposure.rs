@@ -11,7 +11,7 @@ use crate::api::app_paths::{BACKUP_PATH, JOIN_TOKEN_PATH};
 pub(crate) struct Proxied;
 
 /// Whether a proxy added a header. Its value does not matter: a forged one only takes rights away.
-pub(super) fn has_forwarding_header(headers: &HeaderMap) -> bool {
+pub(crate) fn has_forwarding_header(headers: &HeaderMap) -> bool {
     const NAMES: [&str; 5] =
         ["forwarded", "via", "x-real-ip", "cf-connecting-ip", "true-client-ip"];
     let mut names = headers.keys().map(|name| name.as_str());

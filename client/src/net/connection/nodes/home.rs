@@ -1,4 +1,4 @@
-//! A listener's home node: the one that sends it the room. Calls share that connection, and sound has a second one.
+//! A listener's home node: the one that sends it the room. Calls share one connection to it, and sound has another while it is fetched.
 
 use std::collections::BTreeMap;
 use std::sync::{MutexGuard, PoisonError};
@@ -19,6 +19,8 @@ const SOUND: Options = Options {
 };
 /// A sound connection to another node is closed after this long without a request.
 const SOUND_IDLE_MAX: Duration = Duration::from_secs(3);
+/// The same for the home node. Songs are fetched ahead, so the connection is idle for most of each one.
+const HOME_SOUND_IDLE_MAX: Duration = Duration::from_secs(15);
 
 pub(super) struct Home {
     pub address: Address,
@@ -95,10 +97,11 @@ impl NodeDirectory {
         self.sound().remove(address);
     }
 
-    /// Closes idle sound connections to other nodes. Fetches in progress finish.
-    pub(crate) fn close_sound_except(&self, home: &Address) {
-        self.sound()
-            .retain(|address, (_, used)| address == home || used.elapsed() < SOUND_IDLE_MAX);
+    /// Closes idle sound connections. Fetches in progress finish.
+    pub(crate) fn close_idle_sound(&self, home: &Address) {
+        self.sound().retain(|address, (_, used)| {
+            used.elapsed() < if address == home { HOME_SOUND_IDLE_MAX } else { SOUND_IDLE_MAX }
+        });
     }
 
     fn sound(&self) -> MutexGuard<'_, BTreeMap<Address, (NodeClient, Instant)>> {
