@@ -26,6 +26,11 @@ def measure_nats(watchers: int, options: argparse.Namespace) -> Run:
         return deliver(["nats-fanout", "--addr", nats.address], [nats.process.pid], watchers, options)
 
 
+def transports(descriptions: list[str]) -> list[tuple[str, list[str]]]:
+    """Each system by gRPC, and this build of Jam also as `jam join` watches it."""
+    return [(it, []) for it in descriptions] + [(it, ["--upgrade"]) for it in descriptions if it == "jam"]
+
+
 def main() -> None:
     parser = option_parser(__doc__, runs=3)
     parser.add_argument("--watchers", type=counts, default="1,100,1000")
@@ -34,12 +39,13 @@ def main() -> None:
     parser.add_argument("--publish-to", choices=["0", "1", "2", "leader"], default="0", help="the node written to")
     options, results = parser.parse_args(), Results()
     for watchers in options.watchers * options.runs:
-        for description in options.targets:
+        for description, flags in transports(options.targets):
             # A new cluster each time, because the writer numbers its writes from 0.
             with cluster(description, options) as target:
+                name = target.name + ("-upgraded" if flags else "")
                 node = target.leader() if options.publish_to == "leader" else options.publish_to
                 load = ["grpc-fanout", *target.unary("put_watched"), *target.watch(), f"--publish-to={node}"]
-                results.add(target.name, f"watchers_{watchers}", deliver(load, target.pids(), watchers, options))
+                results.add(name, f"watchers_{watchers}", deliver(load + flags, target.pids(), watchers, options))
         results.add("nats", f"watchers_{watchers}", measure_nats(watchers, options))
     keys = ["send_to_last_ms.p50", "send_to_last_ms.p99", "send_to_last_ms.max", "lost", "errors", *USAGE]
     emit("cluster_watch", events=options.events, rate=options.rate, results=results.summary(keys))

@@ -15,6 +15,7 @@ use tokio::time::{Interval, interval, timeout};
 use crate::deliveries::Deliveries;
 use crate::grpc::Call;
 use crate::template::{Field, Request, marker};
+use crate::upgraded::Upgraded;
 
 const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -59,6 +60,9 @@ pub(crate) struct Watchers {
     /// Keep the request stream open
     #[arg(long)]
     bidi: bool,
+    /// Watch over an upgraded HTTP/1.1 connection, as `jam join` does
+    #[arg(long)]
+    upgrade: bool,
     /// The server that is written to, counted from 0
     #[arg(long, default_value_t = 0)]
     publish_to: usize,
@@ -85,6 +89,18 @@ impl Watchers {
 
     async fn watch(&self, client: usize, deliveries: Arc<Deliveries>) -> Result<()> {
         let request = Request { client, ..Request::default() }.encode(&self.stream_field);
+        if self.upgrade {
+            let address = self.write.addrs[client % self.write.addrs.len()];
+            let mut stream = Upgraded::call(address, &self.stream_path, &request).await?;
+            stream.message().await?;
+            // A watcher that fails shows as lost events.
+            tokio::spawn(async move {
+                while let Ok(message) = stream.message().await {
+                    deliveries.received(message);
+                }
+            });
+            return Ok(());
+        }
         let mut connection = self.write.connect(client).await?;
         let mut stream = connection.stream(&self.stream_path, request, self.bidi).await?;
         stream.message().await?.context("the server ended a watch at once")?;

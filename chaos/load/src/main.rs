@@ -10,6 +10,7 @@ mod fanout;
 mod grpc;
 mod template;
 mod timing;
+mod upgraded;
 mod writes;
 
 use clap::Parser;

@@ -33,6 +33,9 @@ pub(crate) struct Crowd {
     /// Put all listeners at this many edges instead of at the three voters
     #[arg(long, value_name = "N", default_value_t = 0)]
     edges: usize,
+    /// Simulate listeners that use gRPC for everything
+    #[arg(long)]
+    grpc: bool,
     /// Run as a generator process
     #[arg(long, hide = true, value_name = "JSON")]
     generate: Option<String>,
@@ -71,7 +74,8 @@ impl Crowd {
         }
         real.iter_mut().try_for_each(|listener| listener.play_on(2.0))?;
         let nodes = cluster.running().map(|node| cluster.address(node)).collect();
-        let mut plan = Plan { nodes, leader: leader - 1, room, track, numbers: 0..0 };
+        let mut plan =
+            Plan { nodes, leader: leader - 1, room, track, is_grpc: self.grpc, numbers: 0..0 };
         let (mut generators, mut steps) = (Vec::new(), Vec::new());
         // If the machine is too small for a step, the earlier ones are still printed.
         let measured =
@@ -102,7 +106,9 @@ impl Crowd {
 
     fn cluster(&self, dir: &std::path::Path) -> anyhow::Result<LocalCluster> {
         let most = self.listeners.last().copied().unwrap_or(0);
-        let connections = format!("--max-connections={}", 3 * most + 500);
+        // The leader has one connection of each listener, and two more of a third of them. An edge may have them all.
+        let connections = 200 + if self.edges > 0 { 4 * most } else { most * 5 / 3 };
+        let connections = format!("--max-connections={connections}");
         // Nodes and generators share the cores, which must not cause elections.
         let mut cluster = LocalCluster::start_with(
             dir,

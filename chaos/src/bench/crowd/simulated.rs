@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use futures_util::{StreamExt, stream};
+use jam_link::upgrade::Upgradable;
 use jam_link::{Address, KeepAlive, Options, ProbeStream, connect};
 use jam_media::Manifest;
 use jam_proto::sync::clock_follower::{LinkId, ProbePolicy, Prober};
@@ -14,11 +15,17 @@ use jam_world::World;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
+use tonic::Status;
+use tonic::body::Body;
+use tonic::codegen::http::{Request, Response};
 use tonic::transport::Channel;
+use tower::util::BoxService;
+use tower::{ServiceExt, service_fn};
 
-pub(super) const DESCRIPTION: &str = "Each simulated listener holds the four connections of a settled `jam join`: the watches of the \
-room and of presence; clock probes at the client's rate for a quiet network, with a report each second; probes to a spare; and one for \
-sound, which fetches one segment and then only pings. There are no logins and no TLS. \
+pub(super) const DESCRIPTION: &str = "Each simulated listener holds the four connections of a settled `jam join`: the room's watch; \
+clock probes at the client's rate for a quiet network, with a report each second; probes to a spare; and HTTP/2 for calls, with the \
+watch of presence. A fifth fetches one segment, and closes. With --grpc, it is a released `jam join`: all is gRPC, both watches share \
+a connection, and the one for sound stays open. There are no logins and no TLS. \
 Fewer than 2.7 probes/s mean that the machine is overloaded, and that the row understates the cost.\n";
 
 const VOTERS: usize = 3;
@@ -26,6 +33,12 @@ const JOINING_AT_ONCE: usize = 32;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 const SOURCE: LinkId = LinkId(0);
 const SPARE: LinkId = LinkId(1);
+
+type Service = BoxService<Request<Body>, Response<Body>, Status>;
+
+fn service(channel: Channel) -> Service {
+    Service::new(channel.map_err(|error| Status::from_error(error.into())))
+}
 
 static PROBES: AtomicU64 = AtomicU64::new(0);
 
@@ -38,6 +51,8 @@ pub(super) struct Plan {
     pub leader: usize,
     pub room: String,
     pub track: Vec<u8>,
+    /// The listeners are those of the release before the upgraded streams.
+    pub is_grpc: bool,
     /// Of its listeners.
     pub numbers: Range<usize>,
 }
@@ -58,6 +73,25 @@ impl Plan {
         let keep_alive = ping_ms.map(|ms| KeepAlive::millis(ms, 30_000));
         let options = Options { keep_alive, ..Options::default() };
         Ok(connect(world, &Address::parse(&self.nodes[node])?, options).await?)
+    }
+
+    /// A connection for one stream.
+    async fn dial_stream(&self, world: &World, node: usize) -> Result<Service> {
+        if self.is_grpc {
+            return Ok(service(self.dial(world, node, None).await?));
+        }
+        let address = Address::parse(&self.nodes[node])?;
+        let mut connection = Some(Upgradable::connect(world, &address, Options::default()).await?);
+        Ok(Service::new(service_fn(move |request| {
+            let connection = connection.take();
+            async move {
+                let called = connection
+                    .ok_or_else(|| Status::internal("a second call"))?
+                    .call(request)
+                    .await;
+                called.map_err(|_| Status::unimplemented("the node has no upgrade; try --grpc"))
+            }
+        })))
     }
 }
 
@@ -92,14 +126,18 @@ struct Simulated {
     source: ProbeStream,
     spare: ProbeStream,
     report: wire::ListenerReport,
-    _sound: Channel,
+    _sound: Option<Channel>,
 }
 
 async fn join(world: &World, plan: &Plan, number: usize) -> Result<Simulated> {
     let [home, source, spare] = plan.nodes_of(number);
-    let shared = plan.dial(world, home, Some(2_000)).await?;
+    let shared = plan.dial(world, home, Some(if plan.is_grpc { 2_000 } else { 15_000 })).await?;
+    let events = match plan.is_grpc {
+        true => service(shared.clone()),
+        false => plan.dial_stream(world, home).await?,
+    };
     let request = wire::WatchRequest { room: plan.room.clone(), ..Default::default() };
-    let room = wire::rooms_client::RoomsClient::new(shared.clone()).watch(request).await?;
+    let room = wire::rooms_client::RoomsClient::new(events).watch(request).await?;
     let request = wire::StatusRequest { room: plan.room.clone() };
     let presence = wire::listeners_client::ListenersClient::new(shared).watch(request).await?;
     let sound = plan.dial(world, home, Some(15_000)).await?;
@@ -113,10 +151,19 @@ async fn join(world: &World, plan: &Plan, number: usize) -> Result<Simulated> {
         need_ns: Some(40_000_000),
         ..Default::default()
     };
-    let source = open_probes(world, plan.dial(world, source, None).await?).await?;
-    let spare = open_probes(world, plan.dial(world, spare, None).await?).await?;
+    let source = open_probes(world, plan.dial_stream(world, source).await?).await?;
+    let spare = open_probes(world, plan.dial_stream(world, spare).await?).await?;
     let (world, room, presence) = (world.clone(), room.into_inner(), presence.into_inner());
-    Ok(Simulated { number, world, room, presence, source, spare, report, _sound: sound })
+    Ok(Simulated {
+        number,
+        world,
+        room,
+        presence,
+        source,
+        spare,
+        report,
+        _sound: plan.is_grpc.then_some(sound),
+    })
 }
 
 /// Returns the receipt.
@@ -134,9 +181,9 @@ async fn fetch_segment(channel: Channel, track: &[u8]) -> Result<Vec<u8>> {
     Ok(receipt)
 }
 
-async fn open_probes(world: &World, channel: Channel) -> Result<ProbeStream> {
+async fn open_probes(world: &World, service: Service) -> Result<ProbeStream> {
     let sync =
-        |probes| async move { wire::time_client::TimeClient::new(channel).sync(probes).await };
+        |probes| async move { wire::time_client::TimeClient::new(service).sync(probes).await };
     Ok(ProbeStream::open(world.clock.clone(), sync).await?)
 }
 
