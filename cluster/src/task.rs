@@ -7,5 +7,6 @@ pub(crate) mod cpu_share;
 pub(crate) mod fair;
 pub(crate) mod on_runtime;
 pub(crate) mod opaque;
+pub(crate) mod poll;
 pub(crate) mod request;
 pub(crate) mod single_flight;

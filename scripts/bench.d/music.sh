@@ -15,6 +15,13 @@ bench_host() {
     run_python host "$@"
 }
 
+benchmark laptop "CPU of the node of jam host in its first 90 s, and its wake-ups while paused; --music DIR" --secs 5
+bench_laptop() {
+    install hyperrogue-music
+    programs
+    run_python laptop "$@"
+}
+
 benchmark playlists "an edit and a page of 50 in playlists of 100, 10,000 and 99,000 entries" --sizes 100
 bench_playlists() {
     programs

@@ -22,6 +22,7 @@ use tonic::{Request, Response, Status};
 pub(crate) use self::rebalance::Rebalancer;
 use crate::config::node_file::FOUNDER;
 use crate::error::api_error::ApiError;
+use crate::task::poll;
 
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 const RETRY_EVERY: Duration = Duration::from_millis(100);
@@ -74,7 +75,7 @@ impl FailoverService {
             for result in [self.record().await, self.votes.rebalance_if_due().await] {
                 result.unwrap_or_else(|error| tracing::debug!(%error, "votes are not settled yet"));
             }
-            sleep(CHECK_EVERY).await;
+            poll::pause(CHECK_EVERY).await;
         }
     }
 

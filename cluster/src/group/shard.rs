@@ -31,7 +31,7 @@ use propose::{Leading, Proposals};
 pub use raise::{RaiseError, raise_when_allowed};
 use reads::Reads;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
@@ -48,6 +48,7 @@ use crate::raft::members::follow_status;
 pub use crate::raft::status::{GroupStatus, Member};
 use crate::raft::type_config::PacedTypes;
 use crate::task::opaque::Opaque;
+use crate::task::poll;
 
 /// Between two looks at whether Raft still runs.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -330,7 +331,7 @@ impl Group {
             tokio::select! {
                 Ok(()) = fault.changed() => {}
                 changed = statuses.changed(), if is_running => is_running = changed.is_ok(),
-                () = sleep(POLL_INTERVAL) => {}
+                () = poll::pause(POLL_INTERVAL) => {}
             }
         }
     }

@@ -22,6 +22,7 @@ use super::changes::operation;
 use super::queueing::{Queueing, is_temporary};
 use crate::error::api_error::ApiError;
 use crate::songs::blobs::{Blobs, Purpose, Space};
+use crate::task::poll;
 use crate::time::leader_jobs::{Leader, Needs};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
@@ -53,7 +54,7 @@ impl Copies {
     async fn keep_budget(&self) {
         let (mut tried, mut budget_bytes) = (Tried::default(), 0);
         loop {
-            sleep(POLL_INTERVAL).await;
+            poll::pause(POLL_INTERVAL).await;
             let state = self.leader.group.read(Shard::clone);
             if budget_bytes != state.library().copy_budget_bytes() {
                 (budget_bytes, tried) = (state.library().copy_budget_bytes(), Tried::default());

@@ -31,6 +31,7 @@ use super::changes::{Changes, browsing_viewer};
 use super::rows;
 use crate::error::api_error::ApiError;
 use crate::people::Requester;
+use crate::task::poll;
 
 const ROWS_DEFAULT: usize = 50;
 const ROWS_MAX: usize = 500;
@@ -66,7 +67,7 @@ impl CatalogService {
                     tracing::warn!(%error, "can't update the search index");
                 }
             }
-            tokio::time::sleep(FOLLOW_INTERVAL).await;
+            poll::pause(FOLLOW_INTERVAL).await;
         }
     }
 

@@ -25,6 +25,7 @@ use crate::group::forward::{Forwarder, Leader, RequestKind};
 use crate::group::shard::Group;
 use crate::net::peers::judge;
 use crate::people::Requester;
+use crate::task::poll;
 
 /// How long a report waits for changes. The next one is the bridge's heartbeat.
 const HOLD: Duration = Duration::from_secs(2);
@@ -53,7 +54,7 @@ impl BridgesService {
     /// Runs for as long as the node does.
     pub async fn expire_silent(self: Arc<Self>) {
         loop {
-            sleep(EXPIRY_INTERVAL).await;
+            poll::pause(EXPIRY_INTERVAL).await;
             self.note_leadership();
             self.registry().expire(Instant::now());
         }

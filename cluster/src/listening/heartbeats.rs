@@ -12,12 +12,13 @@ use jam_proto::wire::log::v1::{Caller, DropSpeaker, SpeakersChange};
 use jam_proto::wire::peer::v1::heartbeats_client::HeartbeatsClient;
 use jam_proto::wire::peer::v1::heartbeats_server::Heartbeats;
 use jam_proto::wire::peer::v1::{HeartbeatsReply, HeartbeatsRequest, SpeakerHeartbeat};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 use tonic::{Request, Response, Status};
 
 use crate::error::api_error::ApiError;
 use crate::group::forward::{self, Forwarder, RequestKind};
 use crate::net::peers::judge;
+use crate::task::poll;
 use crate::time::leader_jobs::{Job, Leader, Needs};
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -47,7 +48,7 @@ impl Liveness {
     /// Runs for as long as the node does.
     pub async fn relay_to_leader(self: Arc<Self>, forwarder: Forwarder) {
         loop {
-            sleep(INTERVAL).await;
+            poll::pause(INTERVAL).await;
             let beat = |(person, speaker): Key| SpeakerHeartbeat {
                 person: person.to_wire().into(),
                 speaker,

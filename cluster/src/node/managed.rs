@@ -15,7 +15,7 @@ use jam_proto::limits::PLACE_MAX;
 use jam_proto::wire::log::v1::Machine;
 use jam_world::{World, make_lasting_folder};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use self::neighbors::Neighbors;
 use super::enroll::enroll;
@@ -29,6 +29,7 @@ use crate::disk::identity::{FolderError, LOCK};
 use crate::group::shard::Group;
 use crate::group::unique::evidence::Unfit;
 use crate::raft::addresses::Addresses;
+use crate::task::poll;
 
 /// Renewing early leaves a cluster eleven months after it last saw its founder.
 const RENEW_AFTER: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -133,7 +134,7 @@ impl ManagedNode {
                 }
                 next_check = Instant::now() + CHECK_CERTIFICATE_EVERY;
             }
-            sleep(CHECK_ADDRESSES_EVERY).await;
+            poll::pause(CHECK_ADDRESSES_EVERY).await;
         }
     }
 

@@ -8,6 +8,7 @@ use tokio::time::sleep;
 use super::claim::{self, OnClaim};
 use super::directory::Directory;
 use crate::group::shard::Group;
+use crate::task::poll;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A snapshot of a large state is much work, and anybody with an account can have somebody forgotten.
@@ -26,7 +27,7 @@ pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>)
         if let Err(error) = directory.load_admin_token().await {
             tracing::debug!(%error, "there is no admin token yet");
         }
-        sleep(POLL_INTERVAL).await;
+        poll::pause(POLL_INTERVAL).await;
         directory.limits.sweep();
         directory.sweep_approvals();
         match claim::commit(&directory).await {
@@ -60,7 +61,7 @@ pub async fn erase_forgotten(group: Group) {
     // A node that starts does not know whether it had come to that.
     let mut erased = 0;
     loop {
-        sleep(POLL_INTERVAL).await;
+        poll::pause(POLL_INTERVAL).await;
         let forgotten = group.read(|shard| shard.people().forgotten());
         if forgotten > erased {
             match group.snapshot_and_purge().await {

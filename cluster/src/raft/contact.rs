@@ -79,17 +79,31 @@ pub struct LastHeard {
     heard: Mutex<Option<Instant>>,
     /// The last log index that was committed when a leader was heard first.
     goal: OnceLock<u64>,
+    is_alone: AtomicBool,
 }
 
 impl LastHeard {
     /// Nobody was heard yet; Raft starts now.
     pub fn new(started: Instant) -> Self {
-        Self { started, heard: Mutex::default(), goal: OnceLock::new() }
+        Self {
+            started,
+            heard: Mutex::default(),
+            goal: OnceLock::new(),
+            is_alone: AtomicBool::new(false),
+        }
     }
 
     /// A live leader was heard.
     pub fn note(&self, at: Instant) {
         *self.heard.lock().unwrap_or_else(PoisonError::into_inner) = Some(at);
+    }
+
+    /// While this node leads as the only member, it counts as heard at every instant.
+    pub(super) fn set_alone(&self, is_alone: bool) {
+        if self.is_alone.load(Ordering::Relaxed) {
+            self.note(Instant::now());
+        }
+        self.is_alone.store(is_alone, Ordering::Relaxed);
     }
 
     /// A live leader was heard, elsewhere. It has committed the log up to the index `committed`.
@@ -112,6 +126,7 @@ impl LastHeard {
     /// For how long none was heard by `now`.
     pub fn silent_for(&self, now: Instant) -> Silence {
         match *self.heard.lock().unwrap_or_else(PoisonError::into_inner) {
+            _ if self.is_alone.load(Ordering::Relaxed) => Silence::For(Duration::ZERO),
             Some(heard) => Silence::For(now.saturating_duration_since(heard)),
             None => Silence::SinceStart(now.saturating_duration_since(self.started)),
         }
@@ -171,6 +186,16 @@ mod tests {
         let leader = LastHeard::new(start);
         leader.note_complete();
         assert!(leader.has_caught_up(0), "it led before it heard anybody");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_only_member_is_silent_only_from_when_it_has_company() {
+        let heard = LastHeard::new(Instant::now());
+        heard.set_alone(true);
+        tokio::time::advance(MS(5000)).await;
+        assert_eq!(heard.silent_for(Instant::now()), Silence::For(MS(0)));
+        heard.set_alone(false);
+        assert_eq!(heard.silent_for(Instant::now() + MS(7)), Silence::For(MS(7)));
     }
 
     #[test]

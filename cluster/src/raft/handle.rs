@@ -254,13 +254,17 @@ impl<C: TypeConfig> Handle<C> {
         })
     }
 
-    /// Says every `heartbeat_ms` that this node leads, while it does. Ends with Raft.
+    /// Says every `heartbeat_ms` that this node leads, while it does and there are other members. Ends with Raft.
     pub async fn beat(self: Arc<Self>) {
         let mut pause = tokio::time::interval(Duration::from_millis(self.timing.heartbeat_ms));
         pause.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut rare = self.raft.server_metrics();
         loop {
-            if rare.borrow_watched().state.is_leader() {
+            let has_followers = {
+                let metrics = rare.borrow_watched();
+                metrics.state.is_leader() && metrics.membership_config.nodes().nth(1).is_some()
+            };
+            if has_followers {
                 pause.tick().await;
                 let term = rare.borrow_watched().vote.leader_id.term;
                 // Without heartbeats the others elect, also if the transfer never reached them.

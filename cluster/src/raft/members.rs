@@ -19,11 +19,14 @@ use super::type_config::TypeConfig;
 use super::types::{PeerNode, StoredMembership};
 use crate::disk::identity::{Folder, Id, Stage, Step};
 use crate::error::api_error::ApiError;
+use crate::task::poll;
 
 /// A learner this close to the end of the log can vote without holding anybody up.
 pub const LAG_ENTRIES_MAX: u64 = 64;
 /// Not heard of for this long: not alive.
 const ALIVE_WITHIN: Duration = Duration::from_secs(1);
+/// The only member has no lease that could run out.
+const ALONE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Where the group stands.
 pub fn status(metrics: &RaftMetrics<impl TypeConfig>, lease: Duration) -> GroupStatus {
@@ -105,6 +108,8 @@ pub async fn follow_status(
                 handle.heard.note_complete();
             }
         }
+        let is_alone = next.leads_with_lease && next.members.len() == 1;
+        handle.heard.set_alone(is_alone);
         let hopes = now.state.is_leader() && !next.leads_with_lease;
         if !hopes {
             lacking_since = None;
@@ -123,12 +128,14 @@ pub async fn follow_status(
         let changed = tokio::select! {
             changed = rare.changed() => changed,
             changed = metrics.changed(), if hopes => changed,
-            () = tokio::time::sleep(pause) => Ok(()),
+            () = tokio::time::sleep(pause), if !is_alone => Ok(()),
+            () = poll::pause(ALONE_INTERVAL), if is_alone => Ok(()),
         };
         if changed.is_err() {
-            return;
+            break;
         }
     }
+    handle.heard.set_alone(false);
 }
 
 /// Whether two standings differ in nothing but progress.

@@ -17,6 +17,7 @@ use tonic::Status;
 use super::handle::{Handle, PacedHandle};
 use super::type_config::TypeConfig;
 use super::types::LogId;
+use crate::task::poll;
 
 /// A leader that finishes its own change takes far less between the two entries.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -84,6 +85,6 @@ pub async fn finish_changes(handle: Weak<PacedHandle>) {
         }
         seen = entry;
         drop(handle);
-        tokio::time::sleep(POLL_INTERVAL).await;
+        poll::pause(POLL_INTERVAL).await;
     }
 }

@@ -3,16 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::metrics::Metrics;
 use crate::net::send_budget::Lines;
 use crate::rooms::watch::WatchHub;
+use crate::task::poll;
 
 /// Looks every second for watchers and connections that take nothing, and logs what else is counted.
 pub async fn drop_slow(hub: Arc<WatchHub>, lines: Arc<Lines>, metrics: Arc<Metrics>) {
     loop {
-        sleep(Duration::from_secs(1)).await;
+        poll::pause(Duration::from_secs(1)).await;
         metrics.slow_watchers(hub.drop_slow(Instant::now()));
         metrics.stuck_connections(lines.end_stuck(Instant::now()));
         metrics.evictions.log();

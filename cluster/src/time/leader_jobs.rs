@@ -6,9 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::sleep;
-
 use crate::group::shard::{Group, GroupStatus};
+use crate::task::poll;
 use crate::time::clock::NodeClock;
 
 /// A follower only cleans up, which is not worth waking for more often.
@@ -28,7 +27,7 @@ pub(crate) enum Needs {
 pub(crate) trait Job: Send {
     const NEEDS: Needs;
 
-    /// The pause before each round.
+    /// The time from one round to the next, as [`poll::pause`] takes it.
     fn interval(&self) -> Duration;
 
     /// Local cleanup before each round, which followers do too.
@@ -55,10 +54,10 @@ impl Leader {
                 let elected = async { statuses.wait_for(leads).await.is_ok() };
                 tokio::select! {
                     true = elected => {}
-                    () = sleep(FOLLOWER_INTERVAL_MIN) => {}
+                    () = poll::pause(FOLLOWER_INTERVAL_MIN) => {}
                 }
             } else {
-                sleep(interval).await;
+                poll::pause(interval).await;
             }
             job.clean_up();
             if self.has(J::NEEDS) {

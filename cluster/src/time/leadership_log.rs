@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::group::shard::{Group, GroupStatus};
 use crate::raft::contact;
+use crate::task::poll;
 
 /// A leader is logged once it has led for so long. One that is followed by another one within it is only counted.
 const SETTLED: Duration = Duration::from_secs(1);
@@ -31,7 +32,8 @@ pub async fn log_leadership(group: Group) {
         if let Some(line) = changes.tell(now) {
             line.log(status.id);
         }
-        let look_at = changes.due().map_or(now + POLL_INTERVAL, |due| due.min(now + POLL_INTERVAL));
+        let poll_at = poll::pause(POLL_INTERVAL).deadline();
+        let look_at = changes.due().map_or(poll_at, |due| due.min(poll_at));
         tokio::select! {
             changed = statuses.changed() => if changed.is_err() { return },
             () = sleep_until(look_at) => {}

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_world::World;
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::awake::Awake;
 use super::clock::NodeClock;
 use super::saved::{Files, Saved};
+use crate::task::poll;
 
 const SAVE_EVERY: Duration = Duration::from_secs(1);
 /// Of so many saves one is synced, beginning with the first: after a power cut at most 30 s of time are lost with the file,
@@ -42,11 +42,8 @@ impl ClockSaver {
 
     /// Runs for as long as the node does.
     pub async fn run(self) {
-        let mut ticks = interval(SAVE_EVERY);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut has_failed = false;
         for number in (0..SYNC_ONE_IN).cycle() {
-            ticks.tick().await;
             self.clock.notices_sleep();
             let clock_saver = self.clone();
             let save =
@@ -58,6 +55,7 @@ impl ClockSaver {
                 tracing::warn!(%error, "could not save the clock; retrying");
             }
             has_failed = saved.is_err();
+            poll::pause(SAVE_EVERY).await;
         }
     }
 

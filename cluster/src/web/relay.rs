@@ -10,11 +10,12 @@ use std::time::Duration;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::peer::v1::{PageReport, PagesReply, PagesRequest, RoomListeners};
 use jam_proto::wire::v1::ListenerReport;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::feeds::Feeds;
 use crate::api::rooms::RoomsService;
 use crate::error::api_error::ApiError;
+use crate::task::poll;
 use crate::time::presence::{Measured, Outbox};
 
 const EVERY: Duration = Duration::from_secs(1);
@@ -73,7 +74,7 @@ impl Relay {
         let outbox = Outbox::new(rooms.group.status().id);
         let mut link = LeaderLink { rooms, rtt: Duration::ZERO, outbox, known: BTreeMap::new() };
         loop {
-            sleep(EVERY).await;
+            poll::pause(EVERY).await;
             let wanted: BTreeSet<_> = feeds.rooms().into_iter().chain(rooms.here.rooms()).collect();
             link.known.retain(|code, _| wanted.contains(code));
             if let Err(error) = link.round(self, Vec::from_iter(wanted)).await {

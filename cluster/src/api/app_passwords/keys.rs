@@ -18,7 +18,7 @@ use jam_proto::wire::peer::v1::app_keys_client::AppKeysClient;
 use jam_proto::wire::peer::v1::app_keys_server::AppKeys;
 use jam_world::replace_secret;
 use tokio::sync::Mutex;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use super::secret::Key;
@@ -26,6 +26,7 @@ use crate::error::api_error::ApiError;
 use crate::library::changes::Changes;
 use crate::raft::status::Member;
 use crate::task::on_runtime::in_own_task;
+use crate::task::poll;
 
 /// In the data folder: one key a line, in hex.
 const FILE: &str = "app-keys";
@@ -62,7 +63,7 @@ impl Keys {
             if !is_complete && let Err(error) = self.synchronize().await {
                 tracing::debug!(%error, "could not fetch the keys of app passwords");
             }
-            sleep(CHECK_INTERVAL).await;
+            poll::pause(CHECK_INTERVAL).await;
         }
     }
 

@@ -14,6 +14,7 @@ use crate::disk::identity::Identity;
 use crate::raft::addresses::Addresses;
 use crate::raft::handle::PacedHandle;
 use crate::raft::link::{RaftChannels, Traffic};
+use crate::task::poll;
 
 /// Between two looks. Until the others know, they may not reach this node.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -55,7 +56,7 @@ impl Teller {
                 last = why;
             }
             drop(handle);
-            tokio::time::sleep(POLL_INTERVAL).await;
+            poll::pause(POLL_INTERVAL).await;
         }
     }
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jam_proto::wire::peer::v1::{HelloReply, HelloRequest};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use super::GroupConfig;
 use crate::disk::identity::Identity;
@@ -21,6 +21,7 @@ use crate::raft::contact;
 use crate::raft::handle::PacedHandle;
 use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::types::PeerNode;
+use crate::task::poll;
 
 /// Between two rounds.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -47,7 +48,7 @@ impl Seeker {
                 join_all(sightings.iter().map(|it| self.seek(it, &own))),
                 join_all(greeted.iter().map(|address| self.hello(address, &own))),
             );
-            sleep(POLL_INTERVAL).await;
+            poll::pause(POLL_INTERVAL).await;
         }
     }
 

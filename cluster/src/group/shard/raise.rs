@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{Group, ProposeError};
 use crate::raft::levels::{Held, decide};
+use crate::task::poll;
 
 /// Between two looks at what the members allow.
 const ASK_EVERY: Duration = Duration::from_secs(1);
@@ -89,7 +90,7 @@ pub async fn raise_when_allowed(group: Group) {
     let allowed = group.inner.handle.levels.allowed;
     let mut told = None;
     while !group.is_stopped() {
-        sleep(ASK_EVERY).await;
+        poll::pause(ASK_EVERY).await;
         let may_rise = group.read(|shard| shard.level() < allowed && !shard.is_level_held());
         if !may_rise || !group.status().leads_with_lease {
             continue;

@@ -11,6 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::{Copies, is_read_by};
 use crate::songs::blobs::Purpose;
 use crate::songs::queued::soonest_first;
+use crate::task::poll;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_secs(20);
@@ -21,7 +22,7 @@ impl Copies {
         loop {
             tried.retain(|_, at| at.elapsed() < RETRY_AFTER);
             let Some((track, item, purpose)) = self.next_lost(&tried).await else {
-                sleep(POLL_INTERVAL).await;
+                poll::pause(POLL_INTERVAL).await;
                 continue;
             };
             let began = Instant::now();

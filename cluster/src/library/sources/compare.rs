@@ -17,6 +17,7 @@ use super::monitor::INTERVAL;
 use super::prepare::Prepared;
 use crate::error::api_error::ApiError;
 use crate::songs::blobs::Purpose;
+use crate::task::poll;
 
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
@@ -25,7 +26,7 @@ impl Sources {
     pub(super) async fn compare_copies(self: &Arc<Self>, folder: &Folder) {
         let (mut compared_at, mut unplayable) = (None, BTreeSet::new());
         loop {
-            sleep(INTERVAL).await;
+            poll::pause(INTERVAL).await;
             let Some(source) = folder.state.borrow().active else { continue };
             let state = self.changes.group.read(Shard::clone);
             let now = state.library().source(source).map(|it| (source, it.batches));

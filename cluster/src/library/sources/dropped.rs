@@ -17,6 +17,7 @@ use super::claim::set_source;
 use super::folder::Folder;
 use super::monitor::{INTERVAL, RETRY_FIRST};
 use crate::error::api_error::ApiError;
+use crate::task::poll;
 
 /// An upgraded cluster raises its feature level within a second or two, unless a member holds it back.
 const UPGRADE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -26,7 +27,7 @@ impl Sources {
     pub(super) async fn watch_unconfigured(&self) {
         let mut known = BTreeSet::new();
         loop {
-            sleep(INTERVAL).await;
+            poll::pause(INTERVAL).await;
             if let Err(error) = self.drop_unconfigured().await {
                 tracing::debug!(%error, "could not mark a source as dropped");
             }

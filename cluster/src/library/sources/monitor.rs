@@ -6,12 +6,13 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use jam_proto::library::Source;
 use jam_proto::wire::log::v1::log_entry::Op;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout, timeout_at};
 
 use super::Sources;
 use super::claim::{Claim, Role, set_source};
 use super::folder::Folder;
 use crate::group::shard::Group;
+use crate::task::poll;
 use crate::time::leader_jobs::{Job, Leader, Needs};
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
@@ -47,7 +48,8 @@ impl Sources {
                 Ok(role) => publish(folder, role, probed.err(), request),
                 Err(error) => folder.state.send_modify(|it| it.offline_reason = error.to_string()),
             }
-            let _ = timeout(pause, folder.probe_now.notified()).await;
+            let due = if pause < INTERVAL { sleep(pause) } else { poll::pause(INTERVAL) };
+            let _ = timeout_at(due.deadline(), folder.probe_now.notified()).await;
             pause = (pause * 5 / 4).min(INTERVAL);
         }
     }
