@@ -346,6 +346,7 @@ impl Listener {
             receipt: self.songs.receipt(),
             need_ns: self.need_ns(status),
             changes: status.response.changes,
+            wanted_kbps: self.songs.wanted_kbps(status.quality),
         }
     }
 

@@ -2,6 +2,7 @@
 
 pub mod blobs;
 pub(crate) mod context;
+pub(crate) mod demand;
 pub(crate) mod ingest;
 pub(crate) mod lost;
 pub mod packs;

@@ -84,6 +84,7 @@ def words(values):
 
 
 jam = Target(f"{os.path.dirname(os.path.abspath(__file__))}/jam.json", {"bin": os.path.abspath(options.bin)})
+jam.spec["flags"] = ["--eager-renditions"]
 figures, repairs, added = {}, [], 0
 try:
     # The nodes have another working directory.

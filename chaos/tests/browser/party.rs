@@ -32,7 +32,8 @@ impl Party {
     /// The same, with this flag instead of the origins.
     pub fn start_with(dir: &Path, flag: &str) -> Result<Self> {
         // At a lower bitrate Opus makes other noise of noise, and the ear loses its place.
-        let cluster = LocalCluster::start_with(dir, 3, &["--renditions=320", flag])?;
+        let cluster =
+            LocalCluster::start_with(dir, 3, &["--renditions=320", "--eager-renditions", flag])?;
         let (claim, password) = (dir.join("node1/claim"), dir.join("password"));
         wait_until("a claim", || Ok(claim.exists().then_some(())))?;
         fs::write(&password, "correct horse")?;

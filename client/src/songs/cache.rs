@@ -21,7 +21,7 @@ use super::disk::DiskCache;
 use super::downloads::Downloads;
 use super::fetch::{FetchError, Fetcher};
 use super::local::LocalSongs;
-use super::plan::{FetchJob, TrackState, WantedTrack, plan};
+use super::plan::{FetchJob, TrackState, WantedTrack, before_awaited_rendition, plan};
 use super::quality::{BitrateSelector, QualityLimit};
 use super::track_source::{SegmentReader, TrackSource};
 use crate::audio::{SampleSource, SongSource};
@@ -176,6 +176,7 @@ impl SongCache {
     ) -> Vec<FetchJob> {
         let known = self.known.load();
         let quality = |track: &TrackId| choices.get(track).copied().unwrap_or(Quality::Original);
+        let wishes = before_awaited_rendition(wishes, &known, choices);
         plan(wishes, &known, running, quality, self.segments.disk.bytes_max() / 2)
     }
 

@@ -168,7 +168,7 @@ impl<'a> Downloads<'a> {
         let now = Instant::now();
         let passed = self.handles.keys().copied().chain(self.later.lasting(now)).collect();
         let mut due = self.cache.plan(wishes, choices, &passed);
-        due.extend(self.cache.to_ask_again(wishes, &self.asked_at));
+        due.extend(self.cache.to_ask_again(wishes, choices, &self.asked_at));
         due.retain(|job| !self.later.waits(*job, now));
         due
     }

@@ -9,30 +9,52 @@ use jam_proto::quality::Quality;
 use jam_proto::wire::v1 as wire;
 use tokio::time::Instant;
 
-use super::cache::{ASK_AGAIN, SongCache};
+use super::cache::{ASK_AGAIN, Choices, SongCache};
 use super::local::{LocalRendition, LocalSong};
-use super::plan::{FetchJob, TrackState, WantedTrack};
+use super::plan::{FetchJob, TrackState, WantedTrack, takes_rendition};
 use super::quality::{Offer, QualityLimit};
 
 impl SongCache {
-    /// Songs of which the nodes may have more by now: renditions are made after a song is taken.
+    /// Songs of which the nodes may have more by now: renditions are made once a listener needs them.
     pub(super) fn to_ask_again(
         &self,
         wishes: &[WantedTrack],
+        choices: &Choices,
         asked_at: &BTreeMap<TrackId, Instant>,
     ) -> Vec<FetchJob> {
-        let known = self.known.load();
-        let best = wishes.iter().take(2).filter(|wish| {
-            let Some(known) = known.get(&wish.track) else { return false };
-            let bytes_per_s = known.offers.first().map_or(0, |offer| offer.bytes_per_s);
-            let slow =
-                self.selector().bytes_per_s().is_some_and(|line| line < bytes_per_s as f64 * 2.0);
-            known.offers.len() == 1 && (slow || self.limit != QualityLimit::Original)
+        let (known, line) = (self.known.load(), self.selector().bytes_per_s());
+        let wants_small = self.limit != QualityLimit::Original || takes_rendition(wishes, choices);
+        let best = wishes.iter().enumerate().filter_map(|(place, wish)| {
+            let offers = &known.get(&wish.track)?.offers;
+            let lacks = match offers.iter().rfind(|offer| offer.quality != Quality::Original) {
+                Some(best) => {
+                    place < 2
+                        && choices.get(&wish.track) == Some(&best.quality)
+                        && best.quality < self.limit.best()
+                }
+                None => {
+                    let bytes_per_s = offers.first()?.bytes_per_s as f64;
+                    wants_small || line.is_some_and(|line| line < bytes_per_s * 2.0)
+                }
+            };
+            lacks.then_some(wish)
         });
         let due = |wish: &&WantedTrack| {
             asked_at.get(&wish.track).is_none_or(|at| at.elapsed() >= ASK_AGAIN)
         };
         best.filter(due).map(|wish| FetchJob::Manifest(wish.track, Quality::Original)).collect()
+    }
+
+    /// For the report: the best rendition that this listener would fetch, kbit/s; 0: it fetches originals.
+    pub(crate) fn wanted_kbps(&self, playing: Option<Quality>) -> u32 {
+        match (self.limit.best(), playing) {
+            (Quality::Original, Some(Quality::Opus(kbps))) => {
+                let line_kbps =
+                    self.selector().bytes_per_s().map_or(0, |line| (line / 125.0) as u32);
+                line_kbps.max(kbps.get())
+            }
+            (best, _) => best.to_wire(),
+        }
     }
 
     /// What is known of a song from earlier.

@@ -99,6 +99,34 @@ pub fn plan(
     plan.jobs
 }
 
+/// Whether the current song is fetched as a rendition.
+pub(super) fn takes_rendition(
+    wishes: &[WantedTrack],
+    choices: &BTreeMap<TrackId, Quality>,
+) -> bool {
+    let current = wishes.first().and_then(|wish| choices.get(&wish.track));
+    current.is_some_and(|quality| *quality != Quality::Original)
+}
+
+/// The wishes before the first song that is about to get a rendition, and is not near. Its original would waste the link.
+pub(super) fn before_awaited_rendition<'a>(
+    wishes: &'a [WantedTrack],
+    known: &BTreeMap<TrackId, TrackState>,
+    choices: &BTreeMap<TrackId, Quality>,
+) -> &'a [WantedTrack] {
+    if !takes_rendition(wishes, choices) {
+        return wishes;
+    }
+    let mut starts_in_s = 0;
+    let awaited = wishes.iter().position(|wish| {
+        let is_far = starts_in_s > NEAR_S;
+        starts_in_s += wish.frames.saturating_sub(wish.frame) / u64::from(wish.rate.max(1));
+        let lowest = known.get(&wish.track).and_then(|state| state.offers.first());
+        is_far && lowest.is_some_and(|offer| offer.quality == Quality::Original)
+    });
+    &wishes[..awaited.unwrap_or(wishes.len())]
+}
+
 struct Plan<'a> {
     known: &'a BTreeMap<TrackId, TrackState>,
     running: &'a BTreeSet<FetchJob>,
@@ -247,6 +275,23 @@ mod tests {
             .chain(segments(1, 0..1))
             .collect();
         assert_eq!(carry_out(&wishes, &known, Quality::Original), due);
+    }
+
+    #[test]
+    fn a_listener_of_renditions_fetches_no_original_before_it_is_near() {
+        let fetched = |from, qualities: [Quality; 3]| {
+            let wishes = [wish(1, from, 12), wish(2, 0, 12), wish(3, 0, 12)];
+            let choices: BTreeMap<_, _> = (1..=3).map(track).zip(qualities).collect();
+            let mut known = known(&wishes);
+            for (track, state) in &mut known {
+                state.offers.retain(|offer| offer.quality >= choices[track]);
+            }
+            before_awaited_rendition(&wishes, &known, &choices).len()
+        };
+        assert_eq!(fetched(0, [SMALL, Quality::Original, SMALL]), 1);
+        assert_eq!(fetched(10, [SMALL, Quality::Original, Quality::Original]), 2);
+        assert_eq!(fetched(0, [SMALL; 3]), 3);
+        assert_eq!(fetched(0, [Quality::Original; 3]), 3);
     }
 
     #[test]

@@ -46,9 +46,10 @@ export function choose({ renditions, sample_rate: rate }, decodesOpus, lineKbps)
  * @param {Span[]} spans
  * @param {number} nowNs
  * @param {(song: Song) => Choice} choice
+ * @param {number} lineKbps
  * @returns {Want[]}
  */
-export function wants(spans, nowNs, choice) {
+export function wants(spans, nowNs, choice, lineKbps = Infinity) {
   const coming = spans.flatMap((span) => {
     const [fromNs, inNs] = [positionAt(span, Math.max(nowNs, span.from_ns)), span.from_ns - nowNs];
     return span.song && endOf(span) > nowNs ? [{ song: span.song, fromNs, inNs, isHead: inNs > 0 || !span.playing }] : [];
@@ -58,7 +59,10 @@ export function wants(spans, nowNs, choice) {
     return { song, fromNs, toNs: Math.min(fromNs + ns, lengthOf(song)), isUrgent, isHead };
   };
   const soon = coming.filter(({ inNs }) => inNs < URGENT_NS);
-  const later = coming.slice(soon.length, soon.length + 2);
+  // Beside a song in Opus, one in PCM is about to get its renditions. A slow link waits for those.
+  const awaitsOpus = (/** @type {Choice} */ { isPcm, bytesPerSec }) =>
+    isPcm && !choice(coming[0].song).isPcm && (bytesPerSec / 125) * HEADROOM > lineKbps;
+  const later = coming.slice(soon.length, soon.length + 2).filter(({ song }) => !awaitsOpus(choice(song)));
   return [
     ...soon.map((of) => want(of, URGENT_NS, true)),
     ...later.map((of) => want(of, HEAD_NS)),

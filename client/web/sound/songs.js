@@ -60,7 +60,7 @@ export class Songs {
 
   /** Fetches what these spans need, and drops the rest. @param {Span[]} spans @param {number} nowNs */
   follow(spans, nowNs) {
-    this.#wants = wants(spans, nowNs, (song) => this.#choose(song));
+    this.#wants = wants(spans, nowNs, (song) => this.#choose(song), this.#lineKbps);
     const wantsOf = (/** @type {string} */ track) => this.#wants.filter((want) => want.song.track === track);
     const all = [...this.#renditions];
     const spare = all.filter(([track]) => wantsOf(track).length === 0).slice(-SPARE_SONGS);

@@ -40,6 +40,9 @@ pub struct CommandLine {
     /// The size of the cache of songs in megabytes, on an edge or while the setting songs-home is store
     #[arg(long, value_name = "MB", default_value_t = SONGS_CACHE_MB, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Resource options")]
     songs_cache_mb: u64,
+    /// Make all renditions of every queued song, and not only those that listeners need
+    #[arg(long, help_heading = "Storage options")]
+    eager_renditions: bool,
     /// Stop when standard input closes, so that the node ends with the program that started it
     #[arg(long, help_heading = "Resource options")]
     pub exit_with_stdin: bool,
@@ -60,6 +63,7 @@ pub struct Startup {
     pub(crate) domain: Option<Domain>,
     pub(crate) max_connections: usize,
     pub(crate) songs_cache_mb: u64,
+    pub(crate) eager_renditions: bool,
     pub(crate) exceptions: Exceptions,
     pub(crate) music: Vec<MusicFolder>,
     pub(crate) oidc: Option<Oidc>,
@@ -111,6 +115,7 @@ impl From<Config> for Startup {
             domain: None,
             max_connections: CLIENTS_MAX,
             songs_cache_mb: SONGS_CACHE_MB,
+            eager_renditions: false,
             exceptions: Exceptions::default(),
             music: Vec::new(),
             oidc: None,
@@ -128,6 +133,7 @@ impl CommandLine {
             mdns,
             max_connections,
             songs_cache_mb,
+            eager_renditions,
             exit_with_stdin: _,
             open_access,
             music,
@@ -177,6 +183,7 @@ impl CommandLine {
             domain,
             max_connections,
             songs_cache_mb,
+            eager_renditions,
             exceptions,
             music,
             oidc: oidc.check()?,

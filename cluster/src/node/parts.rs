@@ -43,7 +43,7 @@ use crate::songs::lost::MarkLostSongs;
 use crate::songs::packs::PackStore;
 use crate::songs::retention::ForgetUnused;
 use crate::songs::segments::Segments;
-use crate::songs::transcode::Rendering;
+use crate::songs::transcode::{MakeRenditions, Rendering};
 use crate::task::on_runtime;
 use crate::time::clock::NodeClock;
 use crate::time::follow::Follower;
@@ -77,6 +77,7 @@ pub(super) struct Parts {
     pub watchers_max: usize,
     pub scrub: Pace,
     pub ladder: Vec<u32>,
+    pub eager_renditions: bool,
     pub packs_bytes: u64,
     pub songs_cache_bytes: u64,
     pub hot_bytes: u64,
@@ -138,6 +139,7 @@ impl Parts {
             watchers_max: crate::api::rooms::WATCHERS_MAX,
             scrub: Pace::mb_per_s(config.scrub_mb_per_s),
             ladder: config.renditions.clone(),
+            eager_renditions: false,
             packs_bytes: config.packs_bytes,
             songs_cache_bytes: u64::MAX,
             hot_bytes: config.hot_bytes,
@@ -246,7 +248,8 @@ impl Parts {
             ladder,
             passed_over: Vec::new(),
         };
-        tasks.spawn(leader().repeat(rendering));
+        let (presence, is_eager) = (presence.clone(), self.eager_renditions);
+        tasks.spawn(leader().repeat(MakeRenditions { rendering, presence, is_eager }));
         let people = self.open_people(group, &forwarder, tasks);
         // Set once: `run` calls this once.
         let _ = served.people.set(people.clone());

@@ -11,7 +11,7 @@ const ENTRIES: usize = 100;
 /// Of each room's history, which `back` and a repeating room play again.
 const PLAYED: usize = 10;
 /// A paused room counts as if it resumed after this time.
-const PAUSE: Flicks = Flicks::from_secs(600);
+pub(super) const PAUSE: Flicks = Flicks::from_secs(600);
 
 /// The files of all songs in any queue, unless they are lost. Looks at every room.
 pub(super) fn queued_files(state: &Shard) -> BTreeSet<ContentHash> {

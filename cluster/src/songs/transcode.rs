@@ -1,7 +1,7 @@
-//! Makes renditions: songs in Opus at lower bitrates, for poor lines. The leader makes them, one song at a time, on a
-//! thread of low priority; a majority holds them before the log says so, and each other node fetches them like songs.
+//! Makes renditions: songs in Opus at lower bitrates, for slow links. The leader makes those that are in [`demand`], one song
+//! at a time, on a thread of low priority; a majority holds them before the log says so, and each other node fetches them like songs.
 //!
-//! What every node has lost is made again. It may turn out as other bytes, so the log is told once more.
+//! What every node has lost is made again, if it is in demand. It may turn out as other bytes, so the log is told once more.
 
 use std::io;
 use std::sync::Arc;
@@ -22,17 +22,20 @@ use tokio::time::{Instant, sleep};
 use crate::disk::temp_file::TempFile;
 use crate::group::shard::Group;
 use crate::songs::blobs::{Blobs, SongError, has_hash};
-use crate::songs::packs::{is_rendition, pack_tail};
-use crate::songs::queued::soonest_first;
+use crate::songs::demand;
+use crate::songs::packs::{is_rendition, pack_tail, renditions};
 use crate::time::leader_jobs::{Job, Leader, Needs};
+use crate::time::presence::Presence;
 
 /// Between two looks for a song to render.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// With so few rooms, a search costs less than waking a thread for it.
+const FEW_ROOMS: usize = 16;
 /// With many rooms, searches that find nothing take at most 2 % of a core.
 const IDLE_FACTOR: u32 = 50;
 /// After a song could not be rendered: it is not here yet, the disk is full, no majority takes it.
 const RETRY_AFTER: Duration = Duration::from_secs(20);
-/// After the log refused what was made of a song. Another build may lead by then.
+/// After the encoder refused a song, or the log what was made of it. Another build may lead by then.
 const REFUSED_RETRY_AFTER: Duration = Duration::from_secs(24 * 3600);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A rendition that is not clearly smaller than the original is of no use: parts of a hundred.
@@ -71,78 +74,102 @@ enum Failure {
     NotTaken,
 }
 
-impl Job for Rendering {
+/// The leader's job.
+pub(crate) struct MakeRenditions {
+    pub rendering: Rendering,
+    pub presence: Arc<Presence>,
+    /// Every queued song gets all renditions, whoever listens.
+    pub is_eager: bool,
+}
+
+impl Job for MakeRenditions {
     const NEEDS: Needs = Needs::Lease;
 
     fn interval(&self) -> Duration {
         POLL_INTERVAL
     }
 
-    async fn run(&mut self, _: &Leader) {
-        self.passed_over.retain(|(_, until)| *until > Instant::now());
-        let Some(track) = self.next().await else { return };
+    async fn run(&mut self, leader: &Leader) {
+        self.rendering.passed_over.retain(|(_, until)| *until > Instant::now());
+        let Some((track, kbps)) = self.next(leader).await else { return };
         let Ok(id) = TrackId::from_wire(&track.id) else { return };
         let began = Instant::now();
-        match self.render(id, track).await {
-            Ok(count) => {
+        let again_in = match self.rendering.render(id, track, &kbps).await {
+            Ok(count) if count == kbps.len() => {
                 let took_ms = began.elapsed().as_millis() as u64;
-                tracing::info!(song = %id, renditions = count, took_ms, "transcoded a song");
+                tracing::info!(song = %id, renditions = count, ?kbps, took_ms, "transcoded a song");
+                return;
+            }
+            Ok(_) => REFUSED_RETRY_AFTER,
+            // After a restore without songs, this is true of every queued one until it is copied again or marked as lost.
+            Err(Failure::Songs(SongError::NotHere(_))) => {
+                tracing::debug!(song = %id, "a song to transcode is not here yet");
+                RETRY_AFTER
             }
             Err(error) => {
-                let again_in = match error {
-                    Failure::NotTaken => REFUSED_RETRY_AFTER,
-                    _ => RETRY_AFTER,
-                };
-                // After a restore without songs, this is true of every queued one until it is copied again or marked as lost.
-                if matches!(error, Failure::Songs(SongError::NotHere(_))) {
-                    tracing::debug!(song = %id, ?again_in, "a song to transcode is not here yet");
-                } else {
-                    tracing::warn!(song = %id, %error, ?again_in, "could not transcode a song");
-                }
-                self.passed_over.push((id, Instant::now() + again_in));
+                let is_final = matches!(error, Failure::NotTaken);
+                let again_in = if is_final { REFUSED_RETRY_AFTER } else { RETRY_AFTER };
+                tracing::warn!(song = %id, %error, ?again_in, "could not transcode a song");
+                again_in
             }
-        }
+        };
+        self.rendering.passed_over.push((id, Instant::now() + again_in));
     }
 }
 
-impl Rendering {
-    /// The song without renditions that plays soonest, or one of which every node has lost what was made. Songs that no room has
-    /// queued are not rendered: a large library would take days and double in size. A song that is lost itself can't be rendered.
-    async fn next(&self) -> Option<Track> {
-        let (lost, shard) = (self.blobs.lost(), self.group.read(Shard::clone));
-        let renders = !self.ladder.is_empty() && shard.unrendered().next().is_some();
-        if !renders && lost.is_empty() {
+impl MakeRenditions {
+    /// The most urgent song that lacks renditions, with their bitrates; or one of which every node has lost what was made.
+    /// A song that is lost itself can't be rendered.
+    async fn next(&self, leader: &Leader) -> Option<(Track, Vec<u32>)> {
+        let Rendering { group, blobs, world, ladder, passed_over } = &self.rendering;
+        let (lost, shard) = (blobs.lost(), group.read(Shard::clone));
+        if ladder.is_empty() && lost.is_empty() {
             return None;
         }
-        let (passed_over, clock) = (self.passed_over.clone(), self.world.clock.clone());
+        let is_small = shard.rooms().nth(FEW_ROOMS).is_none() && lost.is_empty();
+        let (ladder, passed_over, clock) =
+            (ladder.clone(), passed_over.clone(), world.clock.clone());
+        let (presence, is_eager, now) = (self.presence.clone(), self.is_eager, leader.clock.now());
         let find = move || {
             let began_ns = clock.processor_ns();
             let is_due = |id: &TrackId| {
                 !shard.is_lost(id) && passed_over.iter().all(|(passed, _)| passed != id)
             };
-            let queued = if renders { soonest_first(&shard) } else { Vec::new() };
-            let unrendered = queued
-                .into_iter()
-                .find(|id| shard.track(id).is_some_and(|it| !it.rendered) && is_due(id));
-            let again = || lost.iter().find_map(|blob| shard.made_of(blob).filter(is_due));
-            let track = unrendered.or_else(again).and_then(|id| shard.track(&id).cloned());
-            (track, Duration::from_nanos(clock.processor_ns().abs_diff(began_ns)))
+            let needs = match is_eager {
+                true => demand::everything(&shard),
+                false => demand::needs(&shard, now, &presence.wanted_kbps()),
+            };
+            let lacking = needs.into_iter().find_map(|(id, kbps_max)| {
+                let track = shard.track(&id)?;
+                let kbps = missing(track, &ladder, kbps_max);
+                let is_new = !track.rendered && !ladder.is_empty();
+                ((is_new || !kbps.is_empty()) && is_due(&id)).then(|| (track.clone(), kbps))
+            });
+            let again = || {
+                let id = lost.iter().find_map(|blob| shard.made_of(blob).filter(is_due))?;
+                Some((shard.track(&id)?.clone(), Vec::new()))
+            };
+            let found = lacking.or_else(again);
+            (found, Duration::from_nanos(clock.processor_ns().abs_diff(began_ns)))
         };
-        let (track, took) = self.world.blocking(find).await.ok()?;
-        if track.is_none() {
+        if is_small && !is_eager {
+            return find().0;
+        }
+        let (found, took) = world.blocking(find).await.ok()?;
+        if found.is_none() {
             sleep(took * IDLE_FACTOR).await;
         }
-        track
+        found
     }
+}
 
-    /// How many renditions there are now.
-    async fn render(&self, id: TrackId, track: Track) -> Result<usize, Failure> {
-        // What was found in the song stays as it is, and what was rendered too where this node renders nothing.
+impl Rendering {
+    /// Adds the renditions of these bitrates, and returns how many were made: none if the song can't be transcoded.
+    async fn render(&self, id: TrackId, track: Track, kbps: &[u32]) -> Result<usize, Failure> {
         let lost = self.blobs.lost();
         let stays = |one: &Derived| {
-            let is_here = ContentHash::from_wire(&one.id).is_ok_and(|hash| !lost.contains(&hash));
             // A lost cover that came from a folder is not found again in the song.
-            is_here && (!is_rendition(one) || self.ladder.is_empty())
+            ContentHash::from_wire(&one.id).is_ok_and(|hash| !lost.contains(&hash))
         };
         for one in &track.derived {
             if one.is_lyrics() && !stays(one) {
@@ -154,10 +181,9 @@ impl Rendering {
         let found = self.found_again(id, &track, &lost).await?;
         derived.retain(|one| found.iter().all(|again| again.name != one.name));
         derived.extend(found);
-        let kbps = fitting(self.worth_it(&track), derived.len());
         let made = match kbps.is_empty() {
             true => Vec::new(),
-            false => match self.make(id, track, kbps).await {
+            false => match self.make(id, track, kbps.to_vec()).await {
                 Err(Failure::Refused(why)) if !matches!(why, Refusal::Unreadable(_)) => {
                     tracing::warn!(song = %id, %why, "a song can't be transcoded; it stays as it is");
                     Vec::new()
@@ -187,14 +213,6 @@ impl Rendering {
         let change = LibraryChange { caller: None, kind: Some(Kind::SetLyrics(set)) };
         let proposed = self.group.propose(Op::Library(Box::new(change)), PROPOSE_TIMEOUT).await;
         proposed.map(drop).map_err(|error| Failure::Log(error.to_string()))
-    }
-
-    /// The bitrates that are clearly smaller than the original.
-    fn worth_it(&self, track: &Track) -> Vec<u32> {
-        let bits = u128::from(track.bytes) * 8 * u128::from(track.sample_rate);
-        let original = u64::try_from(bits / u128::from(track.frames.max(1))).unwrap_or(u64::MAX);
-        let worth = |kbps: &u32| u64::from(*kbps) * 1000 * 100 <= original * WORTH_PERCENT;
-        self.ladder.iter().copied().filter(worth).collect()
     }
 
     /// The cover and the waveform, if every node has lost them: from the original, as at first.
@@ -245,6 +263,19 @@ impl Rendering {
     }
 }
 
+/// The bitrates up to `kbps_max` that a track lacks, and that are clearly smaller than it. The lowest is always wanted.
+fn missing(track: &Track, ladder: &[u32], kbps_max: u32) -> Vec<u32> {
+    let bits = u128::from(track.bytes) * 8 * u128::from(track.sample_rate);
+    let original = bits / u128::from(track.frames.max(1));
+    let (made, kbps_max) = (renditions(track), kbps_max.max(ladder.first().copied().unwrap_or(0)));
+    let is_missing = |kbps: &u32| {
+        *kbps <= kbps_max
+            && u128::from(*kbps) * 1000 * 100 <= original * u128::from(WORTH_PERCENT)
+            && !made.contains(&Quality::from_wire(*kbps))
+    };
+    fitting(ladder.iter().copied().filter(is_missing).collect(), track.derived.len())
+}
+
 /// As many renditions as a track has room for besides what it keeps, the lower ones first.
 fn fitting(mut kbps: Vec<u32>, kept: usize) -> Vec<u32> {
     kbps.truncate(DERIVED_MAX.saturating_sub(kept));
@@ -271,6 +302,20 @@ fn encode(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_what_is_wanted_lacking_and_smaller_is_made() {
+        let ladder = jam_media::LADDER_KBPS;
+        let of_kbps =
+            |kbps: u64| Track { bytes: kbps * 125, frames: 8, sample_rate: 8, ..Track::default() };
+        let mut flac = of_kbps(900);
+        assert_eq!(missing(&flac, &ladder, 96), [24, 96]);
+        assert_eq!(missing(&flac, &[160, 320], 96), [160]);
+        assert_eq!(missing(&of_kbps(128), &ladder, u32::MAX), [24, 96]);
+        flac.derived.push(Derived { name: "opus-24".to_owned(), ..Derived::default() });
+        assert_eq!(missing(&flac, &ladder, 160), [96, 160]);
+        assert!(missing(&flac, &ladder, 24).is_empty());
+    }
 
     #[test]
     fn no_more_is_made_than_a_track_has_room_for() {

@@ -113,6 +113,7 @@ impl Presence {
             kbps: report.kbps,
             silences: report.silences,
             silent_ns: report.silent_ns,
+            wanted_kbps: report.wanted_kbps,
         };
         let before = inner.rooms.get(room).and_then(|heard| heard.listeners.get(&stream));
         inner.mishaps.note(before.map(|present| &present.listener), &listener);
@@ -206,6 +207,15 @@ impl Presence {
         let inner = self.lock();
         let named = inner.rooms.get(room).into_iter().flat_map(|heard| heard.named());
         named.map(|(id, listener)| Author::new(id, &listener.user)).collect()
+    }
+
+    /// The rooms in which somebody fetches renditions, with the highest bitrate that is wanted.
+    pub(crate) fn wanted_kbps(&self) -> BTreeMap<RoomCode, u32> {
+        let inner = self.lock();
+        let rooms = inner.rooms.iter();
+        rooms
+            .filter_map(|(code, heard)| heard.wanted_kbps().map(|kbps| (code.clone(), kbps)))
+            .collect()
     }
 
     /// How many listen to `room`.

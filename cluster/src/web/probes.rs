@@ -16,6 +16,9 @@ use crate::api::time::Exchange;
 use crate::error::api_error::ApiError;
 use crate::task::cpu_share;
 
+/// The best rendition that a page fetches: `KBPS_MAX` in `sound/plan.js`.
+const PAGE_KBPS: u32 = 160;
+
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Sent {
@@ -110,6 +113,7 @@ impl Report {
             receipt: self.receipt,
             need_ns: self.need_ns,
             changes: self.changes,
+            wanted_kbps: PAGE_KBPS,
         }
     }
 }

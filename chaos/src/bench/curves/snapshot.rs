@@ -66,7 +66,8 @@ enum Event {
 impl Snapshot {
     /// Measures, and prints three tables.
     pub(crate) async fn run(&self, output: Output) -> anyhow::Result<()> {
-        let flags: Vec<&str> = self.flags.iter().map(String::as_str).collect();
+        let given = self.flags.iter().map(String::as_str);
+        let flags: Vec<&str> = given.chain(["--eager-renditions"]).collect();
         let mut stage = Stage::start(&self.song, CLIENTS, &flags).await?;
         for cap in ["rooms", "guests"] {
             stage.cluster.jam(&["cluster", "settings", cap, "1000000"])?;

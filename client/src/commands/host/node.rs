@@ -23,8 +23,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Longer than a node takes to hand over leadership and close its store.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The `JAM_*` variables that only tune a node. Any other one could change its identity, its addresses or who has access.
-const TUNING: &str = "BACKUP_EVERY BACKUP_KEEP BACKUP_STORE ELECTION_MS FORGET_AFTER HEARTBEAT_MS HOT_MB LOG PACKS_MB RENDITIONS \
-                      SCRUB_MB_PER_S WORKERS";
+const TUNING: &str = "BACKUP_EVERY BACKUP_KEEP BACKUP_STORE EAGER_RENDITIONS ELECTION_MS FORGET_AFTER HEARTBEAT_MS HOT_MB LOG \
+                      PACKS_MB RENDITIONS SCRUB_MB_PER_S WORKERS";
 
 /// The node stops when its standard input closes, so it never outlives this process.
 pub(super) struct Node {

@@ -121,6 +121,15 @@ impl Heard {
         )
     }
 
+    /// The highest bitrate that a listener wants of renditions. An older one only says that it plays one.
+    pub fn wanted_kbps(&self) -> Option<u32> {
+        let wanted = |listener: &Listener| match (listener.wanted_kbps, listener.kbps) {
+            (0, Some(1..)) => u32::MAX,
+            (kbps, _) => kbps,
+        };
+        self.named().map(|(_, listener)| wanted(listener)).max().filter(|kbps| *kbps > 0)
+    }
+
     /// The direct listeners, as they count for the lead.
     pub fn streams(&self) -> impl Iterator<Item = Stream<'_>> {
         self.listeners.values().map(|Present { listener, measured, reported, .. }| Stream {

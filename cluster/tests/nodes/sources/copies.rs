@@ -109,13 +109,13 @@ async fn a_cover_that_became_a_link_out_of_the_folder_is_not_served() {
 }
 
 #[tokio::test]
-async fn renditions_are_made_for_queued_songs_in_the_order_of_the_queue() {
+async fn eager_renditions_are_made_for_queued_songs_in_the_order_of_the_queue() {
     let music = Music::new();
     (1..=3).for_each(|number| music.write(format!("{number}.wav"), &song(number, 20, "")));
     let (mut cluster, room) = start(1, &music).await;
     let restart = async |cluster: &mut Cluster, ladder| {
         cluster.kill(1);
-        cluster.set_flags(1, &[&music.flag(), "--renditions", ladder]);
+        cluster.set_flags(1, &[&music.flag(), "--eager-renditions", "--renditions", ladder]);
         cluster.run(1);
         cluster.leader().await;
     };

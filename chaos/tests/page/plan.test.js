@@ -1,0 +1,28 @@
+// What the page fetches ahead.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { choose, wants } from '../../../client/web/sound/plan.js';
+
+const MINUTE_NS = 60e9;
+
+function wantedTracks(renditions, lineKbps) {
+  const spans = renditions.map((renditions, at) => ({
+    song: { entry: at, track: `${at}`, frames: 60 * 48_000, sample_rate: 48_000, gain_mb: 0, renditions },
+    playing: true,
+    position_ns: 0,
+    from_ns: at * MINUTE_NS,
+    until_ns: (at + 1) * MINUTE_NS,
+  }));
+  const all = wants(spans, 1e9, (song) => choose(song, true, lineKbps), lineKbps);
+  return [...new Set(all.map(({ song }) => song.track))];
+}
+
+test('a slow link waits for the renditions of later songs, instead of fetching PCM', () => {
+  assert.deepEqual(wantedTracks([[24, 96], [], [24]], 300), ['0', '2']);
+});
+
+test('PCM is fetched ahead on a fast link, and where no renditions are made', () => {
+  assert.deepEqual(wantedTracks([[24, 96], [], []], 10_000), ['0', '1', '2']);
+  assert.deepEqual(wantedTracks([[], [], []], 300), ['0', '1', '2']);
+});

@@ -1,0 +1,122 @@
+//! Which renditions listeners need now or soon. Pure.
+//!
+//! A phone may join a room at any moment, and a link may slow down, so the song that plays has the low bitrates. All else
+//! waits until a listener of the room fetches renditions.
+
+use std::collections::BTreeMap;
+
+use jam_proto::ids::{RoomCode, TrackId};
+use jam_proto::room::Room;
+use jam_proto::shard::Shard;
+use jam_proto::time::{Flicks, SharedTime};
+
+use super::queued::{PAUSE, soonest_first};
+
+/// The bitrates up to this one are kept ready: good enough to start with, and small enough for a slow link.
+const STANDBY_KBPS: u32 = 96;
+/// A song gets those this long before it starts, plus an eighth of its length: a slow machine needs that to encode it.
+const STANDBY_AHEAD: Flicks = Flicks::from_secs(20);
+/// After the current one. `jam join` fetches three, so each is ready before it is asked for.
+const SONGS_AHEAD: usize = 4;
+
+/// A song, and the highest bitrate that it should have, in kbit/s.
+pub(crate) type Need = (TrackId, u32);
+
+/// The most urgent first; a song may come twice. `wanted_kbps` has the rooms in which somebody fetches renditions.
+pub(crate) fn needs(
+    state: &Shard,
+    now: SharedTime,
+    wanted_kbps: &BTreeMap<RoomCode, u32>,
+) -> Vec<Need> {
+    let of_room = |(code, room)| in_room(room, now, wanted_kbps.get(code).copied());
+    let mut needs: Vec<_> = state.rooms().flat_map(of_room).collect();
+    needs.sort_unstable();
+    needs.into_iter().map(|(_, need)| need).collect()
+}
+
+/// Every bitrate of every queued song.
+pub(crate) fn everything(state: &Shard) -> Vec<Need> {
+    soonest_first(state).into_iter().map(|track| (track, u32::MAX)).collect()
+}
+
+/// Each with the time until it plays.
+fn in_room(room: &Room, now: SharedTime, wanted_kbps: Option<u32>) -> Vec<(Flicks, Need)> {
+    let now = now.max(room.last_effective());
+    let sounding = room.at(now);
+    // Somebody who listens to a paused room is about to play it.
+    let waits = if sounding.playing || wanted_kbps.is_some() { Flicks::ZERO } else { PAUSE };
+    let following = room.next_after(now, SONGS_AHEAD).into_iter().map(|(_, entry)| entry);
+    let (mut starts_in, mut needs) = (Flicks::ZERO - sounding.position, Vec::new());
+    for entry in sounding.entry.into_iter().chain(following) {
+        let length = Flicks::from_frames(entry.frames, entry.sample_rate);
+        let is_near = starts_in <= STANDBY_AHEAD + Flicks(length.0 / 8);
+        if let Some(kbps) = wanted_kbps.max(is_near.then_some(STANDBY_KBPS)) {
+            needs.push((waits + starts_in, (entry.track, kbps)));
+        }
+        starts_in += length;
+    }
+    needs
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::command::{Command, RoomCommand};
+    use jam_proto::ids::{EntryId, SessionId};
+    use jam_proto::wire::log::v1 as log;
+    use jam_proto::wire::log::v1::log_entry::Op;
+    use jam_proto::wire::v1::Track;
+
+    use super::*;
+
+    fn code() -> RoomCode {
+        RoomCode::parse("ABCD-EFGH-JKMN").expect("a code")
+    }
+
+    /// A room with eight songs of four minutes, which plays from the instant 0 if `plays`.
+    fn party(plays: bool) -> Shard {
+        let (mut shard, session) = (Shard::default(), SessionId([1; 16]));
+        let mut apply = |op| shard.apply(1, &log::LogEntry { op: Some(op), ..Default::default() });
+        let user = "ann".to_owned();
+        apply(Op::OpenSession(log::OpenSession {
+            session: session.to_wire(),
+            user,
+            ..Default::default()
+        }));
+        let mut commands = vec![Command::Create { name: "Attic".to_owned() }];
+        for track in (1..=8).map(|number| TrackId([number; 32])) {
+            let (id, frames, sample_rate) = (track.to_wire(), 240 * 48_000, 48_000);
+            let song = Some(Track { id, frames, sample_rate, bytes: 1, ..Default::default() });
+            apply(Op::RegisterTrack(log::RegisterTrack { track: song, ..Default::default() }));
+            commands.push(Command::Enqueue { track, next: false, title: String::new() });
+        }
+        commands.extend(plays.then_some(Command::Play { entry: Some(EntryId(1)) }));
+        for (number, command) in (1..).zip(commands) {
+            apply(Op::Command(RoomCommand { session, number, room: code(), command }.to_wire()));
+        }
+        shard
+    }
+
+    fn needed(shard: &Shard, secs: i64, wanted_kbps: Option<u32>) -> Vec<(u8, u32)> {
+        let wanted = wanted_kbps.map(|kbps| (code(), kbps)).into_iter().collect();
+        let all = needs(shard, SharedTime(Flicks::from_secs(secs).0), &wanted);
+        all.into_iter().map(|(track, kbps)| (track.0[0], kbps)).collect()
+    }
+
+    #[test]
+    fn without_a_taker_only_the_song_that_plays_or_is_about_to_has_the_low_bitrates() {
+        assert_eq!(needed(&party(false), 1000, None), [(1, 96)]);
+        let shard = party(true);
+        assert_eq!(needed(&shard, 180, None), [(1, 96)]);
+        assert_eq!(needed(&shard, 200, None), [(1, 96), (2, 96)]);
+        assert_eq!(needed(&shard, 250, None), [(2, 96)]);
+        assert_eq!(needed(&shard, 3000, None), []);
+    }
+
+    #[test]
+    fn a_listener_gets_the_next_songs_up_to_its_bitrate() {
+        let shard = party(true);
+        assert_eq!(needed(&shard, 250, Some(160)), [2, 3, 4, 5, 6].map(|song| (song, 160)));
+        assert_eq!(needed(&shard, 0, Some(24)), [(1, 96), (2, 24), (3, 24), (4, 24), (5, 24)]);
+        assert_eq!(needed(&party(false), 0, Some(160)), [1, 2, 3, 4, 5].map(|song| (song, 160)));
+    }
+}
