@@ -47,6 +47,7 @@ mod presence;
 mod proxy;
 mod recipes;
 mod releases;
+mod renditions;
 mod rest;
 mod rooms;
 mod settings;
@@ -61,5 +62,6 @@ mod tls;
 mod tokens;
 #[cfg(feature = "otlp")]
 mod traces;
+mod upgraded;
 mod upgrading;
 mod volume;
