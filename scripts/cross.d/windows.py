@@ -86,13 +86,13 @@ def position() -> list[Any]:
 def host_kill_and_resume(linux_jam: Path) -> None:
     """Host with a guest, and come back from a kill of jam.exe and from one of jamd.exe."""
     assert "is a file" in jam("host", "song.wav")["error"]["message"]
-    host, link = start_host(r"C:\users\ann\Music")
+    host, link = start_host('C:\\users\\ann\\Music"')  # As Windows reads a quoted path that ends in a backslash.
     assert wine.ADDRESS in link, link
     expect_song("the host", record_host)
     assert "already running" in jam("host")["error"]["message"]
     assert (DATA / "node/admin-token").stat().st_mode & 0o007 == 0, "Wine maps the ACL to a mode"
     expect_song("the guest on Linux", lambda: record_guest(linux_jam, link))
-    succeed("add", "--next", "song.wav")
+    succeed("add", "--next", "s*g.WAV")
     succeed("pause")
     succeed("seek", "7")
     before = wait("the seek", lambda: now if (now := position())[1] == 7 * RATE else None)

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 use std::io::stdin;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 /// Whether this process was started that way, or by dropping folders on it.
@@ -13,8 +13,15 @@ pub(crate) fn has_happened() -> bool {
 
 /// The process's arguments, with `host` if that is implied.
 pub(super) fn command_line() -> impl Iterator<Item = OsString> {
-    let mut words = std::env::args_os();
+    let mut words =
+        std::env::args_os().map(|word| if cfg!(windows) { unquoted(word) } else { word });
     words.next().into_iter().chain(has_happened().then(|| "host".into())).chain(words)
+}
+
+/// PowerShell completes a folder with a final backslash, and Windows then reads `"C:\My Music\"` as `C:\My Music"`.
+fn unquoted(word: OsString) -> OsString {
+    let folder = word.to_str().and_then(|word| word.strip_suffix('"'));
+    folder.filter(|folder| Path::new(folder).is_dir()).map(OsString::from).unwrap_or(word)
 }
 
 /// Runs `host` if the user agrees, and keeps the window open after an error or a panic.

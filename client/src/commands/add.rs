@@ -1,5 +1,6 @@
 //! `jam add`: songs to the cluster, and into a room's queue.
 
+mod wildcards;
 mod words;
 
 use std::io;
@@ -81,6 +82,7 @@ pub(super) async fn add_to(
     mut args: AddItems,
     output: Output,
 ) -> Result<(), Failure> {
+    let words = &if cfg!(windows) { wildcards::expand(words) } else { words.to_vec() };
     match Meaning::of(words) {
         Meaning::Files => return add_files(options, target, words, &args, output).await,
         Meaning::Ids => args.flags.item = words::texts(words),
