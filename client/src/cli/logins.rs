@@ -32,13 +32,23 @@ impl Options {
         let logins = self.logins();
         let found = match self.reach() {
             Ok(reach) => choose(&logins, &reach),
-            Err(_) => logins.first().filter(|_| self.given_servers().is_empty()),
+            Err(_) => self.last_login(&logins).filter(|_| self.given_servers().is_empty()),
         };
         if let Some((path, saved)) = found {
             options.reach_as(saved);
             options.login = Some(Login::new(&World::real(), path.clone(), saved.clone()));
         }
         options
+    }
+
+    /// The newest login. That of a guest gives way to a running `jam host` that has joined the same party.
+    fn last_login<'a>(&self, logins: &'a [(PathBuf, Saved)]) -> Option<&'a (PathBuf, Saved)> {
+        let last = logins.first()?;
+        let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
+        let is_host_there = |(path, host): &&(PathBuf, Saved)| {
+            hosts.contains(path) && host.nodes.iter().any(|node| last.1.nodes.contains(node))
+        };
+        logins.iter().find(|it| last.1.reach.as_guest && is_host_there(it)).or(Some(last))
     }
 
     /// The same for a command that sends a password.

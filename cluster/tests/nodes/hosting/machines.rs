@@ -32,6 +32,16 @@ async fn join(founder: &Home, friends: [&Home; 2]) -> [Host; 2] {
 }
 
 #[tokio::test]
+async fn a_guest_whose_machine_joins_acts_as_that_machine_in_other_terminals() {
+    let [ann, bob] = ["ann", "bob"].map(Home::new);
+    let (_host, first) = ann.silent(&["Music"]).await;
+    bob.jam(&["--user=visitor", "join", text(&first["link"]), "--output=none", "--for=0.1"]);
+    assert_eq!(bob.jam(&["whoami"])["kind"], "guest");
+    let _joined = bob.silent(&[&invite(&ann)]).await;
+    assert_eq!(bob.jam(&["whoami"])["kind"], "operator");
+}
+
+#[tokio::test]
 async fn the_printed_command_recovers_from_crashed_friends_who_then_join_again() {
     let [ann, bob, cat] = ["ann", "bob", "cat"].map(Home::new);
     let (mut host, first) = ann.silent(&["Music"]).await;
