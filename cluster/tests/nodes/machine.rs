@@ -70,7 +70,7 @@ impl Machine {
         )
     }
 
-    fn jamd(&self, flags: &[&str]) -> Command {
+    pub fn jamd(&self, flags: &[&str]) -> Command {
         let mut jamd = self.program(env!("CARGO_BIN_EXE_jamd"));
         jamd.args(["--data=data", "--renditions=none", "--listen", &self.address()]).args(flags);
         jamd.args(self.peer_port.map(|port| format!("--peer-listen=127.0.0.1:{port}")));

@@ -8,6 +8,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::peer::v1::{JoinReply, JoinRequest};
 use tonic::{Code, Status};
 
+use super::moved::UNREACHED_AFTER;
 use super::{GroupConfig, HoldsSongs, Local, ROUND_EVERY, StartError};
 use crate::disk::identity::{Id, Identity};
 use crate::group::shard::{Group, GroupStatus};
@@ -93,6 +94,7 @@ pub(super) async fn join(
 ) -> Option<String> {
     let mut addresses: Vec<String> = Vec::new();
     let (mut told, failures) = (String::new(), LogLimit::default());
+    let mut warn_at = Some(tokio::time::Instant::now() + UNREACHED_AFTER);
     loop {
         if group.is_stopped() {
             return None;
@@ -132,6 +134,14 @@ pub(super) async fn join(
                     pause = STANDBY_EVERY;
                 }
                 if !reply.waiting_for.is_empty() {
+                    let is_due = warn_at.take_if(|at| *at <= tokio::time::Instant::now()).is_some();
+                    if is_due && group.status().members.is_empty() && !group.contact().is_live() {
+                        tracing::warn!(
+                            "the leader has not reached this node at {}; check the firewall, and that --listen and --advertise \
+                             name an address that other machines can reach",
+                            config.addresses.peers
+                        );
+                    }
                     if reply.waiting_for != told {
                         told = reply.waiting_for;
                         tracing::info!(node = own.place, waiting_for = told, "joining");

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jam_proto::wire::peer::v1::{ReaddressReply, ReaddressRequest};
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tonic::Status;
 
 use super::seek::Seeker;
@@ -14,10 +15,13 @@ use crate::disk::identity::Identity;
 use crate::raft::addresses::Addresses;
 use crate::raft::handle::PacedHandle;
 use crate::raft::link::{RaftChannels, Traffic};
+use crate::raft::types::PeerNode;
 use crate::task::poll;
 
 /// Between two looks. Until the others know, they may not reach this node.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// By then, a leader has sent a new node the membership or its first entries.
+pub(super) const UNREACHED_AFTER: Duration = Duration::from_secs(5);
 /// For one answer: the leader asks this node, and commits a change of the membership.
 const ASK_TIMEOUT: Duration = Duration::from_secs(7);
 
@@ -28,7 +32,9 @@ pub(super) fn follow(local: &Local, own: &Identity, raft: &Arc<PacedHandle>) {
     raft.whereabouts.lock().own = Some(config.addresses.peers.clone());
     let seeker = Seeker { config: config.clone(), own: own.clone(), links: links.clone(), greets };
     tokio::spawn(seeker.run(Arc::downgrade(raft)));
-    tokio::spawn(Teller { config, own, links }.run(Arc::downgrade(raft), advertised));
+    tokio::spawn(
+        Teller { config, own, links, is_managed: greets }.run(Arc::downgrade(raft), advertised),
+    );
 }
 
 /// Tells the others where this node is.
@@ -36,15 +42,21 @@ struct Teller {
     config: GroupConfig,
     own: Identity,
     links: RaftChannels,
+    is_managed: bool,
 }
 
 impl Teller {
     async fn run(mut self, raft: Weak<PacedHandle>, advertised: watch::Receiver<Addresses>) {
-        let mut last = String::new();
+        let (mut last, began) = (String::new(), Instant::now());
         while let Some(handle) = raft.upgrade() {
             self.config.addresses = advertised.borrow().clone();
             let node = self.own.node.unwrap_or(0);
-            if handle.node(node).is_some_and(|known| known.addresses != self.config.addresses)
+            // A node that joined with a wrong address has never been reached, and so has no membership.
+            let is_unreached = self.is_managed
+                && began.elapsed() >= UNREACHED_AFTER
+                && handle.latest_members().is_empty();
+            let has_moved = |known: PeerNode| known.addresses != self.config.addresses;
+            if handle.node(node).map_or(is_unreached, has_moved)
                 && let Err(why) = self.tell(&handle).await
                 && why != last
             {
