@@ -204,7 +204,8 @@ async fn links_use_the_public_url() {
 async fn the_public_url_is_remembered_until_it_is_cleared() {
     let ann = Home::new("ann");
     let (_, first) = ann.silent(&["--public-url=http://jam.example:7700"]).await;
-    for wrong in ["http://0.0.0.0:7700", "http://[::]:7700", "http://jam.example/?x=1"] {
+    for wrong in ["http://0.0.0.0:7700", "http://[::]:7700", "http://jam.example/?x=1", "nas:7700"]
+    {
         assert_eq!(Ran::of(&mut ann.host(&["--public-url", wrong])).code, 2, "{wrong}");
     }
     let (_, second) = ann.silent(&[]).await;

@@ -118,6 +118,8 @@ fn public_url(text: &str) -> Result<String, &'static str> {
     let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
     if host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
         Err("must be an address that guests can open, such as http://192.168.1.20:7700")
+    } else if text != "none" && !text.contains("://") {
+        Err("must begin with http:// or https://, such as http://nas.lan:7700")
     } else if text.contains(['?', '#']) {
         Err("must have no query or fragment, such as http://nas.lan:7700")
     } else {

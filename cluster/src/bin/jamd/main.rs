@@ -95,6 +95,7 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
         return Ok(());
     }
     let observer = observer(&world, record.as_deref(), page_url(config)).map_err(failed)?;
+    tracing::info!("the web app is at {}", page_url(config));
     make_store_private(&config.data);
     mdns.inspect(|name| hosted::announce(name, config.listen));
     if exits_with_stdin {

@@ -79,9 +79,17 @@ impl Local {
             Ok(Bytes::from(shard.to_wire().encode_to_vec()))
         };
         let state = self.world.try_blocking(read).await;
-        state
-            .map(Some)
-            .map_err(|error| StartError::CantForm(format!("can't read the backup: {error}")))
+        state.map(Some).map_err(|error| {
+            let advice = match error.kind() {
+                io::ErrorKind::PermissionDenied => "; chown -R the data folder to the node's user",
+                _ => "",
+            };
+            let path = self.seed_path();
+            StartError::CantForm(format!(
+                "can't read the backup: {error} ({}){advice}",
+                path.display()
+            ))
+        })
     }
 
     /// Adopts the peers and begins the log with that state, unless an earlier start has. Then the backup's file goes.
