@@ -75,7 +75,7 @@ write_manuals() {
 write_documents() {
     command -v python3 >/dev/null || install python3
     mkdir -p "$1/scripts/package.d"
-    cp scripts/package.d/*.{service,toml,yml} "$1/scripts/package.d"
+    cp scripts/package.d/{*.service,*.toml,*.yml,Dockerfile,entrypoint,healthcheck} "$1/scripts/package.d"
     cp -R CHANGELOG.md LICENSE README.md docs "$1"
     python3 scripts/release.d/notices.py "$2" "$1/THIRD-PARTY-NOTICES.txt"
 }
