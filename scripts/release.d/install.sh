@@ -76,6 +76,8 @@ main() {
         [ -n "${2:-}" ] || die "$1 needs a value; see: sh install.sh --help" 2
         shift 2
     done
+    # Shells leave the ~ of --prefix=~/DIR alone.
+    case $prefix in \~ | \~/*) prefix=$HOME${prefix#?} ;; esac
     from=${from:-$(dirname "$0")}
     from=${from%/}
     name=jam-$version-$(target)
