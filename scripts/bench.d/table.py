@@ -28,7 +28,7 @@ METRICS = {
 }
 
 # What is compared: Jam's figure over the peer's.
-RATIOS = [("jam", "etcd"), ("jam", "nats"), ("jam HTTP", "nginx"), ("jam", "tonic")]
+RATIOS = [("jam", "etcd"), ("jam", "nats"), ("jam upgraded", "nats"), ("jam HTTP", "nginx"), ("jam", "tonic")]
 
 
 def spread(values):

@@ -28,7 +28,8 @@ def measure_nats(watchers: int, options: argparse.Namespace) -> Run:
 
 def transports(descriptions: list[str]) -> list[tuple[str, list[str]]]:
     """Each system by gRPC, and this build of Jam also as `jam join` watches it."""
-    return [(it, []) for it in descriptions] + [(it, ["--upgrade"]) for it in descriptions if it == "jam"]
+    own = [it for it in descriptions if Path(it).stem == "jam"]
+    return [(it, []) for it in descriptions] + [(it, ["--upgrade"]) for it in own]
 
 
 def main() -> None:
@@ -42,7 +43,7 @@ def main() -> None:
         for description, flags in transports(options.targets):
             # A new cluster each time, because the writer numbers its writes from 0.
             with cluster(description, options) as target:
-                name = target.name + ("-upgraded" if flags else "")
+                name = target.name + (" upgraded" if flags else "")
                 node = target.leader() if options.publish_to == "leader" else options.publish_to
                 load = ["grpc-fanout", *target.unary("put_watched"), *target.watch(), f"--publish-to={node}"]
                 results.add(name, f"watchers_{watchers}", deliver(load + flags, target.pids(), watchers, options))
