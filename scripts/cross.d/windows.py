@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import wine
-from play import HEARD_SECS_MIN, RATE, TIMEOUT_SECS, seconds_at_pitch, write_song
+from play import RATE, TIMEOUT_SECS, seconds_at_pitch, write_song
 from wine import wait
 
 JAM = ["wine", r"C:\Program Files\Jam\jam.exe"]
@@ -26,6 +26,7 @@ MUSIC = Path("users/ann/Music")
 DATA = Path("users/ann/AppData/Local/jam/share/host")
 OUTPUT = Path("host.out")
 RECORDED_SECS = 15
+CLEAN_SECS_MIN = 10
 
 
 def jam(*words: str) -> Any:
@@ -53,12 +54,12 @@ def start_host(*words: str) -> tuple[subprocess.Popen[bytes], str]:
 
 
 def expect_song(who: str, record: Callable[[], Path]) -> None:
-    """Record until enough seconds have the song's pitch. Wine's device clock jumps under load, which leaves gaps."""
+    """Record until most seconds of one recording have the song's pitch. Wine's device clock jumps, which leaves gaps."""
     heard: list[int] = []
 
     def is_enough() -> bool:
         heard.append(seconds_at_pitch(record()))
-        return sum(heard) >= HEARD_SECS_MIN
+        return heard[-1] >= CLEAN_SECS_MIN
 
     wait(f"the song from {who}", is_enough)
     print(f"{who} played the song in {sum(heard)} of {len(heard) * RECORDED_SECS} s", flush=True)
