@@ -22,7 +22,7 @@ use tonic::{Request, Response, Status};
 pub(crate) use self::rebalance::Rebalancer;
 use crate::config::node_file::FOUNDER;
 use crate::error::api_error::ApiError;
-use crate::task::poll;
+use crate::group::shard::Doze;
 
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 const RETRY_EVERY: Duration = Duration::from_millis(100);
@@ -71,11 +71,12 @@ impl Failover for FailoverService {
 impl FailoverService {
     /// Keeps this machine's record current, and finishes what a crash interrupted. Runs for as long as the node does.
     pub async fn run(self) {
+        let mut doze = Doze::default();
         loop {
             for result in [self.record().await, self.votes.rebalance_if_due().await] {
                 result.unwrap_or_else(|error| tracing::debug!(%error, "votes are not settled yet"));
             }
-            poll::pause(CHECK_EVERY).await;
+            doze.pause(&self.votes.group, CHECK_EVERY).await;
         }
     }
 

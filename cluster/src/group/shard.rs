@@ -1,5 +1,6 @@
 //! One Raft group and its rooms, as the rest of a node sees it. Openraft's own types stay behind it.
 
+mod doze;
 mod edge_lease;
 mod electorate;
 mod holders;
@@ -16,6 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+pub(crate) use doze::Doze;
 pub(crate) use edge_lease::EdgeLease;
 pub use holders::TooFewCopies;
 use jam_proto::author::Author;

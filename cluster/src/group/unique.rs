@@ -18,13 +18,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jam_proto::wire::peer::v1::{self as wire, Claim, FolderReport, HelloReply, HelloRequest};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use crate::disk::identity::{Id, Identity, Stage};
 use crate::raft::config::GroupConfig;
 use crate::raft::handle::Handle;
 use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::type_config::TypeConfig;
+use crate::task::poll;
 use callers::{Callers, PROCESSES_MAX, Process, Word};
 use evidence::{Evidence, Unfit};
 
@@ -181,8 +182,12 @@ impl Asker {
             let jittered = pause.mul_f64(rand::random_range(0.7..1.0));
             _ = timeout(jittered, self.until_cut_off(&raft)).await;
             let Some(addresses) = self.addresses_known_to(&raft) else { return };
-            let concluded = self.round(addresses, TIMEOUT).await;
+            let concluded = self.round(addresses.clone(), TIMEOUT).await;
             let Some(handle) = raft.upgrade() else { return };
+            if handle.heard.is_alone() {
+                // It has only called itself, and that connection's pings would keep it awake.
+                addresses.iter().for_each(|address| self.links.close(address, Traffic::Quick));
+            }
             if let Some(unfit) = concluded {
                 tracing::error!(reason = %unfit, "this node is stopping");
                 return handle.give_up(unfit.to_string()).await;
@@ -198,7 +203,8 @@ impl Asker {
     async fn until_cut_off(&self, raft: &Weak<Handle<impl TypeConfig>>) {
         let node = self.own.node.unwrap_or(self.own.place);
         loop {
-            sleep(CUT_OFF_AFTER / 2).await;
+            let is_alone = raft.upgrade().is_some_and(|handle| handle.heard.is_alone());
+            poll::pause(if is_alone { CUT_OFF_AFTER } else { CUT_OFF_AFTER / 2 }).await;
             let Some(handle) = raft.upgrade() else { return };
             let silence = handle.heard.silent_for(Instant::now()).duration();
             if silence >= CUT_OFF_AFTER && handle.state.read().shard.is_superseded(node) {

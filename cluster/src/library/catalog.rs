@@ -30,8 +30,8 @@ use self::search::{Asker, Searcher};
 use super::changes::{Changes, browsing_viewer};
 use super::rows;
 use crate::error::api_error::ApiError;
+use crate::group::shard::Doze;
 use crate::people::Requester;
-use crate::task::poll;
 
 const ROWS_DEFAULT: usize = 50;
 const ROWS_MAX: usize = 500;
@@ -55,7 +55,7 @@ impl CatalogService {
 
     /// Indexes changes as they come, so that the next search has little left to do.
     pub async fn follow(self: Arc<Self>) {
-        let mut indexed = 0;
+        let (mut indexed, mut doze) = (0, Doze::default());
         loop {
             let revision = self.changes.group.read(|state| state.library().revision());
             if revision != indexed {
@@ -67,7 +67,7 @@ impl CatalogService {
                     tracing::warn!(%error, "can't update the search index");
                 }
             }
-            poll::pause(FOLLOW_INTERVAL).await;
+            doze.pause(&self.changes.group, FOLLOW_INTERVAL).await;
         }
     }
 

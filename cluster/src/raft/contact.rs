@@ -100,10 +100,14 @@ impl LastHeard {
 
     /// While this node leads as the only member, it counts as heard at every instant.
     pub(super) fn set_alone(&self, is_alone: bool) {
-        if self.is_alone.load(Ordering::Relaxed) {
+        if self.is_alone() {
             self.note(Instant::now());
         }
         self.is_alone.store(is_alone, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_alone(&self) -> bool {
+        self.is_alone.load(Ordering::Relaxed)
     }
 
     /// A live leader was heard, elsewhere. It has committed the log up to the index `committed`.
@@ -126,7 +130,7 @@ impl LastHeard {
     /// For how long none was heard by `now`.
     pub fn silent_for(&self, now: Instant) -> Silence {
         match *self.heard.lock().unwrap_or_else(PoisonError::into_inner) {
-            _ if self.is_alone.load(Ordering::Relaxed) => Silence::For(Duration::ZERO),
+            _ if self.is_alone() => Silence::For(Duration::ZERO),
             Some(heard) => Silence::For(now.saturating_duration_since(heard)),
             None => Silence::SinceStart(now.saturating_duration_since(self.started)),
         }

@@ -79,6 +79,11 @@ impl RaftChannels {
             .max_encoding_message_size(MESSAGE_BYTES_MAX))
     }
 
+    /// Closes the shared connection to an address, once its calls have ended.
+    pub(crate) fn close(&self, address: &str, lane: Traffic) {
+        peers::parse(address).iter().for_each(|address| self.channels.forget(address, lane));
+    }
+
     /// Notes where members are reached.
     pub fn know(&self, members: BTreeMap<u64, String>) {
         // A member may return to an earlier address.

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::group::shard::{Group, GroupStatus};
+use crate::group::shard::{Doze, Group, GroupStatus};
 use crate::task::poll;
 use crate::time::clock::NodeClock;
 
@@ -47,7 +47,7 @@ pub(crate) struct Leader {
 impl Leader {
     /// Runs a job for as long as the node runs.
     pub async fn repeat<J: Job>(self, mut job: J) {
-        let mut statuses = self.group.status_changes();
+        let (mut statuses, mut doze) = (self.group.status_changes(), Doze::default());
         loop {
             let interval = job.interval();
             if interval < FOLLOWER_INTERVAL_MIN && !leads(&statuses.borrow()) {
@@ -57,7 +57,7 @@ impl Leader {
                     () = poll::pause(FOLLOWER_INTERVAL_MIN) => {}
                 }
             } else {
-                poll::pause(interval).await;
+                doze.pause(&self.group, interval).await;
             }
             job.clean_up();
             if self.has(J::NEEDS) {

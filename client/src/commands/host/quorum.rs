@@ -19,6 +19,8 @@ use crate::print::text;
 
 const FAST_POLL: Duration = Duration::from_millis(25);
 const SLOW_POLL: Duration = Duration::from_secs(1);
+/// A single machine can't lose its quorum, and each poll wakes its node.
+const ALONE_POLL: Duration = Duration::from_secs(4);
 /// A start that takes longer gets an explanation.
 const SLOW_START: Duration = Duration::from_secs(10);
 /// A change is reported once it has lasted this long, which a stall of the Wi-Fi does not.
@@ -90,7 +92,9 @@ pub(super) fn missing(reply: &ShowFailoverReply) -> Option<Vec<String>> {
 pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> Infallible {
     let (mut reported, mut differs_since) = (None, None);
     loop {
-        if let Some(now) = condition(admin).await {
+        let reply = show(admin).await.ok();
+        let is_alone = reply.as_ref().is_some_and(|it| it.machines.len() == 1);
+        if let Some(now) = reply.as_ref().and_then(condition) {
             mark_waiting(admin, folder, matches!(now, Condition::NoQuorum(_)));
             if reported.as_ref() == Some(&now) {
                 differs_since = None;
@@ -104,7 +108,7 @@ pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> 
                 (reported, differs_since) = (Some(now), None);
             }
         }
-        sleep(SLOW_POLL).await;
+        sleep(if is_alone && differs_since.is_none() { ALONE_POLL } else { SLOW_POLL }).await;
     }
 }
 
@@ -118,11 +122,10 @@ fn rejoin_hint(folder: &Folder) -> Option<&'static str> {
     folder.state().is_joined.then_some("If the party was restored or recovered on another machine, get a new token there with `jam cluster invite`, then quit and run `jam host --join TOKEN`.")
 }
 
-async fn condition(admin: &Options) -> Option<Condition> {
-    let reply = show(admin).await.ok()?;
+fn condition(reply: &ShowFailoverReply) -> Option<Condition> {
     let running =
         Condition::Running { survives: reply.survives, summary: text::clean(&reply.summary) };
-    missing(&reply).map(Condition::NoQuorum).or(reply.has_quorum.then_some(running))
+    missing(reply).map(Condition::NoQuorum).or(reply.has_quorum.then_some(running))
 }
 
 /// Has `jam cluster` commands use the admin token, because a login can't be renewed without a quorum.

@@ -67,8 +67,9 @@ impl Teller {
                 );
                 last = why;
             }
+            let interval = POLL_INTERVAL * if handle.heard.is_alone() { 2 } else { 1 };
             drop(handle);
-            poll::pause(POLL_INTERVAL).await;
+            poll::pause(interval).await;
         }
     }
 

@@ -43,12 +43,13 @@ impl Seeker {
             let (sightings, greeted) = (self.sightings(&handle), self.to_greet(&handle));
             let own = handle.whereabouts.lock().own.clone().filter(|_| self.greets);
             let own = own.unwrap_or_default();
+            let interval = POLL_INTERVAL * if handle.heard.is_alone() { 2 } else { 1 };
             drop(handle);
             tokio::join!(
                 join_all(sightings.iter().map(|it| self.seek(it, &own))),
                 join_all(greeted.iter().map(|address| self.hello(address, &own))),
             );
-            poll::pause(POLL_INTERVAL).await;
+            poll::pause(interval).await;
         }
     }
 

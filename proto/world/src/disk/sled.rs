@@ -48,7 +48,9 @@ impl Sled {
         if !fresh {
             io::copy(&mut File::open(folder.join("db"))?, &mut io::sink())?;
         }
-        let opened = ::sled::Config::new().path(folder).cache_capacity(cache_bytes).open();
+        // Writers flush for themselves. Sled's own thread only reclaims space, and syncs the disk each time that it runs.
+        let config = ::sled::Config::new().path(folder).flush_every_ms(Some(2000));
+        let opened = config.cache_capacity(cache_bytes).open();
         let db = opened.map_err(plain)?;
         let path = folder.join("db");
         let released = Released(File::open(&path)?);
