@@ -54,7 +54,7 @@ def start_host(*words: str) -> tuple[subprocess.Popen[bytes], str]:
 
 
 def expect_song(who: str, record: Callable[[], Path]) -> None:
-    """Record until most seconds of one recording have the song's pitch. Wine's device clock jumps, which leaves gaps."""
+    """Record until most seconds of one recording have the song's pitch. Wine's device clock leaves gaps."""
     heard: list[int] = []
 
     def is_enough() -> bool:
