@@ -16,14 +16,17 @@ pub use nodes::Nodes;
 /// Ports of 127.0.0.1 that Linux gives to nobody else for a minute, unless it is asked for them by number.
 ///
 /// A port that is merely closed may be the next one that another test gets. So each is left in TCP's state TIME-WAIT.
+/// A node asks by number for its default peer port, 100 to 149 above its own, so no two of these ports are that far apart.
 pub fn free_ports(count: usize) -> io::Result<Vec<u16>> {
-    let reserve = |_| {
+    let reserve = |_| loop {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let address = listener.local_addr()?;
-        let _dialled = TcpStream::connect(address)?;
-        // The end that closes first is the one that waits.
-        drop(listener.accept()?);
-        Ok(address.port())
+        if address.port() % 256 < 100 {
+            let _dialled = TcpStream::connect(address)?;
+            // The end that closes first is the one that waits.
+            drop(listener.accept()?);
+            return Ok(address.port());
+        }
     };
     (0..count).map(reserve).collect()
 }
