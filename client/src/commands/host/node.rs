@@ -41,9 +41,9 @@ impl Node {
         args: &HostArgs,
         sources: &Sources,
     ) -> Result<Self, Failure> {
+        let listen = free_port(args.listen)?;
         let log = folder.path.join(LOG);
         let stderr = open_log(&log).map_err(|error| unusable(&folder.path, error))?;
-        let listen = free_port(args.listen)?;
         let own = std::env::current_exe().and_then(|path| system::real_path(&path));
         let jamd = own
             .map_err(|error| Failure::local("can't find jamd", error))?
