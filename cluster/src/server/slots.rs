@@ -23,6 +23,8 @@ pub(super) const NODES_MAX: usize = 1024;
 /// An address with more unauthenticated connections is the first to give one up when all slots are taken. It is no limit: a browser
 /// loads the page over six, and a whole party may be behind one address.
 pub const STRANGERS_PER_ADDRESS: usize = 256;
+/// How many of the oldest unauthenticated connections are examined for each new one, which bounds the cost of a flood.
+const CANDIDATES_MAX: usize = 128;
 /// A stranger that has been here for so long makes room for a newcomer when there is none.
 pub(super) const UNDISTURBED: Duration = Duration::from_secs(1);
 
@@ -178,7 +180,8 @@ impl<V> Slots<V> {
         V: Clone,
     {
         if !self.is_at_limit(from) {
-            return self.next_to_go().map(|(_, it)| it.visit.clone()).collect();
+            let oldest = self.next_to_go().take(CANDIDATES_MAX);
+            return oldest.map(|(_, it)| it.visit.clone()).collect();
         }
         let prefix = Prefix::of(from.ip());
         self.strangers
