@@ -103,10 +103,10 @@ pub struct Options {
     /// Your name, as others see it while you are not logged in [default: your name on this machine]
     #[arg(long, global = true, value_name = "NAME")]
     pub user: Option<String>,
-    /// The cluster's token, if it has one; other users of this machine can see it in the list of processes
+    /// The client token, if the cluster has one; other users of this machine can see it in the list of processes
     #[arg(long, global = true, hide_env_values = true)]
     pub token: Option<String>,
-    /// A file that holds the cluster's token, instead of --token
+    /// A file that holds the client token, instead of --token
     #[arg(long, global = true, value_name = "FILE")]
     pub token_file: Option<PathBuf>,
     /// The login for these servers, once it was looked for.

@@ -73,7 +73,7 @@ macro_rules! error_codes {
 }
 
 error_codes! {
-    /// A majority of the nodes is unreachable.
+    /// A majority of the voters is unreachable.
     NoQuorum = "no_quorum", Retryable, Unavailable;
     /// The nodes are electing a leader.
     NoLeader = "no_leader", Retryable, Unavailable;

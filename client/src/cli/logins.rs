@@ -19,7 +19,7 @@ use crate::net::login::{Login, Reach, Saved};
 
 impl Options {
     /// The same with the login for its servers, if there is one. Without servers, those of the last login count. A login goes before
-    /// `--user` and the cluster's token, and a node's admin token goes before a login.
+    /// `--user` and the client token, and a node's admin token goes before a login.
     #[must_use]
     pub fn logged_in(&self) -> Self {
         let mut options = Self { login: None, ..self.clone() };
