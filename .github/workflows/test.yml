@@ -32,7 +32,7 @@ jobs:
       - if: env.FULL == 'false'
         run: .ci/run
       - if: env.FULL == 'true'
-        run: rustup toolchain install nightly && scripts/test --full
+        run: scripts/test --full
 
   native:
     uses: ./.github/workflows/native.yml
