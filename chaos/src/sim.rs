@@ -37,6 +37,7 @@ mod music_folder;
 mod net;
 mod network_card;
 pub mod node;
+mod object_store;
 pub mod one;
 pub mod plan;
 mod process;

@@ -15,6 +15,7 @@ mod member;
 mod operator;
 mod party;
 pub mod restored;
+pub(crate) mod songs_home;
 mod watcher;
 
 use std::path::PathBuf;

@@ -38,6 +38,10 @@ pub const NODE_REMOVED: &str = "node removed";
 pub const NODE_ADDED: &str = "node added";
 /// An edge began to follow the log.
 pub(crate) const EDGE_STARTED: &str = "edge started";
+/// A song was queued that no majority of the voters had cached.
+pub(crate) const EVICTED_SONG_QUEUED: &str = "evicted song queued";
+/// An operator changed where songs are kept.
+pub(crate) const SONGS_MOVED: &str = "songs-home changed";
 /// A node said that it is drained.
 pub const NODE_DRAINED: &str = "node drained";
 /// The feature level rose from one that had been in force.

@@ -1,7 +1,8 @@
 //! Looks at the voters' disks at the instant when a log entry is first applied, which is before it is acknowledged.
 //!
 //! The song of a new queue entry must be on a majority of each set of voters. When the voters change, that must also hold for all
-//! queued songs, and for all that can't be copied again.
+//! queued songs, and for all that can't be copied again. Once an object store has become the home of songs, an intact object counts
+//! instead, and because voters then evict songs, all are checked regularly.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -13,8 +14,12 @@ use jam_proto::ids::TrackId;
 use jam_proto::shard::Shard;
 
 use super::machine::Machine;
+use super::object_store::ObjectStore;
 use crate::history::Voting;
 use crate::promises::copies::Count;
+
+/// With an object store, all songs are checked at every so many log entries.
+const CHECK_ALL_EVERY: u64 = 16;
 
 /// Shared by all nodes of a simulation.
 #[derive(Default)]
@@ -28,9 +33,15 @@ struct Known {
     wiped: BTreeSet<u64>,
     voters: Vec<Vec<u64>>,
     next_index: u64,
+    store: Option<Arc<ObjectStore>>,
+    has_moved_to_store: bool,
 }
 
 impl Census {
+    pub fn new(store: Option<Arc<ObjectStore>>) -> Self {
+        Self(Mutex::new(Known { store, ..Known::default() }))
+    }
+
     pub fn add(&self, node: u64, machine: Machine, data: PathBuf) {
         self.lock().folders.insert(node, (machine, data));
     }
@@ -48,14 +59,25 @@ impl Census {
             return None;
         }
         known.next_index = entry.index + 1;
-        let mut tracks = queued_by(entry, state);
+        known.has_moved_to_store |= state.settings().is_store_primary();
+        let queued = queued_by(entry, state);
+        let mut tracks = queued.clone();
         if let Payload::Members(text) = &entry.payload {
             known.voters = voter_sets(text).expect("a membership names its voters");
+        }
+        if matches!(entry.payload, Payload::Members(_))
+            || known.has_moved_to_store && entry.index.is_multiple_of(CHECK_ALL_EVERY)
+        {
             let kept = state.tracks().map(|(id, _)| *id).filter(|id| !state.is_lost(id));
             tracks.extend(kept.filter(|id| state.is_queued(*id) || !state.is_deferred(id)));
         }
         tracks.first()?;
-        let problem = tracks.into_iter().find_map(|track| known.problem(track));
+        let home = known.store.as_ref().filter(|_| known.has_moved_to_store);
+        let problem = tracks.into_iter().find_map(|track| {
+            let problem = known.problem(track)?;
+            let is_new = queued.contains(&track);
+            (!home.is_some_and(|it| it.holds_evicted(track.into(), is_new))).then_some(problem)
+        });
         Some(Count { index: entry.index, problem })
     }
 

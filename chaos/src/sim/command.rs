@@ -45,6 +45,9 @@ pub struct Sim {
     #[arg(long, value_name = "N", default_value_t = 0, conflicts_with_all = ["plan", "change"])]
     #[arg(value_parser = clap::value_parser!(u64).range(..=EDGES_MAX))]
     edges: u64,
+    /// Keep the songs in an object store, and break the paths to it too
+    #[arg(long, conflicts_with_all = ["plan", "change", "departures", "growth"])]
+    store: bool,
     /// Instead, cut the power at each write while machines hand back their votes; 15 seeds cover all cases
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "twice", "shrink", "planted"])]
     departures: bool,
@@ -118,7 +121,7 @@ impl Sim {
             None => self.seeds.0.iter().map(|seed| self.plan_of(*seed)).collect(),
         };
         let begun = Instant::now();
-        let mut batch = Batch::default();
+        let mut batch = Batch { has_store: self.store, ..Batch::default() };
         let mut waiting = plans.into_iter();
         let mut running: Vec<Run> = Vec::new();
         loop {
@@ -150,6 +153,9 @@ impl Sim {
             Some(change) => Plan::changing(change, seed, self.profile, for_ms),
         };
         plan.add_edges(self.edges);
+        if self.store {
+            plan.add_store();
+        }
         Plan { planted: self.planted.clone(), ..plan }
     }
 
@@ -222,6 +228,7 @@ impl Sim {
 
 #[derive(Default)]
 struct Batch {
+    has_store: bool,
     runs: usize,
     broken: usize,
     open: usize,
@@ -263,7 +270,8 @@ impl Batch {
                 "reached": self.counters,
             })
         });
-        let covered = self.counters.judge(&WANTED);
+        let of_store = self.has_store.then_some(sometimes::EVICTED_SONG_QUEUED);
+        let covered = self.counters.judge(&Vec::from_iter(WANTED.into_iter().chain(of_store)));
         if self.broken + self.differing > 0 {
             return 1;
         }

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::Pace;
 use super::hosts::SimHosts;
 use super::node::{PACE, SimNode};
+use super::object_store::ObjectStore;
 use super::plan::{Fault, FaultKind, node_name};
 use crate::harness::certificates::Flaw;
 use crate::harness::clock_file::{Harm, is_clock_file};
@@ -30,6 +32,7 @@ pub(super) struct Director {
     /// How each client is started.
     clients: BTreeMap<String, Start>,
     orders: Orders,
+    store: Option<Arc<ObjectStore>>,
     /// By node: the faults that keep it down.
     down: BTreeMap<u64, BTreeSet<u64>>,
     /// Nodes whose fuse is lit, with the fault.
@@ -49,12 +52,14 @@ impl Director {
         recorder: &HistoryRecorder,
         sim_nodes: BTreeMap<u64, SimNode>,
         orders: Orders,
+        store: Option<Arc<ObjectStore>>,
     ) -> Self {
         Self {
             recorder: recorder.clone(),
             sim_nodes,
             clients: BTreeMap::new(),
             orders,
+            store,
             down: BTreeMap::new(),
             fuses: BTreeMap::new(),
             ended: BTreeMap::new(),
@@ -102,6 +107,9 @@ impl Director {
         let (text, affects) = (kind.to_string(), kind.affects(self.sim_nodes.len() as u64));
         tracing::info!(fault = number, text, "breaks");
         self.recorder.note(What::FaultBegun { fault: number, text, affects });
+        if self.store.as_ref().is_some_and(|store| store.begin_fault(number, kind)) {
+            return Ok(());
+        }
         match kind {
             FaultKind::Kill { nodes } => {
                 nodes.iter().for_each(|node| self.kill(sim_hosts, number, *node))
@@ -222,6 +230,7 @@ impl Director {
             _ => {}
         }
         sim_hosts.heal(number);
+        self.store.iter().for_each(|store| store.end_fault(number));
         let places: Vec<u64> = self.down.keys().copied().collect();
         for place in places {
             let reasons = self.down.entry(place).or_default();

@@ -22,6 +22,7 @@ use super::Pace;
 use super::census::Census;
 use super::machine::Machine;
 use super::music_folder;
+use super::object_store::ObjectStore;
 use super::plan::{Plan, node_name};
 use crate::harness::certificates::{CLUSTER, Certificates, Flaw};
 use crate::history::recorder::HistoryRecorder;
@@ -76,6 +77,7 @@ pub struct SimNode {
     /// What was applied last, and what came of it.
     state: Arc<Mutex<Option<(u64, Shard)>>>,
     census: Option<Arc<Census>>,
+    store: Option<Arc<ObjectStore>>,
 }
 
 impl SimNode {
@@ -108,6 +110,7 @@ impl SimNode {
             given_up: Arc::default(),
             state: Arc::default(),
             census: None,
+            store: None,
         };
         empty.prepare()?;
         Ok(empty)
@@ -115,6 +118,10 @@ impl SimNode {
 
     pub(super) fn with_census(self, census: Arc<Census>) -> Self {
         Self { census: Some(census), ..self }
+    }
+
+    pub(super) fn with_store(self, store: Option<Arc<ObjectStore>>) -> Self {
+        Self { store, ..self }
     }
 
     /// Its disk is lost, and it gets another one. No process may be running.
@@ -162,8 +169,12 @@ impl SimNode {
     pub async fn run(self) {
         self.life.fetch_add(1, Ordering::Relaxed);
         let eyes = Eyes { sim_node: self.clone(), life: self.life() };
+        let mut startup = music_folder::startup(self.config(), self.has_music);
+        if let Some(store) = &self.store {
+            startup = store.attach(startup, self.place);
+        }
         let ended = jam_cluster::node::run_with_reload(
-            music_folder::startup(self.config(), self.has_music),
+            startup,
             self.machine.world(),
             eyes.observer(),
             None,

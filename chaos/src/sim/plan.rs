@@ -7,6 +7,7 @@ mod changes;
 mod clock_files;
 mod drawn;
 mod edges;
+mod store;
 mod told;
 mod wipes;
 
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::changes::Change;
 pub(crate) use self::edges::EDGES_MAX;
+pub(crate) use self::store::STORE;
 use crate::harness::certificates::Flaw;
 use crate::harness::clock_file::Harm;
 use crate::history::seed::Stream;

@@ -17,6 +17,7 @@ use super::hosts::SimHosts;
 use super::machine::Machine;
 use super::music_folder;
 use super::node::{SimNode, address, timing};
+use super::object_store::ObjectStore;
 use super::plan::{
     CLIENTS, DESKS, LISTENERS, OFFICE, Plan, WATCH, WATCHERS, desk_name, listener_name, node_name,
 };
@@ -29,7 +30,7 @@ use crate::history::{History, Phase, What};
 use crate::sound::coded_pcm;
 use crate::workload::{
     Client, Host, InProcessListener, Member, Orders, Party, Song, Watcher, WorkloadContext,
-    collector, djs, editors, listening, operate,
+    collector, djs, editors, listening, operate, songs_home,
 };
 
 const HOST: &str = "host";
@@ -100,12 +101,13 @@ fn populate(
     // By the time that the clocks show which are right.
     let certificates = plan.tls.then(|| Certificates::new(SystemTime::now())).transpose();
     let certificates = certificates.context("can't make certificates")?.map(Arc::new);
-    let census = Arc::<Census>::default();
+    let store = plan.has_store().then(|| Arc::new(ObjectStore::new(plan.seed, recorder.clone())));
+    let census = Arc::new(Census::new(store.clone()));
     let sim_node = |place| {
         let machine = wire(&node_name(place));
         let (recorder, orders) = (recorder.clone(), orders.clone());
         let empty = SimNode::new(place, machine, recorder, orders, plan, certificates.clone());
-        Ok((place, empty?.with_census(census.clone())))
+        Ok((place, empty?.with_census(census.clone()).with_store(store.clone())))
     };
     let sim_nodes: BTreeMap<_, _> =
         (1..=plan.members()).map(sim_node).collect::<anyhow::Result<_>>()?;
@@ -116,7 +118,7 @@ fn populate(
     let guests: Vec<_> = (1..=LISTENERS).map(|number| wire(&listener_name(number))).collect();
     let office = wire(OFFICE);
 
-    let mut director = Director::new(recorder, sim_nodes, orders.clone());
+    let mut director = Director::new(recorder, sim_nodes, orders.clone(), store.clone());
     director.start_nodes(sim_hosts)?;
     for (desk, machine) in (0..).zip(desks) {
         let (context, lives) = (context.clone(), Cell::new(0));
@@ -158,6 +160,9 @@ fn populate(
     let world = office.world();
     sim_hosts.start(OFFICE, async move {
         let addresses = context.addresses.clone();
+        if store.is_some() {
+            tokio::spawn(songs_home::run(world.clone(), context.clone()));
+        }
         if let Some(mount) = mount {
             match context.people {
                 true => tokio::spawn(collector::run(world.clone(), context.clone(), mount)),

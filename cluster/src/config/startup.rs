@@ -1,5 +1,7 @@
 //! The whole command line of `jamd`. Callers build [`Args`] and [`Config`] with literals, so newer settings are added here.
 
+use std::sync::Arc;
+
 use clap::Parser;
 use jam_world::Disk;
 
@@ -12,6 +14,7 @@ use super::values::resolve;
 use super::{Args, Config, ConfigError};
 use crate::library::sources::MusicFolder;
 use crate::server::{CLIENTS_MAX, Proxies, check_descriptors};
+use crate::songs::blobs::MirrorStore;
 
 const SONGS_CACHE_MB: u64 = 8192;
 
@@ -63,6 +66,8 @@ pub struct Startup {
     pub(crate) domain: Option<Domain>,
     pub(crate) max_connections: usize,
     pub(crate) songs_cache_mb: u64,
+    /// Takes the place of `--songs-store`.
+    pub(crate) songs_store: Option<Arc<dyn MirrorStore>>,
     pub(crate) eager_renditions: bool,
     pub(crate) exceptions: Exceptions,
     pub(crate) music: Vec<MusicFolder>,
@@ -92,6 +97,11 @@ impl Startup {
         self
     }
 
+    /// Uses a store that has no URL, such as a simulated one, and sets `--songs-cache-mb`.
+    pub fn with_songs_store(self, store: Arc<dyn MirrorStore>, cache_mb: u64) -> Self {
+        Self { songs_store: Some(store), songs_cache_mb: cache_mb, ..self }
+    }
+
     /// The local folders that `--music` names.
     pub fn music_folders(&self) -> impl Iterator<Item = &std::path::Path> {
         self.music.iter().filter(|it| it.server.is_none()).map(|it| it.path.as_path())
@@ -115,6 +125,7 @@ impl From<Config> for Startup {
             domain: None,
             max_connections: CLIENTS_MAX,
             songs_cache_mb: SONGS_CACHE_MB,
+            songs_store: None,
             eager_renditions: false,
             exceptions: Exceptions::default(),
             music: Vec::new(),
@@ -183,6 +194,7 @@ impl CommandLine {
             domain,
             max_connections,
             songs_cache_mb,
+            songs_store: None,
             eager_renditions,
             exceptions,
             music,

@@ -37,7 +37,7 @@ use crate::rooms::expiry::{ExpireRooms, Expiry};
 use crate::rooms::idle_pause::PauseIdleRooms;
 use crate::rooms::slow_clients::drop_slow;
 use crate::rooms::watch::WatchHub;
-use crate::songs::blobs::{Blobs, Mirror, Pace};
+use crate::songs::blobs::{Blobs, Mirror, MirrorStore, MirrorTiming, Pace};
 use crate::songs::context::{SongCluster, confirm_for_commands};
 use crate::songs::lost::MarkLostSongs;
 use crate::songs::packs::PackStore;
@@ -87,6 +87,7 @@ pub(super) struct Parts {
     pub needs_login: bool,
     pub web_origins: WebOrigins,
     pub songs_store: Option<StoreUrl>,
+    pub given_store: Option<Arc<dyn MirrorStore>>,
     pub backups: Option<BackupSchedule>,
     pub setup: Setup,
     /// What a managed node says about itself.
@@ -149,6 +150,7 @@ impl Parts {
             needs_login: config.access.requires_login || config.access.token.is_some(),
             web_origins: config.access.web_origins.clone(),
             songs_store: config.songs_store.clone(),
+            given_store: None,
             backups: config.backups.clone(),
             setup: Setup::Manual,
             machine: None,
@@ -177,10 +179,13 @@ impl Parts {
 
     /// Finds out whether the songs' store can be used, if there is to be one.
     pub(super) async fn mirror(&self, group: &Group) -> anyhow::Result<Option<Mirror>> {
-        let Some(store) = self.songs_store.as_ref().filter(|_| !group.is_edge()) else {
-            return Ok(None);
-        };
-        Mirror::open(store, &self.world, &self.data, &group.cluster_id().to_string()).await
+        let id = group.cluster_id().to_string();
+        match (&self.given_store, &self.songs_store) {
+            _ if group.is_edge() => Ok(None),
+            (Some(store), _) => Ok(Some(Mirror::new(store.clone(), &id, MirrorTiming::default()))),
+            (None, Some(url)) => Mirror::open(url, &self.world, &self.data, &id).await,
+            (None, None) => Ok(None),
+        }
     }
 
     /// Starts what runs besides the group, and opens the doors for clients. What keeps the time runs on Raft's `runtime`, where no
