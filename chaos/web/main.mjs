@@ -104,15 +104,18 @@ test('both browsers decode Opus from the middle of a segment as the node does', 
 });
 
 test('the queue is edited by dragging and by keys, and titles stay text', async () => {
-  await ann.drag('#move-2', 0, 112);
+  // The first row is a heading.
+  const waiting = (number) => `#queue li:nth-child(${number + 1})`;
+  const [grip, height] = await ann.page.$eval(waiting(1), (row) => [row.querySelector('.grip').id, row.offsetHeight]);
+  await ann.drag(`${waiting(1)} .grip`, 0, 2 * height);
   await ann.says('#toast', 'Slow Tide is number 3 now');
-  await ann.says('#queue li:nth-child(3)', 'Slow Tide');
-  await ann.page.focus('#move-2');
+  await ann.says(waiting(3), 'Slow Tide');
+  await ann.page.focus(`${waiting(3)} .grip`);
   await ann.page.keyboard.press('ArrowUp');
-  await ann.says('#queue li:nth-child(2)', 'Slow Tide');
-  assert.equal(await ann.page.evaluate(() => document.activeElement.id), 'move-2');
-  await ann.says('#queue li:nth-child(3)', '<script>');
-  await ann.drag('#queue li:nth-child(3) .lines', 170, 0);
+  await ann.says(waiting(2), 'Slow Tide');
+  assert.equal(await ann.page.evaluate(() => document.activeElement.id), grip);
+  await ann.says(waiting(3), '<script>');
+  await ann.drag(`${waiting(3)} .lines`, 170, 0);
   await ann.says('#toast', 'Removed <script>');
   assert.deepEqual(titles(), ['Harbour Lights', 'Lantern Street', 'Slow Tide', 'Paper Boats']);
 });
@@ -168,6 +171,8 @@ test('a trim is kept, and the room is sought by keys', async () => {
 
 test('a vote skips, the owner changes the rules, and a kick ends the visit', async () => {
   await sam.tap('#vote');
+  await sam.says('#vote', '1 of 2');
+  jam('vote');
   await sam.says('#title', 'Lantern Street');
   await ann.says('#activity', 'skipped by vote');
   await ann.tap('#tab-queue');
