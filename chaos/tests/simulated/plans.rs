@@ -42,6 +42,13 @@ fn disks_come_back() {
     assert!(!said.contains("a node stopped by itself"), "{said}");
 }
 
+/// Voters evict every song that they may, while the store loses responses, refuses and hangs.
+#[test]
+fn object_store() {
+    let said = holds("object-store.json");
+    assert!(said.contains("evicted song queued"), "{said}");
+}
+
 #[test]
 fn new_machines_vote_before_they_hold_the_library() {
     let mut sim = Command::new(env!("CARGO_BIN_EXE_jam-chaos"));
