@@ -134,9 +134,9 @@ export class Nodes {
     keep('name', '');
   }
 
-  /** Rejects with a failure. @param {string} path */
-  async get(path) {
-    return this.#ask(this.origin, path, {}, SILENCE_TIMEOUT_MS);
+  /** Rejects with a failure, or with the signal's reason. @param {string} path @param {AbortSignal} [signal] */
+  async get(path, signal) {
+    return this.#ask(this.origin, path, { signal }, SILENCE_TIMEOUT_MS);
   }
 
   /**
@@ -209,6 +209,8 @@ export class Nodes {
   async #ask(origin, path, request, timeoutMs) {
     const headers = { ...this.headers(), ...(request.body ? { 'content-type': 'application/json' } : {}) };
     const answer = await receive(origin + path, { ...request, headers }, timeoutMs).catch(() => null);
+    // That is no failure of the node.
+    request.signal?.throwIfAborted();
     const proxyLogin = `${PROXY_LOGIN.message}.`;
     if (answer?.status === 200 && this.token && this.proxyProblem === proxyLogin) this.proxyProblem = '';
     if (answer?.status === 200) return answer;
@@ -226,6 +228,7 @@ export class Nodes {
 async function receive(url, request, timeoutMs) {
   const abort = new AbortController();
   let timer = setTimeout(() => abort.abort(), timeoutMs);
+  request.signal?.addEventListener('abort', () => abort.abort());
   try {
     const { status, headers, body } = await fetch(url, { ...request, signal: abort.signal });
     const reader = body?.getReader();

@@ -30,6 +30,8 @@ export class Songs {
   #wants = [];
   /** Paths that are being fetched. @type {Set<string>} */
   #fetching = new Set();
+  /** Fetches of PCM, each with its track. They take many seconds on a slow link. @type {Map<AbortController, string>} */
+  #fetchingPcm = new Map();
   /** Paths that have just failed. Others go first meanwhile. @type {Set<string>} */
   #resting = new Set();
   /** Null until the browser was tried. @type {boolean | null} */
@@ -66,6 +68,9 @@ export class Songs {
     const spare = all.filter(([track]) => wantsOf(track).length === 0).slice(-SPARE_SONGS);
     this.#renditions = new Map([...spare, ...all.filter(([track]) => wantsOf(track).length > 0)]);
     this.#renditions.forEach((renditions, track) => renditions.forEach((it) => dropUnwanted(it, wantsOf(track))));
+    for (const [abort, track] of this.#fetchingPcm) {
+      if (!wantsOf(track).some(({ song }) => this.#choose(song).isPcm)) abort.abort();
+    }
     this.#fetchMore();
     this.#decodeHeads();
   }
@@ -131,16 +136,25 @@ export class Songs {
       });
     }
     const [index, beganMs] = [rendition.firstMissing(ns), performance.now()];
+    const getPcm = () => this.#getPcm(song, rendition.pathOf(index));
+    const get = rendition.headers.has('jam-cdn') ? () => this.#fromCdn(rendition, index) : isPcm ? getPcm : undefined;
     this.#fetch(rendition.pathOf(index), ({ bytes, headers }) => {
       rendition.held.set(index, bytes);
       this.receipt = headers.get('jam-receipt') ?? this.receipt;
       const isLast = index === rendition.manifest.segments.length - 1;
       if (isLast || bytes.byteLength < MEASURED_BYTES_MIN) return;
       this.#measure((8 * bytes.byteLength) / Math.max(1, performance.now() - beganMs));
-    }, rendition.headers.has('jam-cdn') ? () => this.#fromCdn(rendition, index) : undefined).then((code) => {
+    }, get).then((code) => {
       // The node has made this rendition anew.
       if (code === 'manifest_changed') this.#renditions.delete(song.track);
     });
+  }
+
+  /** It is cancelled once the song has Opus or is no longer wanted. @param {Song} song @param {string} path */
+  #getPcm(song, path) {
+    const abort = new AbortController();
+    this.#fetchingPcm.set(abort, song.track);
+    return this.#nodes.get(path, abort.signal).finally(() => this.#fetchingPcm.delete(abort));
   }
 
   /** @param {Rendition} rendition @param {number} index */
@@ -167,7 +181,7 @@ export class Songs {
     this.#fetching.add(path);
     const failure = await get().then(take).catch((failure) => failure);
     this.#fetching.delete(path);
-    if (failure) {
+    if (failure && failure.name !== 'AbortError') {
       this.#resting.add(path);
       const rest = () => this.#resting.delete(path) && this.#fetchMore();
       setTimeout(rest, this.#retryMs(failure));

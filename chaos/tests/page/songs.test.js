@@ -1,0 +1,49 @@
+// What the page fetches over a link that is too slow for PCM.
+
+import assert from 'node:assert/strict';
+import { register } from 'node:module';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+
+// Node.js has no Opus decoder, and these tests decode nothing.
+const asUrl = (code) => `data:text/javascript,${encodeURIComponent(code)}`;
+const decoder = JSON.stringify(asUrl('export const decodesOpus = async () => true; export class Decoding {}'));
+register(
+  asUrl(`export const resolve = (name, context, next) => next(name === './opus.js' ? ${decoder} : name, context);`),
+);
+// No request times out.
+globalThis.setTimeout = () => 0;
+globalThis.location = { origin: 'http://home' };
+const { Nodes } = await import('../../../client/web/net/nodes.js');
+const { Songs } = await import('../../../client/web/sound/songs.js');
+
+const FRAMES = 240_000;
+const segments = [0, 1].map((index) => ({ hash: `h${index}`, first_frame: index * FRAMES, frames: FRAMES }));
+const manifest = { sample_rate: 48_000, frames: 2 * FRAMES, segments };
+
+for (const [name, change, expected] of [
+  ['the song has Opus', { renditions: [24] }, '/audio/a/24/0/h0'],
+  ['the song is skipped', { entry: 2, track: 'b' }, '/audio/b/original/0/h0/pcm'],
+]) {
+  test(`a fetch of PCM is cancelled when ${name}, and the node is not blamed`, async () => {
+    const open = new Set();
+    globalThis.fetch = async (url, { signal }) => {
+      if (url.endsWith('manifest.json')) return Response.json(manifest);
+      open.add(url);
+      await new Promise((resolve) => signal.addEventListener('abort', resolve));
+      open.delete(url);
+      throw signal.reason;
+    };
+    const nodes = new Nodes();
+    nodes.learn(['http://other']);
+    const songs = new Songs(nodes, () => {});
+    const play = async (song) => {
+      songs.follow([{ from_ns: 0, position_ns: 0, playing: true, song }], 0);
+      for (let turn = 0; turn < 20; turn += 1) await setImmediate();
+      return [...open];
+    };
+    const song = { entry: 1, track: 'a', frames: 2 * FRAMES, sample_rate: 48_000, renditions: [] };
+    assert.deepEqual(await play(song), ['http://home/audio/a/original/0/h0/pcm']);
+    assert.deepEqual(await play({ ...song, ...change }), [`http://home${expected}`]);
+  });
+}
