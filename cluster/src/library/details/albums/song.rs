@@ -1,5 +1,7 @@
 //! One file, as it is compared with the others of its album title.
 
+use std::ops::RangeInclusive;
+
 use jam_proto::library::Item;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Credit, Grouping, ItemDetails};
@@ -11,6 +13,9 @@ use crate::library::details::hash;
 
 /// Encoders pad, and rips differ in their gaps.
 const LENGTH_TOLERANCE_MS: u32 = 3000;
+/// ID3v1 has 30 bytes for a title, and a space at the cut is trimmed.
+const CUT_TITLE_LENGTHS: RangeInclusive<usize> = 28..=30;
+const REMARK_STARTS: [&str; 8] = ["(", "[", "（", " - ", " – ", " / ", " feat", " ft."];
 const LOSSLESS: [&str; 8] = ["alac", "ape", "dsd", "dsf", "flac", "pcm", "wavpack", "wv"];
 /// Above any bitrate in kbit/s.
 const LOSSLESS_QUALITY: u32 = 1 << 20;
@@ -39,6 +44,15 @@ pub(super) fn is_present(item: &Item) -> bool {
 /// The same for all spellings of an artist's name, on which the rips of one album often disagree.
 pub(super) fn artist_key(artist: &Credit) -> u64 {
     hash(&[plain_name(&artist.name).as_bytes()])
+}
+
+/// Whether `short` is `long` as an old tag cuts it, or without a remark that a shop appends.
+fn is_shortened(short: &str, long: &str) -> bool {
+    let is_cut =
+        [short.len(), short.chars().count()].iter().any(|it| CUT_TITLE_LENGTHS.contains(it));
+    let (short, long) = (fold(short), long.to_ascii_lowercase());
+    let mut remarks = REMARK_STARTS.iter().flat_map(|start| long.match_indices(start));
+    is_cut && fold(&long).starts_with(&short) || remarks.any(|(at, _)| fold(&long[..at]) == short)
 }
 
 impl<'a> Song<'a> {
@@ -85,13 +99,13 @@ impl<'a> Song<'a> {
     pub fn is_same(&self, other: &Song) -> bool {
         let (one, two) = (&self.tags, &other.tags);
         let is_recoded = self.is_encoded_unlike(other);
-        // Old tags cut names short, and shops append remarks.
         let overlap = |one: &str, two: &str| {
             let (one, two) = (fold(one), fold(two));
             one.starts_with(&two) || two.starts_with(&one)
         };
-        let has_title =
-            fold(&one.title) == fold(&two.title) || is_recoded && overlap(&one.title, &two.title);
+        let has_title = fold(&one.title) == fold(&two.title)
+            || is_recoded
+                && (is_shortened(&one.title, &two.title) || is_shortened(&two.title, &one.title));
         // What is left of an unfinished download is shorter.
         let has_length = one.length_ms.abs_diff(two.length_ms) <= LENGTH_TOLERANCE_MS
             || one.number > 0 && self.item.is_missing != other.item.is_missing;
@@ -122,5 +136,27 @@ impl<'a> Song<'a> {
         };
         1 + weighted
             + if LOSSLESS.contains(&self.tags.codec.as_str()) { LOSSLESS_QUALITY } else { 0 }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_title_that_only_begins_like_another_is_another_song() {
+        let long = "Concerto for Two Violins in D Minor: Largo";
+        for (short, long, is_same) in [
+            (&long[..30], long, true),
+            ("Anchor", "Anchor - 2011 Remaster", true),
+            ("Anchor (Live)", "Anchor (Live) [Bonus Track]", true),
+            ("Déjà Vu", "Deja Vu Feat. Kit", true),
+            ("Concerto for Two Violins in D Minor", long, false),
+            ("Caves, Desert", "Caves, Desert, Jungle", false),
+            ("Part I", "Part II", false),
+            ("Rain", "Rainbow (Live)", false),
+        ] {
+            assert_eq!(is_shortened(short, long), is_same, "{short}");
+        }
     }
 }
