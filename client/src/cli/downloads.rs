@@ -89,8 +89,17 @@ impl Options {
 
     /// Gives the login's downloads to the login that replaces it, if that is the same person's.
     pub(crate) fn pass_downloads_to(&self, person: &[u8], token: &RefreshToken) {
-        if self.login.as_ref().is_some_and(|login| login.saved().person == person)
-            && let Some(old) = self.downloads_of_login().filter(|folder| folder.exists())
+        if let Some(saved) = self.login.as_ref().map(|login| login.saved())
+            && saved.person == person
+        {
+            self.move_downloads(&RefreshToken(saved.refresh).device().0, token);
+        }
+    }
+
+    /// Gives the downloads of an earlier login's device to a new login.
+    pub(crate) fn move_downloads(&self, device: &[u8], token: &RefreshToken) {
+        if let Ok(old) = self.state_dir().map(|it| it.join(FOLDER).join(hex::encode(device)))
+            && Store::exists(&old)
             && let Err(error) = fs::rename(&old, old.with_file_name(hex::encode(token.device().0)))
         {
             tracing::warn!(%error, "could not keep the downloads for the new login");

@@ -28,8 +28,9 @@ pub(in crate::commands) async fn listen(
     shuffle: bool,
 ) -> Result<(), Failure> {
     let store = options.downloads()?.ok_or_else(no_downloads)?;
-    expect_lease(options, &store).await?;
     let lists = Lists::read(&store)?;
+    lists.songs().next().ok_or_else(no_downloads)?;
+    expect_lease(options, &store).await?;
     let (downloaded, word) = (Downloaded::new(store, &lists), args.room.word());
     let chosen = choose(&lists, word).into_iter();
     let mut queue: Vec<_> = chosen.filter_map(|song| downloaded.track(song)).collect();

@@ -29,11 +29,20 @@ pub(super) fn saved_login(local: &Options, folder: &Folder) -> Result<Option<Opt
     let Ok(saved) = Saved::read(World::real().disk.as_ref(), &folder.login()) else {
         return Ok(None);
     };
+    note_device(folder, &saved)?;
     let reach = local.reach()?;
     if saved.reach.servers == reach.servers {
         return Ok(Some(with_login(local, folder, Saved { nodes: Vec::new(), ..saved })));
     }
     keep(local, folder, Saved { reach, nodes: Vec::new(), ..saved }).map(Some)
+}
+
+fn note_device(folder: &Folder, saved: &Saved) -> Result<(), Failure> {
+    let device = RefreshToken(saved.refresh).device().0.to_vec();
+    if folder.state().device == device {
+        return Ok(());
+    }
+    folder.update(|state| (state.device, state.device_person) = (device, saved.person.clone()))
 }
 
 fn keep(local: &Options, folder: &Folder, saved: Saved) -> Result<Options, Failure> {
@@ -85,6 +94,10 @@ pub(super) async fn log_in(
     };
     let saved = Saved::new(local.reach()?, token, reply, World::real().clock.unix_secs());
     folder.update(|state| state.person.clone_from(&saved.person))?;
+    if state.device_person == saved.person {
+        local.move_downloads(&state.device, &RefreshToken(saved.refresh));
+    }
+    note_device(folder, &saved)?;
     keep(local, folder, saved)
 }
 

@@ -52,6 +52,11 @@ pub(super) struct State {
     /// Their id in this machine's own party, which a friend may have recovered.
     #[serde(with = "hex")]
     pub former_person: Vec<u8>,
+    /// The device of the latest login, and whose it was. Its downloads outlast a restore or a recovery, which end the login.
+    #[serde(with = "hex")]
+    pub device: Vec<u8>,
+    #[serde(with = "hex")]
+    pub device_person: Vec<u8>,
     pub room: String,
     /// The room is set up. From then on its settings are the owner's.
     pub is_room_ready: bool,

@@ -7,6 +7,7 @@ use rustix::process::Signal;
 use super::host::{Home, text};
 use super::playing;
 use crate::cluster::wait;
+use crate::jam::Ran;
 
 #[tokio::test]
 async fn an_automatic_backup_brings_the_party_to_a_new_computer() {
@@ -76,6 +77,21 @@ async fn a_restore_counts_only_when_typed_and_keeps_the_old_data() {
         assert!(!has_road(&[]).await, "{done}");
         assert!(data.join("old-1/node/raft").exists() && !data.join("next").exists());
     }
+}
+
+#[tokio::test]
+async fn the_downloads_of_the_host_outlast_a_restore() {
+    let ann = Home::new("ann");
+    let (mut host, _) = ann.silent(&["Music"]).await;
+    ann.notice("library").await;
+    ann.jam(&["playlist", "create", "Road", "lantern"]);
+    ann.jam(&["download", "Road"]);
+    let downloads = || Ran::of(ann.command().arg("downloads"));
+    assert!(downloads().stdout.contains("Road"), "{:?}", downloads());
+    ann.jam(&["cluster", "backup", "now.jam"]);
+    host.end(Signal::TERM);
+    let _host = ann.silent(&["--restore=now.jam", "--yes"]).await;
+    assert!(downloads().stdout.contains("Road"), "{:?}", downloads());
 }
 
 #[tokio::test]
