@@ -86,9 +86,10 @@ impl<'a> Editor<'a> {
     /// `jam play`
     pub(super) async fn play(&mut self) -> Result<(), Failure> {
         let (settled, done) = self.settle("play", "playing", play).await?;
-        let awaited =
-            self.awaited().await.map(|song| format!("playing {song} as soon as it is copied"));
-        self.show(&settled, awaited.unwrap_or(done));
+        let order = self.order().await;
+        let awaited = order.as_ref().and_then(show::awaited);
+        let awaited = awaited.map(|song| format!("playing {song} as soon as it is copied"));
+        self.show(&settled, awaited.or_else(|| text::evening_over(order.as_ref())).unwrap_or(done));
         Ok(())
     }
 

@@ -13,6 +13,9 @@ use crate::error::Failure;
 use crate::print::output::{Output, unwritten};
 use crate::print::{rows, text};
 
+/// After a party, `jam listen` makes the personal room the default.
+const OTHER_ROOM: &str = "name another room of `jam rooms`";
+
 pub(super) async fn run(options: &Options, verb: PartyVerb, output: Output) -> Result<(), Failure> {
     match verb {
         PartyVerb::LastSong { room, cancel } => {
@@ -21,10 +24,13 @@ pub(super) async fn run(options: &Options, verb: PartyVerb, output: Output) -> R
         }
         PartyVerb::Recap { room, save } => {
             let mut target = Target::find(options, room.as_deref()).await?;
-            let none =
-                "this room has no recap for you; `jam last-song` ends the evening and makes one";
-            let recap = read_recap(options, &mut target).await?.recap;
-            let recap = recap.ok_or_else(|| Failure::refused(ErrorCode::NoSongs, none))?;
+            let Some(recap) = read_recap(options, &mut target).await?.recap else {
+                let none = format!(
+                    "{} has no recap for you; {OTHER_ROOM}, or end its evening with `jam last-song`",
+                    room_name(&mut target).await
+                );
+                return Err(Failure::refused(ErrorCode::NoSongs, none));
+            };
             if let Some(name) = save {
                 return save_recap(options, &mut target, &recap, name, output).await;
             }
@@ -70,6 +76,10 @@ async fn last_song(
     );
     let reply = calling.await?;
     let line = match (cancel, reply.title.is_empty()) {
+        (true, _) if !reply.changed => {
+            let room = room_name(target).await;
+            format!("requests were already open in {room}; to reopen a party, {OTHER_ROOM}")
+        }
         (true, _) => "requests are open".to_owned(),
         (false, true) => "requests are closed, and the evening is over".to_owned(),
         (false, false) => {
@@ -84,6 +94,16 @@ async fn last_song(
         output.remark("`jam recap` shows the evening, and `jam last-song --cancel` continues it");
     }
     Ok(())
+}
+
+/// Its code if the name can't be read.
+async fn room_name(target: &mut Target) -> String {
+    let room = target.room.to_string();
+    let status = target.cluster.ask("the room's name", async |node, _| {
+        node.rooms().status(wire::StatusRequest { room: room.clone() }).await
+    });
+    let name = status.await.ok().and_then(|it| Some(it.room?.name));
+    name.map_or(room, |name| text::clean(&name))
 }
 
 async fn read_recap(options: &Options, target: &mut Target) -> Result<wire::RecapReply, Failure> {

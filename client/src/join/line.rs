@@ -233,7 +233,10 @@ fn next(order: Option<&OrderWindow>, room: &Room, now: SharedTime, width: usize)
         format!("  next: {}", songs.collect::<Vec<_>>().join(" · "))
     };
     let Some((_, first)) = following.first() else {
-        return "  next: nothing yet; `jam add` puts songs into the queue".to_owned();
+        return match order.is_some_and(|it| it.head.requests_closed) {
+            true => "  next: nothing; requests are closed".to_owned(),
+            false => "  next: nothing yet; `jam add` puts songs into the queue".to_owned(),
+        };
     };
     let fitting = (1..=following.len()).rev().map(songs).find(|line| line.width() <= width);
     fitting.unwrap_or_else(|| format!("  next: {}", text::entry_song(first)))

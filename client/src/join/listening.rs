@@ -138,6 +138,8 @@ impl Listening {
     /// outages are news too.
     pub fn look(&mut self, tells_all: bool) -> (ListenerSnapshot, Vec<String>) {
         self.notices.tell_all(tells_all);
+        self.notices.requests_closed =
+            self.order.window.as_ref().is_some_and(|it| it.head.requests_closed);
         let look = self.listener.look();
         self.summary.look(&look.status, look.clock.as_ref().map(|view| view.bound_ns));
         let mut lines = self.due_lines(look.raw_ns);

@@ -39,6 +39,8 @@ pub(super) struct Notices {
     lost_frames: u64,
     lost_frames_then: u64,
     coarse: bool,
+    /// The last song was called.
+    pub requests_closed: bool,
 }
 
 impl Notices {
@@ -59,6 +61,7 @@ impl Notices {
             lost_frames: 0,
             lost_frames_then: 0,
             coarse: false,
+            requests_closed: false,
         }
     }
 

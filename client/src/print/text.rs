@@ -165,10 +165,12 @@ pub fn pad(text: &str, width: usize) -> String {
     fitted + &" ".repeat(missing)
 }
 
+pub(crate) const EVENING_OVER: &str = "the last song is over; `jam recap` shows the evening";
+
 /// Why a room is silent after its last song.
 pub(crate) fn evening_over(order: Option<&OrderPage>) -> Option<String> {
     let is_over = order.is_some_and(|it| it.requests_closed && it.current.is_none());
-    is_over.then(|| "the last song is over; `jam recap` shows the evening".to_owned())
+    is_over.then(|| EVENING_OVER.to_owned())
 }
 
 /// A table with columns as wide as they need to be, the last one ragged; two spaces between them.

@@ -97,6 +97,10 @@ test('a search without a result offers a wish', async () => {
 });
 
 test('the last song closes requests, can be cancelled, and ends with a recap', async () => {
+  assert.throws(
+    () => server.jam('recap'),
+    ({ stdout }) => stdout.includes('Friday night has no recap'),
+  );
   await ann.choose('More about the queue', 'Last song');
   await ann.tap('#confirm');
   await sam.says('#party', 'Last song');

@@ -58,6 +58,7 @@ impl Notices {
             PlayerState::Starved => {
                 format!("{song_text} is still downloading; silent until it arrives")
             }
+            PlayerState::Ended if self.requests_closed => text::EVENING_OVER.to_owned(),
             PlayerState::Ended => "the queue is empty; add a song and it starts at once".to_owned(),
         };
         let value = json!({

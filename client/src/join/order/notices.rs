@@ -1,7 +1,8 @@
 //! Decides which events are news to people.
 //!
 //! A list or an album gets its entries one by one, with the same event as a song that somebody adds. Only the order tells them apart,
-//! so such an event waits until the order was read again, and later events wait behind it.
+//! so such an event waits until the order was read again, and later events wait behind it. Likewise, only the order tells the
+//! last song from a clear, and its cancellation from new requests.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -38,13 +39,20 @@ impl OrderNotices {
         now_ns: i64,
     ) -> Vec<(Option<Event>, String)> {
         let is_due = |(event, _, since_ns): &&(Event, String, i64)| {
-            !matches!(event.kind, EventKind::Enqueued { .. })
+            !matches!(event.kind, EventKind::Enqueued { .. } | EventKind::Cleared)
                 || order.is_none_or(|order| order.head.revision >= event.revision.0)
                 || now_ns.saturating_sub(*since_ns) >= WAIT_NS_MAX
         };
         let due = self.waiting.iter().take_while(is_due).count();
         let mut notices = Vec::new();
+        let [was_closed, is_closed] =
+            [self.known.as_ref(), order].map(|it| it.is_some_and(|it| it.head.requests_closed));
         for (event, mut words, _) in self.waiting.drain(..due) {
+            match event.kind {
+                EventKind::Cleared if is_closed => continue,
+                EventKind::Enqueued { .. } if was_closed => continue,
+                _ => {}
+            }
             if let (EventKind::Enqueued { entry, .. }, Some(order)) = (&event.kind, order) {
                 let album = order.row_of(entry.id).filter(|row| row.group != 0);
                 if order.list_of(entry).is_some()
@@ -78,10 +86,46 @@ pub(in crate::join) fn playing_from(title: &str, replaced: &str) -> String {
 
 /// What has changed without an event of its own.
 fn change(before: &OrderWindow, now: &OrderWindow) -> Option<String> {
+    match (before.head.requests_closed, now.head.requests_closed) {
+        (false, true) => return Some("the last song was called; requests are closed".to_owned()),
+        (true, false) => return Some("requests are open again".to_owned()),
+        _ => {}
+    }
     if before.has_same_list(now) && before.head.radio == now.head.radio {
         return (before.list()?.shuffle && !now.list()?.shuffle)
             .then(|| "shuffle is off".to_owned());
     }
     let title = |it: &OrderWindow| it.radio().or_else(|| Some(it.list()?.title.clone()));
     Some(playing_from(&title(now)?, &title(before).unwrap_or_default()))
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::ids::Revision;
+    use jam_proto::time::SharedTime;
+    use jam_proto::wire::v1::OrderPage;
+
+    use super::*;
+
+    #[test]
+    fn the_last_song_is_not_announced_as_a_clear() {
+        let mut notices = OrderNotices::default();
+        let take = |notices: &mut OrderNotices, revision, requests_closed| {
+            let page = OrderPage { revision, requests_closed, ..OrderPage::default() };
+            let due = notices.take(Some(&Arc::new(OrderWindow::new(page))), 0);
+            Vec::from_iter(due.into_iter().map(|(_, words)| words))
+        };
+        let clear = |notices: &mut OrderNotices, revision| {
+            let (revision, at, by) = (Revision(revision), SharedTime(1), "ann".into());
+            let event =
+                Event { revision, stamp: at, effective_at: at, by, kind: EventKind::Cleared };
+            notices.push(&event, "cleared".to_owned(), 0);
+        };
+        clear(&mut notices, 2);
+        assert!(take(&mut notices, 1, false).is_empty());
+        assert_eq!(take(&mut notices, 3, true), ["the last song was called; requests are closed"]);
+        assert_eq!(take(&mut notices, 4, false), ["requests are open again"]);
+        clear(&mut notices, 5);
+        assert_eq!(take(&mut notices, 5, false), ["cleared"]);
+    }
 }
