@@ -190,7 +190,7 @@ fn song(reply: &EditOrderReply, row: &str) -> String {
 
 fn needs_upgrade() -> Failure {
     let message = format!(
-        "this needs feature level {}; upgrade every node, and see `jam cluster status`",
+        "this needs feature level {}; upgrade every node, and see `jam cluster feature-level`",
         FeatureLevel::LISTS.0
     );
     Failure::refused(ErrorCode::LevelNeeded, message)

@@ -152,7 +152,9 @@ impl FailoverService {
         if group.settled_level().await < FeatureLevel::HOUSEHOLD {
             return Ok(RebalanceReply {
                 voters: group.voter_sets().into_iter().flatten().collect(),
-                kept_because: "votes move only once all machines are upgraded".to_owned(),
+                kept_because:
+                    "votes move only once all machines are upgraded and the feature level is raised"
+                        .to_owned(),
                 is_waiting: false,
             });
         }

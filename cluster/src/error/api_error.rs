@@ -92,7 +92,7 @@ pub enum ApiError {
     LevelHeld(String),
     /// The cluster does not know a command yet.
     #[error(
-        "the cluster does not know `{command}` yet: that needs feature level {needed}, and level {in_force} is in force; upgrade all nodes, and the level rises automatically"
+        "the cluster does not know `{command}` yet: that needs feature level {needed}, and level {in_force} is in force; upgrade all nodes and, if the level is held, run `jam cluster feature-level raise`"
     )]
     LevelNeeded {
         /// What the command is called.

@@ -205,7 +205,7 @@ pub async fn warn_of_unqueued(target: &mut Target, output: Output) {
     }
     for cursor in read(target).await.unwrap_or_default().cursors {
         output.warn(&format!(
-            "this covers only the queued songs of {}; upgrade every node to cover a whole list",
+            "this covers only the queued songs of {}; a whole list needs a higher `jam cluster feature-level`",
             text::clean(&cursor.title)
         ));
     }
