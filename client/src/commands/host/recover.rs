@@ -132,7 +132,8 @@ fn cost(missing: &[String], songs_missing: usize) -> String {
         "Recovery founds a new cluster from this machine's accounts, rooms and playlists, without {}.\n  \
          - Changes that never reached this machine are lost, and it can't know whether there are any. Starting the other machines \
          instead loses nothing.\n  \
-         - Other devices must log in again. Guests need the new link, apps new passwords, and machines new tokens.",
+         - Other devices must log in again. Guests need the new link, apps new passwords, and machines new tokens.\n  \
+         - Guests lose their names in the queue, the history and the recap.",
         missing.join(" and ")
     );
     if songs_missing > 0 {
