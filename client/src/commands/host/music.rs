@@ -40,6 +40,10 @@ pub(super) async fn clear_dropped(party: &Party<'_>) -> Result<(), Failure> {
         if reply.cleared {
             let text = "Took the songs of folders that you did not name out of the queue.";
             notice(&party.user, "dropped", text).await;
+            // The song that was playing stays current until the change takes effect.
+            let view = View::of(&mut party.target().await?).await?;
+            sleep(Duration::from_nanos(view.settled().as_nanos().abs_diff(view.now().as_nanos())))
+                .await;
         }
         if !reply.waiting {
             return Ok(());
