@@ -110,7 +110,7 @@ stage_fuzz_targets() {
 
 simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --keep "$target/sim" "${@:2}"; }
 stage_sim() { simulate 5..6; }
-stage_seeds() { simulate 5..108 --twice && simulate 1..20 --twice --edges 2 --store; }
+stage_seeds() { simulate 5..108 --twice && simulate 1..20 --twice --edges 2 && simulate 21..40 --twice --edges 2 --store; }
 stage_unit() { tests -E "not ($realtime | $waiting)"; }
 stage_doc() { cargo test --locked --workspace --doc --no-fail-fast; }
 stage_processes() { tests --test-threads $((2 * $(nproc))) -E "($waiting) - ($realtime)"; }
