@@ -72,8 +72,10 @@ impl Chromium {
         })?;
         let chromium = Self { process, driver: Driver::connect(&url)?, card, wav };
         chromium.driver.call("open", &[link])?;
-        chromium
-            .wait_for_text("come-in", if link.contains("/j/") { "Listen" } else { "Log in" })?;
+        // Without a room's link, a node that requires no login shows its home page.
+        let (id, text) =
+            if link.contains("/j/") { ("come-in", "Listen") } else { ("view", "Rooms") };
+        chromium.wait_for_text(id, text)?;
         Ok(chromium)
     }
 
