@@ -60,6 +60,18 @@ bench_app() {
     JAM_BIN=$bin node chaos/tests/app/bench.js ${runs:+"--runs=$runs"} "$@"
 }
 
+benchmark phone "a phone's wait for sound on slow links (--kbps A,B), and when its link slows; --beside DIR" --kbps 500 --secs 2
+bench_phone() {
+    local build
+    install chromium hyperrogue-music
+    need_puppeteer
+    programs
+    for build in "$bin" "${builds[@]}"; do
+        printf '%s\n\n' "$("$build/jamd" --version)"
+        JAM_BIN=$build node chaos/tests/app/phone-bench.js ${runs:+"--runs=$runs"} "$@"
+    done
+}
+
 benchmark recommend "recall beside three baselines, and the time of a pick ([DATA], --valid for tuning)"
 bench_recommend() {
     local program=examples/recommend_bench folder=${JAM_BIN:-}

@@ -35,7 +35,7 @@ export class Server {
   /** With `jam.example`, browsers treat it as plain HTTP on a network. */
   publicHost = '';
 
-  /** `base` is the path of its public URL, and `more` has further flags. */
+  /** `base` is the path of its public URL, and `more` has further flags; `null` leaves one out. */
   async start(base = '', more = {}) {
     this.address ??= `127.0.0.1:${await freePort()}`;
     this.url = `http://${this.address}${base}`;
@@ -57,7 +57,10 @@ export class Server {
     const log = openSync(`${this.dir}/log`, 'a');
     this.process = spawn(
       `${programs}/jamd`,
-      ['--require-login', ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)],
+      [
+        '--require-login',
+        ...Object.entries(flags).flatMap(([name, value]) => (value === null ? [] : `--${name}=${value}`)),
+      ],
       { stdio: ['ignore', log, log] },
     );
     this.exited = once(this.process, 'exit');
