@@ -144,6 +144,7 @@ impl Speaker {
         if Instant::now() >= self.rests_until {
             self.start_calls(look);
         }
+        self.handoff.advance(look.now);
         listener.player.set_window(self.handoff.window);
         let level = self.level(self.id());
         if std::mem::replace(&mut self.level, level) != level {

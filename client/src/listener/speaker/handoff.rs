@@ -98,6 +98,13 @@ impl Handoff {
         }
     }
 
+    /// Forgets a fade-in that has passed, so that a new clock epoch with an earlier time does not undo it.
+    pub fn advance(&mut self, now: Option<SharedTime>) {
+        if now.is_some_and(|now| self.window.contains(now)) {
+            self.window.from = Window::ALWAYS.from;
+        }
+    }
+
     /// The call to make now. The one before it must be [settled](Self::settle).
     pub fn next(&mut self, ready: Option<Ready>) -> Option<Request> {
         let Some(listed) = self.listed() else {
@@ -179,6 +186,17 @@ mod tests {
         handoff.hear(list(3, 1, true, 1_120), None);
         let Window { from, until, .. } = handoff.window;
         assert_eq!((from.as_millis(), until.as_millis()), (1_120, 2_000));
+    }
+
+    #[test]
+    fn it_keeps_the_sound_when_time_steps_back() {
+        let mut handoff = taking(false);
+        let sounds = [1_100, 1_130, 400].map(SharedTime::from_millis).map(|now| {
+            handoff.advance(Some(now));
+            handoff.hear(list(2, 1, true, 1_120), Some(now));
+            handoff.window.contains(now)
+        });
+        assert_eq!(sounds, [false, true, true]);
     }
 
     #[test]
