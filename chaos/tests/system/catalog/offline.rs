@@ -78,6 +78,22 @@ fn a_download_fetches_only_what_changed_within_its_limit() -> Result<()> {
 }
 
 #[test]
+fn a_deleted_playlist_keeps_its_downloads_and_says_how_to_remove_them() -> Result<()> {
+    let site = Collection::start(1)?;
+    site.jam("ann", "playlist create Trip anchor")?;
+    site.jam("ann", "download trip")?;
+    site.jam("ann", "playlist delete Trip")?;
+    let output = site.cluster.command("ann").arg("download").output()?;
+    let text = String::from_utf8([output.stdout, output.stderr].concat())?;
+    assert!(text.contains("Trip: it is gone"), "{text}");
+    assert!(!text.contains("up to date") && !text.contains("tries again"), "{text}");
+    assert_eq!(audio_files(&site, "ann")?.len(), 1);
+    site.jam("ann", text.split('`').nth(1).context("a command")?.trim_start_matches("jam "))?;
+    assert_eq!(audio_files(&site, "ann")?.len(), 0);
+    Ok(())
+}
+
+#[test]
 fn a_cut_or_damaged_download_resumes_and_a_new_quality_replaces_it() -> Result<()> {
     let site = Collection::start(1)?;
     let bytes = like_noise(&site, "ann", 3.0)?;

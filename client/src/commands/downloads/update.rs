@@ -53,25 +53,33 @@ pub(super) async fn download(options: &Options, args: &DownloadArgs) -> Result<(
         options.output().remark(NONE);
     }
     let mut update = Update { options, cluster, store, used_bytes: 0, failed: 0 };
+    let mut gone = Vec::new();
     for id in &ids {
         let before = lists.get(id).map_or(0, |list| list.kbps);
         let kbps = args.quality.map_or(before, |quality| quality.best().to_wire());
         match update.read(id, kbps).await {
             Ok(list) => lists.put(&update.store, list),
+            Err(failure) if args.words.is_empty() && failure.code() == ErrorCode::ItemUnknown => {
+                let why = format!(
+                    "it is gone, or hidden from you; its songs stay here until `jam downloads remove {id}`"
+                );
+                let name = lists.get(id).map_or(id, |list| &list.title);
+                update.leave_out(id, name, Failure::refused(ErrorCode::ItemUnknown, why))?;
+                gone.push(id.clone());
+            }
             Err(failure) if args.words.is_empty() => update.leave_out(id, id, failure)?,
             Err(failure) => return Err(failure),
         }
     }
     lists.save(&update.store)?;
     update.used_bytes = update.store.used_bytes();
-    for list in lists.all.iter().filter(|list| ids.contains(&list.id)) {
+    for list in lists.all.iter().filter(|list| ids.contains(&list.id) && !gone.contains(&list.id)) {
         update.complete(&lists, list).await?;
     }
     if update.failed > 0 {
         let failed = text::count(update.failed, "item");
-        let why = format!(
-            "{failed} could not be fetched, for the reasons above; `jam download` tries again"
-        );
+        let retry = if update.failed > gone.len() { "; `jam download` tries again" } else { "" };
+        let why = format!("{failed} could not be fetched, for the reasons above{retry}");
         return Err(Failure::refused(ErrorCode::SomeFailed, why));
     }
     Ok(())
