@@ -1,10 +1,11 @@
 // Lyrics, radio, mixes, availability and app passwords, for an operator on a desktop and a guest on a phone.
 
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { renameSync, writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { copyCollection, writeSong } from './collection.js';
 import { alone, ann, party, sam, server, start, stop, visited } from './pair.js';
+import { until } from './server.js';
 import { HOSTILE, LINES, writeLyrics } from './words.js';
 
 const find = async (words, type = 'song') => (await ann.rpc('Catalog/Search', { words, type })).rows[0];
@@ -71,6 +72,8 @@ test('autoplay says why, and a guest’s song goes first', async () => {
   await sam.audit('autoplay');
   await sam.rpc('Library/Queue', { room, id: (await find('Paper Rivers')).id });
   await sam.says('#queue li:nth-child(2) .who', 'you');
+  await ann.tap('#autoplay');
+  await sam.waitFor('autoplay to be off', () => !document.getElementById('view').textContent.includes('Autoplay is on'));
 });
 
 test('the owner opens a restricted source to the guests, and closes it again', async () => {
@@ -171,6 +174,27 @@ test('an app password works at /rest until it is revoked', async () => {
   await ann.tap('#confirm');
   await ann.lacks('#app-passwords li');
   assert.equal(await ping(), 'failed');
+});
+
+test('a song that was listed while its folder was offline can be added once that is back', async () => {
+  const [away, scan] = [`${server.music}-away`, () => server.jam('library', 'scan')];
+  const isIn = (state) => until(`the song to be ${state}`, async () => (await find('Late Arrival'))?.state === state);
+  writeSong(`${server.music}/late/1.wav`, { title: 'Late Arrival', artist: 'Sailors' });
+  server.jam('library', 'scan', '--wait');
+  const { state } = await find('Late Arrival');
+  const room = await party();
+  await sam.go(`/j/${room}`);
+  renameSync(server.music, away);
+  scan();
+  await isIn('offline');
+  await sam.go('/search?q=late+arrival');
+  await sam.says('#found li', 'Its folder is offline');
+  renameSync(away, server.music);
+  scan();
+  await isIn(state);
+  await sam.tap('#found .plus', 'Late Arrival');
+  await sam.says('#found .answer', 'Added');
+  assert.doesNotMatch(await sam.run(() => document.querySelector('#found li').textContent), /offline/);
 });
 
 test('nothing went wrong meanwhile', () => assert.deepEqual([...ann.problems, ...sam.problems], []));

@@ -8,6 +8,8 @@ import { visit } from './visit.js';
 
 /** @import {RoomLibrary, Row} from '../types.js' */
 
+const REFRESH_MS = 15_000;
+
 /** Call it inside a tap. It interrupts neither a jam nor the song that it starts from. @param {Row} row */
 export async function startRadio({ id, title, track }) {
   sound.listenIfAlone();
@@ -26,7 +28,8 @@ export async function changeRoom(change) {
 }
 
 /**
- * The socket does not carry these settings. They are fetched again after this page changes them, and when `key` changes.
+ * The socket does not carry these settings. They are fetched again after this page changes them, when `key` changes, and
+ * now and then, since others can change them too.
  * @param {AbortSignal} signal
  * @param {() => unknown} key
  * @param {RoomLibrary | null} known Saves the first request.
@@ -42,8 +45,10 @@ export function watchRoomLibrary(signal, key, known = null) {
     changed();
   };
   const isNew = changes();
-  if (known) isNew([key()]);
-  watch(signal, () => isNew([key()]) && load());
+  const startMs = performance.now();
+  const isDue = () => isNew([key(), Math.floor((performance.now() - startMs) / REFRESH_MS)]);
+  if (known) isDue();
+  watch(signal, () => isDue() && load());
   events.addEventListener('room-library', load, { signal });
   return () => library;
 }

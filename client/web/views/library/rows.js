@@ -59,16 +59,22 @@ function showing(row, element) {
 /** A tap plays the song when listening alone, and queues it in a jam. @param {Row} song @param {SongOptions} options */
 export function songRow(song, { within, from, number, detail, items, columns } = {}) {
   const [problem, title] = [UNAVAILABLE[song.state ?? ''], song.title || 'Unavailable song'];
+  // A folder may have come back since the row was fetched, so a tap asks the node.
+  const isDisabled = !!problem && song.state !== 'offline';
+  const remarks = [song.close && 'Close match', song.explicit && 'Explicit', detail];
+  const label = h('span', '', dotted([problem, ...remarks]));
   const [answer, names] = [h('span', { className: 'answer', ariaLive: 'polite' }), lines(title)];
   // A wide list has columns instead of the byline.
   names.lastElementChild?.append(
     h('span', 'queued'),
-    h('span', '', dotted([problem, song.close && 'Close match', song.explicit && 'Explicit', detail])),
+    label,
     h('span', 'byline', dotted([song.artist, !number && song.album])),
   );
   names.lastChild?.before(answer);
   const say = (/** @type {string} */ text) => {
-    if (text !== answer.textContent) fill(plus, icon(/^(Added|Upvoted)/.test(text) ? 'check' : 'add'));
+    const isQueued = /^(Added|Upvoted)/.test(text);
+    if (text !== answer.textContent) fill(plus, icon(isQueued ? 'check' : 'add'));
+    if (isQueued && problem) fill(label, dotted(remarks));
     write(answer, text);
     return row.isConnected;
   };
@@ -86,7 +92,7 @@ export function songRow(song, { within, from, number, detail, items, columns } =
   const more = (/** @type {MouseEvent} */ event) => openMenu(event, song, { items });
   const plus = iconButton('add', `Add ${title} to the queue`, () => queue(song, {}), {
     className: 'plus',
-    disabled: !!problem,
+    disabled: isDisabled,
   });
   /** @type {HTMLElement} */
   const row = h(
@@ -94,7 +100,7 @@ export function songRow(song, { within, from, number, detail, items, columns } =
     { className: 'row song-row', oncontextmenu: more },
     h(
       'button',
-      { className: 'main', onclick: tap, disabled: !!problem },
+      { className: 'main', onclick: tap, disabled: isDisabled },
       number ? h('span', 'number quiet', number) : cover(song),
       names,
     ),
