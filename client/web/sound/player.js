@@ -52,6 +52,7 @@ export class Player {
   #stepsBefore = null;
   #lookedNs = 0;
   #wasInterrupted = false;
+  #wasSilent = false;
   #turned = { wallMs: Date.now(), pageMs: performance.now() };
   #ranMs = 0;
   /** Shared time at the last turn, if a song was audible then. @type {number | null} */
@@ -239,11 +240,10 @@ export class Player {
   /** Counts each silence while a song is due. @param {Player['state']} state @param {number | null} nowNs */
   #setState(state, nowNs) {
     const isSilence = (/** @type {string} */ state) => state === 'starved' || state === 'blocked';
-    if (isSilence(state) && nowNs !== null && sounding(spanAt(this.#spans, nowNs))) {
-      if (isSilence(this.state)) this.#counts.silent_ns += localNs() - this.#lookedNs;
-      else this.#counts.silences += 1;
-    }
-    [this.state, this.#lookedNs] = [state, localNs()];
+    const isDue = isSilence(state) && nowNs !== null && sounding(spanAt(this.#spans, nowNs));
+    if (isDue && !isSilence(this.state)) this.#counts.silences += 1;
+    else if (isDue || this.#wasSilent) this.#counts.silent_ns += localNs() - this.#lookedNs;
+    [this.state, this.#lookedNs, this.#wasSilent] = [state, localNs(), !!isDue];
   }
 
   /** When the output's frames sound, in shared time. @returns {import('./scheduler.js').Line | null} */
