@@ -146,7 +146,11 @@ impl PartyService {
 fn expect_level(state: &Shard) -> Result<(), ApiError> {
     let (needed, in_force) = (FeatureLevel::DAILY, state.level());
     if in_force < needed {
-        return Err(ApiError::LevelNeeded { command: "this party feature", needed, in_force });
+        return Err(ApiError::LevelNeeded {
+            command: "last songs, recaps, wishes and reactions",
+            needed,
+            in_force,
+        });
     }
     Ok(())
 }

@@ -223,7 +223,7 @@ fn judge_backups(survey: &Survey, found: &mut Findings) {
         .iter()
         .filter_map(|report| Some(report.now_unix.abs_diff(report.disk?.last_backup_unix?)));
     let what = match ages.min() {
-        None => "No node that answers knows of a backup.".to_owned(),
+        None => "No node that answers knows of a backup. Those that `jam host` keeps on its own disk do not count.".to_owned(),
         Some(age) if age > BACKUP_AGE_SECS_MAX => {
             format!("The last backup that these nodes know of is {} old.", roughly(age))
         }

@@ -191,7 +191,7 @@ impl Shard {
     ) -> Result<(Vec<Event>, usize), Rejection> {
         let Some(cleared) = self.cleared.get(act.code).cloned() else {
             let message =
-                "there is no clear to undo; playing another list or a radio makes it final";
+                "there is no clear to undo; another list, a radio or a last song makes it final";
             return Err(Rejection::other(ErrorCode::NoHistory, message));
         };
         order.restore(&cleared)?;
