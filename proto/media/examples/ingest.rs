@@ -4,7 +4,6 @@
 //! the loudness by EBU R128) and [`cut`] were, as multiples of real time on one core; and the most memory that this process had so
 //! far. So for memory give it one file.
 //! The time is that of all cores together, so that a busy machine doesn't matter; `inspect_wall_s` is the clock's.
-//! docs/reference/benchmarks.md has the figures.
 
 use std::path::Path;
 use std::process::ExitCode;
