@@ -73,7 +73,10 @@ test('autoplay says why, and a guest’s song goes first', async () => {
   await sam.rpc('Library/Queue', { room, id: (await find('Paper Rivers')).id });
   await sam.says('#queue li:nth-child(2) .who', 'you');
   await ann.tap('#autoplay');
-  await sam.waitFor('autoplay to be off', () => !document.getElementById('view').textContent.includes('Autoplay is on'));
+  await sam.waitFor(
+    'autoplay to be off',
+    () => !document.getElementById('view').textContent.includes('Autoplay is on'),
+  );
 });
 
 test('the owner opens a restricted source to the guests, and closes it again', async () => {
