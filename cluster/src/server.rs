@@ -148,7 +148,7 @@ impl Server {
             true => self.shares.tasks_of_proxy(visit.clone()),
             false => self.shares.tasks(connection.from, visit.clone()),
         };
-        let (server, serving) = (self.clone(), tasks.clone());
+        let (server, serving, watched) = (self.clone(), tasks.clone(), visit.clone());
         let work = async move {
             if let Some(tls) = &server.rules.tls {
                 let (from, shaking) = (connection.from, Box::pin(connection.shake_hands(tls)));
@@ -159,7 +159,12 @@ impl Server {
             }
             server.attend(serving, connection, visit, stop).await;
         };
-        tasks.task(work).await;
+        // Closing waits for the address's CPU share too. A flood that exceeds it would pile up descriptors that hold no slot.
+        tokio::select! {
+            biased;
+            () = tasks.task(work) => {}
+            () = watched.overdue() => watched.cut(),
+        }
     }
 
     /// The connection, once it has said what it must say before HTTP. `None`: it does not come to that.

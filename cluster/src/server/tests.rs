@@ -17,6 +17,7 @@ use tonic::transport::Channel;
 use tower::ServiceExt;
 
 mod crowded;
+mod flooded;
 mod proxied;
 mod stuck;
 mod upgraded;

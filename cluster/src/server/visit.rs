@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures_util::task::AtomicWaker;
 use tokio::sync::Notify;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::door::Door;
 use super::slots::{Full, Slot, UNDISTURBED, Who};
@@ -19,6 +19,8 @@ use crate::task::bucket::Bucket;
 const STRANGER_TIMEOUT: Duration = Duration::from_secs(10);
 /// A client that asks nothing for so long may connect again when it does.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
+/// How long an evicted connection may wait for its turn to close in an orderly way.
+pub(super) const EVICTION_TIMEOUT: Duration = Duration::from_secs(1);
 /// A stranger sends some headers, and what it had on the way of a body when it was refused: HTTP/2's window, which is 1 MiB.
 const STRANGER_BYTES_MAX: usize = 2 << 20;
 
@@ -89,6 +91,7 @@ pub struct Visit {
     door: Arc<Door>,
     state: Mutex<State>,
     changed: Notify,
+    evicted: Notify,
     /// Of whoever reads from the connection.
     reader: AtomicWaker,
     /// Of whoever writes to it.
@@ -133,6 +136,7 @@ impl Visit {
             door,
             state: Mutex::new(state),
             changed: Notify::new(),
+            evicted: Notify::new(),
             reader: AtomicWaker::new(),
             writer: AtomicWaker::new(),
             is_cut: AtomicBool::new(false),
@@ -290,12 +294,21 @@ impl Visit {
         }
     }
 
+    /// Returns when an evicted connection has had its time to close.
+    pub(super) async fn overdue(&self) {
+        self.evicted.notified().await;
+        sleep(EVICTION_TIMEOUT).await;
+    }
+
     /// It must go.
     pub(super) fn end(&self, end: End) {
         self.set_end(&mut self.state(), end);
     }
 
     fn set_end(&self, state: &mut State, end: End) {
+        if end == End::MakesRoom {
+            self.evicted.notify_one();
+        }
         if state.end.is_none() {
             state.end = Some(end);
             self.changed.notify_one();

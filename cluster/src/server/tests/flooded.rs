@@ -1,0 +1,67 @@
+//! One address opens connections faster than its CPU share can serve them.
+
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::SystemTime;
+
+use super::super::visit::EVICTION_TIMEOUT;
+use super::*;
+
+/// A machine on which each step takes a millisecond.
+#[derive(Debug, Default)]
+struct Slow(AtomicI64);
+
+impl Clock for Slow {
+    fn raw_ns(&self) -> i64 {
+        self.0.fetch_add(1_000_000, Ordering::Relaxed)
+    }
+
+    fn mono_ns(&self) -> i64 {
+        self.raw_ns()
+    }
+
+    fn boottime_ns(&self) -> i64 {
+        self.raw_ns()
+    }
+
+    fn wall(&self) -> SystemTime {
+        SystemTime::UNIX_EPOCH
+    }
+
+    fn boot_id(&self) -> String {
+        String::new()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn evicted_connections_do_not_pile_up() {
+    let door = Arc::new(Door::new(None, Proxies::default()));
+    let server = Arc::new(Server {
+        handler: guarded(Router::new(), &Access::default()),
+        lines: Arc::default(),
+        rules: Rules::default(),
+        shares: Arc::new(Shares::new(Arc::<Slow>::default())),
+        refusals: LogLimit::default(),
+    });
+    let (flood, other) = (([192, 0, 2, 66], 1).into(), ([192, 0, 2, 1], 1).into());
+    let bystander = server.shares.tasks(other, door.arrive(other).expect("a slot"));
+    let (_stop, stopped) = watch::channel(false);
+    let (mut held, mut open, mut most) = (Vec::new(), JoinSet::new(), 0);
+    for number in 0..5 * STRANGERS_MAX {
+        // Shares apply only while somebody else is active.
+        if number % 100 == 0 {
+            bystander.task(async {}).await;
+        }
+        door.room().await;
+        let (mut here, there) = duplex(1024);
+        here.write_all(PREFACE).await.expect("sent");
+        held.push(here);
+        let visit = door.arrive(flood).expect("a slot");
+        let connection = Connection::new(Box::new(there), flood, visit.clone());
+        open.spawn(server.clone().receive(connection, visit, stopped.clone()));
+        while open.try_join_next().is_some() {}
+        most = most.max(open.len());
+    }
+    // One connection is accepted per millisecond, after a small burst.
+    let closing_max = EVICTION_TIMEOUT.as_millis() as usize + 64;
+    assert!((STRANGERS_MAX..=STRANGERS_MAX + closing_max).contains(&most), "{most} were open");
+}
