@@ -8,6 +8,16 @@ use serde::Deserialize;
 use crate::harness::stall_detector::Stalls;
 use crate::history::{History, What};
 
+/// Cuts a history off where its run ended, and appends the stalls. All arguments are in CLOCK_MONOTONIC.
+pub(super) fn close(history: &mut History, stalls: &Stalls, begun_ns: i64, ended_ns: i64) {
+    let end_ns = ended_ns - begun_ns;
+    history.records.retain(|record| record.at_ns <= end_ns);
+    for (from_ns, until_ns) in stalls.spans() {
+        let (from_ns, until_ns) = (from_ns - begun_ns, until_ns - begun_ns);
+        history.push(history.end_ns(), What::Stalled { from_ns, until_ns });
+    }
+}
+
 /// The stalls of a history, on its own clock.
 pub(super) fn stalls_of(history: &History) -> Stalls {
     let spans = history.records.iter().filter_map(|record| match record.what {
@@ -60,6 +70,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::history::Phase;
     use crate::history::seed::Stream;
     use crate::live::figures::figures;
     use crate::live::scenario::Budget;
@@ -103,5 +114,15 @@ mod tests {
             let verdicts: Vec<_> = figures.iter().filter_map(|figure| figure.held).collect();
             assert_eq!(verdicts, [true, held, held], "{figures:#?}");
         }
+    }
+
+    #[test]
+    fn stalls_are_kept_when_something_was_recorded_after_the_end() {
+        let mut history = History::default();
+        history.push(800, What::Phase(Phase::Liveness));
+        history.push(901, What::Phase(Phase::Healed));
+        close(&mut history, &Stalls::new(vec![(200, 300), (950, 1010)], 910), 100, 1000);
+        assert_eq!(Vec::from_iter(stalls_of(&history).spans()), [(100, 200), (850, 910)]);
+        assert_eq!((history.phase(Phase::Healed), history.end_ns()), (None, 800));
     }
 }

@@ -190,7 +190,7 @@ async fn finish(
     tokio::time::sleep(STILL).await;
     let until_ns = monotonic_ns();
     let stalls = witness.stop();
-    let mut own = recorder.take();
+    let own = recorder.take();
     stage.crowd.shutdown().await;
     let Stage { mut director, songs, .. } = stage;
     let parts = tokio::task::block_in_place(|| -> anyhow::Result<_> {
@@ -224,15 +224,9 @@ async fn finish(
         Ok((parts, listeners))
     });
     let (mut parts, listeners) = parts?;
-    for (from_ns, until_ns) in stalls.spans() {
-        let (from_ns, until_ns) = (from_ns - since.begun_ns, until_ns - since.begun_ns);
-        own.push(own.end_ns().max(until_ns), What::Stalled { from_ns, until_ns });
-    }
     parts.push(own);
     let mut history = History::merge(parts.into_iter().map(gather::tidy));
-    // What was heard after the end counts no more.
-    let end_ns = until_ns - since.begun_ns;
-    history.records.retain(|record| record.at_ns <= end_ns);
+    between_stalls::close(&mut history, &stalls, since.begun_ns, until_ns);
     gather::write(&history, &dir.join("history.jsonl"))?;
     schedule.write(&dir.join("schedule.json"))?;
     let heard =
