@@ -343,9 +343,14 @@ impl Director {
             // A node that was removed meanwhile has ended, and needs an empty folder first.
             self.look()?.iter().for_each(|said| tracing::info!("{said}"));
             let managed = self.managed_nodes.get_mut(&place).context("there is no such node")?;
+            let was_there = self.standing.borrow().there.contains(&place);
             tokio::task::block_in_place(|| managed.stop())?;
             if managed.down.is_empty() {
                 managed.start()?;
+            }
+            // No fault is healed during this wait, so a node that a fault or a removal keeps out is not waited for.
+            if !was_there || !managed.down.is_empty() {
+                continue;
             }
             // The next one is stopped once this one is back, or doesn't come.
             let back = self.standing.wait_for(|standing| standing.there.contains(&place));
