@@ -40,6 +40,8 @@ use crate::workload::{
 const REST_NS: i64 = 3_500_000_000;
 const SMALL_RATE: u32 = 8000;
 const RATE: u32 = 48_000;
+/// Of the gallery's songs and devices. Its listeners share this machine with the nodes, and a hundred at [`RATE`] fill two cores.
+const GALLERY_RATE: u32 = 16_000;
 /// Lengths of the songs that listeners hear, s.
 const CONCERT_SECS: [f64; 4] = [7.0, 9.5, 12.0, 15.5];
 /// Off what they say, parts per million.
@@ -116,7 +118,7 @@ pub async fn populate(
         on_a_thread("curator", move || host.run())?;
         for number in 1..=load.gallery {
             let guest = InProcessListener::new(&format!("g{number}"), Arc::new(since), &gallery);
-            crowd.spawn(guest.listen(world.clone()));
+            crowd.spawn(guest.at_rate(GALLERY_RATE).listen(world.clone()));
         }
     }
     if let Some(folder) = music_folder::path(&schedule.scenario, dir) {
@@ -339,8 +341,8 @@ fn scenes(
         concert.push(Song::new(bytes, secs));
     }
     let told = (0..).zip([3.0, 4.3, 5.9]).map(|(number, secs): (usize, f64)| {
-        let frames = (secs * f64::from(RATE)) as usize;
-        Song::new(wav(&coded_pcm::song(number, frames), 2, RATE), secs)
+        let frames = (secs * f64::from(GALLERY_RATE)) as usize;
+        Song::new(wav(&coded_pcm::song(number, frames), 2, GALLERY_RATE), secs)
     });
     let told = told.collect();
     let gallery_room = rooms.pop().context("there are four")?;

@@ -54,6 +54,7 @@ pub struct InProcessListener {
     context: WorkloadContext,
     room: RoomCode,
     drift_ppm: f64,
+    rate: u32,
     lives: Arc<AtomicU32>,
 }
 
@@ -64,7 +65,12 @@ impl InProcessListener {
         let drift_ppm = draws.within(-DRIFT_PPM_MAX..=DRIFT_PPM_MAX) as f64;
         let room = context.rooms.last().expect("there is the host's").clone();
         let (name, context) = (name.to_owned(), context.clone());
-        Self { name, clock, context, room, drift_ppm, lives: Arc::default() }
+        Self { name, clock, context, room, drift_ppm, rate: VIRTUAL_RATE, lives: Arc::default() }
+    }
+
+    /// With a device at this sample rate.
+    pub(crate) fn at_rate(self, rate: u32) -> Self {
+        Self { rate, ..self }
     }
 
     /// Listens for as long as the process lives; joins again when it was refused.
@@ -171,7 +177,8 @@ impl InProcessListener {
         let songs = self.context.concert.iter().map(known).collect();
         Device {
             clock: self.clock.clone(),
-            mono_frame_ns: 1e9 / (f64::from(VIRTUAL_RATE) * (1.0 + self.drift_ppm * 1e-6)),
+            rate: self.rate,
+            mono_frame_ns: 1e9 / (f64::from(self.rate) * (1.0 + self.drift_ppm * 1e-6)),
             ear: Arc::new(Mutex::new(CodedListener::new(&self.name, life, songs))),
             begun: None,
         }
@@ -192,6 +199,7 @@ fn due_next(room: &Room, now: SharedTime) -> Option<(Entry, u64)> {
 #[derive(Clone)]
 struct Device {
     clock: Arc<dyn TrueClock>,
+    rate: u32,
     mono_frame_ns: f64,
     ear: Arc<Mutex<CodedListener>>,
     /// A frame, and CLOCK_MONOTONIC when it began to sound, ns.
@@ -219,6 +227,10 @@ impl Sink for Device {
         let Some((frame, at_mono_ns)) = self.begun else { return };
         let since_ns = (first_frame - frame) as f64 * self.mono_frame_ns;
         self.hear(at_mono_ns + since_ns as i64, &vec![0.0; frames as usize * 2]);
+    }
+
+    fn rate(&self) -> u32 {
+        self.rate
     }
 }
 

@@ -6,7 +6,7 @@ use super::clocks::ClockPair;
 use super::cpal_device::CpalDevice;
 use super::ring::{RingWriter, ring};
 use super::spec::{OutputSpec, VirtualSpec};
-use super::virtual_device::{VIRTUAL_RATE, VirtualDevice};
+use super::virtual_device::{VirtualDevice, rate_for};
 use super::{AudioError, PlayerConfig};
 
 /// A running device.
@@ -68,11 +68,12 @@ impl Device {
         spec: &VirtualSpec,
         gain: f32,
     ) -> Result<(Self, RingWriter), AudioError> {
-        let (line, feed) = ring(VIRTUAL_RATE, gain);
+        let rate = rate_for(config.sink.as_deref());
+        let (line, feed) = ring(rate, gain);
         let device = VirtualDevice::start(world, spec, feed, config.sink.take(), config.urgent)?;
         let kind = DeviceKind::Virtual { _device: device };
         let (name, id) = (name.to_owned(), String::new());
-        Ok((Self { name, id, rate: VIRTUAL_RATE, settle: 0, kind }, line))
+        Ok((Self { name, id, rate, settle: 0, kind }, line))
     }
 
     /// An instant of its stamps as one of the raw clock.

@@ -17,19 +17,28 @@ use super::{AudioError, periodic};
 
 /// Frames a second: as most cards.
 pub const VIRTUAL_RATE: u32 = 48_000;
-/// Frames that it takes at a time: 21.3 ms, as we ask of cards.
+/// Frames that it takes at a time at [`VIRTUAL_RATE`]: 21.3 ms, as we ask of cards.
 const PERIOD: u64 = 1024;
-/// After a longer standstill than this, all that the player had put there has sounded.
-const STANDSTILL: u64 = VIRTUAL_RATE as u64;
+/// The lowest rate that a sink can ask for.
+const RATE_MIN: u32 = 8_000;
 
 /// Who listens to a virtual device. It is told of each of its frames once and in order, as soon as the frame is
 /// taken, which is about a period after its instant; it must not keep the device waiting.
 pub trait Sink: Send {
-    /// Interleaved stereo at [`VIRTUAL_RATE`], of which the first frame begins to sound at this instant of
+    /// Interleaved stereo at [`Sink::rate`], of which the first frame begins to sound at this instant of
     /// CLOCK_MONOTONIC.
     fn take(&mut self, first_frame: u64, at_mono_ns: i64, sound: &[f32]);
     /// Frames that passed without sound while the device stood still.
     fn silence(&mut self, first_frame: u64, frames: u64);
+    /// The device's sample rate, from 8,000 to [`VIRTUAL_RATE`]. A lower one costs less CPU time.
+    fn rate(&self) -> u32 {
+        VIRTUAL_RATE
+    }
+}
+
+/// The sample rate of a virtual device with this sink.
+pub(crate) fn rate_for(sink: Option<&dyn Sink>) -> u32 {
+    sink.map_or(VIRTUAL_RATE, Sink::rate).clamp(RATE_MIN, VIRTUAL_RATE)
 }
 
 /// A running virtual device. Stops when dropped.
@@ -76,7 +85,7 @@ impl VirtualDevice {
         let machine = world.clock.clone();
         let time = DeviceTime {
             start_ns: machine.mono_ns(),
-            rate: VIRTUAL_RATE,
+            rate: rate_for(sink.as_deref()),
             drift_ppm: spec.drift_ppm,
         };
         let mut sinks = Vec::from_iter(sink);
@@ -100,18 +109,26 @@ struct Card {
 }
 
 impl Card {
+    /// Frames that it takes at a time.
+    fn period(&self) -> u64 {
+        PERIOD * u64::from(self.time.rate) / u64::from(VIRTUAL_RATE)
+    }
+
     /// Takes what is due; how long until there is more.
     fn turn(&mut self) -> Duration {
         self.take_due(self.machine.mono_ns());
-        let wait_ns = self.time.ns_at(self.feed.next_frame() + PERIOD) - self.machine.mono_ns();
+        let wait_ns =
+            self.time.ns_at(self.feed.next_frame() + self.period()) - self.machine.mono_ns();
         Duration::from_nanos(u64::try_from(wait_ns).unwrap_or(0).max(1))
     }
 
     /// Takes what has become due until `now_ns`.
     fn take_due(&mut self, now_ns: i64) {
         let due = self.time.frame_at(now_ns);
-        let stood = due.saturating_sub(self.feed.next_frame()) > STANDSTILL;
-        let until = if stood { self.feed.next_frame() + STANDSTILL } else { due };
+        // After a standstill of over a second, all that the player had put there has sounded.
+        let second = u64::from(self.time.rate);
+        let stood = due.saturating_sub(self.feed.next_frame()) > second;
+        let until = if stood { self.feed.next_frame() + second } else { due };
         self.take_until(until);
         if stood {
             let first = self.feed.next_frame();
@@ -123,13 +140,15 @@ impl Card {
     }
 
     fn take_until(&mut self, frame: u64) {
-        while self.feed.next_frame() + PERIOD <= frame {
+        let period = self.period();
+        let sound = &mut self.sound[..period as usize * CHANNELS];
+        while self.feed.next_frame() + period <= frame {
             let first = self.feed.next_frame();
             let at_ns = self.time.ns_at(first);
-            self.feed.stamp(PERIOD as usize, at_ns);
-            self.feed.fill(&mut self.sound);
+            self.feed.stamp(period as usize, at_ns);
+            self.feed.fill(sound);
             for sink in &mut self.sinks {
-                sink.take(first, at_ns, &self.sound);
+                sink.take(first, at_ns, sound);
             }
         }
     }
@@ -184,5 +203,21 @@ mod tests {
         let heard = heard.0.lock().expect("nobody panicked");
         let end = heard.iter().try_fold(0, |next, (first, end)| (*first == next).then_some(*end));
         assert_eq!(end, Some(480_000));
+    }
+
+    #[test]
+    fn a_period_is_as_long_at_a_lower_rate() {
+        let (_line, feed) = ring(12_000, 1.0);
+        let time = DeviceTime { start_ns: 0, rate: 12_000, drift_ppm: 0.0 };
+        let heard = Heard::default();
+        let mut card = Card {
+            machine: World::real().clock,
+            time,
+            feed,
+            sinks: vec![Box::new(heard.clone())],
+            sound: [0.0; PERIOD as usize * CHANNELS],
+        };
+        card.take_due(50_000_000);
+        assert_eq!(*heard.0.lock().expect("nobody panicked"), [(0, 256), (256, 512)]);
     }
 }
