@@ -86,6 +86,12 @@ impl Director {
         Ok(())
     }
 
+    /// Whether all running nodes have applied the same entries.
+    pub(super) fn are_level(&self) -> bool {
+        let mut applied = self.sim_nodes.values().filter_map(SimNode::applied);
+        applied.next().is_none_or(|first| applied.all(|index| index == first))
+    }
+
     /// Notes the state of all nodes.
     pub(super) fn tell_states(&self) {
         self.sim_nodes.values().for_each(SimNode::tell_state);

@@ -1,5 +1,7 @@
 //! A node of the simulation: the real one, on a simulated machine, looked at from the outside.
 
+mod observers;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -9,11 +11,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use jam_cluster::config::{Access, Config, NodeTlsFiles, PairFiles, TlsFiles};
-use jam_cluster::group::shard::Group;
-use jam_cluster::node::observer::NodeObserver;
 use jam_cluster::raft::handle::Timing;
-use jam_cluster::raft::observer::{AppliedEntry, ApplyObserver, Payload};
-use jam_cluster::time::clock::NodeClock;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_world::Clock;
@@ -27,10 +25,9 @@ use super::plan::{Plan, node_name};
 use crate::harness::certificates::{CLUSTER, Certificates, Flaw};
 use crate::history::recorder::HistoryRecorder;
 use crate::history::seed::Stream;
-use crate::history::{Digest, Entry, Hex, Stop, TimeSample, What};
-use crate::promises::copies;
-use crate::promises::sometimes::LOG_RESUMED;
+use crate::history::{Digest, Stop, What};
 use crate::workload::Orders;
+use observers::Eyes;
 
 /// What an operator has made on the disk of each node.
 const FOLDER: &str = "/jam";
@@ -44,10 +41,6 @@ const PEER_PORT: u16 = 7401;
 const CERTIFICATE: &str = "/jam/node.pem";
 const KEY: &str = "/jam/node-key.pem";
 const CA: &str = "/jam/ca.pem";
-/// Between two looks at a node's clock.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Every so many entries, and at each snapshot, the whole state is compared.
-const DIGEST_EVERY: u64 = 16;
 /// Small, so that it is filled again and again.
 const JOURNAL_BYTES: usize = 32 << 10;
 /// How long the disk takes, as a rule.
@@ -194,6 +187,11 @@ impl SimNode {
         self.stopped(how);
     }
 
+    /// The index of the last entry that its process has applied.
+    pub(super) fn applied(&self) -> Option<u64> {
+        self.lock_state().as_ref().map(|(index, _)| *index)
+    }
+
     /// Notes what its state is.
     pub fn tell_state(&self) {
         if let Some((index, state)) = self.lock_state().as_ref() {
@@ -315,109 +313,4 @@ pub fn address(place: u64) -> String {
 /// The first words of a reason: what it is, without its numbers.
 fn kind(why: &str) -> String {
     why.split([':', '(', ',', ';']).next().unwrap_or_default().trim().to_owned()
-}
-
-/// Sees what a process of a node does.
-#[derive(Clone)]
-struct Eyes {
-    sim_node: SimNode,
-    life: u32,
-}
-
-impl Eyes {
-    fn observer(self) -> NodeObserver {
-        let looking = self.clone();
-        let started = move |group: &Group, clock: &Arc<NodeClock>| {
-            let look = LeadershipProbe {
-                recorder: looking.sim_node.recorder.clone(),
-                life: looking.life,
-                group: group.clone(),
-                clock: clock.clone(),
-                led: 0,
-            };
-            tokio::spawn(look.run());
-        };
-        NodeObserver { log: Arc::new(self), started: Arc::new(started), ..NodeObserver::default() }
-    }
-
-    fn note_digest(&self, index: u64, state: &Shard) {
-        let (node, life, digest) = (self.sim_node.id(), self.life, Digest::of_shard(state));
-        self.sim_node.recorder.note(What::Digest { node, life, index, digest });
-    }
-}
-
-impl ApplyObserver for Eyes {
-    fn joined(&self, node: u64) {
-        self.sim_node.node.store(node, Ordering::Relaxed);
-        if let Some(census) = &self.sim_node.census {
-            census.add(node, self.sim_node.machine.clone(), self.sim_node.data());
-        }
-        self.sim_node.recorder.note(What::Started { node, life: self.life });
-    }
-
-    fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard) {
-        let (node, life) = (self.sim_node.id(), self.life);
-        let (term, index) = (entry.term, entry.index);
-        *self.sim_node.lock_state() = Some((index, state.clone()));
-        if let Some(count) = self.sim_node.census.as_ref().and_then(|it| it.count(entry, state)) {
-            self.sim_node.recorder.note_as(copies::TOPIC, &count);
-        }
-        let entry = match &entry.payload {
-            Payload::Blank => Entry::Blank,
-            Payload::Members(text) => Entry::Membership(text.clone()),
-            Payload::Batch(bytes) => Entry::Batch(Hex(bytes.to_vec())),
-        };
-        self.sim_node.recorder.note(What::Applied { node, life, index, term, entry });
-        if index.is_multiple_of(DIGEST_EVERY) {
-            self.note_digest(index, state);
-        }
-    }
-
-    fn snapshot_installed(&self, term: u64, index: u64, state: &Shard) {
-        let (node, life) = (self.sim_node.id(), self.life);
-        *self.sim_node.lock_state() = Some((index, state.clone()));
-        self.sim_node.recorder.note(What::Installed { node, life, index, term });
-        self.note_digest(index, state);
-    }
-}
-
-/// Looks at a node's clock and its leadership.
-struct LeadershipProbe {
-    recorder: HistoryRecorder,
-    life: u32,
-    group: Group,
-    clock: Arc<NodeClock>,
-    /// The last term in which it was seen to lead.
-    led: u64,
-}
-
-impl LeadershipProbe {
-    async fn run(mut self) {
-        let mut was_stalled = false;
-        while !self.group.is_stopped() {
-            tokio::time::sleep(POLL_INTERVAL).await;
-            let is_stalled = self.group.stall().is_some();
-            if std::mem::replace(&mut was_stalled, is_stalled) && !is_stalled {
-                self.recorder.sometimes(LOG_RESUMED);
-            }
-            let status = self.group.status();
-            let (node, life, term) = (status.id, self.life, status.term);
-            let leads = status.leads_with_lease && self.clock.leads_in() == Some(term);
-            if leads && self.led < term {
-                self.led = term;
-                self.recorder.note(What::Leads { node, life, term });
-            }
-            self.recorder.note(What::Time(TimeSample {
-                node,
-                life,
-                term,
-                epoch: self.clock.epoch(),
-                leads,
-                shared: self.clock.now().0,
-                bound_ns: self.clock.error_bound_ns(),
-                bound_term: self.clock.bound_term(),
-                asked_ns: self.recorder.now_ns(),
-            }));
-        }
-    }
 }

@@ -40,6 +40,8 @@ const HOME: &str = "/home";
 const ROOMS: usize = 3;
 /// Clients rest for so long at the end: what they asked for last is answered.
 const REST_NS: i64 = 5_000_000_000;
+/// How long a run may go on past its plan, for an entry that is on its way to a node.
+const SETTLE_MS_MAX: u64 = 500;
 const SONG_RATE: u32 = 8000;
 /// That of the listeners' devices: seams stay short.
 const CONCERT_RATE: u32 = 48_000;
@@ -80,6 +82,13 @@ pub fn run(plan: &Plan, time: &Arc<Time>) -> anyhow::Result<History> {
         if let Some(backups) = &mut backups {
             backups.go_on(&mut sim_hosts)?;
         }
+    }
+    // Nodes commit entries of their own, such as a song's analysis. States can be compared only once all have applied the last one.
+    for _ in 0..SETTLE_MS_MAX {
+        if director.are_level() {
+            break;
+        }
+        sim_hosts.step()?;
     }
     director.tell_states();
     Ok(recorder.take())
