@@ -108,9 +108,22 @@ stage_fuzz_targets() {
         python3 -B scripts/test.d/fuzz_targets.py "$target/fuzz-targets"
 }
 
+# The long stages use the programs that people install: time budgets are set for them, and they simulate twice as fast.
+use_dist() {
+    cargo build --locked --profile dist --workspace --bins
+    bin=$target/dist
+}
+
 simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --keep "$target/sim" "${@:2}"; }
 stage_sim() { simulate 5..6; }
-stage_seeds() { simulate 5..108 --twice && simulate 1..20 --twice --edges 2 && simulate 21..40 --twice --edges 2 --store; }
+
+stage_seeds() {
+    use_dist
+    simulate 5..108 --twice
+    simulate 1..20 --twice --edges 2
+    simulate 21..40 --twice --edges 2 --store
+}
+
 stage_unit() { tests -E "not ($realtime | $waiting)"; }
 stage_doc() { cargo test --locked --workspace --doc --no-fail-fast; }
 stage_processes() { tests --test-threads $((2 * $(nproc))) -E "($waiting) - ($realtime)"; }
@@ -195,6 +208,7 @@ stage_speakers() {
 
 stage_all_scenarios() {
     local names name broken=()
+    use_dist
     names=$("$bin/jam-chaos" list | cut -d' ' -f1)
     for name in $names; do scenario "$name" || broken+=("$name"); done
     [ ${#broken[@]} -eq 0 ] || die "these scenarios failed: ${broken[*]}"
