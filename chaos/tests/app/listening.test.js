@@ -192,12 +192,16 @@ test('a song that was listed while its folder was offline can be added once that
   await isIn('offline');
   await sam.go('/search?q=late+arrival');
   await sam.says('#found li', 'Its folder is offline');
+  await sam.tap('#found .plus', 'Late Arrival');
+  await sam.says('#found .answer', 'offline');
   renameSync(away, server.music);
   scan();
   await isIn(state);
+  const row = () => sam.run(() => document.querySelector('#found li').textContent);
+  await until('the row to notice', async () => !/offline/.test(await row()));
   await sam.tap('#found .plus', 'Late Arrival');
   await sam.says('#found .answer', 'Added');
-  assert.doesNotMatch(await sam.run(() => document.querySelector('#found li').textContent), /offline/);
+  assert.doesNotMatch(await row(), /offline/);
 });
 
 test('nothing went wrong meanwhile', () => assert.deepEqual([...ann.problems, ...sam.problems], []));

@@ -11,6 +11,7 @@ import { icon } from '../../ui/icons.js';
 import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { likeButton } from './likes.js';
+import { whenOnline } from './returning.js';
 
 /** @import {Among, Row, SongOptions} from '../../types.js' */
 /** @import {MenuItem} from '../../ui/overlays.js' */
@@ -112,6 +113,12 @@ export function songRow(song, { within, from, number, detail, items, columns } =
     mayAdd() && requesting(plus),
     iconButton('more', `More about ${title}`, more, { className: 'more' }),
   );
+  if (song.state === 'offline')
+    whenOnline(row, song.id, (state) => {
+      song.state = state;
+      fill(label, dotted([UNAVAILABLE[state], ...remarks]));
+      say('');
+    });
   row.dataset.song = songKey(song);
   row.classList.toggle('current', songKey(song) === songKey(deck().song));
   return showing(song, row);
