@@ -29,7 +29,11 @@ const SETTLE_TIME: Duration = Duration::from_secs(2);
 #[derive(Clone, PartialEq)]
 enum Condition {
     /// The voters that do not answer.
-    NoQuorum(Vec<String>),
+    NoQuorum {
+        missing: Vec<String>,
+        /// The only voter has quit, as a founder who ends the party does.
+        has_ended: bool,
+    },
     Running {
         survives: bool,
         summary: String,
@@ -95,12 +99,12 @@ pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> 
         let reply = show(admin).await.ok();
         let is_alone = reply.as_ref().is_some_and(|it| it.machines.len() == 1);
         if let Some(now) = reply.as_ref().and_then(condition) {
-            mark_waiting(admin, folder, matches!(now, Condition::NoQuorum(_)));
+            mark_waiting(admin, folder, matches!(now, Condition::NoQuorum { .. }));
             if reported.as_ref() == Some(&now) {
                 differs_since = None;
             } else if differs_since.get_or_insert_with(Instant::now).elapsed() >= SETTLE_TIME {
                 report(admin, reported.as_ref(), &now, &recover_command(admin, args, folder)).await;
-                if matches!(now, Condition::NoQuorum(_))
+                if matches!(now, Condition::NoQuorum { has_ended: false, .. })
                     && let Some(text) = rejoin_hint(folder)
                 {
                     banner::notice(admin, "waiting", text).await;
@@ -125,7 +129,10 @@ fn rejoin_hint(folder: &Folder) -> Option<&'static str> {
 fn condition(reply: &ShowFailoverReply) -> Option<Condition> {
     let running =
         Condition::Running { survives: reply.survives, summary: text::clean(&reply.summary) };
-    missing(reply).map(Condition::NoQuorum).or(reply.has_quorum.then_some(running))
+    let voters = Vec::from_iter(reply.machines.iter().filter(|it| it.is_voter));
+    let has_ended = matches!(voters[..], [only] if only.is_away && only.is_personal);
+    let stopped = missing(reply).map(|missing| Condition::NoQuorum { missing, has_ended });
+    stopped.or(reply.has_quorum.then_some(running))
 }
 
 /// Has `jam cluster` commands use the admin token, because a login can't be renewed without a quorum.
@@ -142,12 +149,17 @@ fn mark_waiting(admin: &Options, folder: &Folder, is_waiting: bool) {
 
 async fn report(admin: &Options, before: Option<&Condition>, now: &Condition, command: &[String]) {
     match now {
-        Condition::NoQuorum(missing) => {
+        Condition::NoQuorum { missing, has_ended } => {
             let line = shlex::try_join(command.iter().map(String::as_str)).unwrap_or_default();
-            let text = format!(
-                "The party has no quorum: waiting for {}. Start Jam there, or run `{line}` on this machine to go on alone.",
-                missing.join(" and ")
-            );
+            let names = missing.join(" and ");
+            let text = match has_ended {
+                true => format!(
+                    "{names} has ended the party. You can quit, or wait for it to start again. Only if that machine will not return, run `{line}` here."
+                ),
+                false => format!(
+                    "The party has no quorum: waiting for {names}. Start Jam there, or run `{line}` on this machine to go on alone."
+                ),
+            };
             pinned::set_status(&text);
             banner::event(
                 admin,
@@ -158,7 +170,7 @@ async fn report(admin: &Options, before: Option<&Condition>, now: &Condition, co
             .await;
         }
         Condition::Running { survives, summary } => {
-            if matches!(before, Some(Condition::NoQuorum(_))) {
+            if matches!(before, Some(Condition::NoQuorum { .. })) {
                 banner::event(admin, "quorum", "The party has a quorum again.", json!({})).await;
             }
             pinned::set_status(summary);

@@ -12,7 +12,9 @@ pub(super) fn describe(survey: &Survey) -> ShowFailoverReply {
             name: it.name.clone(),
             is_voter: it.is_voter,
             is_running: it.report.is_some(),
-            is_away: it.report.is_none() && it.is_personal && (it.is_off_duty || !it.is_voter),
+            is_away: it.report.is_none()
+                && it.is_personal
+                && (it.is_off_duty || it.ends_party || !it.is_voter),
             is_personal: it.is_personal,
             survives_loss: waits_for.is_none(),
             waits_for: waits_for.unwrap_or_default(),

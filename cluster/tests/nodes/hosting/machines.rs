@@ -96,6 +96,16 @@ async fn a_host_keeps_the_account_in_a_party_that_a_friend_recovered() {
 }
 
 #[tokio::test]
+async fn friends_are_told_that_the_host_has_ended_the_party() {
+    let [ann, bob, cat] = ["ann", "bob", "cat"].map(Home::new);
+    let (mut host, _) = ann.silent(&["Music", "--on-quit=end"]).await;
+    let _friends = join(&ann, [&bob, &cat]).await;
+    assert!(host.end(Signal::TERM).success());
+    let told = bob.notice("no_quorum").await;
+    assert!(told.contains("ann has ended the party"), "{told}");
+}
+
+#[tokio::test]
 async fn a_kicked_machine_keeps_its_node_and_stays_out() {
     let [ann, bob] = ["ann", "bob"].map(Home::new);
     let _host = ann.silent(&[]).await;
