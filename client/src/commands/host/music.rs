@@ -187,8 +187,10 @@ pub(super) async fn copy_everything(party: &Party<'_>) -> Result<(), Failure> {
             continue;
         }
         let name = text::clean(&source.name);
-        let text =
-            format!("Copying {name} to all machines. `jam library status` shows the progress.");
+        let text = format!(
+            "Copying {name} to all machines. `jam library status` shows the progress, and `jam library source {} --copy on-demand` ends it.",
+            shlex::try_quote(&name).unwrap_or_default()
+        );
         notice(&party.user, "copying", &text).await;
     }
     Ok(())

@@ -21,7 +21,7 @@ struct Watch<'a> {
     awake: Option<Awake>,
     /// `None`: a guest has arrived, or the hint was given.
     hint_at: Option<Instant>,
-    /// How many nodes there were when copying was last set up.
+    /// How many nodes were running when copying was last set up.
     nodes: usize,
 }
 
@@ -69,7 +69,7 @@ impl Watch<'_> {
         if self.hint_at.take_if(|at| *at <= Instant::now()).is_some() {
             banner::notice(user, "no_guests", &hint(&self.link)).await;
         }
-        let nodes = cluster.status().nodes.len();
+        let nodes = cluster.status().nodes.iter().filter(|node| node.alive).count();
         if nodes > self.nodes {
             music::copy_everything(self.party).await?;
         }
