@@ -171,10 +171,15 @@ fn judge_quorum(survey: &Survey, found: &mut Findings) {
         return;
     }
     let asked = survey.place_of(survey.status.answered_by);
+    let is_personal = |it: &Member| it.machine.is_some_and(|machine| machine.is_personal);
+    let recovery = match survey.members().into_iter().any(|it| is_personal(&it)) {
+        true => "run `jam host --recover` on one machine",
+        false => "see `jam cluster recover --help`",
+    };
     found.add(
         Kind::NoQuorum,
         format!("Node {asked} reaches {answering} of {voters} voters, so edits are refused. Playback continues."),
-        "Start the other nodes, or fix the network. If their disks are permanently lost, see `jam cluster recover --help`.",
+        format!("Start the other nodes, or fix the network. If their disks are permanently lost, {recovery}."),
     );
 }
 
@@ -268,7 +273,10 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
         None if !member.node.alive && member.machine.is_some_and(|it| it.is_personal) => found.add(
             Kind::NodeDown,
             format!("has a vote, and does not answer at {}.", text::clean(&member.node.address)),
-            format!("Start `jam host` there. If it will not return, run `jam cluster remove {place}`."),
+            match has_leader {
+                true => format!("Start `jam host` there. If it will not return, run `jam cluster remove {place}`."),
+                false => "Start `jam host` there.".to_owned(),
+            },
         ),
         None if !member.node.alive => found.add(
             Kind::NodeDown,
