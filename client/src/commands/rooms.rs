@@ -254,7 +254,7 @@ fn listener_json(listener: &wire::Listener) -> Value {
 
 fn why_silent(view: &View, order: Option<&wire::OrderPage>) -> Option<String> {
     let sounding = view.sounding();
-    text::evening_over(order)
+    text::ran_out(order, sounding.playing)
         .or_else(|| text::silence(sounding.playing, sounding.entry.is_some(), view.room.stopped()))
 }
 

@@ -95,7 +95,7 @@ impl LineView<'_> {
             PlayerState::Starved if !self.song_here => {
                 Some("the song is still downloading".to_owned())
             }
-            _ => text::evening_over(self.order.map(|it| &it.head)).or_else(|| {
+            _ => text::ran_out(self.order.map(|it| &it.head), sounding.playing).or_else(|| {
                 text::silence(sounding.playing, sounding.entry.is_some(), room.stopped())
             }),
         };

@@ -173,6 +173,14 @@ pub(crate) fn evening_over(order: Option<&OrderPage>) -> Option<String> {
     is_over.then(|| EVENING_OVER.to_owned())
 }
 
+/// Why a room that is not paused has no song, if its play order tells.
+pub(crate) fn ran_out(order: Option<&OrderPage>, playing: bool) -> Option<String> {
+    let list = order.filter(|it| playing && it.current.is_none() && it.from_list == 0);
+    let is_offline = list.and_then(|it| it.list.as_ref()).is_some_and(|it| it.unavailable > 0);
+    let offline = "the list's other songs are offline; they play when their folder is back";
+    evening_over(order).or_else(|| is_offline.then(|| offline.to_owned()))
+}
+
 /// A table with columns as wide as they need to be, the last one ragged; two spaces between them.
 pub fn table(rows: &[Vec<String>]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
@@ -347,5 +355,17 @@ mod tests {
         let nobody = why(false, true, by("", Action::PausedNobodyListening));
         assert!(nobody.is_some_and(|why| why.contains("nobody was listening")));
         assert!(why(false, true, None).is_some_and(|why| why.contains("pressed play")));
+    }
+
+    #[test]
+    fn a_list_with_only_offline_songs_left_is_not_called_empty() {
+        use jam_proto::wire::v1::PlayingList;
+        let with = |unavailable| OrderPage {
+            list: Some(PlayingList { unavailable, ..Default::default() }),
+            ..Default::default()
+        };
+        assert!(ran_out(Some(&with(17)), true).is_some_and(|why| why.contains("offline")));
+        assert_eq!(ran_out(Some(&with(17)), false), None, "a pause is the nearer reason");
+        assert_eq!(ran_out(Some(&with(0)), true), None);
     }
 }

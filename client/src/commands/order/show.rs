@@ -135,7 +135,8 @@ impl<'a> Shown<'a> {
         for (section, count) in counts {
             let own = lines_of(section);
             let more = if is_partial { (count as usize).saturating_sub(own.len()) } else { 0 };
-            if own.len() + more > 0 || section == "list" && order.list.is_some() {
+            let has_offline = order.list.as_ref().is_some_and(|list| list.unavailable > 0);
+            if own.len() + more > 0 || section == "list" && has_offline {
                 out.push(format!("\n{}", heading(order, section, own.len() + more)));
                 out.extend(own);
             }

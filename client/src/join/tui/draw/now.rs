@@ -92,7 +92,7 @@ fn silence(model: &Model, room: &Room, sounding: &Sounding) -> Option<String> {
         _ => None,
     };
     let of_room = text::silence(sounding.playing, sounding.entry.is_some(), room.stopped());
-    let ended = text::evening_over(model.order.window.as_deref().map(|it| &it.head));
+    let ended = text::ran_out(model.order.window.as_deref().map(|it| &it.head), sounding.playing);
     ended.or(of_room).or(own.map(str::to_owned))
 }
 
