@@ -62,6 +62,7 @@ async fn evicted_connections_do_not_pile_up() {
         most = most.max(open.len());
     }
     // One connection is accepted per millisecond, after a small burst.
-    let closing_max = EVICTION_TIMEOUT.as_millis() as usize + 64;
-    assert!((STRANGERS_MAX..=STRANGERS_MAX + closing_max).contains(&most), "{most} were open");
+    let bound = STRANGERS_MAX + EVICTION_TIMEOUT.as_millis() as usize;
+    assert!(most <= bound + 64, "{most} were open");
+    assert!(most >= bound - 256, "the flood must outrun its share, but only {most} were open");
 }
