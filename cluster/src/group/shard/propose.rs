@@ -211,7 +211,7 @@ const _: () = assert!(Proposer::LIMITS.bytes * 4 <= MESSAGE_BYTES_MAX);
 impl BatchSink for Proposer {
     type Item = Waiting;
     /// Two, so that the disks have the next entry while the network brings the answers to the last.
-    const LIMITS: Limits = Limits { in_flight: 2, items: 1024, each: 16, bytes: 256 << 10 };
+    const LIMITS: Limits = Limits { in_flight: 2, items: 1024, each: 8, bytes: 256 << 10 };
 
     fn size(waiting: &Waiting) -> usize {
         waiting.op.encoded_len()
