@@ -331,8 +331,8 @@ mod tests {
         let wanted = ["enqueues", "lists"].map(str::to_owned);
         let after = hostile.clone().only(&wanted).expect("it has both");
         let times: Vec<_> = after.faults.iter().map(|entry| entry.at_ms).collect();
-        assert_eq!(times, [Some(4_000), Some(15_000)]);
-        assert_eq!(after.secs, 26, "time for the last one");
+        assert_eq!(times, [Some(4_000), Some(23_000)]);
+        assert_eq!(after.secs, 42, "time for the last one");
         let error = hostile.only(&["kill".to_owned()]).expect_err("none").to_string();
         assert!(error.contains("no fault 'kill'; it has burn, enqueues, "), "{error}");
     }

@@ -36,7 +36,7 @@ const ENQUEUES_IN_FLIGHT: usize = 400;
 /// Entries of the room with a long queue.
 const ENTRIES: u64 = 8_000;
 /// Nodes don't take them as fast as they are sent, and what comes after is what counts.
-const FILLING_MAX: Duration = Duration::from_secs(6);
+const FILLING_MAX: Duration = Duration::from_secs(12);
 const WATCHERS: usize = 150;
 const STATUSES_AT_ONCE: usize = 100;
 const LISTS_AT_ONCE: usize = 200;
