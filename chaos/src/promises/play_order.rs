@@ -1,10 +1,12 @@
 //! After each control, a room has the same current song and the same songs ahead as the reference player.
 //!
 //! Songs without a copy are passed over while their source is offline or does not answer. The reference knows no copies, so a
-//! difference is excused if the log shows such an outage during that control.
+//! difference is excused if the log shows such an outage during that control. It knows no time either, so a room is no longer compared
+//! once a wrong clock file has moved shared time far enough to end its song.
 
 use std::ops::Range;
 
+use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{FolderChange, folder_change};
@@ -19,6 +21,8 @@ pub(crate) const TOPIC: &str = "djs";
 pub(crate) const COMPARED: &str = "room played as the reference";
 /// The longest that a control may take after all is healed.
 const CONTROL_NS_MAX: i64 = 15_000_000_000;
+/// Half of a DJ's song, which is the least that is left of it.
+const LEAP_SECS_MIN: i64 = 180;
 
 /// What the DJs record.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -48,7 +52,29 @@ pub(crate) fn is_told(history: &History) -> bool {
 }
 
 pub(crate) fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
-    check(history.notes(TOPIC), |room, records| had_outage(replay, room, records))
+    let leap_min = Flicks::from_secs(LEAP_SECS_MIN).0;
+    let leaps = replay.steps().windows(2).filter(|pair| pair[1].stamp - pair[0].stamp >= leap_min);
+    let steps = without_leaps(history.notes(TOPIC), leaps.map(|pair| pair[1].record));
+    check(steps, |room, records| had_outage(replay, room, records))
+}
+
+/// Leaves out what follows a leap of shared time, until the DJs go to another room. `leaps` are records, in order.
+fn without_leaps(
+    steps: impl Iterator<Item = (usize, Step)>,
+    leaps: impl Iterator<Item = usize>,
+) -> impl Iterator<Item = (usize, Step)> {
+    let (mut leaps, mut current, mut has_leapt) = (leaps.peekable(), String::new(), false);
+    steps.filter(move |(index, step)| {
+        while leaps.next_if(|leap| leap < index).is_some() {
+            has_leapt = true;
+        }
+        if let Step::Sent { room, .. } = step
+            && *room != current
+        {
+            (current, has_leapt) = (room.clone(), false);
+        }
+        !has_leapt
+    })
 }
 
 fn had_outage(replay: &Replay<'_>, room: &str, records: Range<usize>) -> bool {
@@ -124,5 +150,14 @@ mod tests {
         verdict(compared("2"), true).assert_held();
         verdict(ended(0), true).assert_broken("never took effect");
         verdict(ended(1), false).assert_held();
+    }
+
+    #[test]
+    fn a_leap_of_time_excuses_only_the_room_that_was_playing() {
+        let sent = |room: &str| Step::Sent { room: room.into(), control: "skip".into(), at_ns: 0 };
+        let differs = Step::Compared { expected: vec!["1".into()], shown: Vec::new() };
+        let steps = [sent("A"), differs.clone(), sent("A"), differs.clone(), sent("B"), differs];
+        let kept = without_leaps((0..).step_by(10).zip(steps), [15].into_iter());
+        assert_eq!(Vec::from_iter(kept.map(|(index, _)| index)), [0, 10, 40, 50]);
     }
 }
