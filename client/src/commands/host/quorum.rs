@@ -104,7 +104,7 @@ pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> 
                 differs_since = None;
             } else if differs_since.get_or_insert_with(Instant::now).elapsed() >= SETTLE_TIME {
                 report(admin, reported.as_ref(), &now, &recover_command(admin, args, folder)).await;
-                if matches!(now, Condition::NoQuorum { has_ended: false, .. })
+                if matches!(now, Condition::NoQuorum { .. })
                     && let Some(text) = rejoin_hint(folder)
                 {
                     banner::notice(admin, "waiting", text).await;
