@@ -185,7 +185,10 @@ impl Rejection {
         match code {
             ErrorCode::RoomUnknown => room.map_or_else(other, Self::RoomUnknown),
             ErrorCode::RoomExists => room.map_or_else(other, Self::RoomExists),
-            ErrorCode::EntryUnknown => Self::EntryUnknown(EntryId(rejection.entry)),
+            // An unknown row has the same code, and no entry.
+            ErrorCode::EntryUnknown => {
+                optional(rejection.entry).map_or_else(other, Self::EntryUnknown)
+            }
             ErrorCode::NotCurrent => Self::NotCurrent { current: optional(rejection.entry) },
             ErrorCode::AlreadySkipped => Self::AlreadySkipped(EntryId(rejection.entry)),
             ErrorCode::EntryCurrent => Self::EntryCurrent(EntryId(rejection.entry)),

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use jam_proto::command::{Command, Reply, RoomCommand};
+use jam_proto::command::{Command, Rejection, Reply, RoomCommand};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::{Entry, Event, EventKind, Repeat, Song};
 use jam_proto::ids::{EntryId, Revision, RoomCode, SessionId, TrackId};
@@ -374,4 +374,11 @@ fn event() -> impl Strategy<Value = Event> {
         by: "eve".into(),
         kind,
     })
+}
+
+#[test]
+fn an_unknown_row_does_not_become_an_unknown_entry_on_the_wire() {
+    for rejection in [Rejection::row_unknown(&"r12"), Rejection::EntryUnknown(EntryId(12))] {
+        assert_eq!(Rejection::from_wire(&rejection.to_wire()), rejection);
+    }
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use jam_proto::author::Author;
 use jam_proto::command::{Command, Rejection};
+use jam_proto::error_code::ErrorCode;
 use jam_proto::event::{Event, EventKind, Song};
 use jam_proto::ids::{EntryId, Revision};
 use jam_proto::level::FeatureLevel;
@@ -385,7 +386,7 @@ fn replaces(command: &Command, earlier: &Command) -> bool {
 /// A rejection for somebody who sees the queue, and not the numbers of its entries.
 fn why_not(rejection: &Rejection) -> String {
     match rejection {
-        Rejection::EntryUnknown(_) => "that song has left the queue",
+        gone if gone.code() == ErrorCode::EntryUnknown => "that song has left the queue",
         Rejection::NotCurrent { .. } => "the room has moved on to another song",
         Rejection::AlreadySkipped(_) => "that song is already skipped",
         Rejection::EntryCurrent(_) => CURRENT_STAYS,
