@@ -6,6 +6,7 @@
 
 mod find;
 pub(crate) mod from_loopback;
+mod give_up;
 mod node_client;
 pub mod nodes;
 mod signed;
@@ -24,6 +25,7 @@ use tonic::{Response, Status};
 
 use self::find::{NotFound, best_answer, majority_answers, other_answer};
 pub use self::find::{Settles, each_once};
+use self::give_up::gave_up;
 pub use self::node_client::{Dialer, NodeClient};
 pub(crate) use self::node_client::{OPTIONS, SNAPSHOT_BYTES_MAX};
 pub use self::signed::{Credential, Signed};
@@ -268,7 +270,7 @@ impl ClusterConnection {
                 ErrorKind::Refused | ErrorKind::Retryable => {}
             }
             if !backoff.pause_before(self.deadline).await {
-                return Err(gave_up(what, maybe_applied.as_deref().copied(), error));
+                return Err(gave_up(what, maybe_applied.as_deref().copied(), error, &self.status));
             }
             // Whoever answers now; if nobody does, the next attempt at the old door says so.
             if let Err(failure @ Failure::Refused { .. }) = self.refind().await
@@ -277,26 +279,8 @@ impl ClusterConnection {
                 return Err(failure);
             }
             if Instant::now() >= self.deadline {
-                return Err(gave_up(what, maybe_applied.as_deref().copied(), error));
+                return Err(gave_up(what, maybe_applied.as_deref().copied(), error, &self.status));
             }
-        }
-    }
-}
-
-/// The deadline is there. `maybe_applied` is `None` for what may be done any number of times.
-fn gave_up(what: &str, maybe_applied: Option<bool>, error: CallError) -> Failure {
-    let CallError { code, message: last, .. } = error;
-    let is_of_cluster = matches!(code, ErrorCode::NoQuorum | ErrorCode::NoLeader);
-    let code_or = |other| if is_of_cluster { code } else { other };
-    match maybe_applied {
-        Some(true) => Failure::Unknown { what: what.to_owned(), last },
-        Some(false) => {
-            let message = format!("no node accepted {what}: {last}; try again");
-            Failure::refused(code_or(ErrorCode::Unavailable), message)
-        }
-        None => {
-            let message = format!("no answer to {what} in time: {last}; try again");
-            Failure::refused(code_or(ErrorCode::Timeout), message)
         }
     }
 }
