@@ -117,3 +117,16 @@ fn guests_take_turns_upvote_and_take_an_album_back() -> Result<()> {
     assert_eq!(site.jam("ann", "status")?[0]["upcoming"]["request"], 1);
     Ok(())
 }
+
+#[test]
+fn offline_songs_before_the_first_one_do_not_count_as_following() -> Result<()> {
+    let site = Collection::start(1)?;
+    site.jam("ann", "create Party")?;
+    // Before the playlist exists, whose songs are copied in the background.
+    fs::rename(site.path("Private"), site.path("Unplugged"))?;
+    site.jam("ann", "library scan --wait")?;
+    site.jam("ann", "playlist create Trip secret")?;
+    site.jam("ann", "playlist add Trip anchor")?;
+    site.jam("ann", "playlist add Trip harbour")?;
+    site.expect_shown("ann", "playlist play Trip", "Anchor  (1 more to follow from Trip)")
+}

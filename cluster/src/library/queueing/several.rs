@@ -55,20 +55,21 @@ pub(super) fn start(
         };
         (slot.item, Kind::ChangeOrder(change))
     };
-    let playable: Vec<&Slot> = songs
-        .iter()
-        .filter(|it| item(it).is_some_and(|it| state.state_of(it).is_playable()))
-        .collect();
+    let is_playable = |slot: &&Slot| item(slot).is_some_and(|it| state.state_of(it).is_playable());
+    let playable: Vec<&Slot> = songs.iter().filter(is_playable).collect();
     if playable.is_empty() {
         expect_playable(state, songs.first().and_then(item).unwrap_or(some))?;
     }
+    // An unshuffled list does not return to the offline songs before its first one.
+    let passed = songs.iter().take_while(|it| is_list && seed == 0 && !is_playable(it)).count();
+    let songs = &songs[passed..];
     let is_copied = |slot: &&Slot| item(slot).is_some_and(|it| state.copy_of(it).is_some());
     Ok(Start {
         attempts: playable.iter().copied().take(ATTEMPTS_MAX).map(attempt).collect(),
         copied: songs.iter().take_while(|_| request.shuffle).find(is_copied).map(attempt),
         is_list,
         reply: QueueReply {
-            following: songs.len() as u32 - 1,
+            following: songs.len().saturating_sub(1) as u32,
             unavailable: (songs.len() - playable.len()) as u32,
             title: list.plan.title.clone(),
             ..QueueReply::default()
