@@ -170,7 +170,13 @@ fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {
 /// Sets each source, once, to copy everything, so that the party outlives the machine that has it.
 pub(super) async fn copy_everything(party: &Party<'_>) -> Result<(), Failure> {
     let done = party.folder.state().copied_sources;
-    for source in status(party).await?.sources.iter().filter(|it| !done.contains(&it.name)) {
+    let members = party.admin.find_for_operator().await?.status().clone();
+    let own = members.nodes.iter().find(|it| it.id == members.answered_by).map(|it| it.place);
+    // After the first join, an operator may have turned copying off for another machine's source.
+    let is_due = |source: &&wire::SourceStatus| {
+        !done.contains(&source.name) && (Some(source.node) == own || members.nodes.len() == 2)
+    };
+    for source in status(party).await?.sources.iter().filter(is_due) {
         let request = wire::ConfigureLibraryRequest {
             source: source.name.clone(),
             copy_all: Some(true),

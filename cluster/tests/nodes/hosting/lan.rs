@@ -97,6 +97,33 @@ async fn a_joined_machine_has_its_own_link_to_the_same_room() {
 }
 
 #[tokio::test]
+async fn a_later_join_leaves_copying_off_where_an_operator_turned_it_off() {
+    if !jam_testkit::has_user_namespaces() {
+        return;
+    }
+    let lan = Lan::new();
+    let join = |machine, folder: &str| {
+        let invite = last_line(&lan.done(1, "jam cluster invite --json"), |_| true);
+        host(&lan, machine, &format!("--join {} {folder}", invite.expect("a token")["token"]))
+    };
+    let _founder = host(&lan, 1, &format!("'{TUNES}'"));
+    line(&lan, 1, "/j/").await;
+    let _second = join(2, "");
+    for machine in [1, 2] {
+        line(&lan, machine, "copying").await;
+    }
+    lan.done(1, "jam library source tunes --copy on-demand");
+
+    lan.done(3, &format!("cp -R '{TUNES}' zither"));
+    let _third = join(3, "zither");
+    line(&lan, 3, "Copying zither").await;
+    let status = last_line(&lan.done(1, "jam library status --json"), |_| true).expect("a status");
+    let sources = status["sources"].as_array().expect("sources");
+    let copied = sources.iter().filter(|it| it["copy_all"] == true).map(|it| &it["name"]);
+    assert_eq!(copied.collect::<Vec<_>>(), ["zither"]);
+}
+
+#[tokio::test]
 async fn an_invite_warns_of_an_address_that_the_machine_no_longer_has() {
     if !jam_testkit::has_user_namespaces() {
         return;
