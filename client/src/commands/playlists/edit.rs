@@ -181,6 +181,9 @@ impl Service<'_> {
             || playlist_json(&list),
             || format!("deleted {}", text::clean(&row_of(&list).title)),
         );
+        if row_of(&list).songs > 0 {
+            self.output.remark("a room that plays from it stops doing so after the current song");
+        }
         Ok(())
     }
 
