@@ -161,6 +161,10 @@ impl Shared {
 
     fn trim_ns(&self, known: &Trims, device: &str) -> i64 {
         let set = *self.trim_ns.lock().unwrap_or_else(PoisonError::into_inner);
+        #[cfg(feature = "planted")]
+        if jam_proto::planted::Bug::WrongPhase.is_planted() {
+            return set.unwrap_or(0) - 3_000_000;
+        }
         set.or_else(|| known.ns(device)).unwrap_or(0)
     }
 
@@ -201,10 +205,6 @@ impl Playing {
         let (device, line) = Device::open(&world, &mut config, shared.gain())?;
         let is_audible = config.output != OutputSpec::None;
         let library = Library::new(inputs.songs.clone(), is_audible, config.normalizes);
-        #[cfg(feature = "planted")]
-        if jam_proto::planted::Bug::WrongPhase.is_planted() {
-            config.trim_ns = Some(config.trim_ns.unwrap_or(0) - 3_000_000);
-        }
         let trim_ns = shared.trim_ns(&config.trims, &device.id);
         let renderer = Renderer::new(line, device.rate, device.settle, library, trim_ns);
         let now = world.clock.mono_ns();
