@@ -18,7 +18,8 @@ const PLANTED: &[(&str, &str, &str)] = &[
     // The judges replay the log by the right rule, and come to other rooms than the nodes.
     ("backward-stamp", "ci", "agreement"),
     ("wall-clock-time", "leader-loss", "shared_time"),
-    ("forgotten-vote", "power", "agreement"),
+    // A restarted node has entries of a later term than its own. The others refuse such messages, so it is never elected.
+    ("forgotten-vote", "power", "progress"),
     ("wrong-phase", "ci", "hearing"),
     ("bad-song", "ci", "songs"),
 ];
