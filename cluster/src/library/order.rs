@@ -107,7 +107,9 @@ impl OrderService {
             return Err(ApiError::LevelNeeded { command: "the play order", needed, in_force });
         }
         let (code, viewer) = (RoomCode::parse(room)?, viewer(&state, who, room)?);
-        let (user, now) = (User::new(who.person(), user), self.queueing.changes.clock.now());
+        let (user, clock) = (User::new(who.person(), user), &self.queueing.changes.clock);
+        // A clock without an epoch may be ahead, and would show songs as played that never were.
+        let now = if clock.epoch() == 0 { state.last_stamp() } else { clock.now() };
         self.queueing.changes.compute(move || View::of(state, &code, viewer, user, now)).await?
     }
 
