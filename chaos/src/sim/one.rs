@@ -111,7 +111,7 @@ impl Run {
         let bytes = std::fs::read(&outcome.history).context("the simulation left no history")?;
         outcome.digest = blake3::hash(&bytes).to_hex().to_string();
         let history = History::read(bytes.as_slice())?;
-        let judged = judge(&history, &bounds());
+        let judged = judge(&history, &bounds(&outcome.plan));
         outcome.commands = history
             .records
             .iter()
@@ -195,9 +195,12 @@ fn last_words(log: &str) -> Vec<&str> {
 
 /// What the judges need to know of a simulation: messages arrive at whole milliseconds, and clocks are read up
 /// to one late.
-fn bounds() -> Bounds {
+fn bounds(plan: &Plan) -> Bounds {
     let mut bounds = Bounds::default();
     bounds.shared_time.slack_ns = 1_000_000;
+    // A new leader can't measure the asymmetry of its path, and half of it remains in its time (decision 6).
+    let asymmetry_ms = plan.latency_ms_max.saturating_sub(plan.latency_ms_min);
+    bounds.shared_time.phase_ns += asymmetry_ms as i64 * 500_000;
     bounds.hearing.slack_ns = 1_000_000;
     bounds
 }
