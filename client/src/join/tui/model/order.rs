@@ -32,8 +32,10 @@ impl Model {
         }
         self.announce();
         while self.is_order_settled()
-            && let Some(action) = self.waiting_keys.pop_front()
+            && let Some(&action) = self.waiting_keys.front()
+            && (action != Action::Control(Control::Back) || self.has_current_song())
         {
+            self.waiting_keys.pop_front();
             self.act_on_order(action);
         }
     }
@@ -209,6 +211,14 @@ impl Model {
             self.changes.pending.is_empty() && self.edits.unsettled().next().is_none();
         let answered = self.changes.answered.max(self.edits.answered().0);
         is_answered && window.head.revision.min(seen) >= answered && self.order.is_loaded()
+    }
+
+    /// Whether the room on screen has reached the order's current song. A song that has to be copied starts in a later event
+    /// than the command that chose it, so the revision in that command's reply does not cover it.
+    fn has_current_song(&self) -> bool {
+        let (Some(window), Some(room)) = (&self.order.window, &self.look.room) else { return true };
+        let is_copying = window.head.current.as_ref().is_some_and(|row| row.entry == 0);
+        !is_copying && room.revision().0 >= window.head.revision
     }
 
     fn is_dj(&self) -> bool {

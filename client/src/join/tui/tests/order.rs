@@ -220,6 +220,31 @@ fn a_refusal_drops_the_keys_behind_it() {
 }
 
 #[test]
+fn going_back_twice_waits_for_a_song_that_is_being_copied() {
+    let mut scene = scene();
+    scene.press("bb");
+    assert_eq!(scene.model.edits.send(), Some(Command::Back { entry: Some(EntryId(1)) }));
+    // Like the command, this raises the revision and leaves the current song.
+    let (event, reply) = scene.apply("ann", &Command::Rename { name: "Friday".into() });
+    scene.model.settle(Ok(reply));
+    scene.deliver(event);
+    let show = |scene: &mut Scene, entry| {
+        let mut head = scene.model.order.window.as_ref().expect("it was read").head.clone();
+        head.revision = scene.room.revision().0;
+        head.current = Some(OrderRow { entry, ..row(0) });
+        head.rows = (1..100).map(row).collect();
+        scene.model.see_order(Some(&Arc::new(OrderWindow::new(head))));
+        scene.model.edits.send()
+    };
+    assert_eq!(show(&mut scene, 0), None, "the song is being copied");
+
+    let (event, _) = scene.apply("ann", &Command::Jump { entry: EntryId(3) });
+    assert_eq!(show(&mut scene, 3), None, "the order was read before the event came");
+    scene.deliver(event);
+    assert_eq!(show(&mut scene, 3), Some(Command::Back { entry: Some(EntryId(3)) }));
+}
+
+#[test]
 fn without_the_order_the_entries_are_shown_and_edited() {
     let mut scene = scene();
     scene.press("Gd");
