@@ -1,11 +1,14 @@
-//! Saved clocks that are lost while all nodes are down.
+//! Saved clocks that are lost or wrong while all nodes are down.
 
 use jam_cluster::time::saved::Files;
 use jam_proto::command::Command;
-use jam_proto::ids::RoomCode;
-use jam_proto::wire::v1::{StatusReply, StatusRequest};
+use jam_proto::ids::{EntryId, RoomCode};
+use jam_proto::time::Flicks;
+use jam_proto::wire::v1::order_client::OrderClient;
+use jam_proto::wire::v1::{ShowOrderRequest, StatusReply, StatusRequest};
 
 use crate::cluster::{Cluster, Session, create, wait};
+use crate::{forgetting, renditions};
 
 async fn status(cluster: &Cluster, room: &RoomCode) -> StatusReply {
     wait("a status", async || {
@@ -88,4 +91,37 @@ async fn a_leader_that_has_not_opened_yet_tells_no_time() {
         None
     });
     assert_eq!(first.await.epoch, before.epoch + 1, "no clock is left to go on with");
+}
+
+#[tokio::test]
+async fn a_node_whose_saved_clock_is_a_day_ahead_shows_the_queue_without_a_leader() {
+    let mut cluster = Cluster::start(3, &[]).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    let track = forgetting::add(&cluster, 1, renditions::song(1)).await;
+    has_saved(&cluster, 1, status(&cluster, &room).await.epoch).await;
+    let enqueue = Command::Enqueue { track, next: false, title: String::new() };
+    for _ in 0..10 {
+        assert_eq!(session.surely(&cluster, &room, enqueue.clone()).await.rejection, None);
+    }
+    let played = session.surely(&cluster, &room, Command::Play { entry: Some(EntryId(1)) }).await;
+    assert_eq!(played.rejection, None);
+    cluster.in_step().await;
+    assert!(cluster.stop(1));
+    (2..=3).for_each(|node| cluster.kill(node));
+    let (files, world) = (Files::of(&cluster.data(1)), jam_world::World::real());
+    let mut saved = files.load(world.disk.as_ref()).expect("it can be read").expect("a clock");
+    saved.shared += Flicks::from_secs(86_400).0;
+    saved.boot_id = "another boot".to_owned();
+    files.store(world.disk.as_ref(), &saved).expect("it is written");
+    files.store_synced(world.disk.as_ref(), &saved).expect("it is written");
+
+    cluster.run(1);
+    let page = wait("the order with every command", async || {
+        let request = ShowOrderRequest { room: room.to_string(), ..ShowOrderRequest::default() };
+        let reply = OrderClient::new(cluster.channel(1)).show(request).await.ok()?;
+        Some(reply.into_inner()).filter(|page| page.revision >= played.revision.0)
+    })
+    .await;
+    assert!(page.current.is_some() && page.requests > 0, "{page:?}");
 }

@@ -11,7 +11,7 @@ const RATE: u32 = 48_000;
 const SECS: u32 = 25;
 
 /// Near silence at 768 kbit/s, so that every rendition is worth making.
-fn song(number: u8) -> Vec<u8> {
+pub fn song(number: u8) -> Vec<u8> {
     let bytes = 2 * RATE * SECS;
     let format = [16, 0x1_0001, RATE, 2 * RATE, 0x10_0002].map(u32::to_le_bytes).concat();
     let sizes = [36 + bytes, bytes].map(u32::to_le_bytes);
