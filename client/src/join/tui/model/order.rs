@@ -33,7 +33,7 @@ impl Model {
         self.announce();
         while self.is_order_settled()
             && let Some(&action) = self.waiting_keys.front()
-            && (action != Action::Control(Control::Back) || self.has_current_song())
+            && (!is_about_current_song(action) || self.has_current_song())
         {
             self.waiting_keys.pop_front();
             self.act_on_order(action);
@@ -108,6 +108,7 @@ impl Model {
             Action::WithdrawVote => true,
             Action::Upvote | Action::RemoveGroup => is_queue,
             Action::Undo | Action::Control(Control::Back | Control::Shuffle) => is_shown,
+            _ if is_about_current_song(action) => self.has_unseen_change(),
             Action::Remove | Action::Shift(_) | Action::Choose | Action::Mark => {
                 is_shown && is_queue
             }
@@ -211,6 +212,13 @@ impl Model {
             self.changes.pending.is_empty() && self.edits.unsettled().next().is_none();
         let answered = self.changes.answered.max(self.edits.answered().0);
         is_answered && window.head.revision.min(seen) >= answered && self.order.is_loaded()
+    }
+
+    fn has_unseen_change(&self) -> bool {
+        let seen = self.look.room.as_ref().map_or(0, |room| room.revision().0);
+        !self.waiting_keys.is_empty()
+            || !self.changes.pending.is_empty()
+            || seen < self.changes.answered
     }
 
     /// Whether the room on screen has reached the order's current song. A song that has to be copied starts in a later event
@@ -356,4 +364,10 @@ impl Model {
             _ => None,
         }
     }
+}
+
+/// Pausing is left out: it must never wait for a copy.
+fn is_about_current_song(action: Action) -> bool {
+    use Control::{Back, Forward, Rewind, Skip, Vote};
+    matches!(action, Action::Control(Back | Forward | Rewind | Skip | Vote))
 }

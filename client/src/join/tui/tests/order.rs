@@ -220,6 +220,18 @@ fn a_refusal_drops_the_keys_behind_it() {
 }
 
 #[test]
+fn a_skip_or_a_seek_waits_for_the_change_before_it_and_play_does_not() {
+    for (keys, waits) in [("jdn", true), ("jJn", true), ("jjjj\r→", true), ("jd ", false)] {
+        let mut scene = scene();
+        scene.press(keys);
+        assert_eq!(scene.settle(), usize::from(!waits), "{keys}");
+        assert_eq!(accept(&mut scene).len(), 1, "{keys}");
+        read(&mut scene);
+        assert_eq!(scene.settle(), usize::from(waits), "{keys}");
+    }
+}
+
+#[test]
 fn going_back_twice_waits_for_a_song_that_is_being_copied() {
     let mut scene = scene();
     scene.press("bb");
