@@ -1,6 +1,6 @@
 //! Playlists and likes on the full screen.
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use jam_chaos::harness::cluster::wait_until;
 
 use super::party::{Party, in_order};
@@ -41,6 +41,33 @@ fn two_people_edit_a_playlist_and_see_each_other() -> Result<()> {
     ann.wait_for("the likes", |text| in_order(text, &["Liked songs ", "album", "Two"]))?;
     ann.press("d")?;
     ann.shows("0 of 0")?;
+    Ok(())
+}
+
+#[test]
+fn a_move_and_a_removal_in_a_playlist_are_undone() -> Result<()> {
+    let (party, collection) = Party::with_collection()?;
+    let album = collection.albums.iter().find(|it| it.title == "Blue Hour").context("an album")?;
+    let [one, two, three] = [0, 1, 2].map(|at| album.titles[at].as_str());
+    party.jam(&["playlist", "create", "Ours", one, two, three])?;
+    party.jam(&["playlist", "share", "Ours", "--editor", "ann"])?;
+    let mut ann = party.join("ann", &[])?;
+    ann.press("4")?;
+    ann.shows("Playlists/")?;
+    ann.press("jjjjj\rj\r")?;
+    let edits: [(&str, &[&str]); 3] =
+        [("gJ", &[two, one, three]), ("Gt", &[three, one, two]), ("gxjxd", &["of 1", two])];
+    for (keys, changed) in edits {
+        ann.press(keys)?;
+        ann.wait_for("the edit", |text| in_order(text, changed))?;
+        ann.press("u")?;
+        ann.wait_for("its undo", |text| in_order(text, &["of 3", one, two, three]))?;
+    }
+    // No key waits for the screen.
+    ann.press("gduGd")?;
+    ann.wait_for("the last edit", |text| {
+        in_order(text, &["of 2", one, two]) && !text.contains(three)
+    })?;
     Ok(())
 }
 

@@ -31,6 +31,8 @@ pub(super) struct Library {
     opening: Option<(String, Shelf)>,
     /// A key's edit of a playlist or of the likes is under way.
     pub is_editing: bool,
+    /// The commands that take that edit back. They hold until a key does something else.
+    pub undo: Vec<String>,
     round: u64,
 }
 
@@ -45,6 +47,7 @@ impl Library {
             levels,
             opening,
             is_editing: false,
+            undo: Vec::new(),
             round: 0,
         }
     }

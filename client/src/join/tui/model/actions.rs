@@ -23,10 +23,13 @@ pub(super) const HIDDEN_NEIGHBOURS: &str =
 impl Model {
     pub(super) fn act(&mut self, action: Action) {
         if self.view == View::Library
-            && action.needs_rows()
+            && (action.needs_rows() || action == Action::Undo)
             && (self.library.is_opening() || self.library.is_outdated())
         {
             return self.typed_ahead.push(action);
+        }
+        if !matches!(action, Action::Undo | Action::Go(_) | Action::Mark) {
+            self.library.undo.clear();
         }
         if self.act_on_collection(action) || self.take_for_order(action) {
             return;

@@ -72,6 +72,9 @@ impl Model {
     pub fn end_job(&mut self, Ended { purpose, mut lines, result }: Ended) {
         if std::mem::take(&mut self.library.is_editing) {
             self.library.outdate();
+            if result.is_err() {
+                self.library.undo.clear();
+            }
         }
         match (result, purpose) {
             (Ok(()), Purpose::Invite) => self.open(Page::Invite(lines.join("\n"))),

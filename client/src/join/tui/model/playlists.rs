@@ -34,6 +34,9 @@ impl Model {
                     self.run(&format!("podcast show {id}"));
                 }
             }
+            (Action::Undo, _) if !self.library.undo.is_empty() => {
+                std::mem::take(&mut self.library.undo).iter().for_each(|line| self.run_edit(line));
+            }
             (Action::Like, _) => self.run_on_chosen("like"),
             (Action::Unlike, _) | (Action::Remove, Some(Collection::Likes(_))) => {
                 self.run_on_chosen("unlike")
@@ -66,11 +69,34 @@ impl Model {
 
     fn remove_entries(&mut self, playlist: &str) {
         let chosen = self.library.picker_mut().take_chosen();
-        let entries: Vec<String> =
-            chosen.iter().filter_map(Content::entry).map(|entry| entry.to_string()).collect();
+        let entries: Vec<u32> = chosen.iter().filter_map(Content::entry).collect();
         if !entries.is_empty() {
-            self.run_edit(&format!("playlist remove {} {}", quoted(playlist), entries.join(" ")));
+            let words: Vec<String> = entries.iter().map(u32::to_string).collect();
+            self.run_edit(&format!("playlist remove {} {}", quoted(playlist), words.join(" ")));
+            self.library.undo = self.commands_to_restore(playlist, &entries).unwrap_or_default();
         }
+    }
+
+    /// One command for each run of neighbouring entries. `None`: a row that is needed has not been read.
+    fn commands_to_restore(&self, playlist: &str, removed: &[u32]) -> Option<Vec<String>> {
+        let picker = self.library.picker();
+        let (mut commands, mut run, mut found) = (Vec::new(), Vec::new(), 0);
+        let add = |ids: Vec<String>| format!("{ADD}{} {}", quoted(playlist), ids.join(" "));
+        for at in 0..picker.len() {
+            match picker.row(at).map(|item| &item.content) {
+                Some(Content::Entry(entry, row)) if removed.contains(entry) => {
+                    run.push(quoted(&row.id));
+                    found += 1;
+                }
+                _ if run.is_empty() => {}
+                next => {
+                    let before = next?.entry()?;
+                    commands.push(format!("{} --before {before}", add(std::mem::take(&mut run))));
+                }
+            }
+        }
+        commands.extend((!run.is_empty()).then(|| add(run)));
+        (found == removed.len()).then_some(commands)
     }
 
     fn move_entry(&mut self, playlist: &str, shift: Shift) {
@@ -83,10 +109,13 @@ impl Model {
             Shift::Down => (at + 1, at),
             Shift::Next => (at, 0),
         };
+        let after = moved.checked_sub(1).and_then(entry);
         if let Some((moved, before)) =
             entry(moved).zip(entry(before)).filter(|(moved, before)| moved != before)
         {
-            self.run_edit(&format!("playlist move {} {moved} --before {before}", quoted(playlist)));
+            let command = format!("playlist move {} {moved}", quoted(playlist));
+            self.run_edit(&format!("{command} --before {before}"));
+            self.library.undo = Vec::from_iter(after.map(|it| format!("{command} --after {it}")));
         }
     }
 
