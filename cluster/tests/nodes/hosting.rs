@@ -68,6 +68,22 @@ async fn one_command_starts_a_party_that_comes_back_after_a_kill() {
 }
 
 #[tokio::test]
+async fn ctrl_c_pauses_the_party_until_the_next_start() {
+    let ann = Home::new("ann");
+    let (mut host, _) = ann.start(&mut ann.host(&["Music", "--output=virtual"])).await;
+    let before = playing(&ann).await;
+    assert!(host.end(Signal::INT).success());
+    let _host = ann.start(&mut ann.host(&["Music", "--output=virtual"])).await;
+    let after = playing(&ann).await;
+    // The shared time at which the song would have begun, had it played without a pause.
+    let start_ms = |status: &Value| {
+        let number = |name: &str| status[name].as_i64().expect("a number");
+        number("shared_time_ns") / 1_000_000 - number("frame") * 1_000 / number("sample_rate")
+    };
+    assert!(start_ms(&after) > start_ms(&before) + 2, "{before}\n{after}");
+}
+
+#[tokio::test]
 async fn only_a_new_party_gets_turns_and_a_limit() {
     let ann = Home::new("ann");
     let settings =

@@ -32,21 +32,24 @@ pub(super) async fn run(local: &Options, args: &HostArgs, folder: &Folder, is_by
     if folder.state().is_joined {
         return leave(admin, false, is_by_hand).await;
     }
-    if now.machines.len() < 2 {
-        return;
-    }
     let can_go_on = others_have_quorum(&now);
     let choice = match args.on_quit {
         None if is_by_hand && can_go_on => prompt::end_or_leave(local, &question(&now)).await,
         given => given,
     };
-    if choice == Some(OnQuit::End)
+    let is_alone = now.machines.len() < 2;
+    // A party that stops anyway must not keep this machine from starting alone.
+    let ends = is_alone || choice == Some(OnQuit::End) || choice.is_none() && !can_go_on;
+    // Nobody asked for silence if a service manager restarts the host.
+    if (ends && is_by_hand || choice == Some(OnQuit::End))
         && !matches!(timeout(STEP_TIMEOUT, pause(local, folder)).await, Ok(Ok(())))
     {
         tracing::debug!("could not pause the party");
     }
-    // A party that stops anyway must not keep this machine from starting alone.
-    if choice == Some(OnQuit::End) || choice.is_none() && !can_go_on {
+    if is_alone {
+        return;
+    }
+    if ends {
         return leave(admin, true, is_by_hand).await;
     }
     let text = match can_go_on {
@@ -73,7 +76,7 @@ fn question(now: &ShowFailoverReply) -> String {
     )
 }
 
-/// Otherwise players would go on with the songs that they have.
+/// Otherwise players would go on with the songs that they have, and the queue would advance while no node runs.
 async fn pause(local: &Options, folder: &Folder) -> Result<(), Failure> {
     let Some(user) = account::saved_login(local, folder)? else { return Ok(()) };
     let mut target = Target::new(&user, user.find().await?, RoomCode::parse(&folder.state().room)?);
