@@ -40,9 +40,10 @@ impl<'a> Remarks<'a> {
         self.rows.get(&entry).copied()
     }
 
-    /// The list that a song is from, or who added it.
+    /// The list that a song is from, or who added it. On repeat, the entries of the list's next round have no row.
     pub fn origin(&self, row: Option<&OrderRow>, by: &str) -> String {
-        match self.list.filter(|_| row.is_some_and(|row| row.section == "list")) {
+        let is_from = |list: &&PlayingList| row.map_or(list.by == by, |row| row.section == "list");
+        match self.list.filter(is_from) {
             Some(list) => {
                 format!("from {}", text::fit(&text::clean(&list.title), LIST_COLUMNS_MAX))
             }

@@ -7,7 +7,7 @@ use std::fmt::Debug;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::order_client::OrderClient;
-use jam_proto::wire::v1::{EditOrderReply, EditOrderRequest};
+use jam_proto::wire::v1::{EditOrderReply, EditOrderRequest, OrderPage};
 use serde_json::{Value, json};
 
 use super::edit::Editor;
@@ -113,7 +113,9 @@ impl OrderEditor<'_> {
         let reply = self.edit("undo_clear", "").await?;
         let mut done = format!("restored {}", text::count(reply.count as usize, "request"));
         let order = read::for_message(self.options, &mut self.target, self.output).await;
-        if let Some(source) = order.as_ref().and_then(show::source) {
+        // A playlist may have been deleted since the clear.
+        let has_songs = |order: &&OrderPage| order.list.is_none() || order.from_list > 0;
+        if let Some(source) = order.as_ref().filter(has_songs).and_then(show::source) {
             done += &format!(" and {source}");
         }
         self.show(&reply, json!({"restored": reply.count}), done);

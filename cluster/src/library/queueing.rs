@@ -225,7 +225,7 @@ impl Start {
         };
         let attempts: Vec<_> = queues(ItemState::is_playable).take(ATTEMPTS_MAX).collect();
         if attempts.is_empty() {
-            expect_playable(state, members[0].item)?;
+            expect_first_playable(state, members[0].item, members.len())?;
         }
         Ok(Self {
             attempts,
@@ -324,6 +324,18 @@ pub(super) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member
 }
 
 pub(super) fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejection> {
+    explain_unplayable(state, item, "this song")
+}
+
+/// For the first of `count` songs of which none is playable.
+fn expect_first_playable(state: &Shard, first: &Item, count: usize) -> Result<(), Rejection> {
+    match count {
+        0 | 1 => expect_playable(state, first),
+        _ => explain_unplayable(state, first, "none of these songs can be played: the first"),
+    }
+}
+
+fn explain_unplayable(state: &Shard, item: &Item, subject: &str) -> Result<(), Rejection> {
     let why = match state.state_of(item) {
         ItemState::Copied | ItemState::Indexed => return Ok(()),
         ItemState::Offline => {
@@ -335,7 +347,7 @@ pub(super) fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejectio
     };
     Err(Rejection::other(
         ErrorCode::NotCopied,
-        format!("this song has no copy on the nodes, and {why}"),
+        format!("{subject} has no copy on the nodes, and {why}"),
     ))
 }
 

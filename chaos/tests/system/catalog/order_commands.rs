@@ -85,6 +85,39 @@ fn every_command_covers_the_whole_list() -> Result<()> {
 }
 
 #[test]
+fn a_command_builds_on_its_users_last_one_before_that_is_heard() -> Result<()> {
+    let (site, album) = playing_an_album()?;
+    site.jam("ann", "play")?;
+    let rows = column(&site, "row")?;
+    site.jam("ann", &format!("play {}", rows[8]))?;
+    site.expect_shown("ann", "seek 0:10", &album[8])?;
+    site.jam("ann", &format!("play {}", rows[11]))?;
+    site.expect_shown("ann", "skip", &album[11])?;
+    site.expect_shown("ann", "skip", &album[12])?;
+    Ok(())
+}
+
+#[test]
+fn a_list_is_named_on_repeat_and_not_after_it_was_deleted() -> Result<()> {
+    let (site, album) = playing_an_album()?;
+    let songs = column(&site, "id")?[..3].join(" ");
+    site.jam("ann", &format!("playlist create Short {songs}"))?;
+    site.jam("ann", "playlist play Short")?;
+    site.jam("ann", "repeat all")?;
+    site.jam("ann", &format!("add --find {}", album[9]))?;
+    wait_until("the next round", || Ok((site.jam("ann", "queue")?.len() > 4).then_some(())))?;
+    let shown = site.typed("ann", "queue")?;
+    assert_eq!(shown.matches("added by").count(), 1, "{shown}");
+
+    for line in ["repeat off", "clear", "playlist delete Short"] {
+        site.jam("ann", line)?;
+    }
+    let shown = site.typed("ann", "clear --undo")?;
+    assert!(shown.contains("restored") && !shown.contains("Short"), "{shown}");
+    Ok(())
+}
+
+#[test]
 fn guests_take_turns_upvote_and_take_an_album_back() -> Result<()> {
     let (site, album) = playing_an_album()?;
     for setting in ["fair-turns on", "waiting 10", "guests-search on"] {
@@ -126,6 +159,8 @@ fn offline_songs_before_the_first_one_do_not_count_as_following() -> Result<()> 
     fs::rename(site.path("Private"), site.path("Unplugged"))?;
     site.jam("ann", "library scan --wait")?;
     site.jam("ann", "playlist create Trip secret")?;
+    site.jam("ann", "playlist add Trip secret")?;
+    site.expect_shown("ann", "playlist play Trip", "none of these songs can be played")?;
     site.jam("ann", "playlist add Trip anchor")?;
     site.jam("ann", "playlist add Trip harbour")?;
     site.expect_shown("ann", "playlist play Trip", "Anchor  (1 more to follow from Trip)")

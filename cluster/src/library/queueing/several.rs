@@ -14,7 +14,7 @@ use jam_proto::wire::log::v1::{
 };
 use jam_proto::wire::v1::{Arrangement, QueueReply, QueueRequest};
 
-use super::{ATTEMPTS_MAX, Start, expect_playable, no_songs, not_in, parse_id, seed, title};
+use super::{ATTEMPTS_MAX, Start, expect_first_playable, no_songs, not_in, parse_id, seed, title};
 use crate::error::api_error::ApiError;
 use crate::library::catalog::Query;
 use crate::library::members::Members;
@@ -58,7 +58,7 @@ pub(super) fn start(
     let is_playable = |slot: &&Slot| item(slot).is_some_and(|it| state.state_of(it).is_playable());
     let playable: Vec<&Slot> = songs.iter().filter(is_playable).collect();
     if playable.is_empty() {
-        expect_playable(state, songs.first().and_then(item).unwrap_or(some))?;
+        expect_first_playable(state, songs.first().and_then(item).unwrap_or(some), songs.len())?;
     }
     // An unshuffled list does not return to the offline songs before its first one.
     let passed = songs.iter().take_while(|it| is_list && seed == 0 && !is_playable(it)).count();
