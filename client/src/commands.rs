@@ -38,7 +38,6 @@ mod wait;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
@@ -220,14 +219,6 @@ impl View {
 
     fn now(&self) -> SharedTime {
         SharedTime(self.reply.shared_time)
-    }
-
-    /// Looks ahead to `user`'s own last edit if that can't be heard yet, since their next edit builds on it.
-    fn after_edit_of(mut self, user: &Author) -> Self {
-        if let Some(last) = self.room.last_action().filter(|last| last.by == *user) {
-            self.reply.shared_time = self.now().max(last.at).0;
-        }
-        self
     }
 
     /// Now, or the moment ahead at which all that was acknowledged will have taken effect: a song that was

@@ -267,7 +267,6 @@ impl<'a> Editor<'a> {
                 Some(view) => view,
                 None => View::of(target).await?,
             };
-            let view = view.after_edit_of(&options.author()?);
             let Edit { command, done, refused } = to_edit(&view)?;
             let (cluster, room) = (&mut target.cluster, &target.room);
             let submitted = session.submit(cluster, STEP, room, command.to_wire()).await;

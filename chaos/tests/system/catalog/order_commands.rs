@@ -85,19 +85,6 @@ fn every_command_covers_the_whole_list() -> Result<()> {
 }
 
 #[test]
-fn a_command_builds_on_its_users_last_one_before_that_is_heard() -> Result<()> {
-    let (site, album) = playing_an_album()?;
-    site.jam("ann", "play")?;
-    let rows = column(&site, "row")?;
-    site.jam("ann", &format!("play {}", rows[8]))?;
-    site.expect_shown("ann", "seek 0:10", &album[8])?;
-    site.jam("ann", &format!("play {}", rows[11]))?;
-    site.expect_shown("ann", "skip", &album[11])?;
-    site.expect_shown("ann", "skip", &album[12])?;
-    Ok(())
-}
-
-#[test]
 fn a_list_is_named_on_repeat_and_not_after_it_was_deleted() -> Result<()> {
     let (site, album) = playing_an_album()?;
     let songs = column(&site, "id")?[..3].join(" ");
