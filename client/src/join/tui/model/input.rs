@@ -150,6 +150,7 @@ impl Model {
         if line.trim().is_empty() {
             return;
         }
+        self.library.undo.clear();
         match command_line::read(line) {
             Ok(Asked::Run(verb)) => self.effects.push(Effect::Run(verb)),
             Ok(Asked::Help(help)) => {

@@ -80,7 +80,10 @@ impl Model {
     }
 
     pub fn can_undo(&self) -> bool {
-        self.edits.can_undo() || !self.changes.undo.is_empty() || self.undoes_clear()
+        self.edits.can_undo()
+            || !self.changes.undo.is_empty()
+            || !self.library.undo.is_empty()
+            || self.undoes_clear()
     }
 
     /// Whether the undo key restores a cleared queue. While nothing else is requested, it does so whoever cleared it.

@@ -168,3 +168,14 @@ fn a_search_finds_a_song_among_ten_thousand() {
     assert!(scene.queue().starts_with("No.1.No.777.No.2."));
     assert!(scene.screen(80, 24).contains(" 2 of 10000"));
 }
+
+#[test]
+fn a_playlist_edit_can_be_undone_until_another_command_runs() {
+    let mut scene = Scene::new(&["A"]);
+    scene.model.library.undo = vec!["playlist move Road 1 --after 2".to_owned()];
+    assert!(scene.model.can_undo());
+    // A file that is dropped on the terminal opens the prompt without a key.
+    scene.model.handle(&crossterm::event::Event::Paste("/music/a.mp3".to_owned()));
+    scene.press("\r");
+    assert!(!scene.model.can_undo());
+}
