@@ -1,5 +1,5 @@
 // The shapes of version 1 of the web API. Types only: no browser loads this file.
-// docs/reference/web-api.md explains each field, and docs/web-api.schema.json is what the node is tested against.
+// docs/reference/api.md explains each field, and docs/web-api.schema.json is what the node is tested against.
 
 /** @typedef {{id: string | null, name: string, kind?: string}} Person Only a login has a `kind`. */
 /** @typedef {{by: Person, what: string, at_ns: number}} Action */

@@ -1,4 +1,4 @@
-//! The web page, and the API that it talks to. `docs/reference/web-api.md` describes the messages.
+//! The web page, and the API that it talks to. `docs/reference/api.md` describes the messages.
 //!
 //! This is a thin shell around the gRPC services: a command, a login or an invite of a page goes the same way as one of `jam`. What
 //! differs is that a page folds nothing. The node sends it the room as it is.

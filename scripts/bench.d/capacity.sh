@@ -1,4 +1,4 @@
-# Benchmarks behind docs/operating/capacity.md.
+# Benchmarks behind docs/reference/benchmarks.md.
 # shellcheck shell=bash disable=SC2154
 
 benchmark snapshot "pauses while 100,000 rooms are saved under 2,000 writes/s; the size of a room, a guest and a song" \

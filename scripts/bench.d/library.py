@@ -241,7 +241,7 @@ def main() -> None:
             "Generated songs and queries, which are easier to search than real ones. Real titles are in TidyTuesday's"
         )
         print(
-            "Spotify songs (rfordatascience/tidytuesday on GitHub, 2020-01-21); see docs/internals/benchmarking.md.\n"
+            "Spotify songs (rfordatascience/tidytuesday on GitHub, 2020-01-21); see docs/reference/benchmarks.md.\n"
         )
     print(f"| songs | median of {options.runs} | {' | '.join(SYSTEMS)} |\n{'| --- ' * 5}|")
     for row, values in figures.items():

@@ -1,4 +1,4 @@
-//! The rules of `docs/guide/queue.md` as a player that holds whole lists, and random controls for it.
+//! The rules of `docs/reference/rules.md` as a player that holds whole lists, and random controls for it.
 //!
 //! It knows nothing of copies, queue entries or excerpts, and shares no code with Jam. The tests of `jam-proto` and the simulator
 //! send the same [`Control`]s to a [`Player`] and to a room, and compare the two.

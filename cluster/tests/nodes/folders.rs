@@ -22,7 +22,7 @@ async fn songs_move_to_another_disk() {
     let song = add_song(&jam, SONG).await;
     jam.all_ready().await;
 
-    // The recipe of docs/operating/storage.md.
+    // The recipe of docs/run/scale.md.
     assert!(cluster.stop(3));
     let (link, moved) = (cluster.data(3).join("songs"), volume.path("songs"));
     assert!(succeeds(Command::new("mv").arg(&link).arg(&moved)));

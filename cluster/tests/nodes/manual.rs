@@ -11,7 +11,7 @@ use crate::jam::Running;
 
 /// The `sh` blocks of a page, from a heading on.
 fn blocks(page: &str, heading: &str) -> Vec<String> {
-    let path = format!("{}/../docs/operating/{page}", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../docs/{page}", env!("CARGO_MANIFEST_DIR"));
     let text = fs::read_to_string(path).expect(page);
     let blocks = text.split_once(heading).expect(heading).1.split("```sh\n").skip(1);
     blocks.map(|block| block.split_once("```").expect("its end").0.to_owned()).collect()
@@ -29,7 +29,8 @@ struct Site {
 impl Site {
     /// Three nodes, the operator Ann, and a room with a song.
     async fn install() -> Self {
-        let (lan, recipe) = (Lan::new(), blocks("install.md", "## A cluster on three machines"));
+        let (lan, recipe) =
+            (Lan::new(), blocks("start/cluster.md", "## A cluster on three machines"));
         lan.done(LAPTOP, &format!("{}cp certs/ca.pem .", recipe[0]));
         for host in 1..=3 {
             lan.done(host, &format!("mkdir /etc/jam; cp certs/ca.pem certs/node-{host}* /etc/jam"));
@@ -96,7 +97,9 @@ impl Site {
 #[tokio::test]
 async fn backup_restore_recovery_and_password_reset_work_as_printed() {
     let [exports, file, daily, restore, recover, swap, reset, passwd] =
-        blocks("backup.md", "# Backup").try_into().expect("this test runs every block");
+        blocks("run/backup.md", "## Back up a server")
+            .try_into()
+            .expect("this test runs every block");
     let admin = |script: &str| format!("{exports}{script}");
     if !jam_testkit::has_user_namespaces() {
         return;

@@ -1,4 +1,4 @@
-//! A node behind nginx, with the configuration that docs/operating/proxies.md gives.
+//! A node behind nginx, with the configuration that docs/run/internet.md gives.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -32,7 +32,7 @@ use crate::ports::free_ports;
 use crate::rooms::read;
 use crate::tls::{DAY, Files};
 
-const OPERATING: &str = include_str!("../../../docs/operating/proxies.md");
+const OPERATING: &str = include_str!("../../../docs/run/internet.md");
 const TOKEN: &str = "what-listeners-show";
 
 /// nginx, in a folder and at ports of its own.

@@ -16,7 +16,7 @@ use crate::jam::Running;
 use crate::machine::{Machine, PASSWORD, http, json_of, status};
 use crate::ports::free_ports;
 
-const MANUAL: &str = include_str!("../../../docs/operating/proxies.md");
+const MANUAL: &str = include_str!("../../../docs/run/internet.md");
 const HOST: &str = "host1.example.net";
 const SITE: &str = "host1.example.net:443";
 

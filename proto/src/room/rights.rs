@@ -1,4 +1,4 @@
-//! Who may send which command. `docs/guide/rooms.md` has this as a table, and a test keeps the two the same.
+//! Who may send which command. `docs/reference/rules.md` has this as a table, and a test keeps the two the same.
 
 use super::Room;
 use crate::author::Author;

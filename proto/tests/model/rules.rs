@@ -161,7 +161,7 @@ fn the_table_in_the_docs_is_what_may_says_of_every_command() {
                 Role::ALL.map(|role| cell(&party, role, &command)).join(" | ")
             );
             assert!(
-                include_str!("../../../docs/guide/rooms.md").contains(&row),
+                include_str!("../../../docs/reference/rules.md").contains(&row),
                 "{command:?}: {row}"
             );
             kinds.insert(

@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn every_action_is_in_the_manual() {
-        let manual = include_str!("../../../../docs/guide/listening.md");
+        let manual = include_str!("../../../../docs/reference/commands.md");
         bindings()
             .for_each(|(_, name, ..)| assert!(manual.contains(&format!("`{name}`")), "{name}"));
     }

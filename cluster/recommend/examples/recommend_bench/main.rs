@@ -15,7 +15,7 @@ fn main() -> ExitCode {
             println!(
                 "Generated listeners: this recall says nothing about real ones. The public data is hetrec2011-lastfm-2k,"
             );
-            println!("from http://ir.ii.uam.es/hetrec2011; see docs/internals/benchmarking.md.\n");
+            println!("from http://ir.ii.uam.es/hetrec2011; see docs/reference/benchmarks.md.\n");
             Ok(data::generate())
         }
         [folder] => data::read(folder.as_ref(), !flags.is_empty()),

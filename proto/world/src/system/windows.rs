@@ -1,5 +1,5 @@
 //! Windows 10 and later. `scripts/cross windows` runs this under Wine, which is more lenient about syncs, locks and access
-//! rights. `docs/guide/windows.md` lists the documentation that those parts follow.
+//! rights. `docs/internals/releases.md` lists the documentation that those parts follow.
 #![allow(unsafe_code, reason = "the standard library has none of these calls")]
 
 mod clocks;
