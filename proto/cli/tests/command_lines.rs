@@ -179,6 +179,49 @@ fn every_command_has_help_with_an_example_and_variables() {
     }
 }
 
+/// A help text for the reference. Only the program's own keeps the global options.
+fn reference_entry(program: Program, Verb { words, help, .. }: &Verb) -> String {
+    let title = format!("{} {}", program.name, words.join(" "));
+    let level = if words.is_empty() { "##" } else { "###" };
+    let mut lines = Vec::new();
+    let mut is_repeated = false;
+    for line in help.stdout.lines() {
+        if !line.is_empty() && !line.starts_with(' ') {
+            is_repeated = !words.is_empty() && line == "Global options:";
+        }
+        if !is_repeated {
+            lines.push(line.trim_end());
+        }
+    }
+    format!("{level} {}\n\n```text\n{}\n```\n\n", title.trim_end(), lines.join("\n").trim_end())
+}
+
+/// `UPDATE_EXPECT=1` rewrites the commands. A test in the client's `keymap.rs` writes the keys after them.
+#[test]
+fn the_reference_has_every_command() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/commands.md");
+    let reference = std::fs::read_to_string(path).expect("the reference");
+    let (introduction, rest) = reference.split_once("\n## jam\n").expect("the first command");
+    let (_, keys) = rest.split_once("\n## Keys\n").expect("the keys");
+    let mut page = format!("{introduction}\n");
+    for program in [JAM, JAMD] {
+        let mut verbs = program.verbs();
+        verbs.sort_by(|left, right| left.words.cmp(&right.words));
+        page.extend(verbs.iter().map(|verb| reference_entry(program, verb)));
+    }
+    // The help of `jamd` names these in its last lines, not in a section of commands.
+    for name in ["claim", "compact"] {
+        let help = JAMD.run(&[name, "--help"], &[]);
+        page += &reference_entry(JAMD, &Verb { words: vec![name.into()], help, below: Vec::new() });
+    }
+    page += &format!("## Keys\n{keys}");
+    if std::env::var_os("UPDATE_EXPECT").is_some() {
+        std::fs::write(path, page).expect("the reference is writable");
+    } else {
+        assert!(page == reference, "{path} is out of date; run this test with UPDATE_EXPECT=1");
+    }
+}
+
 #[test]
 fn every_command_of_jam_is_in_exactly_one_group() {
     let help = JAM.run(&["--help"], &[]).stdout;

@@ -98,9 +98,12 @@ fn check_name(key: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::action::Control;
+    use expect_test::expect_file;
+
+    use super::super::action::{Control, GROUPS};
     use super::*;
     use crate::cli::ScreenTables;
+    use crate::join::keys::HELP;
 
     fn keymap(keys: &str) -> Result<Keymap, String> {
         Keymap::new(&toml::from_str::<ScreenTables>(&format!("[keys]\n{keys}")).expect("TOML").keys)
@@ -121,6 +124,41 @@ mod tests {
         let manual = include_str!("../../../../docs/reference/commands.md");
         bindings()
             .for_each(|(_, name, ..)| assert!(manual.contains(&format!("`{name}`")), "{name}"));
+    }
+
+    /// The rows of the web app's list of shortcuts. Each is one line, such as `N: ['Next song', …],`.
+    fn web_shortcuts() -> String {
+        let script = include_str!("../../../web/views/player/shortcuts.js");
+        let (_, rest) = script.split_once("const SHORTCUTS = {\n").expect("the list");
+        let (list, _) = rest.split_once("\n};").expect("its end");
+        let mut rows = String::new();
+        for line in list.lines() {
+            let (key, rest) = line.split_once(": ['").expect("a key");
+            let (label, _) = rest.split_once("', ").expect("a label");
+            rows += &format!("| `{}` | {label} |\n", key.trim().trim_matches('\''));
+        }
+        rows
+    }
+
+    /// `UPDATE_EXPECT=1` rewrites the end of the page. A test in `jam-cli` writes the commands before it.
+    #[test]
+    fn the_reference_has_every_key() {
+        const HEADING: &str = "### Keys of the full screen\n";
+        let reference = include_str!("../../../../docs/reference/commands.md");
+        let (before, _) = reference.split_once(HEADING).expect("the heading");
+        let mut page = format!("{before}{HEADING}");
+        for (group, bindings) in GROUPS {
+            page += &format!("\n| {group} | Default keys | Name in `config.toml` |\n");
+            page += "| --- | --- | --- |\n";
+            for (_, name, keys, about) in bindings {
+                page += &format!("| {about} | `{}` | `{name}` |\n", keys.join("`, `"));
+            }
+        }
+        page += "\n### Keys of `jam host` and `--plain`\n\n";
+        page += &format!("```text\n{}\n```\n", HELP.join("\n"));
+        page += "\n### Keys of the web app\n\n| Key | Action |\n| --- | --- |\n";
+        page += &web_shortcuts();
+        expect_file!["../../../../docs/reference/commands.md"].assert_eq(&page);
     }
 
     #[test]
