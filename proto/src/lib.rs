@@ -101,5 +101,6 @@ pub mod settings;
 pub mod shard;
 pub mod speakers;
 pub mod sync;
+mod thread_safe;
 pub mod time;
 pub mod wire;
