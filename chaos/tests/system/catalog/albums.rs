@@ -122,6 +122,7 @@ fn spellings_of_an_artist_merge_and_keep_their_ids_and_followers() -> Result<()>
     }
     site.cluster.kill(1)?;
     site.cluster.start_node(1)?;
+    site.cluster.wait_for_all()?;
     wait_until("one artist", || Ok(owls(&site).ok().filter(|all| all.len() == 1)))?;
     site.write("Music/d.mp3", ["d", "Owls and Bo", "", "", ""])?;
     site.jam("host", "library scan --wait")?;
@@ -226,6 +227,7 @@ fn a_library_regroups_when_the_feature_level_rises() -> Result<()> {
     assert_eq!(ids.len(), 4);
     site.cluster.kill(1)?;
     site.cluster.start_node(1)?;
+    site.cluster.wait_for_all()?;
     wait_until("two albums", || Ok(records(&site).ok().filter(|all| all.len() == 2)))?;
     for id in ids {
         assert_eq!(site.titles("host", &format!("songs --album {id}"))?, ["a", "b"]);
