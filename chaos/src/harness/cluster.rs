@@ -11,7 +11,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use jam_testkit::Nodes;
+use jam_testkit::{Nodes, poll_pause};
 use jam_world::World;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -211,7 +211,9 @@ impl LocalCluster {
             let level = nodes
                 .iter()
                 .all(|node| node["alive"] == true && applied(node) == applied(&nodes[0]));
-            Ok((level && nodes.len() == self.nodes.ids().count()).then_some(()))
+            // A restarted node answers from its last saved state until there is a leader again.
+            let has_leader = status["leader"].as_u64().is_some_and(|leader| leader > 0);
+            Ok((has_leader && level && nodes.len() == self.nodes.ids().count()).then_some(()))
         })
     }
 
@@ -331,11 +333,12 @@ pub fn wait_until<T>(
 ) -> anyhow::Result<T> {
     let begun = Instant::now();
     loop {
+        let looked = Instant::now();
         if let Some(found) = look()? {
             return Ok(found);
         }
         ensure!(begun.elapsed() < TIMEOUT, "timed out waiting for {what}");
-        std::thread::sleep(Duration::from_millis(10));
+        std::thread::sleep(poll_pause(begun.elapsed(), looked.elapsed()));
     }
 }
 

@@ -10,6 +10,7 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::Command;
+use std::time::Duration;
 
 pub use nodes::Nodes;
 
@@ -29,6 +30,15 @@ pub fn free_ports(count: usize) -> io::Result<Vec<u16>> {
         }
     };
     (0..count).map(reserve).collect()
+}
+
+/// How long to pause before the next check of a condition, after `waited` in all, if the last check took `checked`.
+///
+/// Many checks start a process. Repeated at once, they would take the CPU from what they wait for. So a long wait spends about a
+/// tenth of its time on checks, and is extended by a quarter at most.
+#[doc(hidden)]
+pub fn poll_pause(waited: Duration, checked: Duration) -> Duration {
+    (checked * 10).min(waited / 4).clamp(Duration::from_millis(10), Duration::from_millis(500))
 }
 
 /// One of Jam's programs, without the `JAM_` variables of this process, which it would read as flags. Only `JAM_LOG` is kept.

@@ -12,11 +12,15 @@ export const PASSWORD = 'correct horse';
 const TIMEOUT_MS = Number(process.env.WAIT_SECS ?? 90) * 1000;
 const programs = process.env.JAM_BIN ?? 'target/debug';
 
-/** Polls until `check` gives something. */
+/** Polls until `check` gives something. Some checks start a process, so a long wait spends only a tenth of its time on them. */
 export async function until(what, check, timeoutMs = TIMEOUT_MS) {
-  for (const endMs = Date.now() + timeoutMs; Date.now() < endMs; await setTimeout(40)) {
+  const beganMs = Date.now();
+  while (Date.now() - beganMs < timeoutMs) {
+    const checkedMs = Date.now();
     const found = await check();
     if (found) return found;
+    const pauseMs = Math.min(10 * (Date.now() - checkedMs), (Date.now() - beganMs) / 4, 500);
+    await setTimeout(Math.max(pauseMs, 40));
   }
   throw new Error(`timed out waiting for ${what}`);
 }
