@@ -8,8 +8,7 @@ mod presence;
 mod site;
 mod songs;
 
-use anyhow::{Context, Result};
-use jam_chaos::harness::cluster::wait_until;
+use anyhow::Result;
 use serde_json::json;
 
 use self::site::{SONG, Site};
@@ -41,54 +40,6 @@ fn a_command_that_is_repeated_at_another_node_is_applied_once() -> Result<()> {
         (&json!(2), &json!("Sam"))
     );
     Ok(())
-}
-
-#[test]
-fn a_page_on_a_follower_keeps_its_room_playing() -> Result<()> {
-    keeps_playing(&["--pause-idle-ms=4000"], 12)
-}
-
-#[test]
-#[ignore = "takes six minutes: scripts/test --web"]
-fn a_page_on_a_follower_keeps_its_room_playing_for_five_minutes() -> Result<()> {
-    keeps_playing(&[], 300)
-}
-
-/// A room that only a page hears plays for `secs`, and pauses once the page has left.
-fn keeps_playing(flags: &[&str], secs: i64) -> Result<()> {
-    let mut site = Site::start(3, flags)?;
-    let guest = site.enter("Sam", "guest")?;
-    site.host("add", &[SONG])?;
-    site.host("repeat", &["all"])?;
-    site.host("play", &[])?;
-    let follower = site.cluster.wait_for_leader()? % 3 + 1;
-    let (mut room, mut time) = (
-        site.socket(follower, "/web/room", &guest.token)?,
-        site.socket(follower, "/web/time", &guest.token)?,
-    );
-    let (mut began_ns, mut here) = (None, json!(null));
-    loop {
-        time.send(
-            &json!({"type": "report", "device": "phone", "state": "playing", "bound_ns": 700_000}),
-        )?;
-        time.send(&json!({"type": "probe", "seq": 1}))?;
-        let now_ns = time.until("time")?["sent_ns"].as_i64().context("an instant")?;
-        if now_ns - *began_ns.get_or_insert(now_ns) > secs * 1_000_000_000 {
-            break;
-        }
-        // Something comes each second.
-        here = Some(room.next()?).filter(|message| message["type"] == "here").unwrap_or(here);
-    }
-    let status = site.host("status", &[])?;
-    assert_eq!(
-        (&status["playing"], &status["listeners"][0]["user"]),
-        (&json!(true), &json!("Sam")),
-        "{status}"
-    );
-    let sam = json!({"user": "Sam", "device": "phone", "state": "playing", "bound_ns": 1_000_000});
-    assert_eq!(here["listeners"], json!([sam]));
-    drop(time);
-    wait_until("the pause", || Ok((site.host("status", &[])?["playing"] == false).then_some(())))
 }
 
 #[test]

@@ -3,27 +3,18 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use jam_link::{Address, Options};
-use jam_proto::command::{Command as Edit, Reply, RoomCommand};
-use jam_proto::ids::{RoomCode, SessionId};
 use jam_proto::wire::v1::cluster_client::ClusterClient;
-use jam_proto::wire::v1::rooms_client::RoomsClient;
-use jam_proto::wire::v1::{
-    AddRequest, ClusterStatusReply, ClusterStatusRequest, OpenSessionRequest, RaiseLevelRequest,
-};
+use jam_proto::wire::v1::{AddRequest, RaiseLevelRequest};
 use jam_testkit::{Nodes, program};
 use jam_world::World;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
-use tokio::time::{Instant, sleep};
 use tonic::Status;
 use tonic::transport::Channel;
 
-/// Far more than anything here takes: it only ends a test that hangs.
-pub const TIMEOUT: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
+pub use crate::calls::{Session, TIMEOUT, create, wait};
 
 pub fn channel(address: &str) -> Channel {
     let address = Address::parse(address).expect("an address");
@@ -161,10 +152,6 @@ impl Cluster {
         channel(&self.address(node))
     }
 
-    pub fn rooms(&self, node: usize) -> RoomsClient<Channel> {
-        RoomsClient::new(self.channel(node))
-    }
-
     pub fn up(&self) -> Vec<usize> {
         self.nodes.running().collect()
     }
@@ -173,26 +160,6 @@ impl Cluster {
     pub async fn raise(&self, node: usize, force: bool) -> Result<u32, Status> {
         let mut client = ClusterClient::new(self.channel(node));
         Ok(client.raise_level(RaiseLevelRequest { force }).await?.into_inner().level)
-    }
-
-    pub async fn status(&self, node: usize) -> Result<ClusterStatusReply, Status> {
-        let mut client = ClusterClient::new(self.channel(node));
-        Ok(client.status(ClusterStatusRequest {}).await?.into_inner())
-    }
-
-    /// Waits until a running node leads and its clock epoch is in force; answers which, and the epoch.
-    pub async fn leader(&self) -> (usize, u64) {
-        wait("a leader", async || {
-            for node in self.up() {
-                let Ok(status) = self.status(node).await else { continue };
-                let leader = status.leader as usize;
-                if status.epoch > 0 && self.up().contains(&leader) && self.ready(leader).await {
-                    return Some((leader, status.epoch));
-                }
-            }
-            None
-        })
-        .await
     }
 
     /// Waits until any running node could lead on without a jump of shared time.
@@ -227,112 +194,4 @@ impl Cluster {
         stream.read_to_string(&mut page).expect("a page");
         page
     }
-
-    /// A linearizable read passes: the leadership is open.
-    async fn ready(&self, node: usize) -> bool {
-        self.rooms(node).list_rooms(jam_proto::wire::v1::ListRoomsRequest {}).await.is_ok()
-    }
-
-    pub async fn wait_until_ready(&self, node: usize) {
-        wait("a node that serves", async || self.ready(node).await.then_some(())).await;
-    }
-}
-
-/// Looks until there is something.
-pub async fn wait<T>(what: &str, look: impl AsyncFn() -> Option<T>) -> T {
-    let began = Instant::now();
-    loop {
-        if let Some(found) = look().await {
-            return found;
-        }
-        assert!(began.elapsed() < TIMEOUT, "timed out waiting for {what}");
-        sleep(POLL_INTERVAL).await;
-    }
-}
-
-/// A client's session: numbers its commands, and repeats one whose outcome is unknown.
-pub struct Session {
-    id: SessionId,
-    number: u64,
-}
-
-impl Session {
-    pub async fn open(cluster: &Cluster, node: usize, seed: u8) -> Self {
-        let id = SessionId([seed; 16]);
-        wait("a session", async || {
-            let request = OpenSessionRequest {
-                session: id.to_wire(),
-                user: format!("user {seed}"),
-                deadline_ms: 0,
-            };
-            cluster.rooms(node).open_session(request).await.ok()
-        })
-        .await;
-        Self { id, number: 0 }
-    }
-
-    /// Sends the next command once.
-    pub async fn once(
-        &mut self,
-        cluster: &Cluster,
-        node: usize,
-        room: &RoomCode,
-        command: Edit,
-    ) -> Result<Reply, Status> {
-        self.number += 1;
-        self.again(cluster, node, room, command).await
-    }
-
-    /// Takes the next number, without sending anything.
-    pub fn advance(&mut self) {
-        self.number += 1;
-    }
-
-    /// Sends the last number again.
-    pub async fn again(
-        &self,
-        cluster: &Cluster,
-        node: usize,
-        room: &RoomCode,
-        command: Edit,
-    ) -> Result<Reply, Status> {
-        self.within(cluster, node, room, command, 0).await
-    }
-
-    /// Sends the last number again, with a deadline; 0: the node's default.
-    pub async fn within(
-        &self,
-        cluster: &Cluster,
-        node: usize,
-        room: &RoomCode,
-        command: Edit,
-        deadline_ms: u32,
-    ) -> Result<Reply, Status> {
-        let (session, number, room) = (self.id, self.number, room.clone());
-        let request = RoomCommand { session, number, room, command }.to_request(deadline_ms);
-        let reply = cluster.rooms(node).submit(request).await?.into_inner();
-        Ok(Reply::from_wire(&reply).expect("a reply that can be read"))
-    }
-
-    /// Sends the next command, to any running node, until its outcome is known.
-    pub async fn surely(&mut self, cluster: &Cluster, room: &RoomCode, command: Edit) -> Reply {
-        self.number += 1;
-        wait("an outcome", async || {
-            for node in cluster.up() {
-                if let Ok(reply) = self.again(cluster, node, room, command.clone()).await {
-                    return Some(reply);
-                }
-            }
-            None
-        })
-        .await
-    }
-}
-
-/// Creates a room.
-pub async fn create(cluster: &Cluster, session: &mut Session, bits: u64) -> RoomCode {
-    let room = RoomCode::from_random(bits);
-    let reply = session.surely(cluster, &room, Edit::Create { name: "a room".to_owned() }).await;
-    assert_eq!(reply.rejection, None);
-    room
 }

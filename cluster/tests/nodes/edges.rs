@@ -2,18 +2,15 @@
 
 use std::fs;
 
-use jam_proto::wire::v1::ListRoomsRequest;
 use jam_world::World;
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use tokio::time::timeout;
 
-use crate::cluster::{Cluster, Session, TIMEOUT, create, wait};
+use crate::cluster::{Cluster, Session, create, wait};
 use crate::disks::SONG;
 use crate::jam::Jam;
 use crate::joining::{STANDBY, bearer, log_in, nodes, post};
 use crate::machine::{Machine, http, status};
-use crate::rooms::watch;
 
 async fn roles(machine: &Machine) -> Vec<Value> {
     nodes(machine).await.iter().map(|node| node["role"].clone()).collect()
@@ -45,33 +42,6 @@ async fn an_edge_joins_by_a_token_serves_logins_and_never_votes() {
     edge.kill();
     founder.admin("cluster remove 2").await;
     assert_eq!(roles(&founder).await, ["leader", "learner"]);
-}
-
-#[tokio::test]
-async fn an_edge_without_a_leader_refuses_clients_until_it_is_current_again() {
-    let mut cluster = Cluster::start(1, &[]).await;
-    let edge = cluster.add_edge(&[]).await;
-    let mut session = Session::open(&cluster, edge, 1).await;
-    let room = create(&cluster, &mut session, 1).await;
-    let mut stream = watch(&cluster, edge, &room, 0).await;
-
-    cluster.signal(1, Signal::STOP);
-    let ended = async { while let Ok(Some(_)) = stream.message().await {} };
-    timeout(TIMEOUT, ended).await.expect("the watch ends");
-    let refusal = cluster.rooms(edge).stale_rooms(ListRoomsRequest {}).await.expect_err("refused");
-    assert!(refusal.message().contains("this edge is outdated"), "{refusal}");
-    for path in ["/", "/web/search", "/rest/ping", "/readyz?verbose"] {
-        let page = cluster.page(edge, path);
-        assert!(status(&page) == "503" && page.contains("outdated"), "{path}: {page}");
-    }
-    assert!(cluster.page(edge, "/metrics").contains("\njam_edge_outdated 1\n"));
-    let findings = Jam::at(&cluster, &[edge]).lines(&["cluster", "check"]);
-    assert!(findings.iter().any(|it| it["kind"] == "edge_outdated"), "{findings:?}");
-
-    cluster.signal(1, Signal::CONT);
-    cluster.wait_until_ready(edge).await;
-    let log = cluster.log(edge);
-    assert!(!log.contains("which is not a member"), "{log}");
 }
 
 #[tokio::test]

@@ -7,11 +7,12 @@ mod app_passwords;
 mod backups;
 mod bridges;
 mod browsers;
+#[path = "../common/calls.rs"]
+mod calls;
 mod caps;
 mod clock_files;
 mod cluster;
 mod copies;
-mod cut_off;
 mod disks;
 mod domain;
 mod doors;
@@ -43,7 +44,6 @@ mod playlists;
 mod podcasts;
 #[path = "../common/ports.rs"]
 mod ports;
-mod presence;
 mod proxy;
 mod recipes;
 mod releases;

@@ -1,6 +1,7 @@
 //! What strangers, guests, accounts and operators can do to nodes that require logins.
 
 mod rules;
+#[path = "../common/site.rs"]
 pub mod site;
 mod votes;
 
@@ -20,6 +21,14 @@ use jam_proto::wire::v1::songs_client::SongsClient;
 use site::{Site, credentials, settled};
 
 use crate::cluster::wait;
+
+impl Site {
+    /// The head of the answer at node 1.
+    pub fn get(&self, path: &str, token: &str) -> String {
+        let headers = format!("Host: localhost\r\nAuthorization: Bearer {token}\r\n");
+        self.cluster.http(1, &format!("HEAD {path}"), &headers, b"")
+    }
+}
 
 /// The code of a call's error; `ok` if it has none.
 fn code<T>(answer: Result<T, tonic::Status>) -> String {

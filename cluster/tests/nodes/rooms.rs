@@ -2,55 +2,15 @@
 
 use jam_proto::command::{Command, Rejection};
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
-use jam_proto::wire::v1::watch_message::Kind;
 use jam_proto::wire::v1::{
     ListRoomsRequest, OpenSessionRequest, SnapshotRequest, StatusRequest, SubmitRequest,
-    TransferRequest, WatchMessage, WatchRequest,
+    TransferRequest, WatchRequest,
 };
-use tonic::{Code, Streaming};
+use tonic::Code;
 
+pub use crate::calls::{read, watch};
 use crate::cluster::{Cluster, Session, create, wait};
-
-/// Reads on until `count` events came; every message on the way must fit.
-pub async fn read(stream: &mut Streaming<WatchMessage>, known: &mut u64, until: u64) -> bool {
-    let mut snapshot = false;
-    while *known < until {
-        let message = stream.message().await.expect("a stream that goes on").expect("a message");
-        match message.kind.expect("a kind") {
-            Kind::Snapshot(room) => {
-                assert!(room.revision >= *known, "never rewound");
-                *known = room.revision;
-                snapshot = true;
-            }
-            Kind::Events(events) => {
-                for event in events.events {
-                    *known += 1;
-                    assert_eq!(event.revision, *known, "each once and in order");
-                }
-            }
-            Kind::Progress(progress) => assert_eq!(progress.revision, *known),
-            Kind::Hello(hello) => assert_eq!(hello.cluster_id.len(), 16),
-        }
-    }
-    snapshot
-}
-
-pub async fn watch(
-    cluster: &Cluster,
-    node: usize,
-    room: &RoomCode,
-    after_revision: u64,
-) -> Streaming<WatchMessage> {
-    let request = || WatchRequest {
-        cluster_id: Vec::new(),
-        room: room.as_str().to_owned(),
-        after_revision,
-        level: FeatureLevel::CURRENT.0,
-    };
-    wait("a watch", async || cluster.rooms(node).watch(request()).await.ok()).await.into_inner()
-}
 
 #[tokio::test]
 async fn any_node_takes_any_request() {

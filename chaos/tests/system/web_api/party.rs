@@ -2,7 +2,6 @@
 
 use anyhow::{Context, Result};
 use jam_chaos::harness::cluster::wait_until;
-use jam_proto::limits::MEMBERS_MAX;
 use serde_json::json;
 
 use super::site::{SONG, Site};
@@ -48,21 +47,4 @@ fn crowd(site: &Site, count: usize) -> Result<()> {
         let enter = json!({"action": "enter", "name": "Guest", "invite": secret, "attempt": format!("{secret}{number:032x}")});
         site.session("", &enter).map(drop)
     })
-}
-
-#[test]
-fn guests_from_one_address_fill_a_room_and_evict_only_an_idle_guest() -> Result<()> {
-    let mut site = Site::start(3, &[])?;
-    let (connected, idle) = (site.enter("Connected", "guest")?, site.enter("Idle", "guest")?);
-    for count in [500, 500, 500, MEMBERS_MAX - 1502] {
-        crowd(&site, count)?;
-    }
-    let follower = site.cluster.wait_for_leader()? % 3 + 1;
-    let mut page = site.socket(follower, "/web/room", &connected.token)?;
-    // The answer to the call that tells the leader of this guest.
-    page.until("here")?;
-    crowd(&site, 1)?;
-    let status = |bearer: String| site.post("/web/rooms", &bearer, &json!({})).map(|it| it.status);
-    assert_eq!((status(connected.bearer())?, status(idle.bearer())?), (200, 401));
-    Ok(())
 }

@@ -108,3 +108,17 @@ fn two_voters_get_a_warning() {
     });
     assert_eq!(found, [(Kind::TwoVoters, None)]);
 }
+
+#[test]
+fn an_outdated_edge_is_found() {
+    let with_edge = |is_outdated| {
+        found(|survey| {
+            let id = 100_000_104;
+            survey.status.nodes.push(NodeStatus { id, place: 4, ..survey.status.nodes[2].clone() });
+            survey.reports.push(NodeReport { id, is_outdated, ..survey.reports[2].clone() });
+        })
+    };
+    assert_eq!(with_edge(false), []);
+    assert_eq!(with_edge(true), [(Kind::EdgeOutdated, Some(4))]);
+    assert_eq!(serde_json::json!(Kind::EdgeOutdated), "edge_outdated");
+}

@@ -1,8 +1,5 @@
 //! Pushed presence, and listeners at edges.
 
-use std::time::Duration;
-
-use futures_util::stream;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
@@ -12,49 +9,14 @@ use jam_proto::wire::peer::v1::forward_client::ForwardClient;
 use jam_proto::wire::peer::v1::{EdgePresence, PagesRequest, PresenceSummary, SiteDelay};
 use jam_proto::wire::v1::listeners_client::ListenersClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
-use jam_proto::wire::v1::time_client::TimeClient;
-use jam_proto::wire::v1::{
-    Here, ListRoomsRequest, ListenerReport, StatusReply, StatusRequest, TimeProbe,
-};
-use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use jam_proto::wire::v1::{Here, ListRoomsRequest, StatusReply, StatusRequest};
+use tokio::time::timeout;
 use tonic::Streaming;
-use tonic::service::interceptor::InterceptedService;
 
-use crate::cluster::{Cluster, Session, TIMEOUT, create, wait};
-use crate::people::site::{Signed, Site, settled};
-
-const REPORT_INTERVAL: Duration = Duration::from_millis(500);
-
-fn at(cluster: &Cluster, node: usize) -> Signed {
-    InterceptedService::new(cluster.channel(node), jam_link::Bearer::default())
-}
-
-/// `count` listeners, from "user 0" on, who report and reconnect until they are dropped.
-fn listen(node: &Signed, room: &RoomCode, count: usize) -> JoinSet<()> {
-    let mut tasks = JoinSet::new();
-    for nth in 0..count {
-        let (room, user, state) = (room.to_string(), format!("user {nth}"), "playing".to_owned());
-        let report = Some(ListenerReport { room, user, state, ..Default::default() });
-        let (probe, mut node) =
-            (TimeProbe { report, ..Default::default() }, TimeClient::new(node.clone()));
-        tasks.spawn(async move {
-            loop {
-                let (send, mut sent) = tokio::sync::mpsc::unbounded_channel::<TimeProbe>();
-                let probes = stream::poll_fn(move |context| sent.poll_recv(context));
-                if let Ok(mut replies) = node.sync(probes).await {
-                    while send.send(probe.clone()).is_ok()
-                        && matches!(replies.get_mut().message().await, Ok(Some(_)))
-                    {
-                        sleep(REPORT_INTERVAL).await;
-                    }
-                }
-                sleep(REPORT_INTERVAL).await;
-            }
-        });
-    }
-    tasks
-}
+use crate::calls::{Session, TIMEOUT, create, wait};
+use crate::cluster::Cluster;
+use crate::listeners::{at, listen};
+use crate::site::{Signed, Site, settled};
 
 async fn watch(node: Signed, room: &RoomCode) -> Result<Streaming<Here>, ErrorCode> {
     let request = StatusRequest { room: room.to_string() };
@@ -85,7 +47,7 @@ async fn listed(cluster: &Cluster, node: usize, room: &RoomCode, count: usize) -
     .await
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_crowd_at_an_edge_is_counted_and_pushed_as_one_page() {
     let mut cluster = Cluster::start(1, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
@@ -105,7 +67,7 @@ async fn a_crowd_at_an_edge_is_counted_and_pushed_as_one_page() {
     listed(&cluster, 1, &room, 2).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn summaries_reach_a_new_leader_and_expire_with_their_edge() {
     let mut cluster = Cluster::start(3, &["--pause-idle-ms=6000"]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
@@ -126,7 +88,7 @@ async fn summaries_reach_a_new_leader_and_expire_with_their_edge() {
     .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn every_node_has_the_leaders_count_and_a_kick_ends_the_push() {
     let site = Site::start(3, &[]).await;
     let bob = site.invite("Bob", Purpose::Account).await;
@@ -156,7 +118,7 @@ async fn every_node_has_the_leaders_count_and_a_kick_ends_the_push() {
     .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn reports_of_edges_apply_once_in_order_and_set_the_lead() {
     let cluster = Cluster::start(1, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;

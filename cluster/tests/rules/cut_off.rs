@@ -5,11 +5,10 @@ use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::WatchMessage;
 use jam_proto::wire::v1::watch_message::Kind;
 use jam_proto::wire::v1::{ListRoomsRequest, StatusRequest};
-use rustix::process::Signal;
 use tonic::Streaming;
 
-use crate::cluster::{Cluster, Session, create, wait};
-use crate::rooms::{read, watch};
+use crate::calls::{Session, create, read, wait, watch};
+use crate::cluster::Cluster;
 
 /// The first message of a stream: what it says of the leader, and the last log index applied.
 async fn hello(stream: &mut Streaming<WatchMessage>) -> (Option<u64>, u64) {
@@ -45,7 +44,7 @@ async fn stale(cluster: &Cluster, node: usize, room: &RoomCode) -> Option<u64> {
     status.stale_ms
 }
 
-/// The peers of a node stand still. It is cut off from them, and not from its clients.
+/// A node is cut off from its peers, and not from its clients.
 async fn is_cut_off(cluster: &Cluster, node: usize, session: &mut Session, bits: u64) {
     let room = create(cluster, session, bits).await;
     let mut stream = watch(cluster, node, &room, 0).await;
@@ -55,21 +54,22 @@ async fn is_cut_off(cluster: &Cluster, node: usize, session: &mut Session, bits:
     assert_eq!(stale(cluster, node, &room).await, None);
     let peers: Vec<usize> = cluster.up().into_iter().filter(|peer| *peer != node).collect();
     let ready = async |answer: &str| {
-        let page = async || cluster.page(node, "/readyz?verbose").contains(answer).then_some(());
+        let page =
+            async || cluster.page(node, "/readyz?verbose").await.contains(answer).then_some(());
         wait(answer, page).await;
     };
 
-    peers.iter().for_each(|peer| cluster.signal(*peer, Signal::STOP));
+    peers.iter().for_each(|peer| cluster.isolate(*peer));
     ready("[-] quorum: no leader with a lease was heard for ").await;
-    assert!(cluster.page(node, "/readyz").starts_with("HTTP/1.1 503"));
-    assert!(cluster.page(node, "/metrics").contains("\njam_leader_heard 0\n"));
+    assert!(cluster.page(node, "/readyz").await.starts_with("HTTP/1.1 503"));
+    assert!(cluster.page(node, "/metrics").await.contains("\njam_leader_heard 0\n"));
     until_marked(&mut stream, true).await;
     let (stale_ms, _) = hello(&mut watch(cluster, node, &room, 0).await).await;
     assert!(stale_ms.is_some(), "a new watch starts stale");
     assert_eq!(cluster.status(node).await.expect("it says what it knows").leader, 0);
     assert!(stale(cluster, node, &room).await.is_some_and(|ms| ms >= 1000), "it says how old");
 
-    peers.iter().for_each(|peer| cluster.signal(*peer, Signal::CONT));
+    peers.iter().for_each(|peer| cluster.reconnect(*peer));
     ready("[+] quorum").await;
     until_marked(&mut stream, false).await;
     let reply = session.surely(cluster, &room, Command::Play { entry: None }).await;
@@ -77,7 +77,7 @@ async fn is_cut_off(cluster: &Cluster, node: usize, session: &mut Session, bits:
     read(&mut stream, &mut known, reply.revision.0).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_without_a_leader_is_not_ready_and_marks_its_streams() {
     let cluster = Cluster::start(3, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;

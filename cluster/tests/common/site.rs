@@ -73,12 +73,6 @@ impl Site {
         )
     }
 
-    /// The head of the answer at node 1.
-    pub fn get(&self, path: &str, token: &str) -> String {
-        let headers = format!("Host: localhost\r\nAuthorization: Bearer {token}\r\n");
-        self.cluster.http(1, &format!("HEAD {path}"), &headers, b"")
-    }
-
     /// The access token of somebody whom the operator invites.
     pub async fn invite(&self, name: &str, purpose: Purpose) -> String {
         let secret = rand::random::<[u8; 16]>().to_vec();

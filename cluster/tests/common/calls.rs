@@ -1,0 +1,196 @@
+//! What a client asks of a cluster, whether its nodes are processes or run inside the test.
+
+use std::time::Duration;
+
+use jam_proto::command::{Command as Edit, Reply, RoomCommand};
+use jam_proto::ids::{RoomCode, SessionId};
+use jam_proto::level::FeatureLevel;
+use jam_proto::wire::v1::cluster_client::ClusterClient;
+use jam_proto::wire::v1::rooms_client::RoomsClient;
+use jam_proto::wire::v1::watch_message::Kind;
+use jam_proto::wire::v1::{
+    ClusterStatusReply, ClusterStatusRequest, OpenSessionRequest, WatchMessage, WatchRequest,
+};
+use jam_testkit::poll_pause;
+use tokio::time::{Instant, sleep};
+use tonic::transport::Channel;
+use tonic::{Status, Streaming};
+
+use crate::cluster::Cluster;
+
+/// Far more than anything here takes: it only ends a test that hangs.
+pub const TIMEOUT: Duration = Duration::from_secs(60);
+
+impl Cluster {
+    pub fn rooms(&self, node: usize) -> RoomsClient<Channel> {
+        RoomsClient::new(self.channel(node))
+    }
+
+    pub async fn status(&self, node: usize) -> Result<ClusterStatusReply, Status> {
+        let mut client = ClusterClient::new(self.channel(node));
+        Ok(client.status(ClusterStatusRequest {}).await?.into_inner())
+    }
+
+    /// Waits until a running node leads and its clock epoch is in force; answers which, and the epoch.
+    pub async fn leader(&self) -> (usize, u64) {
+        wait("a leader", async || {
+            for node in self.up() {
+                let Ok(status) = self.status(node).await else { continue };
+                let leader = status.leader as usize;
+                if status.epoch > 0 && self.up().contains(&leader) && self.ready(leader).await {
+                    return Some((leader, status.epoch));
+                }
+            }
+            None
+        })
+        .await
+    }
+
+    /// A linearizable read passes: the leadership is open.
+    async fn ready(&self, node: usize) -> bool {
+        self.rooms(node).list_rooms(jam_proto::wire::v1::ListRoomsRequest {}).await.is_ok()
+    }
+
+    pub async fn wait_until_ready(&self, node: usize) {
+        wait("a node that serves", async || self.ready(node).await.then_some(())).await;
+    }
+}
+
+/// Looks until there is something.
+pub async fn wait<T>(what: &str, look: impl AsyncFn() -> Option<T>) -> T {
+    let began = Instant::now();
+    loop {
+        let looked = Instant::now();
+        if let Some(found) = look().await {
+            return found;
+        }
+        assert!(began.elapsed() < TIMEOUT, "timed out waiting for {what}");
+        sleep(poll_pause(began.elapsed(), looked.elapsed())).await;
+    }
+}
+
+/// A client's session: numbers its commands, and repeats one whose outcome is unknown.
+pub struct Session {
+    id: SessionId,
+    number: u64,
+}
+
+impl Session {
+    pub async fn open(cluster: &Cluster, node: usize, seed: u8) -> Self {
+        let id = SessionId([seed; 16]);
+        wait("a session", async || {
+            let request = OpenSessionRequest {
+                session: id.to_wire(),
+                user: format!("user {seed}"),
+                deadline_ms: 0,
+            };
+            cluster.rooms(node).open_session(request).await.ok()
+        })
+        .await;
+        Self { id, number: 0 }
+    }
+
+    /// Sends the next command once.
+    pub async fn once(
+        &mut self,
+        cluster: &Cluster,
+        node: usize,
+        room: &RoomCode,
+        command: Edit,
+    ) -> Result<Reply, Status> {
+        self.number += 1;
+        self.again(cluster, node, room, command).await
+    }
+
+    /// Takes the next number, without sending anything.
+    pub fn advance(&mut self) {
+        self.number += 1;
+    }
+
+    /// Sends the last number again.
+    pub async fn again(
+        &self,
+        cluster: &Cluster,
+        node: usize,
+        room: &RoomCode,
+        command: Edit,
+    ) -> Result<Reply, Status> {
+        self.within(cluster, node, room, command, 0).await
+    }
+
+    /// Sends the last number again, with a deadline; 0: the node's default.
+    pub async fn within(
+        &self,
+        cluster: &Cluster,
+        node: usize,
+        room: &RoomCode,
+        command: Edit,
+        deadline_ms: u32,
+    ) -> Result<Reply, Status> {
+        let (session, number, room) = (self.id, self.number, room.clone());
+        let request = RoomCommand { session, number, room, command }.to_request(deadline_ms);
+        let reply = cluster.rooms(node).submit(request).await?.into_inner();
+        Ok(Reply::from_wire(&reply).expect("a reply that can be read"))
+    }
+
+    /// Sends the next command, to any running node, until its outcome is known.
+    pub async fn surely(&mut self, cluster: &Cluster, room: &RoomCode, command: Edit) -> Reply {
+        self.number += 1;
+        wait("an outcome", async || {
+            for node in cluster.up() {
+                if let Ok(reply) = self.again(cluster, node, room, command.clone()).await {
+                    return Some(reply);
+                }
+            }
+            None
+        })
+        .await
+    }
+}
+
+/// Creates a room.
+pub async fn create(cluster: &Cluster, session: &mut Session, bits: u64) -> RoomCode {
+    let room = RoomCode::from_random(bits);
+    let reply = session.surely(cluster, &room, Edit::Create { name: "a room".to_owned() }).await;
+    assert_eq!(reply.rejection, None);
+    room
+}
+
+/// Reads on until `count` events came; every message on the way must fit.
+pub async fn read(stream: &mut Streaming<WatchMessage>, known: &mut u64, until: u64) -> bool {
+    let mut snapshot = false;
+    while *known < until {
+        let message = stream.message().await.expect("a stream that goes on").expect("a message");
+        match message.kind.expect("a kind") {
+            Kind::Snapshot(room) => {
+                assert!(room.revision >= *known, "never rewound");
+                *known = room.revision;
+                snapshot = true;
+            }
+            Kind::Events(events) => {
+                for event in events.events {
+                    *known += 1;
+                    assert_eq!(event.revision, *known, "each once and in order");
+                }
+            }
+            Kind::Progress(progress) => assert_eq!(progress.revision, *known),
+            Kind::Hello(hello) => assert_eq!(hello.cluster_id.len(), 16),
+        }
+    }
+    snapshot
+}
+
+pub async fn watch(
+    cluster: &Cluster,
+    node: usize,
+    room: &RoomCode,
+    after_revision: u64,
+) -> Streaming<WatchMessage> {
+    let request = || WatchRequest {
+        cluster_id: Vec::new(),
+        room: room.as_str().to_owned(),
+        after_revision,
+        level: FeatureLevel::CURRENT.0,
+    };
+    wait("a watch", async || cluster.rooms(node).watch(request()).await.ok()).await.into_inner()
+}

@@ -1,0 +1,85 @@
+//! A machine whose clocks are tokio's, and which does all its work on the test's thread. Its disk is the real one.
+
+use std::io;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, SystemTime};
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use jam_world::{Apart, Clock, Net, Pacer, Turn, Work, World};
+use tokio::time::Instant;
+
+/// How long a machine has run when the test begins.
+const UPTIME: Duration = Duration::from_secs(3600);
+
+pub fn world(clock: Arc<PausedClock>, net: impl Net + 'static) -> World {
+    World { clock, net: Arc::new(net), work: Arc::new(Inline), ..World::real() }
+}
+
+#[derive(Debug)]
+pub struct PausedClock {
+    started: Instant,
+    started_wall: Mutex<SystemTime>,
+}
+
+impl PausedClock {
+    pub fn new() -> Arc<Self> {
+        Arc::new(Self { started: Instant::now(), started_wall: SystemTime::now().into() })
+    }
+
+    pub fn shift_date(&self, days: i32) {
+        let shift = Duration::from_secs(24 * 3600) * days.unsigned_abs();
+        let mut wall = self.started_wall.lock().expect("no panic");
+        *wall = if days < 0 { *wall - shift } else { *wall + shift };
+    }
+}
+
+impl Clock for PausedClock {
+    fn raw_ns(&self) -> i64 {
+        (UPTIME + self.started.elapsed()).as_nanos() as i64
+    }
+
+    fn mono_ns(&self) -> i64 {
+        self.raw_ns()
+    }
+
+    fn boottime_ns(&self) -> i64 {
+        self.raw_ns()
+    }
+
+    fn wall(&self) -> SystemTime {
+        *self.started_wall.lock().expect("no panic") + self.started.elapsed()
+    }
+
+    fn boot_id(&self) -> String {
+        "the only boot".to_owned()
+    }
+}
+
+/// Tokio would skip time while another thread works, so tasks stand in for threads.
+#[derive(Debug)]
+struct Inline;
+
+impl Work for Inline {
+    fn blocking(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
+        tokio::spawn(async move { work() }).map(drop).boxed()
+    }
+
+    fn may_wait(&self) -> bool {
+        false
+    }
+
+    fn worker(&self, _name: &str, task: BoxFuture<'static, ()>) -> io::Result<()> {
+        tokio::spawn(task);
+        Ok(())
+    }
+
+    /// Only players need this, and `jam-chaos sim` simulates those.
+    fn paced(&self, _name: &str, _turn: Turn) -> io::Result<Box<dyn Pacer>> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    fn apart(&self, _name: &str) -> io::Result<Apart> {
+        Ok(Apart::here())
+    }
+}
