@@ -119,10 +119,11 @@ fn a_cut_or_damaged_download_resumes_and_a_new_quality_replaces_it() -> Result<(
     Ok(())
 }
 
-/// Plays a song without a node, and loses the answer to its batch. Returns the play as the cluster has it.
-fn play_without_node(secs: f64) -> Result<Value> {
+/// The answer to the play's batch is lost, so it is sent again.
+#[test]
+fn a_song_plays_without_a_node_and_is_reported_once() -> Result<()> {
     let mut site = Collection::start(1)?;
-    like_noise(&site, "ann", secs)?;
+    like_noise(&site, "ann", 3.0)?;
     site.jam("ann", "download likes")?;
     site.cluster.kill(1)?;
     site.jam("ann", "listen --offline --no-normalize --output wav:heard.wav")?;
@@ -144,18 +145,7 @@ fn play_without_node(secs: f64) -> Result<Value> {
     fs::write(&ledger, unconfirmed)?;
     assert_eq!(summary(&site, "me export")?["plays"], plays);
     assert!(plays[0]["title"] == "Noise" && plays[1].is_null(), "{plays}");
-    Ok(plays[0].clone())
-}
-
-#[test]
-fn a_song_plays_without_a_node_and_is_reported_once() -> Result<()> {
-    assert_eq!(play_without_node(3.0)?["listeners"], 0, "it is too short to count");
-    Ok(())
-}
-
-#[test]
-fn an_offline_play_counts_once() -> Result<()> {
-    assert_eq!(play_without_node(40.0)?["listeners"], 1);
+    assert_eq!(plays[0]["listeners"], 0, "it is too short to count");
     Ok(())
 }
 

@@ -7,7 +7,11 @@ use std::fs;
 
 use anyhow::{Context, Result};
 use jam_chaos::harness::cluster::{Terminal, wait_until};
+use jam_link::{Address, Options};
+use jam_proto::wire::v1::offline_client::OfflineClient;
+use jam_proto::wire::v1::{PlayBatch, ReportedPlay};
 use serde_json::Value;
+use tokio::runtime::Runtime;
 
 use super::NONE;
 use super::collection::Collection;
@@ -53,6 +57,19 @@ fn write(site: &Collection, tags: [&str; 3], secs: u32, period: u32) -> Result<(
 fn id(site: &Collection, title: &str) -> Result<String> {
     let song = site.jam("host", "songs")?.into_iter().find(|song| song["title"] == title);
     Ok(song.context("the song")?["id"].as_str().context("an id")?.to_owned())
+}
+
+/// Reports a whole play as an offline player does, which spares the half minute after which a play in a room counts.
+fn record_play(site: &Collection, user: &str, id: &str) -> Result<()> {
+    let at_unix = site.cluster.world.clock.unix_secs() - i64::from(LONG_SECS);
+    let plays = vec![ReportedPlay { id: id.to_owned(), at_unix, heard_ms: LONG_SECS * 1000 }];
+    let batch = PlayBatch { sender: user.to_owned(), number: 1, plays, user: user.to_owned() };
+    let address = Address::parse(&site.cluster.address(1))?;
+    Runtime::new()?.block_on(async {
+        let channel = jam_link::channel(&site.cluster.world, &address, Options::default());
+        OfflineClient::new(channel).record(batch).await?;
+        Ok(())
+    })
 }
 
 fn column<'a>(rows: &'a [Value], name: &str) -> Vec<&'a str> {
@@ -202,16 +219,12 @@ fn the_screen_opens_mixes_and_similar_songs_and_starts_a_radio() -> Result<()> {
 
 #[test]
 fn plays_change_no_stored_mix_and_stay_out_of_the_weekly_one() -> Result<()> {
-    let (site, room) = start(1, LONG_SECS)?;
+    let (site, _) = start(1, LONG_SECS)?;
     let (before, song) = (site.jam("ann", "mix")?, site.text("ann", "mix weekly", "id")?);
-    let users = ["ann", "bob"];
-    let _listeners = [
-        site.cluster.listen_unrecorded("ann", &room)?,
-        site.cluster.listen_unrecorded("bob", &room)?,
-    ];
     let artist = site.text("host", &format!("add --item {song} --now"), "artist")?;
-    for user in users {
-        wait_until("the play", || Ok(site.jam(user, "recent")?.pop()))?;
+    for user in ["ann", "bob"] {
+        record_play(&site, user, &song)?;
+        assert_eq!(site.text(user, "recent", "id")?, song);
     }
     assert_same_mixes(&site.jam("ann", "mix")?, &before);
     assert!(!column(&site.jam("bob", "mix weekly")?, "id").contains(&song.as_str()));

@@ -58,3 +58,43 @@ impl PlayCounter {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::plays::COUNTS_AFTER_MS;
+
+    use super::*;
+
+    const STEP: Duration = Duration::from_millis(250);
+
+    async fn listen(counter: &mut PlayCounter, song: Option<&str>, secs: u32) {
+        let entry = Some(EntryId(1));
+        let status = PlayerStatus { state: PlayerState::Playing, entry, ..PlayerStatus::default() };
+        for _ in 0..4 * secs {
+            tokio::time::sleep(STEP).await;
+            counter.step(&status, song).expect("the play is saved");
+        }
+    }
+
+    /// How long each play in the ledger was heard.
+    fn saved_ms(store: &Store) -> Vec<u64> {
+        let ledger = serde_json::to_value(Ledger::read(store).expect("a ledger")).expect("JSON");
+        let plays = ledger["waiting"].as_array().expect("a list").iter();
+        plays.map(|heard| heard["play"]["heard_ms"].as_u64().expect("a number")).collect()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_offline_play_is_saved_once_and_as_soon_as_it_counts() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let store = Store::create(folder.path()).expect("a store");
+        let mut counter = PlayCounter::new(&store).expect("a counter");
+        listen(&mut counter, Some("song-1"), 30).await;
+        assert_eq!(saved_ms(&store), [COUNTS_AFTER_MS]);
+
+        // It is muted for a while.
+        listen(&mut counter, None, 20).await;
+        listen(&mut counter, Some("song-1"), 5).await;
+        counter.close().expect("the play is saved");
+        assert_eq!(saved_ms(&store), [35_000]);
+    }
+}
