@@ -1,0 +1,90 @@
+// One person's day with the app, from a login by single sign-on to a playlist. The suites in daily/ have the details.
+
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { after, before, test } from 'node:test';
+import { launch } from './browsers.js';
+import { copyCollection } from './collection.js';
+import { CLIENT_SECRET, Provider } from './provider.js';
+import { Server } from './server.js';
+import { Tab } from './tab.js';
+
+const server = new Server();
+const provider = new Provider();
+let browser, tab, titles;
+
+before(async () => {
+  titles = copyCollection(server.dir).albums.find(({ title }) => title === 'Blue Hour').titles;
+  await provider.reserve();
+  writeFileSync(`${server.dir}/secret`, CLIENT_SECRET);
+  const settings = [
+    `oidc-issuer = "${provider.issuer}"`,
+    'oidc-client-id = "jam"',
+    `oidc-client-secret-file = "${server.dir}/secret"`,
+    'oidc-registration = true',
+  ];
+  writeFileSync(`${server.dir}/jamd.toml`, settings.join('\n'));
+  await server.start('', { config: `${server.dir}/jamd.toml` });
+  await provider.start([`${server.url}/login/callback`]);
+  server.claimAndScan();
+  browser = await launch('chromium');
+  tab = await Tab.open(browser, 'desktop');
+});
+after(() => Promise.all([browser?.close(), server.remove(), provider.stop()]));
+
+test('a newcomer logs in by single sign-on', async () => {
+  provider.names.newcomer = 'Bea';
+  await tab.load(`${server.url}/account`);
+  await tab.tap('#with-provider');
+  await tab.fill('#subject', 'newcomer\n');
+  await tab.says('#open-account');
+  await tab.tap('#open-account');
+  await tab.says('#view', 'Bea');
+  await tab.says('.setting', 'Linked to');
+});
+
+test('she finds an album in the library, and plays it', async () => {
+  await tab.go('/library/albums');
+  await tab.fill('#filter', 'okonde blue hour');
+  await tab.lists('.arranged', ['Blue Hour']);
+  await tab.tap('#view a', 'Blue Hour');
+  await tab.says('h1', 'Blue Hour');
+  await tab.tap('#play-all', 'Play');
+  await tab.says('#title', titles[0]);
+  await tab.hears();
+  await tab.tap('#skip');
+  await tab.says('#title', titles[1]);
+  await tab.tap('#play-all', 'Pause');
+  await tab.says('#play-all', 'Resume');
+});
+
+test('she likes two songs, and puts them into a playlist', async () => {
+  const select = async () => {
+    await tab.page.keyboard.down('Control');
+    for (const title of titles.slice(2, 4)) await tab.tap('#view .main', title);
+    await tab.page.keyboard.up('Control');
+    await tab.says('#selection', '2 selected');
+  };
+  await select();
+  await tab.choose('More', 'Like', '#selection');
+  await tab.says('#toast', 'Liked 2 songs');
+  await tab.lacks('#selection');
+  await select();
+  await tab.tap('#selection button', 'Add to a playlist');
+  await tab.tap('#new-playlist');
+  await tab.fill('#name', 'Evening\n');
+  await tab.tap('.shortlist a', 'Evening');
+  await tab.lists('#entries', titles.slice(2, 4));
+});
+
+test('all of it is there after a crash of the node', async () => {
+  await server.kill();
+  await server.start('', { config: `${server.dir}/jamd.toml` });
+  await server.jamAsync('--deadline=60', 'create', 'Kitchen');
+  await tab.load(`${server.url}/playlist/likes`);
+  await tab.says('#total', '2 songs');
+  await tab.says('#title', titles[1]);
+  await tab.tap('.shortlist a', 'Evening');
+  await tab.lists('#entries', titles.slice(2, 4));
+  assert.deepEqual(tab.problems, []);
+});
