@@ -3,14 +3,16 @@
 
 target_dir=${CARGO_TARGET_DIR:-target}
 [[ $target_dir = /* || $target_dir = ?:* ]] || target_dir=$PWD/$target_dir
-# One call compiles the shared packages once. --workspace would add the features that only the test tools need.
-both_programs=(--locked -p jam-client -p jam-cluster --bin jam --bin jamd)
+# With both selected, the packages that they share are compiled once. --workspace would add the features that only the test tools need.
+both_packages=(--locked -p jam-client -p jam-cluster)
+both_programs=("${both_packages[@]}" --bin jam --bin jamd)
 
 workspace_version() { awk -F'"' '/^version = / { print $2; exit }' Cargo.toml; }
 profile_folder() { if [ "$1" = dev ]; then say debug; else say "$1"; fi; }
 
 # native_build PROFILE: builds for this machine, and sets `built` to the programs' folder.
 native_build() {
+    local program
     need_rust
     case $OSTYPE in
     darwin*)
@@ -24,7 +26,10 @@ native_build() {
         ;;
     *) install "${build_packages[@]:?}" ;;
     esac
-    cargo build --profile "$1" --target-dir "$target_dir" "${both_programs[@]}" >&2
+    # The node's package needs most of 4 GB, so it is not compiled beside the client's.
+    for program in jam jamd; do
+        cargo build --profile "$1" --target-dir "$target_dir" "${both_packages[@]}" --bin "$program" >&2
+    done
     built=$target_dir/$(profile_folder "$1")
 }
 
