@@ -140,9 +140,21 @@ need_rust() {
         clippy+=(-D warnings)
     else
         clippy+=(--cap-lints warn)
-        # Unlike RUSTFLAGS, a wrapper shares the compiled dependencies with plain cargo commands.
-        export RUSTC_WORKSPACE_WRAPPER=${RUSTC_WORKSPACE_WRAPPER:-$PWD/scripts/test.d/cap-lints}
+        # It turns lints that deny into warnings. Unlike RUSTFLAGS, a wrapper shares the dependencies with plain cargo commands.
+        export RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/test.d/compile-and-lint
     fi
+}
+
+# Makes cargo use the debug build that the tests and the demo share.
+need_debug_build() {
+    need_rust
+    local debug
+    debug=$(realpath -m "${CARGO_TARGET_DIR:-target}/debug")
+    export RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/test.d/compile-and-lint CARGO_INCREMENTAL=0
+    # An incremental build is faster after an edit, but slower in a fresh clone.
+    export JAM_INCREMENTAL_DIR=${JAM_INCREMENTAL_DIR-$debug/incremental}
+    . scripts/test.d/dependency-cache.sh
+    restore_dependencies "$debug"
 }
 
 check_clippy() {
@@ -160,7 +172,7 @@ check_format() {
 # selection gives the dependencies other features, and cargo builds them again.
 build() {
     local programs=(jam jamd "$@")
-    need_rust
+    need_debug_build
     install "${build_packages[@]}"
     note "building (the first time takes some minutes)"
     cargo build --locked --workspace "${programs[@]/#/--bin=}" >&2

@@ -1,7 +1,5 @@
-# The end of the output of scripts/test: what it did not run, and why.
+# What scripts/test did not run, and why.
 # shellcheck shell=bash
-
-has_finished() { [[ " ${finished[*]:-} " = *" $1 "* ]]; }
 
 # omitted_stages WHY STAGE...: those of these stages that did not run.
 omitted_stages() {
@@ -24,11 +22,11 @@ ignored_tests() {
 omissions() {
     omitted_stages "not selected" "${ci[@]:?}"
     omitted_stages "slow, so left to --full" "${full[@]:?}"
-    if ! has_finished ignored && { has_finished unit || has_finished processes || has_finished realtime; }; then
+    if ! has_finished ignored && { has_finished unit || has_finished compute || has_finished processes || has_finished realtime; }; then
         say "tests of the stage ignored:"
         ignored_tests
     fi
-    sort -u "$NOT_RUN_LOG"
+    find "${logs:?}" -name '*.not-run' -exec cat {} + | sort -u
 }
 
 list_omissions() {

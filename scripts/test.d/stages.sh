@@ -3,10 +3,13 @@
 
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 bin=$target/debug
+: "${logs:?}"
 
-# Filters for cargo-nextest. `unit` is whatever the other two leave, so every test has exactly one stage.
+# Filters for cargo-nextest. `unit` is whatever the others leave, so every test has exactly one stage.
 realtime='binary(/^(browser|failover|sound)$/) | test(/^cluster_script::the_(walk|demo)_/) | test(/^listening::a_hand_off_/)'
 waiting='binary(/^(commands|nodes|system)$/)'
+# No result of these depends on real time.
+computing='binary(/^(judge|media|model|rules|sim_repeats|simulated|stories)$/) | package(jam-proto) | binary(parts) & test(/^time::/)'
 
 need_nextest() { cargo_tool cargo-nextest 0.9.132; }
 need_node() { command -v node >/dev/null || install nodejs; }
@@ -30,12 +33,13 @@ need_sound_servers() {
 
 # prepare STAGE: gets what the stage needs. Stages that are scripts of their own do so themselves.
 prepare() {
+    # The programs of an earlier build need these libraries too.
+    [[ $1 =~ ^(check|format|page)$ ]] || install "${build_packages[@]:?}"
     case $1 in
     page) need_node ;;
-    clippy) install "${build_packages[@]:?}" ;;
-    build) install "${build_packages[@]}"; need_nextest ;;
+    build | only) need_nextest ;;
     fuzz-targets) install python3 ;;
-    unit) install ffmpeg lame python3; need_fault_tools; need_node ;;
+    unit | compute) install ffmpeg iproute2 lame python3; need_fault_tools; need_node ;;
     processes)
         install curl dbus-bin dbus-daemon ffmpeg git iproute2 python3 xz-utils
         need_fault_tools
@@ -44,10 +48,9 @@ prepare() {
         unpack_server nginx
         unpack_server pebble
         ;;
-    app) install ffmpeg libfaketime python3; need_browser; unpack_server nginx ;;
-    daily) prepare app; need_oidc_provider ;;
+    app | daily) install ffmpeg iproute2 libfaketime python3; need_browser; need_oidc_provider; unpack_server nginx ;;
     scenarios | all-scenarios | planted) install ffmpeg iproute2 python3; need_fault_tools ;;
-    realtime) install curl ffmpeg; need_browser; need_sound_servers ;;
+    realtime) install curl ffmpeg iproute2; need_browser; need_sound_servers ;;
     web) install ffmpeg hyperrogue-music iproute2; need_browser ;;
     speakers)
         install ffmpeg gstreamer1.0-alsa gstreamer1.0-plugins-base gstreamer1.0-plugins-good iproute2 python3
@@ -66,10 +69,30 @@ prepare() {
     esac
 }
 
-# Runs the executables that the stage `build` has listed, without taking cargo's lock.
+# find_isolation [--online]: sets `isolate` to the words that give a test its own network. Where this user may not make one,
+# tests share the machine's, and ask the kernel for free ports.
+find_isolation() {
+    isolate=("$PWD/scripts/test.d/isolate" "$@")
+    "${isolate[@]}" true 2>/dev/null || isolate=(env)
+}
+
+# tests [--online] ARGUMENT...: runs the executables that a build has listed, without taking cargo's lock.
 tests() {
+    local runner
     need_nextest
-    cargo nextest run --binaries-metadata "$target/tests.json" "$@"
+    if [ "${1:-}" = --online ]; then find_isolation --online; shift; else find_isolation; fi
+    runner="target.$(rustc --print host-tuple).runner=[$(printf '"%s",' "${isolate[@]}")]"
+    cargo nextest run --config "$runner" --binaries-metadata "${executables:-$target/tests.json}" "$@"
+}
+
+# suites JOBS FILE...: runs browser suites, so many at a time. Each prints its output when it has ended.
+suites() {
+    find_isolation --online
+    # shellcheck disable=SC2016
+    printf '%s\n' "${@:2}" | JAM_BIN=$bin xargs -n 1 -P "$1" bash -c '
+        output=$("$@" 2>&1) && status=0 || status=1
+        printf "%s\n" "--- ${!#}" "$output"
+        exit "$status"' suite "${isolate[@]}" node --test --test-reporter=spec
 }
 
 # skip WHAT WHY: this machine lacks root or a kernel feature.
@@ -84,15 +107,14 @@ stage_page() { node --test --test-reporter=spec chaos/tests/page/*.test.js; }
 
 stage_build() {
     # Tests run the programs of other packages, which cargo does not build for them.
-    cargo build --locked --workspace --bins --tests
+    cargo build --locked --workspace --bins --tests --message-format json-render-diagnostics >"$logs/build.json"
+    save_dependencies "$bin" "$logs/build.json"
     cargo nextest list --locked --workspace --tests --list-type binaries-only --message-format json >"$target/tests.json"
 }
 
-build_has_lints() { [[ ${RUSTC_WORKSPACE_WRAPPER:-} = */compile-and-lint ]]; }
-
 stage_clippy() {
-    build_has_lints || { check_clippy; return; }
-    # Cargo repeats the warnings of what it has already built.
+    command -v clippy-driver >/dev/null || die "Clippy is missing; run: rustup component add clippy"
+    # Clippy has compiled the tests, and cargo repeats the warnings of what it has already built.
     cargo build --locked --workspace --bins --tests --examples --color never 2>&1 | tee "$target/lints.txt"
     grep -q '^warning: .* generated' "$target/lints.txt" || return 0
     ! is_checked_rust || die "fix the warnings above"
@@ -124,10 +146,11 @@ stage_seeds() {
     simulate 21..40 --twice --edges 2 --store
 }
 
-stage_unit() { tests -E "not ($realtime | $waiting)"; }
+stage_compute() { tests --profile compute -E "$computing"; }
+stage_unit() { tests --test-threads $(($(nproc) + 1)) -E "not ($realtime | $waiting | $computing)"; }
 stage_doc() { cargo test --locked --workspace --doc --no-fail-fast; }
-stage_processes() { tests --test-threads $((2 * $(nproc))) -E "($waiting) - ($realtime)"; }
-stage_realtime() { tests --test-threads 1 -E "$realtime"; }
+stage_processes() { tests --test-threads $((3 * $(nproc))) -E "($waiting) - ($realtime)"; }
+stage_realtime() { tests --online --test-threads 1 -E "$realtime"; }
 
 stage_eavesdrop() {
     [ "$(id -u)" -ne 0 ] || install iproute2
@@ -191,12 +214,12 @@ stage_ignored() {
         die "install MinIO, or micromamba"
     export SONGS=${SONGS:-/usr/share/hyperrogue/music}
     # `ingest_one` is the child process of the other tests in its module.
-    tests --profile ignored --run-ignored only -E 'not test(=hostile::ingest_one)'
+    tests --online --profile ignored --run-ignored only -E 'not test(=hostile::ingest_one)'
 }
 
-stage_web() { tests --profile ignored --run-ignored all -E 'binary(browser) | test(/^web_(api|core)::/)'; }
-stage_app() { JAM_BIN=$bin node --test --test-concurrency=1 --test-reporter=spec chaos/tests/app/*.test.js; }
-stage_daily() { JAM_BIN=$bin node --test --test-concurrency=1 --test-reporter=spec chaos/tests/app/daily/*.test.js; }
+stage_web() { tests --online --profile ignored --run-ignored all -E 'binary(browser) | test(/^web_(api|core)::/)'; }
+stage_app() { suites "$(nproc)" chaos/tests/app/*.test.js; }
+stage_daily() { suites 1 chaos/tests/app/daily/*.test.js; }
 stage_subsonic() { JAM_BIN=$bin scripts/test.d/subsonic; }
 stage_views() { JAM_BIN=$bin scripts/test.d/web; }
 stage_demo() { JAM_BIN=$bin scripts/demo --headless; }
