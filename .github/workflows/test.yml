@@ -12,27 +12,63 @@ defaults: { run: { shell: bash } }
 env:
   # `checked_rust` of scripts/lib.sh.
   RUSTUP_TOOLCHAIN: "1.95.0"
+  # Each job builds at most once.
+  JAM_INCREMENTAL_DIR: ""
 
 jobs:
-  linux:
+  build:
     runs-on: ubuntu-24.04
-    # The tests need Debian 12, root, namespaces and loop devices.
-    container: { image: "rust:1.95.0-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
-    env:
-      FULL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
+    container: { image: "rust:1.95.0-bookworm", options: --init }
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/prepare
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/jam-build
+          key: dependencies-${{ env.RUSTUP_TOOLCHAIN }}-${{ hashFiles('Cargo.lock', '**/Cargo.toml') }}
+          restore-keys: dependencies-${{ env.RUSTUP_TOOLCHAIN }}-
+      # These stages need cargo's intermediate files.
+      - run: scripts/test build compat fuzz-targets doc clippy
+      - run: scripts/test.d/pack-build build.tar
+      - uses: actions/upload-artifact@v4
+        with: { name: test-build, path: build.tar, retention-days: 1, compression-level: 1 }
+
+  check:
+    runs-on: ubuntu-24.04
+    container: { image: "rust:1.95.0-bookworm", options: --init }
     steps:
       - uses: actions/checkout@v4
         with: { fetch-depth: 0 }
-      - run: git config --global --add safe.directory "$PWD" && rustup component add clippy rustfmt
-      - uses: actions/setup-node@v4
-        with: { node-version: 20 }
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: ./.github/actions/prepare
+      - run: scripts/test check page
+
+  test:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        stages: [sim compute, unit, processes, app, daily, subsonic eavesdrop scenarios, realtime]
+    runs-on: ubuntu-24.04
+    # The tests need Debian 12, root, namespaces and loop devices.
+    container: { image: "rust:1.95.0-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/prepare
+      - uses: actions/download-artifact@v4
+        with: { name: test-build }
+      - run: tar -xf build.tar && rm build.tar
+      - run: scripts/test --built ${{ matrix.stages }}
+
+  full:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    container: { image: "rust:1.95.0-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
+    steps:
+      - uses: actions/checkout@v4
+        with: { fetch-depth: 0 }
+      - uses: ./.github/actions/prepare
       - uses: Swatinem/rust-cache@v2
-        with: { key: "${{ env.FULL }}" }
-      - if: env.FULL == 'false'
-        run: .ci/run
-      - if: env.FULL == 'true'
-        run: scripts/test --full
+      - run: scripts/test --full
 
   native:
     uses: ./.github/workflows/native.yml
