@@ -10,11 +10,15 @@
  *   jitter_us      the timestamp of each step is late by up to this much
  * A plugin can't set timestamps. They move with the pointer only if this library is also in LD_PRELOAD.
  *
+ * With CARD_REAL_TIME in the environment, the thread that feeds the card gets real-time priority, if this user may give it.
+ *
  * Benchmarks build it with -DEXACT_WAKEUPS: it then wakes the program only when there is room, so it adds no delay or CPU time.
  */
 #include <alsa/asoundlib.h>
 #include <alsa/pcm_external.h>
+#include <sched.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -90,6 +94,7 @@ void snd_pcm_status_get_htstamp(const snd_pcm_status_t *status, snd_htimestamp_t
 
 static int start(snd_pcm_ioplug_t *plug) {
     struct card *card = plug->private_data;
+    if (getenv("CARD_REAL_TIME")) sched_setscheduler(0, SCHED_RR, &(struct sched_param){.sched_priority = 2});
     card->began_ns = monotonic_ns();
     running = card;
     schedule_wakeup(card);

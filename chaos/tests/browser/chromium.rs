@@ -65,6 +65,8 @@ impl Chromium {
             .stdout(Stdio::null())
             .stderr(File::create(wav.with_extension("log"))?);
         card.plug_into(&mut command, &wav)?;
+        // Chromium feeds ALSA from an ordinary thread, which a busy machine delays for longer than the card's buffer lasts.
+        command.env("CARD_REAL_TIME", "1");
         let process = Group(command.process_group(0).spawn().context("can't start chromium")?);
         let url = wait_until("Chromium's port", || {
             let text = fs::read_to_string(profile.join("DevToolsActivePort")).unwrap_or_default();
