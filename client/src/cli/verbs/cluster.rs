@@ -73,7 +73,7 @@ pub enum ClusterVerb {
         #[arg(value_parser = Address::parse)]
         address: Address,
     },
-    /// Remove a node permanently, if a majority of the others answers and has all songs
+    /// Remove a node permanently, if a majority of the others answers and no song would be lost
     #[command(after_help = "Example:\n  jam cluster remove 4")]
     Remove {
         /// The --id of the node
