@@ -1,5 +1,7 @@
 //! Nodes that require logins, with an operator and a room.
 
+use std::cell::RefCell;
+
 use jam_link::Bearer;
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::error_code::{ErrorCode, ErrorKind};
@@ -30,9 +32,14 @@ pub struct Site {
 pub async fn settled<T>(
     call: impl AsyncFn() -> Result<Response<T>, Status>,
 ) -> Result<T, ErrorCode> {
+    let last_error = RefCell::new(String::new());
     wait("an answer", async || match call().await {
         Ok(reply) => Some(Ok(reply.into_inner())),
         Err(status) => {
+            // This explains a timeout.
+            if last_error.replace(status.message().to_owned()) != status.message() {
+                println!("a call failed: {}", status.message());
+            }
             ErrorCode::of(&status).filter(|code| code.kind() == ErrorKind::Refused).map(Err)
         }
     })
@@ -73,14 +80,20 @@ impl Site {
         )
     }
 
-    /// The access token of somebody whom the operator invites.
-    pub async fn invite(&self, name: &str, purpose: Purpose) -> String {
+    /// The secret of a new invite by the operator.
+    pub async fn new_invite(&self, purpose: &Purpose, uses: u32) -> Vec<u8> {
         let secret = rand::random::<[u8; 16]>().to_vec();
         let invite =
-            InviteRequest { secret, purpose: Some(purpose.to_wire()), lifetime_secs: 600, uses: 1 };
+            InviteRequest { secret, purpose: Some(purpose.to_wire()), lifetime_secs: 600, uses };
         let node = AccountsClient::new(self.at(1, &self.operator));
         settled(async || node.clone().invite(invite.clone()).await).await.expect("an invite");
-        self.admit(&purpose, credentials(name, invite.secret)).await.expect("a login")
+        invite.secret
+    }
+
+    /// The access token of somebody whom the operator invites.
+    pub async fn invite(&self, name: &str, purpose: Purpose) -> String {
+        let secret = self.new_invite(&purpose, 1).await;
+        self.admit(&purpose, credentials(name, secret)).await.expect("a login")
     }
 
     pub async fn admit(&self, purpose: &Purpose, asked: Credentials) -> Result<String, ErrorCode> {

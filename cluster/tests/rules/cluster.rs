@@ -1,6 +1,7 @@
 //! Nodes inside the test. The methods are named like those for `jamd` processes, so that a test can move between the two.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::fs::{self, File};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,13 +13,16 @@ use jam_cluster::node::observer::NodeObserver;
 use jam_link::{Address, Options};
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
-use jam_proto::wire::v1::{AddRequest, StatusRequest};
+use jam_proto::wire::v1::{AddRequest, InspectRequest, StatusRequest};
 use jam_world::{Stream, World};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 use tonic::transport::Channel;
 use tracing::subscriber::DefaultGuard;
+use tracing_subscriber::fmt::format::Writer;
+use tracing_subscriber::fmt::time::FormatTime;
 
 pub use crate::calls::wait;
 use crate::machine::{self, PausedClock};
@@ -43,10 +47,17 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts `size` nodes with these flags of `jamd`, and waits until they have a leader that takes edits.
+    /// Starts `size` nodes with these flags of `jamd`, and waits until they have a leader, and the feature level that they allow.
     pub async fn start(size: usize, flags: &[&str]) -> Self {
         let cluster = Self::start_without_waiting(size, flags);
-        cluster.leader().await;
+        let (leader, _) = cluster.leader().await;
+        wait("the feature level", async || {
+            let survey =
+                ClusterClient::new(cluster.channel(leader)).inspect(InspectRequest {}).await;
+            let survey = survey.ok()?.into_inner();
+            (survey.status?.level == survey.reports.first()?.level_allowed).then_some(())
+        })
+        .await;
         cluster
     }
 
@@ -57,7 +68,7 @@ impl Cluster {
             .with_env_filter(LOG)
             .with_writer(log)
             .with_ansi(false)
-            .without_time();
+            .with_timer(Stopwatch(Instant::now()));
         let network = Arc::<Network>::default();
         let mut cluster = Self {
             flags: TIMERS.iter().chain(flags).map(|flag| flag.to_string()).collect(),
@@ -182,6 +193,15 @@ impl Cluster {
         stream.write_all(request.as_bytes()).await.expect("sent");
         stream.read_to_string(&mut response).await.expect("a response");
         response
+    }
+}
+
+/// Stamps the log with the simulated seconds since the cluster's start.
+struct Stopwatch(Instant);
+
+impl FormatTime for Stopwatch {
+    fn format_time(&self, out: &mut Writer<'_>) -> fmt::Result {
+        write!(out, "{:8.3}", self.0.elapsed().as_secs_f64())
     }
 }
 

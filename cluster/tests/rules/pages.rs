@@ -8,9 +8,8 @@ use jam_proto::command::Command;
 use jam_proto::limits::MEMBERS_MAX;
 use jam_proto::people::Purpose;
 use jam_proto::rules::Role;
-use jam_proto::wire::v1::accounts_client::AccountsClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
-use jam_proto::wire::v1::{InviteRequest, StatusReply, StatusRequest};
+use jam_proto::wire::v1::{StatusReply, StatusRequest};
 use jam_world::Stream;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout};
@@ -63,7 +62,6 @@ async fn guest(site: &Site, name: &str) -> String {
     site.invite(name, Purpose::Room(site.room.clone(), Role::Guest)).await
 }
 
-/// Asks the nodes, since the status of a cluster with logins is not public.
 async fn follower(site: &Site) -> usize {
     status(site).await.leader as usize % 3 + 1
 }
@@ -76,13 +74,8 @@ async fn status(site: &Site) -> StatusReply {
 
 /// `count` guests come by one new link, without a second try after a rate limit.
 async fn crowd(site: &Site, count: usize) {
-    let secret = rand::random::<[u8; 16]>();
-    let purpose = Some(Purpose::Room(site.room.clone(), Role::Guest).to_wire());
-    let invite = InviteRequest { secret: secret.into(), purpose, lifetime_secs: 600, uses: 1000 };
-    let node = AccountsClient::new(site.at(1, &site.operator));
-    settled(async || node.clone().invite(invite.clone()).await).await.expect("an invite");
-
-    let secret = &hex::encode(secret);
+    let purpose = Purpose::Room(site.room.clone(), Role::Guest);
+    let secret = &hex::encode(site.new_invite(&purpose, 1000).await);
     let enter = async |number: &usize| {
         let attempt = format!("{secret}{number:032x}");
         let body =
