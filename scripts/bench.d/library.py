@@ -240,9 +240,7 @@ def main() -> None:
         print(
             "Generated songs and queries, which are easier to search than real ones. Real titles are in TidyTuesday's"
         )
-        print(
-            "Spotify songs (rfordatascience/tidytuesday on GitHub, 2020-01-21); see docs/reference/benchmarks.md.\n"
-        )
+        print("Spotify songs (rfordatascience/tidytuesday on GitHub, 2020-01-21); see docs/reference/benchmarks.md.\n")
     print(f"| songs | median of {options.runs} | {' | '.join(SYSTEMS)} |\n{'| --- ' * 5}|")
     for row, values in figures.items():
         cells = [f"{statistics.median(values[system]):.2f}" if system in values else "" for system in SYSTEMS]

@@ -53,7 +53,7 @@ linux_build() {
         PATH=${venv:?}/bin:$PATH OPUS_LIB_STATIC=true OPUS_LIB_DIR=$libraries \
         PKG_CONFIG_SYSROOT_DIR=$sysroot/link PKG_CONFIG_LIBDIR=$libraries/pkgconfig CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
         cargo zigbuild --target "$triple.$glibc_baseline" --profile "$2" --config scripts/cross.d/profile.toml \
-        --target-dir "$target_dir" "${both_programs[@]:?}" >&2
+        --target-dir "$target_dir" "${both_packages[@]:?}" --bin jam --bin jamd >&2
     built=$target_dir/$triple/$(profile_folder "$2")
     is_portable "$built" || die "a release may need only glibc $glibc_baseline and ALSA"
 }
