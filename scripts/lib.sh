@@ -155,6 +155,11 @@ need_debug_build() {
     export JAM_INCREMENTAL_DIR=${JAM_INCREMENTAL_DIR-$debug/incremental}
     . scripts/test.d/dependency-cache.sh
     restore_dependencies "$debug"
+    # Cargo takes a file for unchanged if `cp -p`, rsync or tar has given it an old modification time.
+    local seen=$debug/sources-seen
+    [ ! -f "$seen" ] || find chaos client cluster proto -name target -prune -o -type f -cnewer "$seen" ! -newer "$seen" -exec touch {} +
+    mkdir -p "$debug"
+    touch "$seen"
 }
 
 check_clippy() {

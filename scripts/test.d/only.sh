@@ -3,22 +3,39 @@
 
 rust_files=() page_files=() browser_files=()
 
+# The files that have tests. A story is a text file, and sim_repeats has a harness of its own.
+test_files() {
+    local folders=({chaos,client,cluster,proto}/tests {chaos,client,cluster,proto}/*/tests)
+    grep -rslE --include='*.rs' --include='*.test.js' '#\[(tokio::)?test|node:test' "${folders[@]}" || true
+    printf '%s\n' proto/tests/stories/*.txt chaos/tests/sim_repeats.rs
+}
+
 # select_tests TEXT...: finds the test files whose paths contain one of these texts.
 select_tests() {
-    local text file found all
-    all=$(grep -rlE --include='*.rs' --include='*.test.js' '#\[(tokio::)?test|node:test' \
-        {chaos,client,cluster,proto}/tests {chaos,client,cluster,proto}/*/tests 2>/dev/null | sort || true)
+    local text file found
     for text in "$@"; do
-        found=$(grep -F -- "${text#"$PWD"/}" <<<"$all") ||
+        text=${text#"$PWD"/}
+        found=$(test_files | sort -u | grep -F -- "${text#./}") ||
             usage_error "no file in a folder \`tests\` has tests and '$text' in its path; unit tests in \`src\` run with --quick"
         for file in $found; do
             case $file in
-            *.rs) rust_files+=("$file") ;;
+            *.rs) expect_declared "$file"; rust_files+=("$file") ;;
+            *.txt) rust_files+=(proto/tests/stories.rs) ;;
             chaos/tests/page/*) page_files+=("$file") ;;
             *) browser_files+=("$file") ;;
             esac
         done
     done
+}
+
+# expect_declared FILE: without its `mod` line, a file's tests would be left out in silence.
+expect_declared() {
+    local module folder
+    module=$(basename "$1" .rs)
+    folder=$(dirname "$1")
+    [[ $module != main && $module != mod && $folder != */tests ]] || return 0
+    grep -qsE "mod $module;" "$folder.rs" "$folder/main.rs" "$folder/mod.rs" ||
+        die "$1 is not compiled; add \`mod $module;\` to its parent module"
 }
 
 # executable_of FILE: `nodes` for cluster/tests/nodes/playlists/import.rs.
