@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
 import { copyCollection } from './collection.js';
 import { CLIENT_SECRET, Provider } from './provider.js';
-import { Server } from './server.js';
+import { Server, until } from './server.js';
 import { Tab } from './tab.js';
 
 const server = new Server();
@@ -80,7 +80,7 @@ test('she likes two songs, and puts them into a playlist', async () => {
 test('all of it is there after a crash of the node', async () => {
   await server.kill();
   await server.start('', { config: `${server.dir}/jamd.toml` });
-  await server.jamAsync('--deadline=60', 'create', 'Kitchen');
+  await until('the node to be ready', async () => (await fetch(`${server.url}/readyz`).catch(() => null))?.ok);
   await tab.load(`${server.url}/playlist/likes`);
   await tab.says('#total', '2 songs');
   await tab.says('#title', titles[1]);
