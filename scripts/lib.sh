@@ -148,8 +148,8 @@ need_rust() {
 # Makes cargo use the debug build that the tests and the demo share.
 need_debug_build() {
     need_rust
-    local debug
-    debug=$(realpath -m "${CARGO_TARGET_DIR:-target}/debug")
+    local debug=${CARGO_TARGET_DIR:-target}/debug
+    debug=$(mkdir -p "$debug" && cd "$debug" && pwd)
     export RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/test.d/compile-and-lint CARGO_INCREMENTAL=0
     # An incremental build is faster after an edit, but slower in a fresh clone.
     export JAM_INCREMENTAL_DIR=${JAM_INCREMENTAL_DIR-$debug/incremental}
@@ -158,7 +158,6 @@ need_debug_build() {
     # Cargo takes a file for unchanged if `cp -p`, rsync or tar has given it an old modification time.
     local seen=$debug/sources-seen
     [ ! -f "$seen" ] || find chaos client cluster proto -name target -prune -o -type f -cnewer "$seen" ! -newer "$seen" -exec touch {} +
-    mkdir -p "$debug"
     touch "$seen"
 }
 

@@ -113,7 +113,7 @@ stage_build() {
 }
 
 stage_clippy() {
-    command -v clippy-driver >/dev/null || die "Clippy is missing; run: rustup component add clippy"
+    clippy-driver --version &>/dev/null || die "Clippy is missing; run: rustup component add clippy"
     # Clippy has compiled the tests, and cargo repeats the warnings of what it has already built.
     cargo build --locked --workspace --bins --tests --examples --color never 2>&1 | tee "$target/lints.txt"
     grep -q '^warning: .* generated' "$target/lints.txt" || return 0
