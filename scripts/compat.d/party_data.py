@@ -14,6 +14,7 @@ import sys
 import tempfile
 import threading
 import time
+import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -22,6 +23,7 @@ from pathlib import Path
 
 from cargo_build import Json
 from stored_data import wait_for
+from web_login import Browser
 
 ROOT = Path("/var/lib")
 ADDRESS = "192.0.2.1"
@@ -30,6 +32,12 @@ FEED_PORT = 8000
 SONG_SECS = 300
 ALBUMS = [("Long Night", "The Owls", "Night", 20), ("First Light", "Lärche", "Dawn", 4)]
 SKIPS = 8
+ITUNES = """<plist><dict><key>Tracks</key><dict><key>1</key><dict><key>Track ID</key><integer>1</integer>
+<key>Name</key><string>Night 05</string><key>Artist</key><string>The Owls</string>
+<key>Album</key><string>Long Night</string><key>Loved</key><true/><key>Rating</key><integer>80</integer>
+<key>Play Count</key><integer>7</integer></dict></dict></dict></plist>"""
+# The fields of `jam me export` that no other query shows.
+EXPORTED = ("ratings", "wishes", "wish_list", "social")
 QUERIES = {
     "ann": [
         *("whoami", "people", "songs", "albums", "artists", "playlist list", "playlist show Mixed"),
@@ -57,11 +65,15 @@ def start(user: str, words: str, stdout: int) -> subprocess.Popen[bytes]:
 
 
 def jam(user: str, words: str) -> list[Json]:
+    return [json.loads(line) for line in run(user, words).splitlines()]
+
+
+def run(user: str, words: str) -> str:
     process = start(user, words, subprocess.PIPE)
     printed = process.communicate()[0].decode()
     if process.returncode:
         sys.exit(f"compat: jam {words}: {printed}")
-    return [json.loads(line) for line in printed.splitlines()]
+    return printed
 
 
 @contextmanager
@@ -101,6 +113,38 @@ def collect() -> None:
     for words in ("like Night 02", "like Dawn 01", "like --type=album First Light", "follow --type=artist Owls"):
         jam("ann", words)
     jam("bob", "follow --type=person ann")
+
+
+def rate(app_password: str) -> None:
+    Path("Library.xml").write_text(ITUNES)
+    jam("ann", "import Library.xml")
+    song = jam("ann", "search 'Dawn 02'")[0]["id"]
+    query = f"v=1.16.1&c=fixture&u=ann&p={app_password}&id={song}&rating=3"
+    with urllib.request.urlopen(f"http://{ADDRESS}:7700/rest/setRating?{query}") as response:
+        if b'status="ok"' not in response.read():
+            sys.exit("compat: the rating was refused")
+
+
+def request_songs() -> str:
+    """Leaves a guest's album with an upvote among the requests, and an invitation in an inbox."""
+    room = jam("ann", "create Requests")[-1]["room"]
+    jam("ann", f"room {room} guests-search on")
+    link = jam("ann", f"invite {room}")[-1]["link"]
+    jam("sam", f"join '{link}' --output=none --headless --for=1")
+    jam("ann", f"add {room} --find 'Dawn 01'")
+    jam("sam", "add --find 'Long Night'")
+    jam("ann", f"add {room} --find 'Dawn 02'")
+    last = next(row for row in reversed(jam("ann", f"queue {room} --all")) if row["added_by"] == "sam")
+    jam("ann", f"upvote {room} {last['row']}")
+    ann = Browser(f"{ADDRESS}:7700", "ann", Path("ann/.local/share/jam/host/password").read_text().strip())
+    ann.post("/web/api/Social/Invite", {"person": "bob", "target": room, "role": "dj"})
+    return str(room)
+
+
+def wish_and_vote(party: str) -> None:
+    bob = Browser(f"{ADDRESS}:7700", "bob", Path("bob/.local/share/jam/joined/password").read_text().strip())
+    bob.post("/web/api/Party/AddWish", {"room": party, "text": "Something with bagpipes"})
+    jam("bob", f"vote {party}")
 
 
 def hear_podcast() -> None:
@@ -149,9 +193,12 @@ def populate(party: str) -> Json:
     """Leaves a snapshot with log entries after it."""
     collect()
     password = jam("ann", "app-password create phone")[-1]["password"]
+    rate(password)
     jam("ann", "download Mixed")
     wait_for("a play", lambda: bool(jam("ann", "recent")))
     lists = [play_half(party, jam("ann", "songs"), is_shuffled=True)]
+    wish_and_vote(party)
+    requests = request_songs()
     hear_podcast()
     album = jam("ann", "create Album")[-1]["room"]
     jam("ann", f"add {album} --find 'Long Night'")
@@ -171,13 +218,28 @@ def populate(party: str) -> Json:
         it["rules"] = {key: rules[key] for key in ("name", "settings", "members")}
         it["queued"] = [entry["title"] for entry in status["queue"]]
     jam("ann", "cluster backup backup.jam --songs")
-    return {"app_password": password, "plays": jam("ann", "recent"), "lists": lists, "answers": answers}
+    facts = {"app_password": password, "plays": jam("ann", "recent"), "lists": lists, "answers": answers}
+    return {**facts, "daily": daily_facts(party, requests)}
+
+
+def daily_facts(party: str, requests: str) -> Json:
+    """What releases from feature level 13 on have stored besides."""
+    exports = {user: json.loads(run(user, "me export")) for user in QUERIES}
+    rows = jam("ann", f"queue {requests} --all")
+    return {
+        "exports": {user: {key: export[key] for key in EXPORTED} for user, export in exports.items()},
+        "requests_room": requests,
+        "requests": [{key: row[key] for key in ("title", "added_by", "upvotes")} for row in rows],
+        "votes": jam("ann", f"status {party}")[-1]["queue"][0]["votes"],
+        "stream_urls": jam("ann", "bridge urls"),
+    }
 
 
 def main(folder: Path) -> None:
     os.chdir(ROOT)
     write_music()
-    with host("ann", f"ann/Music --listen={ADDRESS}:7700 --output=virtual") as ann:
+    with host("ann", f"ann/Music --listen={ADDRESS}:7700 --output=virtual --stream") as ann:
+        wait_for("the daily backup", lambda: any(Path("ann/.local/share/jam/host/backups").glob("000001-*.jam")))
         token = jam("ann", "cluster invite")[-1]["token"]
         with host("bob", f"--join={token} --listen={ADDRESS}:7710 --output=none") as bob:
             facts = populate(ann["room"])

@@ -15,11 +15,13 @@ import wave
 from collections.abc import Callable
 from pathlib import Path
 
+import web_login
 from cargo_build import Json
 from command_lines import has_command
 
 # The address in the stored data. --connect-to maps it to a free port.
 ADDRESS = "jam.invalid:7701"
+PASSWORD_TEXT = "only for this fixture"
 PASSWORD = ("--password-file", "password")
 
 
@@ -32,20 +34,25 @@ class Site:
             self.listen = f"127.0.0.1:{free.getsockname()[1]}"
         self.detour = f"--connect-to={ADDRESS}={self.listen}"
 
-    def start(self) -> subprocess.Popen[bytes]:
+    def start(self, issuer: str) -> subprocess.Popen[bytes]:
+        (self.root / "oidc-secret").write_text(web_login.CLIENT_SECRET)
         command = [str(self.programs / "jamd"), "--id=1", "--data=data", "--log=error"]
         command += [f"--listen={self.listen}", f"--peers=1={ADDRESS}", self.detour]
-        command += ["--renditions=24"]
+        command += ["--renditions=24", f"--oidc-issuer={issuer}", f"--oidc-client-id={web_login.CLIENT_ID}"]
+        command += ["--oidc-client-secret-file=oidc-secret"]
         return subprocess.Popen(command, cwd=self.root, env={}, stdout=subprocess.DEVNULL)
 
     def jam(self, user: str, *words: str) -> list[Json]:
+        return [json.loads(line) for line in self.run(user, *words).splitlines()]
+
+    def run(self, user: str, *words: str) -> bytes:
         command = [str(self.programs / "jam"), "--json", "--deadline=60", self.detour]
         command += [f"--servers={ADDRESS}", f"--user={user}", *words]
         home = {"HOME": str(self.root / "homes" / user)}
         ran = subprocess.run(command, cwd=self.root, env=home, capture_output=True, check=False)
         if ran.returncode:
             sys.exit(f"compat: jam {' '.join(words)}: {(ran.stdout + ran.stderr).decode()}")
-        return [json.loads(line) for line in ran.stdout.splitlines()]
+        return ran.stdout
 
     def add_song(self, user: str, room: str, period: int) -> None:
         name = f"songs/sawtooth-{period}.wav"
@@ -64,12 +71,13 @@ def wait_for(what: str, is_there: Callable[[], bool]) -> None:
 
 
 def register(site: Site) -> None:
-    (site.root / "password").write_text("only for this fixture\n")
+    (site.root / "password").write_text(f"{PASSWORD_TEXT}\n")
     wait_for("the claim", (site.root / "data/claim").exists)
     site.jam("ann", "register", "ann", "--invite-file=data/claim", "--device=laptop", *PASSWORD)
     for user in ("bob", "eve"):
         link = site.jam("ann", "people", "invite")[-1]["link"]
         site.jam(user, "register", user, "--invite", link, "--device=phone", *PASSWORD)
+    web_login.Browser(site.listen, "bob", PASSWORD_TEXT).link(PASSWORD_TEXT)
 
 
 def set_rules(site: Site, room: str) -> None:
@@ -113,13 +121,15 @@ def record(programs: Path, folder: Path) -> None:
     with tempfile.TemporaryDirectory() as temporary:
         site = Site(programs, Path(temporary))
         (site.root / "songs").mkdir()
-        with site.start() as node:
+        with web_login.provider() as issuer, site.start(issuer) as node:
             try:
                 answers = populate(site)
+                identity = json.loads(site.run("bob", "me", "export"))["identity"]
             finally:
                 # As in a crash, the last entries are only in the journal.
                 node.kill()
         folder.mkdir(parents=True)
         with tarfile.open(folder / "stored.tar.gz", "w:gz") as archive:
             archive.add(site.root, ".")
+    (folder / "identity.json").write_text(json.dumps(identity, indent=1) + "\n")
     (folder / "answers.json").write_text(json.dumps(answers, indent=1) + "\n")

@@ -34,6 +34,7 @@ async fn data_folders_and_client_state_open_whole() {
         release.start("127.0.0.1", &[]).await;
         release.assert_answers(&[]);
         release.assert_songs().await;
+        release.assert_linked_login();
 
         let (session, number) = release.session();
         release.done("ann", &["create", "After the upgrade"]);
@@ -58,13 +59,14 @@ async fn backups_restore_whole() {
         release.done("bob", &["use", kitchen.and_then(|it| it["room"].as_str()).expect("a room")]);
         release.assert_answers(&[]);
         release.assert_songs().await;
+        release.assert_linked_login();
     }
 }
 
 fn releases() -> BTreeSet<String> {
     let name = |path: PathBuf| path.file_name().expect("a name").display().to_string();
     let names: BTreeSet<_> = files(Path::new(RELEASES)).map(name).collect();
-    assert!(["d1efb77", "3465e7e", "2e14079f"].iter().all(|it| names.contains(*it)), "{names:?}");
+    assert!(["d1efb77", "3465e7e", "2e14079f", "dfd377b9"].iter().all(|it| names.contains(*it)), "{names:?}");
     names
 }
 
@@ -162,6 +164,14 @@ impl Release {
             let now = self.done(&user, &[&words, flags].concat());
             assert!(includes(&now, &lines), "{}: jam {words:?}\nwas {lines}\nis  {now}", self.name);
         }
+    }
+
+    /// Releases from feature level 13 on have linked Bob's account to single sign-on.
+    fn assert_linked_login(&self) {
+        let Ok(then) = fs::read(format!("{RELEASES}/{}/identity.json", self.name)) else { return };
+        let then: Value = serde_json::from_slice(&then).expect("an identity");
+        let export: Value = self.jam("bob", &["me", "export"]).stdout.parse().expect("an export");
+        assert_eq!(export["identity"], then, "{}", self.name);
     }
 
     async fn assert_songs(&self) {

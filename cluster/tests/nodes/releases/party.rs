@@ -34,6 +34,7 @@ async fn a_hosted_party_resumes_whole() {
         let hosts = party.resume().await;
         party.assert_state();
         party.assert_app_password();
+        party.assert_daily_state().await;
         // It verifies the two songs, and fetches only the one that Bob added later.
         let mut fetched = party.jam("ann", "download");
         assert_eq!(fetched.pop().expect("the list")["downloaded"], 3);
@@ -66,9 +67,30 @@ async fn the_backup_of_a_party_restores_whole() {
         party.wait_for_level().await;
         // A restore revokes app passwords.
         party.assert_state_except(&["app-password list"]);
+        party.assert_restored_requests();
         for list in &party.facts.lists {
             party.assert_plays_to_the_end(list).await;
         }
+    }
+}
+
+#[tokio::test]
+async fn a_daily_backup_restores_whole() {
+    for party in parties().filter(|party| party.facts.daily.is_some()) {
+        let folder = "ann/.local/share/jam/host/backups";
+        let daily = party.lan.done(MACHINE, &format!("cd /var/lib; ls {folder}/000001-*.jam"));
+        let restore = format!("--listen={ANN} --restore={} --yes ann/Music", daily.trim());
+        let host = party.spawn("ann", &format!("jam host {restore} --output=none --json >ann"));
+        wait("the library", async || {
+            let printed = fs::read_to_string(party.path("ann")).ok()?;
+            last_line(&printed, |line| line["kind"] == "library")
+        })
+        .await;
+        let songs = party.facts.answers.iter().find(|it| it.words == ["songs"]).expect("the songs");
+        let ids = |songs: &[Value]| songs.iter().map(|it| it["id"].clone()).collect::<Vec<_>>();
+        assert_eq!(ids(&party.jam("ann", "songs")), ids(songs.lines.as_array().expect("songs")));
+        assert_eq!(party.last("ann", "status")["room"], party.facts.lists[0].room);
+        stop(host);
     }
 }
 
@@ -93,6 +115,20 @@ struct Facts {
     plays: Vec<Value>,
     lists: Vec<List>,
     answers: Vec<Answer>,
+    daily: Option<Daily>,
+}
+
+/// What releases from feature level 13 on have stored besides.
+#[derive(Deserialize)]
+struct Daily {
+    /// By user: ratings, an import, wishes and an inbox.
+    exports: BTreeMap<String, Value>,
+    requests_room: String,
+    /// Most are a guest's, and have no queue entry yet.
+    requests: Vec<Value>,
+    /// To skip the party's song.
+    votes: Value,
+    stream_urls: Vec<Value>,
 }
 
 /// A room that is paused in the middle of an album or a shuffle.
@@ -159,7 +195,7 @@ impl Party {
     }
 
     async fn resume(&self) -> [Running; 2] {
-        let ann = self.host("ann", &format!("--listen={ANN}")).await;
+        let ann = self.host("ann", &format!("--listen={ANN} --stream")).await;
         let bob = self.host("bob", &format!("--listen={BOB} --join={}", self.facts.token)).await;
         self.wait_for_level().await;
         [ann, bob]
@@ -205,6 +241,37 @@ impl Party {
         for then in &self.facts.plays {
             assert!(plays.iter().any(|now| includes(now, then)), "{then} is not in {plays:?}");
         }
+    }
+
+    async fn assert_daily_state(&self) {
+        let Some(daily) = &self.facts.daily else { return };
+        for (user, then) in &daily.exports {
+            let export = self.lan.done(MACHINE, &self.script(user, "jam me export"));
+            let now: Value = export.parse().expect("an export");
+            assert!(includes(&now, then), "{user}'s export\nwas {then}\nis  {now}");
+        }
+        let requests = self.jam("ann", &format!("queue {} --all", daily.requests_room)).into();
+        assert!(includes(&requests, &daily.requests.clone().into()), "{requests}");
+        let party = &self.facts.lists[0].room;
+        assert_eq!(self.last("ann", &format!("status {party}"))["queue"][0]["votes"], daily.votes);
+        let urls = wait("the bridge", async || {
+            let ran = self.lan.run(MACHINE, &self.script("ann", &format!("jam --json -r {party} bridge urls")));
+            Some(ran.stdout).filter(|urls| ran.code == 0 && !urls.is_empty())
+        });
+        let urls = urls.await;
+        for then in &daily.stream_urls {
+            assert!(urls.contains(text(&then["url"])), "{then} is not in {urls}");
+        }
+    }
+
+    /// A restore forgets the guest, and keeps the requests with their upvotes.
+    fn assert_restored_requests(&self) {
+        let Some(daily) = &self.facts.daily else { return };
+        let songs = |rows: &[Value]| -> Vec<_> {
+            rows.iter().map(|row| (row["title"].clone(), row["upvotes"].clone())).collect()
+        };
+        let now = self.jam("ann", &format!("queue {} --all", daily.requests_room));
+        assert_eq!(songs(&now), songs(&daily.requests));
     }
 
     async fn assert_download_plays(&self) {
