@@ -32,7 +32,8 @@ class Browser:
     def post(self, path: str, body: Json) -> Json:
         request = urllib.request.Request(self.origin + path, json.dumps(body).encode(), self.headers)
         with self.opener.open(request) as response:
-            return json.load(response)
+            reply: Json = json.load(response)
+        return reply
 
     def link(self, password: str) -> None:
         """Links the account to its login at the provider."""
