@@ -52,18 +52,24 @@ impl DiskCache {
     /// # Errors
     /// Those of the disk.
     pub fn load(&self, hash: &[u8; 32]) -> io::Result<Option<Vec<u8>>> {
+        let Some(bytes) = self.verify(hash)? else { return Ok(None) };
+        // The time of its last use decides what has to go first.
+        match self.world.disk.touch(&self.folder.join(name(hash)), self.world.clock.wall()) {
+            // Another process may have made room just now; the bytes are here.
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(Some(bytes)),
+        }
+    }
+
+    /// As [`Self::load`], but it does not count as a use, and so writes nothing.
+    pub(crate) fn verify(&self, hash: &[u8; 32]) -> io::Result<Option<Vec<u8>>> {
         let name = name(hash);
         let Some(bytes) = self.read(&name)? else { return Ok(None) };
         if blake3::hash(&bytes) != *hash {
             self.remove(&name)?;
             return Ok(None);
         }
-        // The time of its last use decides what has to go first.
-        match self.world.disk.touch(&self.folder.join(name), self.world.clock.wall()) {
-            // Another process may have made room just now; the bytes are here.
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            _ => Ok(Some(bytes)),
-        }
+        Ok(Some(bytes))
     }
 
     /// Keeps a segment that was checked. Blocks.

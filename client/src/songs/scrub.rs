@@ -28,7 +28,7 @@ impl SongCache {
             let Some((place, rendition)) = self.next_ready(last) else { continue };
             last = Some(place);
             let segments = self.segments.clone();
-            let read = move || Ok(segments.load(&rendition, place.2).map(drop));
+            let read = move || Ok(segments.verify(&rendition, place.2).map(drop));
             if let Ok(None) = self.on_disk(read).await {
                 self.reporter.tell(News::Trouble(
                     "a song in the cache is corrupt; it is fetched again".to_owned(),

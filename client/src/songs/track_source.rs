@@ -51,6 +51,20 @@ const SMALL_GAP: u64 = 1024;
 impl SegmentReader {
     /// Loads a segment. Blocks. If it is not there or not right, it is ready no more.
     pub fn load(&self, rendition: &LocalRendition, index: usize) -> Option<Vec<u8>> {
+        self.read(rendition, index, DiskCache::load)
+    }
+
+    /// The same for a segment that is not about to be played.
+    pub(super) fn verify(&self, rendition: &LocalRendition, index: usize) -> Option<Vec<u8>> {
+        self.read(rendition, index, DiskCache::verify)
+    }
+
+    fn read(
+        &self,
+        rendition: &LocalRendition,
+        index: usize,
+        from_disk: impl FnOnce(&DiskCache, &[u8; 32]) -> std::io::Result<Option<Vec<u8>>>,
+    ) -> Option<Vec<u8>> {
         if !rendition.is_ready(index) {
             return None;
         }
@@ -58,7 +72,7 @@ impl SegmentReader {
             return Some(held);
         }
         let hash = &rendition.manifest.segments().get(index)?.hash;
-        match self.disk.load(hash) {
+        match from_disk(&self.disk, hash) {
             Ok(Some(bytes)) => return Some(bytes),
             Ok(None) => tracing::warn!("a segment in the song cache is missing or corrupt"),
             Err(error) => tracing::warn!("can't read the song cache: {error}"),
