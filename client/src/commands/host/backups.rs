@@ -12,7 +12,9 @@ use std::time::{Duration, UNIX_EPOCH};
 use jam_backup::{State, Writer};
 use jam_proto::error_code::ErrorKind;
 use jam_proto::ids::{ContentHash, TrackId};
+use jam_proto::shard::Shard;
 use jam_world::{World, system};
+use prost::Message;
 use serde_json::json;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
@@ -45,11 +47,19 @@ pub(super) async fn run(admin: &Options, data: &Path) -> Infallible {
     let backups = Backups::new(data, &quorum::ready(admin).await.cluster_id);
     sleep(START_DELAY).await;
     let (mut last_daily, mut has_warned) = (Instant::now(), false);
+    let mut written = None;
     loop {
         let today = day(World::real().clock.unix_secs());
         let daily = backups.due(&today, last_daily.elapsed());
         let file = daily.clone().unwrap_or_else(|| backups.latest());
-        if let Err(failure) = write(admin, data, &file).await {
+        let unless = written.filter(|_| daily.is_none());
+        let outcome = write(admin, data, &file, unless).await;
+        if let Ok(contents) = &outcome
+            && daily.is_none()
+        {
+            written = *contents;
+        }
+        if let Err(failure) = outcome {
             // A lost quorum has its own notice.
             if failure.code().kind() == ErrorKind::Refused && !has_warned {
                 has_warned = true;
@@ -75,7 +85,7 @@ pub(super) async fn run(admin: &Options, data: &Path) -> Infallible {
 pub(super) async fn write_latest(admin: &Options, data: &Path) {
     let Ok(cluster) = admin.find_for_operator().await else { return };
     if let Err(failure) =
-        write(admin, data, &Backups::new(data, &cluster.status().cluster_id).latest()).await
+        write(admin, data, &Backups::new(data, &cluster.status().cluster_id).latest(), None).await
     {
         banner::notice(admin, "no_backup", &format!("Can't back up: {failure}")).await;
     }
@@ -148,19 +158,40 @@ impl Backups {
     }
 }
 
-/// On its own thread, because decoding a large state would hold up the player for seconds.
-async fn write(admin: &Options, data: &Path, file: &Path) -> Result<(), Failure> {
+/// On its own thread, because decoding a large state would hold up the player for seconds. Returns the [`fingerprint`] of the state,
+/// and writes nothing if that is `unless`.
+async fn write(
+    admin: &Options,
+    data: &Path,
+    file: &Path,
+    unless: Option<blake3::Hash>,
+) -> Result<Option<blake3::Hash>, Failure> {
     let failed = |error| Failure::local("can't run the backup", error);
     let (admin, data, file) = (admin.clone(), data.to_owned(), file.to_owned());
     let work = move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let fetch = async { download::state(&mut admin.find_for_operator().await?, false).await };
-        store(runtime.map_err(failed)?.block_on(fetch)?, &data, &file)
+        let state = runtime.map_err(failed)?.block_on(fetch)?;
+        let contents = fingerprint(&state.shard);
+        if contents.is_none() || contents != unless || !file.exists() {
+            store(state, &data, &file)?;
+        }
+        Ok(contents)
     };
     let (sender, written) = oneshot::channel();
     let thread = std::thread::Builder::new().name("jam-backup".into());
     thread.spawn(move || drop(sender.send(work()))).map_err(failed)?;
     written.await.map_err(|error| failed(io::Error::other(error)))?
+}
+
+/// Equal for states that differ only in their time. `None`: a room plays, so the time matters.
+fn fingerprint(shard: &Shard) -> Option<blake3::Hash> {
+    if shard.rooms_playing_at(shard.last_stamp()).next().is_some() {
+        return None;
+    }
+    let mut snapshot = shard.to_wire();
+    snapshot.last_stamp = 0;
+    Some(blake3::hash(&snapshot.encode_to_vec()))
 }
 
 fn store(state: State, data: &Path, file: &Path) -> Result<(), Failure> {
