@@ -16,6 +16,7 @@ mod position;
 pub(crate) mod target;
 mod tls;
 mod verbs;
+pub(crate) mod volume;
 
 use std::io::{IsTerminal, stdout};
 use std::path::PathBuf;
@@ -220,6 +221,7 @@ pub(crate) fn read<V>(
     let mut command = with_help(program.prepare(command));
     let words = double_click::command_line();
     let read = command.try_get_matches_from_mut(with_plain_offsets(words)).and_then(|matches| {
+        volume::VolumeSource::note(&matches);
         let is_room_typed = matches.value_source("default_room") == Some(ValueSource::CommandLine);
         Options::from_arg_matches(&matches)
             .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))

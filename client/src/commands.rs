@@ -153,9 +153,17 @@ pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), 
             Editor::open(options, room.word(), output).await?.seek(position).await
         }
         Verb::Skip { room, entry } => {
-            Editor::open(options, room.word(), output).await?.skip(entry.map(EntryId)).await
+            let mut editor = Editor::open(options, room.word(), output).await?;
+            editor.skip(entry.map(EntryId)).await?;
+            editor.wait_for_copy().await;
+            Ok(())
         }
-        Verb::Back(room) => Editor::open(options, room.word(), output).await?.back().await,
+        Verb::Back(room) => {
+            let mut editor = Editor::open(options, room.word(), output).await?;
+            editor.back().await?;
+            editor.wait_for_copy().await;
+            Ok(())
+        }
         Verb::Move(args) => {
             Editor::open(options, args.room.word(), output).await?.shift(&args).await
         }
@@ -227,20 +235,9 @@ impl View {
         self.now().max(self.room.last_effective())
     }
 
-    /// What sounds now or, if nothing does, what will once all that was acknowledged has taken effect.
-    fn sounding(&self) -> Sounding {
-        let now = self.room.at(self.now());
-        if now.playing && now.entry.is_some() { now } else { self.room.at(self.settled()) }
-    }
-
-    /// The song that whoever sends an edit now hears, and means; if none sounds, the one that will be current.
-    fn heard(&self) -> Option<Entry> {
-        self.sounding().entry
-    }
-
-    /// The song that is shown as current now, whether or not it sounds. Two people who look at it and leave it leave one song.
-    fn shown(&self) -> Option<Entry> {
-        self.room.at(self.now()).entry.or_else(|| self.room.at(self.settled()).entry)
+    /// The current song, for every command.
+    fn current(&self) -> Sounding {
+        self.room.current_at(self.now())
     }
 }
 

@@ -9,6 +9,7 @@ mod followed;
 pub(crate) mod keys;
 mod line;
 mod listening;
+mod memory;
 mod notices;
 mod offline;
 mod order;
@@ -47,11 +48,15 @@ use device::Device;
 pub(crate) use device::Identity;
 pub use keys::RoomKey;
 use listening::Listening;
+use memory::DeviceMemory;
 pub(crate) use notices::{event_json, event_text};
 use offline::OfflinePlayer;
 use plain::Plain;
 use signals::EndSignals;
 use tui::Tui;
+
+/// Under this name `jam host` remembers its volume. No speaker's name has a control character.
+const HOST: &str = "\0host";
 
 /// Lists the devices that `--output` takes.
 pub fn outputs(options: &Options, host: Option<&str>, output: Output) -> Result<(), Failure> {
@@ -73,17 +78,8 @@ pub fn outputs(options: &Options, host: Option<&str>, output: Output) -> Result<
     Ok(())
 }
 
-/// Listens until the time is over, a key or a signal ends it.
-pub async fn join(
-    options: &Options,
-    args: JoinArgs,
-    commands: Commands,
-    output: Output,
-) -> Result<(), Failure> {
-    join_as(options, None, &args, Identity::new(None, Start::Sounding), commands, output).await
-}
-
-/// The same, in the room of `target` if there is one. It goes on in each room whose sound it is sent.
+/// Listens until the time is over, or a key or a signal ends it. It begins in the room of `target` if there is one, and goes on in
+/// each room whose sound it is sent.
 pub(crate) async fn join_as(
     options: &Options,
     target: Option<Target>,
@@ -115,6 +111,8 @@ pub(crate) async fn play_offline(
     let spec = spec.map_err(|error| Failure::Usage(error.to_string()))?;
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
+    let memory = DeviceMemory::open(options, "", args.volume)?;
+    let args = &JoinArgs { volume: memory.get().volume, ..args.clone() };
     let (config, output) = (player_config(spec, args, options.trims()?), options.output());
     let mut player = OfflinePlayer::start(options.author()?, config, downloaded, queue)?;
     let showing = async {
@@ -199,6 +197,13 @@ impl Session<'_> {
         tasks: &mut JoinSet<()>,
     ) -> Result<Listening, Failure> {
         let (Target { cluster, room, .. }, Self { options, args, spec, user, .. }) = (target, self);
+        let Identity { id, name, start, is_host } = &self.identity;
+        let memory = DeviceMemory::open(options, if *is_host { HOST } else { name }, args.volume)?;
+        let remembered = memory.get();
+        let player = PlayerConfig {
+            volume: f32::from(remembered.volume) / 100.0,
+            ..player_config(spec.clone(), args, options.trims()?)
+        };
         let config = ListenerConfig {
             dialer: cluster.dialer().clone(),
             cluster: cluster.id().to_vec(),
@@ -207,13 +212,17 @@ impl Session<'_> {
             user: user.to_string(),
             cache,
             quality: args.quality,
-            player: player_config(spec.clone(), args, options.trims()?),
+            player,
         };
         let listener = Listener::start_among(config, cluster.directory())?;
-        let (Identity { id, name, start }, is_json) = (&self.identity, self.output.is_json());
+        let is_json = self.output.is_json();
+        // People start the other players in order to hear them. `jam host` is also started by a reboot.
+        let was_silent = *is_host && remembered.is_silent && *start == Start::Sounding;
+        let start = if was_silent { Start::Remote } else { *start };
         let account = options.login.as_ref().filter(|login| !login.saved().reach.as_guest);
-        let speaker = account.map(|_| Speaker::new(&listener, *id, name, args.volume, *start));
-        let device = Device::new(speaker, *spec != OutputSpec::None, args.volume, is_json);
+        let speaker = account.map(|_| Speaker::new(&listener, *id, name, remembered.volume, start));
+        let mut device = Device::new(speaker, *spec != OutputSpec::None, memory, is_json);
+        device.restore(&listener, was_silent);
         let here = presence::watch(listener.nodes().clone(), room.clone(), tasks);
         Ok(Listening::new(listener, device, user.clone(), here, is_json))
     }

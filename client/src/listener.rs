@@ -347,6 +347,8 @@ impl Listener {
             need_ns: self.need_ns(status),
             changes: status.response.changes,
             wanted_kbps: self.songs.wanted_kbps(status.quality),
+            // The clock adds it when it sends the report.
+            played_on_ns: None,
         }
     }
 

@@ -77,6 +77,7 @@
  * @property {number} sent_ns
  * @property {number} epoch
  * @property {number | null} bound_ns
+ * @property {boolean} [is_in_outage] The node has no leader, or its rooms have yet to resume.
  */
 
 /** @typedef {{hash: string, first_frame: number, frames: number, preroll_frames: number}} Segment */

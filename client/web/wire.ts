@@ -21,7 +21,7 @@ export type Outgoing =
   | { type: "open"; session: string }
   | { type: "command"; session: string; number: number; command: Command }
   | { type: "probe"; seq: number; immediate?: boolean }
-  | { type: "report"; device: string; state: string; bound_ns?: number | null; need_ns?: number | null; changes?: number; buffer_ms?: number; underruns?: number; silences?: number; silent_ns?: number; kbps?: number | null; receipt?: string };
+  | { type: "report"; device: string; state: string; bound_ns?: number | null; need_ns?: number | null; changes?: number; buffer_ms?: number; underruns?: number; silences?: number; silent_ns?: number; played_on_ns?: number; kbps?: number | null; receipt?: string };
 
 export type Methods = {
   'AppPasswords/Manage': { request: Input<AppPasswordsRequest>; reply: AppPasswordsReply };
@@ -192,7 +192,7 @@ export type MixesRequest = { kind: string; user: string; export: boolean; };
 export type MoveInPlaylistRequest = { playlist: string; entries: number[]; before: number; request: string; user: string; };
 export type MovedSongs = { source: string; songs: number; };
 export type NewEpisode = { track: string; show_key: string; key: string; show: string; author: string; title: string; book: boolean; number: number; published_unix: number; notes: string; chapters: Chapter[]; explicit: boolean; subscribed_on: string; };
-export type OrderPage = { revision: number; current: OrderRow | null; rows: OrderRow[]; requests: number; from_list: number; picks: number; list: PlayingList | null; radio: string; can_undo_clear: boolean; requests_closed: boolean; };
+export type OrderPage = { revision: number; current: OrderRow | null; rows: OrderRow[]; requests: number; from_list: number; picks: number; list: PlayingList | null; radio: string; can_undo_clear: boolean; can_restore_requests: boolean; removed: RemovedRequest[]; requests_closed: boolean; };
 export type OrderRow = { row: string; section: string; entry: number; song: Row; by: string; own: boolean; upvotes: number; upvoted: boolean; group: number; group_title: string; note: string; after_ms: number | null; round: number | null; };
 export type PersonCard = { id: string; name: string; followed: boolean; follows_you: boolean; blocked: boolean; invited: boolean; };
 export type PersonCards = { people: PersonCard[]; total: number; };
@@ -246,6 +246,7 @@ export type RemoveItemsReply = { removed: number; };
 export type RemoveItemsRequest = { ids: string[]; user: string; request: string; };
 export type RemoveWishesReply = { removed: number; };
 export type RemoveWishesRequest = { room: string; ids: number[]; request: string; user: string; };
+export type RemovedRequest = { row: string; title: string; by: string; };
 export type ReportedPlay = { id: string; at_unix: number; heard_ms: number; };
 export type RestrictPersonRequest = { person: string; action: string; request: string; };
 export type RestrictedSource = { name: string; open: boolean; };

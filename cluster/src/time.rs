@@ -9,6 +9,7 @@
 //! - [`follow`]: the task that asks the leader, and brings a follower's map to the leader's
 //! - [`leadership`]: the task that opens each leadership with a `ClockEpoch`
 //! - [`leadership_log`]: what the log says of leaders
+//! - [`outage`]: how rooms resume after a long time without a leader
 //! - [`saver`]: the task that saves the map, and sees the machine sleep
 //! - [`awake`]: whether the machine slept
 //! - [`voters`]: what other nodes say, for a leader that can't continue its own clock
@@ -16,10 +17,12 @@
 pub mod awake;
 pub mod clock;
 pub(crate) mod follow;
+mod heard;
 pub(crate) mod leader_jobs;
 pub(crate) mod leadership;
 pub(crate) mod leadership_log;
 pub(crate) mod marks;
+pub(crate) mod outage;
 pub(crate) mod presence;
 pub mod saved;
 pub(crate) mod saver;

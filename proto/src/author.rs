@@ -18,8 +18,9 @@ pub const RADIO: &str = "radio";
 /// The name under which autoplay adds songs.
 pub const AUTOPLAY: &str = "autoplay";
 
-/// People get random ids, so none has this one.
+// People get random ids, so none has one of these.
 const UPKEEP_ID: PersonId = PersonId(*b"jam-queue-upkeep");
+const STAND_IN_ID: PersonId = PersonId(*b"jam-turn-standin");
 
 /// A reference to a person, which reads as the person's name. A clone shares the name.
 ///
@@ -42,6 +43,11 @@ impl Author {
     /// The author of the events that only keep a queue in step with its [order](crate::order).
     pub(crate) fn upkeep() -> Self {
         Self::new(Some(UPKEEP_ID), "the queue")
+    }
+
+    /// Tells one forgotten person from another by `key`, and says nothing else about them.
+    pub(crate) fn stand_in(key: impl fmt::Display) -> Self {
+        Self::new(Some(STAND_IN_ID), &key.to_string())
     }
 
     /// Whether its events only keep a queue in step with its order. They are no news to people.

@@ -58,8 +58,11 @@ impl FeatureLevel {
     pub const HOUSEHOLD: Self = Self(12);
     /// Followers and inboxes; wish lists, the last song and recaps; approved devices and OpenID Connect identities.
     pub const DAILY: Self = Self(13);
+    /// Rooms resume where an outage stopped them. Requests outlast their authors, and their removal can be undone. Spoken songs
+    /// start at their saved position however they become current.
+    pub const RESUME: Self = Self(14);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(13);
+    pub const CURRENT: Self = Self(14);
 }
 
 impl fmt::Display for FeatureLevel {
@@ -88,6 +91,8 @@ pub fn needed(op: &Op) -> FeatureLevel {
         {
             FeatureLevel::HOUSEHOLD
         }
+        Op::EndOutage(_) => FeatureLevel::RESUME,
+        Op::ClockEpoch(epoch) if epoch.stopped_at.is_some() => FeatureLevel::RESUME,
         Op::People(change) => needed_for_people(change),
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::Library(change)

@@ -12,6 +12,7 @@ mod wire;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub use self::list::{List, Slot};
+pub(crate) use self::row::Removal;
 pub use self::row::{Row, RowId};
 pub(crate) use self::table::Orders;
 use crate::author::Author;

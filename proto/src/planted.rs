@@ -95,14 +95,25 @@ impl OrderBug {
     }
 }
 
-/// Plants a bug of either kind by its name.
+/// Whether a leader is to take an outage for a short failover, so that rooms have played to nobody.
+pub fn ignores_outages() -> bool {
+    PLANTED.load(Ordering::Relaxed) == IGNORED_OUTAGE
+}
+
+const IGNORED_OUTAGE: u8 = OrderBug::ForgetfulShuffle as u8 + 1;
+
+/// Plants a bug of any kind by its name.
 ///
 /// # Errors
 /// If none has that name.
 pub fn plant(name: &str) -> Result<(), String> {
     match name {
         "forgetful-shuffle" => PLANTED.store(OrderBug::ForgetfulShuffle as u8, Ordering::Relaxed),
-        _ => name.parse::<Bug>().map_err(|known| format!("{known}, forgetful-shuffle"))?.plant(),
+        "ignored-outage" => PLANTED.store(IGNORED_OUTAGE, Ordering::Relaxed),
+        _ => {
+            let others = |known| format!("{known}, forgetful-shuffle, ignored-outage");
+            name.parse::<Bug>().map_err(others)?.plant();
+        }
     }
     Ok(())
 }

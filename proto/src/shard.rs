@@ -17,6 +17,7 @@ mod machines;
 mod nodes;
 mod opening;
 mod orders;
+mod outage;
 mod parties;
 mod people;
 mod playlists;
@@ -94,6 +95,8 @@ pub struct Shard {
     orders: Orders,
     /// Each room's order as it was before its last clear.
     cleared: Orders,
+    /// The requests that were removed from each room lately.
+    removed: Orders,
     answers: Answers,
     playlists: Playlists,
     speakers: Speakers,
@@ -193,6 +196,7 @@ impl Shard {
             Some(Op::ForgetTrack(forget)) => self.forget(forget),
             Some(Op::SetDerived(set)) => self.set_derived(set),
             Some(Op::ClockEpoch(epoch)) => self.begin_epoch(epoch, term, times),
+            Some(Op::EndOutage(end)) => Ok(self.end_outage(end, times)),
             Some(Op::PauseUnheard(pause)) => self.pause_unheard(pause, times),
             Some(Op::ReplaceNode(replace)) => self.replace_node(replace).map(Applied::only),
             Some(Op::AddNode(add)) => self.add_node(add).map(Applied::only),
@@ -275,23 +279,17 @@ impl Shard {
         }
         let bumped = epoch.epoch > self.epoch.epoch;
         self.succession = self.succession.followed_by(epoch);
-        self.epoch = log::ClockEpoch { epoch: epoch.epoch.max(self.epoch.epoch), ..*epoch };
+        self.epoch = log::ClockEpoch {
+            epoch: epoch.epoch.max(self.epoch.epoch),
+            // An outage that the last leader did not end goes on.
+            stopped_at: self.epoch.stopped_at.or(epoch.stopped_at),
+            ..*epoch
+        };
         let mut applied = Applied::only(Outcome::Epoch);
-        if bumped {
+        if bumped && self.outage().is_none() {
             // As the stamp was given: its floor may have been cut.
             let floor = within_range(epoch.floor).min(times.stamp);
-            // What was announced for later than the floor stays as it was announced.
-            let sounds = |room: &Room| {
-                let sounding = room.at(floor.max(room.last_effective()));
-                sounding.playing && sounding.entry.is_some()
-            };
-            let sounding = self.rooms().filter(|(_, room)| sounds(room));
-            let sounding: Vec<RoomCode> = sounding.map(|(code, _)| code.clone()).collect();
-            for code in sounding {
-                let kind = EventKind::EpochBumped { epoch: epoch.epoch, floor };
-                let event = self.append(&code, kind, &Author::default(), times);
-                applied.events.push((code, vec![event]));
-            }
+            applied.events = self.resume_rooms(|_| Some(floor), times);
         }
         Ok(applied)
     }

@@ -147,6 +147,7 @@ impl Log {
                     error_bound_ns: bound_ns,
                     drift_bound_ppb: drift_ppb,
                     since: self.now,
+                    stopped_at: None,
                 })
             }
             Deed::Pause { room, back } => {

@@ -266,6 +266,9 @@ fn op_text(op: Option<&Op>) -> String {
         Some(Op::RegisterTrack(_)) => "a song is registered".to_owned(),
         Some(Op::ForgetTrack(_)) => "a song is forgotten".to_owned(),
         Some(Op::RaiseLevel(raise)) => format!("the feature level rises to {}", raise.level),
+        Some(Op::EndOutage(end)) => {
+            format!("the outage ends; {} rooms were heard", end.heard.len())
+        }
         Some(Op::TimeMark(_)) => "the time is marked".to_owned(),
         Some(Op::Library(_)) => "library change".to_owned(),
         Some(Op::Playlists(_)) => "playlist change".to_owned(),

@@ -106,6 +106,7 @@ impl Story {
         let floor = self.shard.last_stamp().0;
         let (term, error_bound_ns) = (self.term, 300_000);
         self.commit(vec![Op::ClockEpoch(ClockEpoch {
+            stopped_at: None,
             epoch: 1,
             term,
             node,

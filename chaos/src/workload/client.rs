@@ -239,7 +239,7 @@ impl Client {
     }
 
     /// Whether the cluster says that it is kept.
-    pub(super) async fn upload(&mut self, song: &Song) -> bool {
+    pub(crate) async fn upload(&mut self, song: &Song) -> bool {
         let request = Request::Upload { track: Hex(song.track.to_vec()) };
         let op = self.context.recorder.invoked(&self.name, request);
         let start = wire::UploadStart {

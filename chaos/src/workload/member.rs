@@ -121,7 +121,11 @@ impl Member {
     }
 
     async fn refresh(&mut self, old: RefreshToken, next: RefreshToken) -> Result<String, Status> {
-        let request = RefreshRequest { refresh_token: old.0.to_vec(), next: next.0.to_vec() };
+        let request = RefreshRequest {
+            refresh_token: old.0.to_vec(),
+            next: next.0.to_vec(),
+            ..Default::default()
+        };
         Ok(within(AuthClient::new(self.next().await).refresh(request)).await?.access_token)
     }
 

@@ -56,7 +56,7 @@ test('a playlist is reordered by dragging', async () => {
   await ann.lists('#entries', ['Northern Signals', 'Paper Rivers', 'Velvet Gardens']);
 });
 
-test('new names of an account and a room, and its settings, outlast a reload', async () => {
+test('new names of an account and a room, its settings and a mute outlast a reload', async () => {
   await ann.tap('#open-account');
   await ann.tap('#rename');
   await ann.fill('#name', 'Anna\n');
@@ -73,9 +73,12 @@ test('new names of an account and a room, and its settings, outlast a reload', a
   await ann.tap('#rename-room');
   await ann.fill('#name', 'Kitchen\n');
   await ann.says('#room-name', 'Kitchen');
+  await ann.tap('#mute');
+  await ann.says('#mute[aria-pressed=true]');
   await ann.page.reload();
   await ann.says('#room-name', 'Kitchen');
   await ann.waitFor('the limit', () => document.getElementById('setting-waiting').value === '3');
+  await ann.tap('#mute[aria-pressed=true]');
 });
 
 // A play needs 30 s of listening, some of which have passed during the previous steps.

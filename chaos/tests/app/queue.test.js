@@ -211,6 +211,7 @@ step('a DJ’s list keeps the requests, and undo restores a clear, at no cost to
   await ann.audit('requests and a list');
   await ann.choose('More about the queue', 'Clear', '#panel');
   await ann.lists('#queue', []);
+  await kim.says('#toast', 'Ann removed your request Paper Rivers');
   await ann.tap('#undo');
   await ann.says('#toast', 'Restored');
   assert.deepEqual(state(await order()), state(earlier));

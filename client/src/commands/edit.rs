@@ -1,8 +1,10 @@
-//! Commands that change a room by one edit. They look at the room first, so that they can name the song that their user
-//! hears: if the room has moved on by the time that they take effect, nothing happens and the user hears why.
+//! Commands that change a room by one edit. They look at the room first, so that they can name the current
+//! song: if the room has moved on by the time that they take effect, nothing happens and the user hears why.
 
 mod order;
 mod rules;
+
+use std::time::Duration;
 
 use jam_proto::command::{Command, Rejection};
 use jam_proto::error_code::ErrorCode;
@@ -11,6 +13,7 @@ use jam_proto::ids::{EntryId, Revision, RoomCode, check_room_name};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::OrderPage;
 use serde_json::{Value, json};
+use tokio::time::{sleep, timeout};
 
 use super::View;
 use super::order::{read, show};
@@ -25,6 +28,8 @@ use crate::print::text;
 
 /// The only step of a command line with one edit.
 const STEP: &str = "edit";
+const COPY_TIMEOUT: Duration = Duration::from_secs(5);
+const COPY_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Who edits which room, and where the result goes.
 pub(super) struct Editor<'a> {
@@ -100,19 +105,16 @@ impl<'a> Editor<'a> {
 
     /// `jam toggle`
     pub(super) async fn toggle(&mut self) -> Result<(), Failure> {
-        let toggle = |view: &View| if view.sounding().playing { pause(view) } else { play(view) };
+        let toggle = |view: &View| if view.current().playing { pause(view) } else { play(view) };
         self.edit("toggle", "paused or played", toggle).await
     }
 
     /// `jam seek`
     pub(super) async fn seek(&mut self, to: SeekTo) -> Result<(), Failure> {
         let seek = |view: &View| {
-            let entry = view.heard().ok_or_else(|| nothing_current(view, "seek in"))?;
-            // Two steps forward in quick succession are two, though the first one is not heard yet.
-            let settled = view.room.at(view.settled());
-            let is_same = settled.entry.as_ref().is_some_and(|settled| settled.id == entry.id);
-            let heard = if is_same { settled } else { view.sounding() };
-            let position = to.from(heard.position, entry.length());
+            let current = view.current();
+            let entry = current.entry.ok_or_else(|| nothing_current(view, "seek in"))?;
+            let position = to.from(current.position, entry.length());
             let command = Command::Seek { entry: entry.id, position };
             Edit::new(
                 command,
@@ -128,7 +130,7 @@ impl<'a> Editor<'a> {
         let user = self.options.user()?;
         let awaited = self.awaited().await;
         let skip = |view: &View| {
-            let shown = meant_by_skip(&view.room, &user, view.now()).or_else(|| view.shown());
+            let shown = meant_by_skip(&view.room, &user, view.now());
             let id = match entry {
                 Some(id) => id,
                 None if shown.is_none() && awaited.is_some() => {
@@ -151,7 +153,7 @@ impl<'a> Editor<'a> {
     /// `jam back`
     pub(super) async fn back(&mut self) -> Result<(), Failure> {
         let back = |view: &View| {
-            let entry = view.shown().map(|entry| entry.id);
+            let entry = view.current().entry.map(|entry| entry.id);
             Edit::new(Command::Back { entry }, "back to the previous song")
         };
         let (settled, mut done) = self.settle("back", "went back", back).await?;
@@ -168,6 +170,20 @@ impl<'a> Editor<'a> {
         }
         self.show(&settled, done);
         Ok(())
+    }
+
+    /// Waits a moment while the next song is being copied, so that a command after this one finds it current.
+    pub(super) async fn wait_for_copy(&mut self) {
+        let (options, target) = (self.options, &mut self.target);
+        let copied = async {
+            while let Ok(Some(order)) = read::head(options, target).await
+                && show::awaited(&order).is_some()
+            {
+                sleep(COPY_POLL_INTERVAL).await;
+            }
+        };
+        // The edit is done, however long that takes.
+        let _ = timeout(COPY_TIMEOUT, copied).await;
     }
 
     /// `jam move`
@@ -315,7 +331,7 @@ fn follower(view: &View, entry: EntryId, moved: EntryId) -> Result<Option<EntryI
 }
 
 fn play(view: &View) -> Result<Edit, Failure> {
-    let heard = view.heard();
+    let heard = view.current().entry;
     let done = match &heard {
         Some(entry) => format!("playing {}", text::entry_song(entry)),
         None => "nothing is queued; the first song that is added starts at once".to_owned(),
@@ -324,7 +340,7 @@ fn play(view: &View) -> Result<Edit, Failure> {
 }
 
 fn pause(view: &View) -> Result<Edit, Failure> {
-    let heard = view.heard();
+    let heard = view.current().entry;
     let done = match &heard {
         Some(entry) => format!("paused {}", text::entry_song(entry)),
         None => format!("paused; nothing is queued in '{}'", text::clean(view.room.name())),

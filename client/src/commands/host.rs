@@ -50,7 +50,9 @@ pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failu
     let mut node = Node::start(typed, &folder, &folder.node(), &args, &sources)?;
     let local = node::options(typed, node.listen)?;
     let (mut player, run) = (Player::new(&local, &args, &folder), LastRun::of(&args, node.listen));
+    let hold_node = node.hold_at_shutdown();
     let ended = tokio::select! {
+        never = hold_node => match never {},
         ended = Box::pin(host(&mut player, &sources, run, &mut end)) => ended,
         failure = node.exited() => Err(rejoin::explain_removal(failure)),
         () = takeover::requested(&folder.path) => {

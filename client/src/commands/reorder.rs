@@ -100,10 +100,11 @@ impl OrderEditor<'_> {
 
     async fn withdraw_vote(&mut self) -> Result<(), Failure> {
         let (view, user) = (View::of(&mut self.target).await?, self.options.author()?);
-        let done = match view.shown().filter(|it| view.room.votes(it.id).voters.contains(&user)) {
-            Some(entry) => format!("withdrew your vote to skip {}", text::entry_song(&entry)),
-            None => "you have no vote to skip the current song".to_owned(),
-        };
+        let done =
+            match view.current().entry.filter(|it| view.room.votes(it.id).voters.contains(&user)) {
+                Some(entry) => format!("withdrew your vote to skip {}", text::entry_song(&entry)),
+                None => "you have no vote to skip the current song".to_owned(),
+            };
         let reply = self.edit("withdraw_vote", "").await?;
         self.show(&reply, json!({}), done);
         Ok(())

@@ -176,7 +176,7 @@ pub(super) async fn status(
 
 /// What `--format` says of a room. Without a current song, its fields are empty.
 fn status_field(view: &View, field: StatusField) -> String {
-    let sounding = view.sounding();
+    let sounding = view.current();
     match field {
         StatusField::Room => view.room.code().to_string(),
         StatusField::Name => text::clean(view.room.name()),
@@ -192,7 +192,7 @@ fn status_field(view: &View, field: StatusField) -> String {
 }
 
 fn status_json(view: &View, order: Option<&wire::OrderPage>) -> Value {
-    let sounding = view.sounding();
+    let sounding = view.current();
     let entry = sounding.entry.as_ref();
     let remarks = Remarks::of(view, order);
     let queue: Vec<Value> =
@@ -253,13 +253,13 @@ fn listener_json(listener: &wire::Listener) -> Value {
 }
 
 fn why_silent(view: &View, order: Option<&wire::OrderPage>) -> Option<String> {
-    let sounding = view.sounding();
+    let sounding = view.current();
     text::ran_out(order, sounding.playing)
         .or_else(|| text::silence(sounding.playing, sounding.entry.is_some(), view.room.stopped()))
 }
 
 fn status_text(view: &View, order: Option<&wire::OrderPage>) -> String {
-    let sounding = view.sounding();
+    let sounding = view.current();
     let mut out = format!("{}  {}\n", text::clean(view.room.name()), view.room.code());
     let remarks = Remarks::of(view, order);
     out += &text::expiry_line(view.reply.expires_in_secs);

@@ -9,6 +9,7 @@ use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use super::memory::{DeviceMemory, Remembered};
 use super::volume::Volume;
 use crate::audio::PlayerStatus;
 use crate::listener::Listener;
@@ -27,6 +28,8 @@ pub(crate) struct Identity {
     /// Empty: the name of the login.
     pub name: String,
     pub start: Start,
+    /// It is the player of `jam host`.
+    pub is_host: bool,
 }
 
 pub(super) struct Device {
@@ -39,6 +42,7 @@ pub(super) struct Device {
     positions: Option<PositionReporter>,
     /// Counts only without a speaker.
     volume: Volume,
+    memory: DeviceMemory,
     /// What was last said: whether it sounds, and which others do.
     told: (bool, Vec<String>),
     lines: Vec<String>,
@@ -47,22 +51,51 @@ pub(super) struct Device {
 
 impl Identity {
     pub fn new(name: Option<String>, start: Start) -> Self {
-        Self { id: rand::random(), name: name.unwrap_or_default(), start }
+        Self { id: rand::random(), name: name.unwrap_or_default(), start, is_host: false }
+    }
+
+    pub fn of_host() -> Self {
+        Self { is_host: true, ..Self::new(None, Start::Sounding) }
     }
 }
 
 impl Device {
-    pub fn new(speaker: Option<Speaker>, has_output: bool, volume: u8, is_json: bool) -> Self {
+    pub fn new(
+        speaker: Option<Speaker>,
+        has_output: bool,
+        memory: DeviceMemory,
+        is_json: bool,
+    ) -> Self {
         Self {
             told: (speaker.as_ref().is_none_or(Speaker::sounds), Vec::new()),
             speaker,
             moves_to: watch::Sender::default(),
             plays: has_output.then(PlayReporter::default),
             positions: has_output.then(PositionReporter::default),
-            volume: Volume::new(volume),
+            volume: Volume::new(memory.get().volume),
+            memory,
             lines: Vec::new(),
             is_json,
         }
+    }
+
+    /// Mutes a device that was muted. One that `stays_silent` says so, since nobody has asked for that in this run.
+    pub fn restore(&mut self, listener: &Listener, stays_silent: bool) {
+        self.told.0 |= stays_silent;
+        if self.memory.get().is_muted {
+            self.volume.is_muted = true;
+            self.volume.apply_to(listener.player());
+            if let Some(speaker) = &mut self.speaker {
+                speaker.set_level(speaker.id().to_owned(), (self.volume.percent, true));
+            }
+        }
+    }
+
+    fn remember(&self) {
+        let own = (self.volume.percent, self.volume.is_muted);
+        let (volume, is_muted) = self.speaker.as_ref().map_or(own, |it| it.level(it.id()));
+        let is_silent = self.speaker.as_ref().is_some_and(|it| !it.sounds());
+        self.memory.note(Remembered { volume, is_muted, is_silent });
     }
 
     /// Returns when [`Self::step`] is due. Cancel safe.
@@ -74,6 +107,11 @@ impl Device {
     }
 
     pub fn step(&mut self, listener: &Listener) {
+        self.follow(listener);
+        self.remember();
+    }
+
+    fn follow(&mut self, listener: &Listener) {
         let look = listener.look();
         self.plays.iter_mut().for_each(|plays| plays.step(listener, &look));
         self.positions.iter_mut().for_each(|positions| positions.step(listener, &look));
@@ -141,11 +179,13 @@ impl Device {
 
     /// Stops the listener, and tells the cluster.
     pub async fn stop(self, listener: Listener) -> PlayerStatus {
+        self.remember();
         let plays = OptionFuture::from(self.plays.map(|plays| plays.finish(&listener)));
         let positions = OptionFuture::from(self.positions.map(|it| it.finish(&listener)));
         let leaving = self.speaker.filter(|_| self.moves_to.borrow().is_none());
         let farewell =
             join(join(plays, positions), OptionFuture::from(leaving.map(Speaker::detach)));
+        let farewell = join(farewell, self.memory.close());
         let (told, status) = join(timeout(FAREWELL_TIMEOUT, farewell), listener.stop()).await;
         if told.is_err() {
             tracing::warn!("no node has confirmed the end of this listening");

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until};
 use super::device::Device;
 use super::expelled;
 use super::notices::Notices;
-use super::order::{OrderNotices, OrderReader};
+use super::order::{OrderNotices, OrderReader, Removals};
 use super::presence::Here;
 use super::summary::Summary;
 use crate::error::Failure;
@@ -45,6 +45,7 @@ pub(super) struct Listening {
     notices: Notices,
     /// `None`: programs get every event, at once.
     order_notices: Option<OrderNotices>,
+    removals: Removals,
 }
 
 impl Listening {
@@ -58,7 +59,19 @@ impl Listening {
         let (summary, notices) = (Summary::default(), Notices::new(is_json));
         let order = OrderReader::new(listener.nodes().clone(), user.name().to_owned());
         let order_notices = (!is_json).then(OrderNotices::default);
-        Self { listener, device, user, here, summary, unheard: None, order, notices, order_notices }
+        let removals = Removals::default();
+        Self {
+            listener,
+            device,
+            user,
+            here,
+            summary,
+            unheard: None,
+            order,
+            notices,
+            order_notices,
+            removals,
+        }
     }
 
     /// Runs a face until it ends, the time is over or a signal comes.
@@ -122,11 +135,10 @@ impl Listening {
 
     /// The lines that have waited for the order, and are due at this raw time.
     pub fn due_lines(&mut self, now_ns: i64) -> Vec<String> {
-        let due = self
-            .order_notices
-            .iter_mut()
-            .flat_map(|it| it.take(self.order.window.as_ref(), now_ns));
-        due.map(|(_, words)| words).collect()
+        let Some(notices) = &mut self.order_notices else { return Vec::new() };
+        notices.awaits_order = self.order.is_starting;
+        let due = notices.take(self.order.window.as_ref(), now_ns);
+        due.into_iter().map(|(_, words)| words).collect()
     }
 
     /// Fails if the news puts the user out of the room.
@@ -144,6 +156,7 @@ impl Listening {
         self.summary.look(&look.status, look.clock.as_ref().map(|view| view.bound_ns));
         let mut lines = self.due_lines(look.raw_ns);
         lines.extend(self.notices.of_status(&look.status, look.song_here, look.room.as_deref()));
+        lines.extend(self.order.window.as_ref().and_then(|it| self.removals.news(&it.head)));
         lines.extend(self.notices.overdue(look.raw_ns));
         (look, lines)
     }

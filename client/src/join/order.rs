@@ -4,6 +4,7 @@
 
 mod notices;
 mod reader;
+mod removals;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -15,6 +16,7 @@ use jam_proto::wire::v1::{OrderPage, OrderRow, PlayingList};
 
 pub(super) use self::notices::{OrderNotices, playing_from};
 pub(super) use self::reader::OrderReader;
+pub(super) use self::removals::Removals;
 use crate::print::text;
 
 /// Values of [`OrderRow::section`].

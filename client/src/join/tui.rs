@@ -119,6 +119,7 @@ impl Face for Tui<'_> {
             let wake_at = self.show(listening)?;
             // Keys that waited for the order may just have become edits.
             self.send_next(listening);
+            self.model.notices.awaits_order = listening.order.is_starting;
             listening.follow_order(&self.model.look, self.model.order.visible());
             let within = wake_at.saturating_duration_since(Instant::now());
             tokio::select! {
@@ -220,6 +221,7 @@ impl<'a> Tui<'a> {
             self.hear(&news, listening)?;
         }
         self.model.see(listening.listener.look());
+        self.model.notices.awaits_order = listening.order.is_starting;
         self.model.see_order(listening.order.window.as_ref());
         self.model.speakers.exchange(&mut listening.device);
         self.model.hear_device(listening.device.take_lines());

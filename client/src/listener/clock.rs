@@ -9,6 +9,7 @@
 
 mod commits;
 mod link;
+mod played_on;
 mod task;
 
 use std::sync::Arc;

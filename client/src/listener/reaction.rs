@@ -15,8 +15,10 @@ const REACTION: Flicks = Flicks::from_millis(300);
 pub fn meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<Entry> {
     let skipped =
         room.last_action().filter(|last| last.what == Action::Skipped && last.by.name() != user);
-    let just_now = skipped.filter(|last| last.at <= now && now.since(last.at) < REACTION);
-    room.at(just_now.map_or(now, |last| last.at - Flicks(1))).entry
+    match skipped.filter(|last| now < last.at + REACTION) {
+        Some(last) => room.at(last.at - Flicks(1)).entry,
+        None => room.current_at(now).entry,
+    }
 }
 
 #[cfg(test)]
@@ -66,6 +68,6 @@ mod tests {
         let meant = |user, ms| meant_by_skip(&room, user, at(ms)).map(|entry| entry.id.0);
         // The skip is heard from 5 s on.
         assert_eq!([4_999, 5_000, 5_299, 5_300].map(|ms| meant("bob", ms)), [1, 1, 1, 2].map(Some));
-        assert_eq!([4_999, 5_000].map(|ms| meant("ann", ms)), [1, 2].map(Some), "one's own");
+        assert_eq!([4_999, 5_000].map(|ms| meant("ann", ms)), [2, 2].map(Some), "one's own");
     }
 }

@@ -26,6 +26,9 @@ const READY_POLL: Duration = Duration::from_millis(10);
 /// After the list was refused, as it is until a cluster's upgrade is complete.
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 
+/// `jam host` resumes the music this soon after its start, when the speaker that had the sound may not be listed yet.
+const RESUME_WITHIN: Duration = Duration::from_secs(10);
+
 /// How a speaker begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -41,6 +44,8 @@ pub enum Start {
         /// The others go on.
         also: bool,
     },
+    /// Silent, like a speaker that has handed the sound over. It takes it if its owner later starts the music and no other has it.
+    Remote,
 }
 
 /// What was asked, or `None` for a watch, and the answer.
@@ -62,6 +67,7 @@ pub struct Speaker {
     has_input: bool,
     was_playing: bool,
     rests_until: Instant,
+    started: Instant,
 }
 
 impl Speaker {
@@ -92,6 +98,7 @@ impl Speaker {
             has_input: true,
             was_playing: true,
             rests_until: Instant::now(),
+            started: Instant::now(),
         }
     }
 
@@ -241,8 +248,10 @@ impl Speaker {
         }
         let last = look.room.as_ref().and_then(|room| room.last_action());
         // Another speaker's hand-off may have started it, and the room's event can overtake the list.
+        let is_resuming = self.start == Start::Remote && self.started.elapsed() < RESUME_WITHIN;
         if began
             && self.start != Start::Silent
+            && !is_resuming
             && !self.sounds()
             && last.is_some_and(|last| last.by.name() == user)
         {

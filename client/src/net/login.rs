@@ -28,6 +28,8 @@ pub use saved::{Reach, Saved};
 const RENEW_TIMEOUT: Duration = Duration::from_secs(3);
 /// Between two tries to renew a token that no node has refused yet.
 const RETRY_EVERY: Duration = Duration::from_secs(5);
+/// A process that is older keeps its access token in memory. A command stores a new one, for the commands after it.
+const COMMAND_TIME: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A login, as one process uses it.
@@ -37,6 +39,7 @@ pub struct Login {
     saved: ArcSwap<Saved>,
     /// Held while this process renews: when it last tried.
     tried: Mutex<Option<Instant>>,
+    opened: Instant,
 }
 
 impl Login {
@@ -48,7 +51,13 @@ impl Login {
     /// The login that the file at `path` holds.
     pub fn new(world: &World, path: PathBuf, saved: Saved) -> Arc<Self> {
         let saved = ArcSwap::from_pointee(saved);
-        Arc::new(Self { world: world.clone(), path, saved, tried: Mutex::default() })
+        Arc::new(Self {
+            world: world.clone(),
+            path,
+            saved,
+            tried: Mutex::default(),
+            opened: Instant::now(),
+        })
     }
 
     /// As this process knows it.
@@ -69,7 +78,11 @@ impl Login {
         let mut tried = self.tried.lock().await;
         *tried = Some(Instant::now());
         let (_lock, mut saved) = self.lock().await.map_err(|error| self.trouble(&error))?;
-        if saved.refresh == stale.refresh {
+        if saved.refresh == stale.refresh
+            && let Some(extended) = self.extend(&saved, &stale.access, channel.clone()).await
+        {
+            saved = extended;
+        } else if saved.refresh == stale.refresh {
             saved = match self.rotate(saved.clone(), channel.clone()).await {
                 // No process of this device has used the successor, so a copy has. A second successor ends the login.
                 Err(why) if ErrorCode::of(&why) == Some(ErrorCode::Unauthenticated) => {
@@ -82,13 +95,35 @@ impl Login {
         Ok(())
     }
 
+    /// Gets a new access token without a write here or on the nodes. They allow that for a day, and older ones never.
+    async fn extend(&self, saved: &Saved, access: &str, channel: Channel) -> Option<Saved> {
+        if self.opened.elapsed() < COMMAND_TIME || !saved.next.is_empty() {
+            return None;
+        }
+        let request = RefreshRequest {
+            refresh_token: saved.refresh.to_vec(),
+            access_token: access.to_owned(),
+            ..Default::default()
+        };
+        let reply = timeout(RENEW_TIMEOUT, AuthClient::new(channel).refresh(request)).await;
+        let login = reply.ok()?.ok()?.into_inner();
+        let now_unix = self.world.clock.unix_secs();
+        let extended =
+            Saved::new(saved.reach.clone(), RefreshToken(saved.refresh), login, now_unix);
+        Some(Saved { nodes: saved.nodes.clone(), ..extended })
+    }
+
     /// Under the lock.
     async fn rotate(&self, mut saved: Saved, channel: Channel) -> Result<Saved, Status> {
         let drawn = RefreshToken(saved.refresh).successor(rand::random());
         let next = RefreshToken::from_wire(&saved.next).unwrap_or(drawn);
         saved.next = next.0.to_vec();
         self.write(&saved).await.map_err(|error| self.trouble(&error))?;
-        let request = RefreshRequest { refresh_token: saved.refresh.to_vec(), next: saved.next };
+        let request = RefreshRequest {
+            refresh_token: saved.refresh.to_vec(),
+            next: saved.next,
+            ..Default::default()
+        };
         let reply = timeout(RENEW_TIMEOUT, AuthClient::new(channel).refresh(request)).await;
         let reply =
             reply.map_err(|_| ErrorCode::Unknown.status("the token refresh timed out"))??;

@@ -1,4 +1,4 @@
-//! Commands are about the song that their user hears, not about what was announced and is not in force yet.
+//! A command sees its user's earlier commands, also those that are not heard yet. Two people who skip at once skip one song.
 
 use crate::fake::FakeNode;
 use crate::user::User;
@@ -22,13 +22,15 @@ async fn far_away() -> (FakeNode, User, String) {
 async fn two_who_skip_the_song_that_they_hear_skip_one() {
     for paused in [false, true] {
         let (node, user, room) = far_away().await;
+        let mut bob = User::of(&[&node]);
+        bob.name = "bob";
         if paused {
             node.set_lead(0);
             assert_eq!(user.jam(&["pause", &room]).await.code(), 0);
             node.set_lead(3);
         }
         assert_eq!(user.jam(&["skip", &room]).await.code(), 0);
-        let second = user.jam(&["skip", &room]).await;
+        let second = bob.jam(&["skip", &room]).await;
         assert_eq!(second.error(), "already_skipped", "{paused}");
         assert_eq!(second.message(), "one.mp3 is already skipped; nothing else was skipped");
         // Once it is in force, the next one can be skipped.
@@ -40,10 +42,22 @@ async fn two_who_skip_the_song_that_they_hear_skip_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_seek_is_not_about_a_song_that_nobody_hears_yet() {
+async fn one_who_skips_twice_skips_two() {
+    let (node, user, room) = far_away().await;
+    assert_eq!(user.jam(&["skip", &room]).await.code(), 0);
+    assert_eq!(user.jam(&["skip", &room]).await.code(), 0);
+    node.pass(3);
+    assert_eq!(node.titles(&room), ["three.mp3"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_seek_after_a_skip_is_about_the_next_song() {
     let (_node, user, room) = far_away().await;
     assert_eq!(user.jam(&["skip", &room]).await.code(), 0);
-    assert_eq!(user.jam(&["seek", &room, "0:30"]).await.error(), "not_current");
+    assert_eq!(user.jam(&["seek", &room, "0:30"]).await.code(), 0);
+
+    let status = user.text(&["status", &room, "--format", "{song} {position}"]).await;
+    assert_eq!(status.trim(), "two.mp3 0:30");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -15,6 +15,8 @@ const POST_TIMEOUT_MS = 12_000;
 const POST_TRIES = 4;
 const RETRY_MS = 300;
 const RENEW_RETRY_MS = 5_000;
+/** Half of what a renewal credential lasts. */
+const EXTEND_EVERY_MS = 12 * 3_600_000;
 const NO_WEBSOCKETS = 'A proxy in front of the server blocks WebSockets. Ask the host to let it pass the Upgrade and Connection headers.';
 
 export class Nodes {
@@ -22,6 +24,8 @@ export class Nodes {
   #home = location.origin + BASE;
   /** Gets tokens from nodes that the cookie does not reach. In memory only. */
   #renewal = '';
+  /** When the cookie was last used. */
+  #extendedMs = Date.now();
   /** All that are known, the page's own first. The one after the node in use is the spare. */
   #origins = [this.#home];
   /** A random rank for each, so that pages spread. @type {Record<string, number>} */
@@ -78,18 +82,23 @@ export class Nodes {
   }
 
   /** Takes up the login that this browser has, if it has one. */
-  renew() {
+  renew(isRoutine = false) {
     if (!recall('salt')) keep('salt', randomHex(32));
-    this.#renewing ??= this.#renewAnywhere().finally(() => (this.#renewing = null));
+    this.#renewing ??= this.#renewAnywhere(isRoutine).finally(() => (this.#renewing = null));
     return this.#renewing;
   }
 
-  /** Only the cookie extends the login. But a lost host may take long to time out, so the node in use is asked first. */
-  async #renewAnywhere() {
+  /**
+   * Only the cookie extends the login, but each use of it is a write on every node. And a lost host may take long to time out, so the
+   * node in use is asked first.
+   * @param {boolean} isRoutine
+   */
+  async #renewAnywhere(isRoutine) {
     const byCookie = () => this.#session({ action: 'resume', salt: recall('salt') ?? '' });
     const byCredential = () => this.#session({ action: 'renew', renewal: this.#renewal }, this.origin);
     if (!this.#renewal) return byCookie();
-    const [first, second] = this.origin === this.#home ? [byCookie, byCredential] : [byCredential, byCookie];
+    const needsCookie = !isRoutine || Math.abs(Date.now() - this.#extendedMs) > EXTEND_EVERY_MS;
+    const [first, second] = this.origin === this.#home && needsCookie ? [byCookie, byCredential] : [byCredential, byCookie];
     const old = this.token;
     await first().catch(() => null);
     if (this.token === old) await second();
@@ -123,7 +132,7 @@ export class Nodes {
   /** @param {number} ms */
   #renewIn(ms) {
     clearTimeout(this.#timer);
-    if (this.token) this.#timer = setTimeout(() => this.renew().catch(() => {}), ms);
+    if (this.token) this.#timer = setTimeout(() => this.renew(true).catch(() => {}), ms);
   }
 
   /** A guest is forgotten then. */
@@ -197,6 +206,7 @@ export class Nodes {
     try {
       const { login, needs_login: needsLogin, lapsed } = await this.post('/web/session', request, origin);
       [this.needsLogin, this.isLapsed] = [needsLogin, !!lapsed];
+      if (login && request.action !== 'renew') this.#extendedMs = Date.now();
       if (login) this.adopt(login);
       else this.#renewIn(RENEW_RETRY_MS);
     } catch (failure) {

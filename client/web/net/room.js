@@ -18,12 +18,14 @@ const BEFORE_THE_LOG = ['logged_out', 'not_member', 'level_needed', 'limit'];
 /** @type {Failure} */
 const UNSENT = { ...UNANSWERED, outcome: 'later' };
 
-/** Sends the events `change`, `stale` when it leaves a node that hears no leader, and at last `end`. */
+/** Sends the events `change`, `removed`, `stale` when it leaves a node that hears no leader, and at last `end`. */
 export class Room extends EventTarget {
   /** @type {RoomState | null} */
   state = null;
   /** @type {You | null} */
   you = null;
+  /** This person's requests that others have removed lately. @type {import('../wire.js').RemovedRequest[]} */
+  removed = [];
   /** @type {Here} */
   here = { total: 0, listeners: [] };
   /** `stale`: the node hears no leader. @type {'connecting' | 'live' | 'stale' | 'lost'} */
@@ -164,6 +166,10 @@ export class Room extends EventTarget {
       case 'you':
         this.you = message;
         break;
+      case 'removed':
+        this.removed = message.requests;
+        this.dispatchEvent(new Event('removed'));
+        return;
       case 'here':
         this.here = message;
         break;

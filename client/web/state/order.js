@@ -9,7 +9,7 @@ import { visit } from './visit.js';
 /** @import {Entry, Failure} from '../api.js' */
 /** @import {OrderPage, OrderRow} from '../wire.js' */
 /** @typedef {Omit<OrderRow, 'song'> & {song: import('../types.js').Row, at: number}} Waiting `at` is 0 for the next song. */
-/** @typedef {Omit<OrderPage, 'revision' | 'current' | 'rows' | 'requests_closed'> & {rows: Waiting[], isWhole: boolean}} Order Unless `isWhole`, it has only entries. */
+/** @typedef {Omit<OrderPage, 'revision' | 'current' | 'rows' | 'removed' | 'requests_closed'> & {rows: Waiting[], isWhole: boolean}} Order Unless `isWhole`, it has only entries. */
 
 const ROWS = { near: 20, max: 500 };
 /** The pause between fetches grows with the room, since each change reaches everybody at once. */
@@ -127,7 +127,17 @@ function ofEntries(entries, offset, total, firstMs) {
     };
   });
   const requests = Math.max(0, total);
-  return { rows, requests, from_list: 0, picks: 0, list: null, radio: '', can_undo_clear: false, isWhole: false };
+  return {
+    rows,
+    requests,
+    from_list: 0,
+    picks: 0,
+    list: null,
+    radio: '',
+    can_undo_clear: false,
+    can_restore_requests: false,
+    isWhole: false,
+  };
 }
 
 /** @param {(row: Waiting) => boolean} matches @param {number} near The position to look at first. */

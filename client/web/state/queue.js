@@ -34,13 +34,16 @@ export async function remove(row, follower) {
   const song = await resolve(row.song);
   // Somebody else's upload leaves with its entry.
   const isLost = !song.id || (!!nodes.person && song.id.startsWith('track-') && !row.own);
+  const restoresRequests = (await showOrder()).can_restore_requests;
   await edit('remove', row.row);
+  // Below feature level 14, the song can only be requested again.
   const undo = async () => {
     const { entry } = await enqueue(song);
     if (follower && visit.may('move')) await edit('move', `${entry}`, follower.row);
   };
   // A row that is known only by its entry number cannot be restored.
-  const restore = row.section === 'list' && !Number(row.row) && inThisRoom(() => editOrder('restore', row.row));
+  const isRestorable = row.section === 'list' || (row.section === 'request' && restoresRequests);
+  const restore = isRestorable && !Number(row.row) && inThisRoom(() => editOrder('restore', row.row));
   toast(`Removed ${titleOf(row)}`, restore || (row.section === 'request' && !isLost && inThisRoom(undo)));
 }
 

@@ -23,7 +23,7 @@ class Sound {
   constructor() {
     onInterruption((isInterrupted) => this.#interrupt(isInterrupted));
     player.setTrim(this.trimMs);
-    this.setLevel(this.volume, false);
+    this.setLevel(this.volume, recall('muted') === 'yes');
   }
 
   /** The account's other device that plays this room, while this one is silent. */
@@ -69,6 +69,7 @@ class Sound {
   setLevel(volume, isMuted) {
     [this.volume, this.isMuted, this.isInterrupted] = [volume, isMuted, false];
     keep('volume', volume);
+    keep('muted', isMuted ? 'yes' : '');
     // The ear hears a cube as an even slope.
     player.setVolume(isMuted ? 0 : (volume / 100) ** 3);
     changed();
@@ -87,6 +88,8 @@ class Sound {
     if (this.isMuted && !this.isInterrupted) return;
     this.mute(isInterrupted);
     this.isInterrupted = isInterrupted;
+    // Only a mute that the user chose outlasts the page.
+    keep('muted', '');
   }
 }
 

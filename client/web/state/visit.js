@@ -6,6 +6,7 @@ import { Room } from '../net/room.js';
 import { isPhone } from '../sound/phone.js';
 import { positionAt, spanAt } from '../sound/timeline.js';
 import { changed, clock, events, nodes, player, userName } from './app.js';
+import { tellRemovals } from './removals.js';
 
 /** @import {Entry, Failure} from '../api.js' */
 
@@ -53,6 +54,7 @@ class Visit {
     });
     // A node that is cut off still answers probes, but can't tell the leader that this page is here.
     room.addEventListener('stale', () => probes.redial());
+    if (!isWall) room.addEventListener('removed', () => tellRemovals(room));
     this.isResumed = isResumed;
     if (!isWall) remember(code);
     events.dispatchEvent(new Event('room'));

@@ -134,6 +134,10 @@ impl AuthService {
 
     async fn rotate(&self, request: Request<RefreshRequest>) -> Result<Login, ApiError> {
         let old = RefreshToken::from_wire(&request.get_ref().refresh_token)?;
+        let access_token = &request.get_ref().access_token;
+        if !access_token.is_empty() {
+            return self.0.extend(old, access_token).await;
+        }
         let next = RefreshToken::from_wire(&request.get_ref().next)?;
         let device = old.device();
         // Were they the same, a thief could use a token without anybody noticing.

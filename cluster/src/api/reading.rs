@@ -288,6 +288,8 @@ impl RoomsService {
         let status = self.group.status();
         // Until its epoch is committed, a new leader has no time that anybody else knows.
         let led = self.clock.leads_at(status.term);
+        // Until rooms have resumed from an outage, they would show songs that nobody has heard.
+        let led = led.filter(|_| self.group.read(Shard::outage).is_none());
         let (epoch, shared) = led.ok_or(ApiError::NotLeader)?;
         Ok(Now { leader: status.id, term: status.term, epoch, shared })
     }

@@ -191,6 +191,7 @@ impl Exchange {
             leader_address: self.leader_address.clone(),
             commit_index: if leads { status.committed } else { 0 },
             set_raw_ns: clock.set_raw_ns(),
+            is_in_outage: clock.is_in_outage(),
             member_ids: members.iter().map(|member| member.id).collect(),
             members: members.into_iter().map(|member| member.addresses.clients).collect(),
         };

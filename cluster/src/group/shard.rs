@@ -69,6 +69,10 @@ pub trait Stamper: Send + Sync {
     fn opens_running_clock(&self) -> bool {
         false
     }
+    /// Whether it is known that the cluster had a leader a moment ago. If not, a stamp could use up the queues of an outage.
+    fn is_current(&self) -> bool {
+        true
+    }
     /// How many people listen to `room`; `None`: that is not known yet.
     fn people(&self, room: &RoomCode) -> Option<usize>;
     /// How many of `people` do not listen to `room`.

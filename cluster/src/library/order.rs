@@ -3,6 +3,7 @@
 pub(crate) mod fill;
 mod page;
 mod recent;
+pub(crate) mod removed;
 
 use std::sync::Arc;
 
@@ -110,6 +111,7 @@ impl OrderService {
         let (user, clock) = (User::new(who.person(), user), &self.queueing.changes.clock);
         // A clock without an epoch may be ahead, and would show songs as played that never were.
         let now = if clock.epoch() == 0 { state.last_stamp() } else { clock.now() };
+        let now = state.outage().unwrap_or(now);
         self.queueing.changes.compute(move || View::of(state, &code, viewer, user, now)).await?
     }
 

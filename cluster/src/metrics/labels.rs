@@ -84,6 +84,7 @@ impl About {
             Op::SetMachine(_) => alone("set machine"),
             Op::HoldLevel(_) => alone("hold level"),
             Op::TimeMark(_) => alone("time mark"),
+            Op::EndOutage(_) => alone("end of an outage"),
             Op::Library(_) => alone("change library"),
             Op::Playlists(_) => alone("change playlists"),
             Op::Speakers(_) => alone("change speakers"),

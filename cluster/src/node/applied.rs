@@ -3,8 +3,10 @@
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
+use jam_proto::event::{Event, EventKind};
 use jam_proto::shard::Shard;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use crate::group::shard::Group;
 use crate::metrics::Metrics;
@@ -12,6 +14,7 @@ use crate::raft::observer::{AppliedEntry, ApplyObserver, SongChange};
 use crate::rooms::watch::WatchHub;
 use crate::songs::blobs::Blobs;
 use crate::time::clock::NodeClock;
+use crate::time::presence::Presence;
 
 /// Hears what is applied, for those who watch, for the songs and for the clock.
 pub struct Applied {
@@ -23,6 +26,7 @@ pub struct Applied {
     metrics: Arc<Metrics>,
     speakers: watch::Sender<u64>,
     playlists: watch::Sender<u64>,
+    presence: Arc<Presence>,
 }
 
 impl Applied {
@@ -32,6 +36,7 @@ impl Applied {
         hub: Arc<WatchHub>,
         observer: Arc<dyn ApplyObserver>,
         metrics: Arc<Metrics>,
+        presence: Arc<Presence>,
     ) -> Self {
         Self {
             clock,
@@ -39,6 +44,7 @@ impl Applied {
             songs: OnceLock::new(),
             observer,
             metrics,
+            presence,
             speakers: watch::Sender::default(),
             playlists: watch::Sender::default(),
         }
@@ -63,6 +69,16 @@ impl Applied {
     /// Changes whenever any playlist, like or follow does.
     pub(super) fn playlists(&self) -> watch::Receiver<u64> {
         self.playlists.subscribe()
+    }
+
+    /// A room that never has a listener is paused like one whose listeners have left. A new leader looks at all rooms by itself.
+    fn start_idle_times(&self, entry: &AppliedEntry<'_>) {
+        let starts = |it: &Event| matches!(it.kind, EventKind::Played | EventKind::Jumped { .. });
+        for (code, events) in entry.events.iter() {
+            if events.iter().any(starts) && self.clock.leads_in().is_some() {
+                self.presence.expect_listeners(code, Instant::now());
+            }
+        }
     }
 
     fn announce_revisions(&self, state: &Shard) {
@@ -102,6 +118,7 @@ impl ApplyObserver for Applied {
         for evicted in &entry.evicted {
             self.metrics.evictions.note(*evicted);
         }
+        self.start_idle_times(entry);
         self.hub.applied(entry.index, &entry.events);
         self.announce_revisions(state);
         self.observer.applied(entry, state);

@@ -114,6 +114,7 @@ impl Parts {
     ) -> Self {
         let hub = Arc::<WatchHub>::default();
         let metrics = Arc::<Metrics>::default();
+        let presence = Arc::<Presence>::default();
         Self {
             data: config.data.clone(),
             clock: clock_saver.clock(),
@@ -122,11 +123,12 @@ impl Parts {
                 hub.clone(),
                 observer.log.clone(),
                 metrics.clone(),
+                presence.clone(),
             )),
             clock_saver,
             observer,
             hub,
-            presence: Arc::default(),
+            presence,
             metrics,
             moves: Arc::default(),
             links: Arc::new(NodeChannels::new(&world, credential)),
@@ -199,7 +201,7 @@ impl Parts {
     ) -> anyhow::Result<()> {
         let cluster_id = group.cluster_id().0.to_vec();
         let (clock, presence) = (&self.clock, &self.presence);
-        tasks.spawn(self.clock_saver.clone().run());
+        tasks.spawn(self.clock_saver.clone().run(group.clone()));
         tasks.spawn(self.certificates.clone().run(self.world.clone()));
         tasks.spawn(drop_slow(self.hub.clone(), self.lines.clone(), self.metrics.clone()));
         let voters =

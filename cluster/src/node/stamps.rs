@@ -32,6 +32,10 @@ impl Stamper for LeaderStamps {
         self.clock.has_run_on()
     }
 
+    fn is_current(&self) -> bool {
+        self.clock.has_recent_leader()
+    }
+
     fn was_connected(&self, guest: PersonId, within: std::time::Duration) -> bool {
         self.presence.was_connected(guest, within, Instant::now())
     }

@@ -1,9 +1,11 @@
-//! Renewal credentials: how a page gets access tokens from a node that its cookie does not reach.
+//! New access tokens without a new refresh token, which would be a write on every node and on the device.
 //!
-//! A credential is signed like an access token, but for another audience, so neither is accepted as the other. It names a device and
+//! A page has a renewal credential, which also works at a node that its cookie does not reach. A credential is signed like an access token, but for another audience, so neither is accepted as the other. It names a device and
 //! the person's generation, so whatever ends that login revokes it.
 
 use jam_proto::people::Denial;
+use jam_proto::people::secrets::RefreshToken;
+use jam_proto::time::Flicks;
 use jam_proto::wire::v1::Login;
 
 use super::Directory;
@@ -14,6 +16,35 @@ use crate::error::api_error::ApiError;
 const RENEWAL_SECS: i64 = 24 * 3600;
 
 impl Directory {
+    /// For a program that keeps running. A copy of its login file soon lacks a valid access token, and must then use the refresh token,
+    /// by which the theft is found.
+    pub(crate) async fn extend(
+        &self,
+        refresh: RefreshToken,
+        access: &str,
+    ) -> Result<Login, ApiError> {
+        let payload = self.verify(access.as_bytes())?.payload;
+        let claims = payload.claims().filter(|_| payload.exp > self.now_unix());
+        let claims = claims.ok_or(Denial::TokenExpired)?;
+        self.limits.device.take(claims.device)?;
+        self.catch_up().await?;
+        let person = self.group.read(|shard| {
+            let person = shard.people().holder(&claims)?;
+            let device = person.devices.get(&claims.device).ok_or(Denial::LoggedOut)?;
+            let age = shard.aged(shard.last_stamp()).since(device.seen);
+            let is_current = device.refresh.last() == Some(&refresh.hash());
+            let may_extend = is_current && age < Flicks::from_secs(RENEWAL_SECS);
+            may_extend.then(|| person.summary()).ok_or(Denial::TokenExpired)
+        })?;
+        let expires_unix = self.now_unix() + i64::from(LIFETIME_SECS);
+        Ok(Login {
+            access_token: self.signer().await?(payload.grant, expires_unix),
+            lifetime_secs: LIFETIME_SECS,
+            person: Some(person),
+            ..Login::default()
+        })
+    }
+
     /// A credential for the device of a login that this node has just granted.
     pub(crate) async fn renewal_for(&self, login: &Login) -> Result<String, ApiError> {
         let grant = self.verify(login.access_token.as_bytes())?.payload.grant;

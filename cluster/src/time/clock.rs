@@ -7,6 +7,7 @@
 //! may run apart. Leaders that come after the reference say how far they are off the one before; the log sums that up
 //! ([`Succession`]), and the clock adds it. So the bound holds from whichever leader's `ClockEpoch` this node has heard last.
 
+mod contact;
 mod following;
 mod opening;
 mod state;
@@ -21,6 +22,8 @@ use tokio::sync::watch;
 
 use super::awake::Awake;
 use super::saved::Saved;
+use contact::Contact;
+pub(crate) use contact::FAILOVER_MAX;
 pub use following::Learned;
 pub(crate) use state::{CONTINUED_BOUND_NS_MAX, continued_bound_ns_max};
 use state::{Lead, State};
@@ -40,6 +43,7 @@ pub struct NodeClock {
     broken: watch::Sender<u64>,
     /// The last look that is a second old or less, if somebody looks each second.
     awake: ArcSwap<Awake>,
+    contact: Contact,
 }
 
 impl NodeClock {
@@ -102,6 +106,7 @@ impl NodeClock {
             writing: Mutex::new(()),
             broken: watch::Sender::new(0),
             awake: ArcSwap::from_pointee(now),
+            contact: Contact::default(),
         }
     }
 
@@ -173,7 +178,7 @@ impl NodeClock {
     pub fn leads_in(&self) -> Option<u64> {
         self.notices_sleep();
         match self.state.load().lead {
-            Lead::Leads(term) => Some(term),
+            Lead::Leads(term) => Some(term).filter(|_| !self.has_lapsed()),
             Lead::Following | Lead::Opening => None,
         }
     }
@@ -182,7 +187,7 @@ impl NodeClock {
     pub fn leads_at(&self, term: u64) -> Option<(u64, SharedTime)> {
         self.notices_sleep();
         let state = self.state.load();
-        let leads = state.lead == Lead::Leads(term) && state.epoch > 0;
+        let leads = state.lead == Lead::Leads(term) && state.epoch > 0 && !self.has_lapsed();
         leads.then(|| (state.epoch, state.map.at(self.raw_ns())))
     }
 
@@ -269,6 +274,7 @@ impl NodeClock {
                 return false;
             }
             self.awake.store(Arc::new(now));
+            self.assume_outage();
             state.epoch = 0;
             state.doubt = Doubt::UNKNOWN;
             state.lead = Lead::Following;

@@ -73,6 +73,7 @@ impl Follower {
                     "this node's or the leader's clock was paused; measuring again"
                 );
             }
+            self.clock.note_leader(burst.last.is_in_outage);
             sleep(known.pause()).await;
         }
     }

@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_proto::shard::Shard;
+
 use crate::group::shard::{Doze, Group, GroupStatus};
 use crate::task::poll;
 use crate::time::clock::NodeClock;
@@ -18,7 +20,7 @@ const FOLLOWER_INTERVAL_MIN: Duration = Duration::from_secs(1);
 pub(crate) enum Needs {
     /// A majority has confirmed it recently.
     Lease,
-    /// It has committed its clock epoch, so its time is the shared time and listeners report to it.
+    /// It has committed its clock epoch, so its time is the shared time and listeners report to it. Rooms have resumed from any outage.
     Clock,
     LeaseAndClock,
 }
@@ -69,7 +71,9 @@ impl Leader {
     pub fn has(&self, needs: Needs) -> bool {
         match needs {
             Needs::Lease => self.group.status().leads_with_lease,
-            Needs::Clock => self.clock.leads_in().is_some(),
+            Needs::Clock => {
+                self.clock.leads_in().is_some() && self.group.read(Shard::outage).is_none()
+            }
             Needs::LeaseAndClock => self.has(Needs::Clock) && self.has(Needs::Lease),
         }
     }

@@ -9,47 +9,79 @@ use jam_proto::sync::readings::Reading;
 use jam_proto::wire::log::v1::log_entry::Op;
 use tokio::time::{Instant, sleep};
 
+use super::outage::{Gap, Outage};
 use super::voters::Voters;
 use crate::group::shard::ProposeError;
+use crate::task::poll;
 use crate::time::presence::Presence;
 
 /// For one attempt. The next one starts from what is true then.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Between two attempts: while a leader can't reach a majority, or has just lost its place.
 const RETRY_EVERY: Duration = Duration::from_millis(5);
+/// How often a leader confirms to its clock that it has its lease.
+const CONFIRM_EVERY: Duration = Duration::from_secs(1);
+/// How often it checks whether the listeners have returned after an outage.
+const RETURNS_EVERY: Duration = Duration::from_millis(50);
 
 /// Runs for as long as the node does.
 pub async fn open_leaderships(voters: Voters, presence: Arc<Presence>) {
     let Voters { group, clock, .. } = &voters;
     let mut statuses = group.status_changes();
     let mut broken = clock.broken();
+    let mut outage: Option<Outage> = None;
     loop {
         let status = statuses.borrow_and_update().clone();
         broken.mark_unchanged();
         let leads = status.leader == Some(status.id);
         if !leads {
             clock.step_down();
-        } else if clock.leads_in() != Some(status.term)
-            && let Err(error) = open(&voters, &presence, status.term, status.id).await
-        {
-            tracing::debug!(term = status.term, %error, "could not start serving as the leader yet");
+            if outage.take().is_some() {
+                presence.end_returns();
+            }
+        } else if clock.leads_in() != Some(status.term) {
             clock.step_down();
-            sleep(RETRY_EVERY).await;
-            continue;
+            match open(&voters, &presence, status.term, status.id).await {
+                Ok(found) => outage = found,
+                Err(error) => {
+                    tracing::debug!(term = status.term, %error, "could not start serving as the leader yet");
+                    clock.step_down();
+                    sleep(RETRY_EVERY).await;
+                    continue;
+                }
+            }
+        } else if status.leads_with_lease {
+            if let Some(pending) = &outage
+                && pending.end_if_due(group, &presence).await
+            {
+                outage = None;
+            }
+            // Ending it may have taken so long that the leadership has lapsed again.
+            if clock.leads_in().is_some() {
+                clock.note_leader(outage.is_some());
+            }
         }
+        let pause = async {
+            match outage {
+                Some(_) => sleep(RETURNS_EVERY).await,
+                None => poll::pause(CONFIRM_EVERY).await,
+            }
+        };
         tokio::select! {
             changed = statuses.changed() => if changed.is_err() { return },
             _ = broken.changed() => {}
+            () = pause, if leads => {}
         }
     }
 }
 
+/// Returns the outage that this leader has to end.
 async fn open(
     voters: &Voters,
     presence: &Presence,
     term: u64,
     id: u64,
-) -> Result<(), ProposeError> {
+) -> Result<Option<Outage>, ProposeError> {
     let Voters { group, clock, .. } = voters;
     // What the leaders before committed must be known: the last stamp, and the epoch in force.
     group.read_barrier(ATTEMPT_TIMEOUT).await?;
@@ -63,14 +95,20 @@ async fn open(
         false => others_time(voters, term, id).await?,
     };
     clock.notices_sleep();
-    let opened = clock.open(succession, last_stamp, (term, id), &others, clock.raw_ns());
+    let mut opened = clock.open(succession, last_stamp, (term, id), &others, clock.raw_ns());
+    let gap = Gap::find(&shard, clock, &opened);
+    if let Some(gap) = &gap {
+        opened = gap.declare(group, clock, opened).await;
+    }
     group.propose_epoch(Op::ClockEpoch(opened), ATTEMPT_TIMEOUT).await?;
-    let succession = group.read(|shard| *shard.succession());
+    let (succession, stopped_at) = group.read(|shard| (*shard.succession(), shard.outage()));
     if (succession.term, succession.epoch) != (term, opened.epoch) {
         // Another one leads already.
         return Err(ProposeError::NotLeader { leader: None });
     }
+    let outage = stopped_at.map(|at| Outage::begin(at, gap, clock.clone(), presence));
     clock.lead(&succession);
+    clock.note_leader(outage.is_some());
     // Commands are taken from here on: the look at all the rooms holds up none.
     let playing = shard.rooms().filter(|(_, room)| room.is_playing());
     presence.begin_leading(playing.map(|(code, _)| code.clone()).collect(), Instant::now());
@@ -83,7 +121,7 @@ async fn open(
         drift_ppb = opened.drift_bound_ppb,
         "serving as the leader"
     );
-    Ok(())
+    Ok(outage)
 }
 
 /// What time the voters have. It takes a while, in which another node may have been elected.

@@ -8,6 +8,7 @@ mod guests;
 mod heard;
 mod mishaps;
 mod outbox;
+mod returns;
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -81,6 +82,8 @@ struct Inner {
     known_from: Option<Instant>,
     mishaps: mishaps::Mishaps,
     guests: guests::Guests,
+    /// Set while rooms wait for their listeners after an outage.
+    returns: Option<returns::Returns>,
 }
 
 /// The fields of a listener that are not statistics.
@@ -114,7 +117,11 @@ impl Presence {
             silences: report.silences,
             silent_ns: report.silent_ns,
             wanted_kbps: report.wanted_kbps,
+            played_on_ns: report.played_on_ns,
         };
+        if let Some(returns) = &mut inner.returns {
+            returns.note_stream(stream, room, &listener);
+        }
         let before = inner.rooms.get(room).and_then(|heard| heard.listeners.get(&stream));
         inner.mishaps.note(before.map(|present| &present.listener), &listener);
         let mut reported = before.map_or_else(Reported::default, |present| present.reported);
@@ -157,6 +164,14 @@ impl Presence {
             if !inner.rooms.contains_key(&room) {
                 inner.unheard.insert(room, now);
             }
+        }
+    }
+
+    /// A room has begun to play. If nobody listens to it, its idle time starts now.
+    pub(crate) fn expect_listeners(&self, room: &RoomCode, now: Instant) {
+        let mut inner = self.lock();
+        if !inner.rooms.contains_key(room) {
+            inner.unheard.insert(room.clone(), now);
         }
     }
 

@@ -1,8 +1,8 @@
 //! The node's map on disk. A node that starts again in the same boot goes on where it was: shared
 //! time ran on while it was down, as the raw clock did.
 //!
-//! There are two files. `clock.json` is replaced each second and not synced, since that would cost the disk a sync a
-//! second for ever. `clock.synced.json` is synced now and then, and is what a power cut leaves for certain. Both have a
+//! There are two files. `clock.json` is replaced each second while a room plays, and is not synced, since that would cost the disk a
+//! sync a second. `clock.synced.json` is synced now and then, and is what a power cut leaves for certain. Both have a
 //! first line with the format's number and a checksum of the rest. A file that can't be used is as good as none.
 
 use std::io;
@@ -45,6 +45,49 @@ pub struct Saved {
     /// The clock epoch that it belonged to before it could not be continued any more; else as `epoch`.
     #[serde(default)]
     pub last_epoch: u64,
+}
+
+/// The last instant at which rooms are known to have played under a leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LastLed {
+    pub epoch: u64,
+    /// Flicks of shared time.
+    pub shared: i64,
+    /// The time of day, since 1970. It is all that tells how long a reboot took. `None`: an older release saved the clock.
+    pub wall_ms: Option<i64>,
+}
+
+/// All that a file says. Older releases ignore what they do not know.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Contents {
+    #[serde(flatten)]
+    pub clock: Saved,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_led: Option<LastLed>,
+}
+
+impl From<&Saved> for Contents {
+    fn from(saved: &Saved) -> Self {
+        Self { clock: saved.clone(), last_led: None }
+    }
+}
+
+impl Contents {
+    fn to_text(&self) -> io::Result<Vec<u8>> {
+        let body = serde_json::to_vec(self)?;
+        let mut text = serde_json::to_vec(&Header { format: FORMAT, checksum: checksum(&body) })?;
+        text.push(b'\n');
+        text.extend(body);
+        Ok(text)
+    }
+
+    /// For a file whose clock has been validated.
+    fn of_file(clock: Saved, bytes: &[u8]) -> Self {
+        let body = bytes.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
+        let last_led = serde_json::from_slice::<Self>(body).ok().and_then(|it| it.last_led);
+        let is_valid = |last: &LastLed| convert::instant("saved shared time", last.shared).is_ok();
+        Self { clock, last_led: last_led.filter(is_valid) }
+    }
 }
 
 /// The first line of a file.
@@ -145,11 +188,7 @@ impl Saved {
 
     /// What the file is to say.
     pub fn to_text(&self) -> io::Result<Vec<u8>> {
-        let body = serde_json::to_vec(self)?;
-        let mut text = serde_json::to_vec(&Header { format: FORMAT, checksum: checksum(&body) })?;
-        text.push(b'\n');
-        text.extend(body);
-        Ok(text)
+        Contents::from(self).to_text()
     }
 
     /// When the machine was looked at.
@@ -179,6 +218,10 @@ impl Files {
 
     /// Writes the one that is replaced each second. A power cut may take it, or leave a damaged one.
     pub fn store(&self, disk: &dyn Disk, saved: &Saved) -> io::Result<()> {
+        self.write(disk, &saved.into())
+    }
+
+    pub(super) fn write(&self, disk: &dyn Disk, saved: &Contents) -> io::Result<()> {
         let new = self.last.with_extension("json.new");
         disk.open(&new, Open::Anew)?.write_at(&saved.to_text()?, 0)?;
         disk.rename(&new, &self.last)
@@ -186,6 +229,10 @@ impl Files {
 
     /// Writes the one that a power cut leaves. Takes as long as the disk takes for two syncs.
     pub fn store_synced(&self, disk: &dyn Disk, saved: &Saved) -> io::Result<()> {
+        self.write_synced(disk, &saved.into())
+    }
+
+    pub(super) fn write_synced(&self, disk: &dyn Disk, saved: &Contents) -> io::Result<()> {
         let new = self.synced.with_extension("json.new");
         write_and_sync(disk, &new, &saved.to_text()?)?;
         disk.rename(&new, &self.synced)?;
@@ -196,14 +243,22 @@ impl Files {
     /// leader or its voters, or takes a new epoch. A file of the first release, without a checksum, is believed until this
     /// build has written one of its own.
     pub fn load(&self, disk: &dyn Disk) -> io::Result<Option<Saved>> {
+        Ok(self.read(disk)?.map(|contents| contents.clock))
+    }
+
+    pub(super) fn read(&self, disk: &dyn Disk) -> io::Result<Option<Contents>> {
         let (last, synced) = (read(disk, &self.last)?, read(disk, &self.synced)?);
         let is_first_release = synced.is_none();
-        let last = last.map(|bytes| match Saved::parse(&bytes) {
-            Err(Unusable::Headless) if is_first_release => Saved::parse_unchecked(&bytes),
-            parsed => parsed,
-        });
-        let synced = synced.map(|bytes| Saved::parse(&bytes));
-        let usable = |path: &Path, found: Option<Result<Saved, Unusable>>| match found? {
+        let parse = |bytes: Vec<u8>| {
+            let parsed = match Saved::parse(&bytes) {
+                Err(Unusable::Headless) if is_first_release => Saved::parse_unchecked(&bytes),
+                parsed => parsed,
+            };
+            parsed.map(|clock| Contents::of_file(clock, &bytes))
+        };
+        let last = last.map(parse);
+        let synced = synced.map(parse);
+        let usable = |path: &Path, found: Option<Result<Contents, Unusable>>| match found? {
             Ok(saved) => Some(saved),
             Err(why) => {
                 let file = path.display();
@@ -212,7 +267,7 @@ impl Files {
             }
         };
         let usable = [usable(&self.last, last), usable(&self.synced, synced)];
-        Ok(usable.into_iter().flatten().max_by_key(|saved| saved.shared))
+        Ok(usable.into_iter().flatten().max_by_key(|saved| saved.clock.shared))
     }
 }
 

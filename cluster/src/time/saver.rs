@@ -1,13 +1,18 @@
-//! Saves the node's map each second, and notices when the machine slept.
+//! Saves the node's map, and notices when the machine slept.
+//!
+//! While a room plays, the map is saved each second, so that the music resumes within a second of where it stopped. Otherwise it is saved
+//! only with the log, which is once an hour on an idle node, so that the disk can sleep.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_proto::time::SharedTime;
 use jam_world::World;
 
 use super::awake::Awake;
 use super::clock::NodeClock;
-use super::saved::{Files, Saved};
+use super::saved::{Contents, Files, LastLed, Saved};
+use crate::group::shard::Group;
 use crate::task::poll;
 
 const SAVE_EVERY: Duration = Duration::from_secs(1);
@@ -24,14 +29,36 @@ pub struct ClockSaver {
     boot_id: Arc<str>,
 }
 
+/// The last save, and the state of the log then.
+struct Written {
+    clock: Saved,
+    last_stamp: SharedTime,
+    was_playing: bool,
+}
+
+impl Written {
+    /// A follower learns its drift within minutes, and a restart continues the time only if the file has that.
+    fn is_outdated(&self, now: &Saved, last_stamp: SharedTime) -> bool {
+        let source = |it: &Saved| (it.epoch, it.term, it.set_raw_ns);
+        self.last_stamp != last_stamp
+            || source(&self.clock) != source(now)
+            || now.drift_bound_ppb < self.clock.drift_bound_ppb / 2
+    }
+}
+
 impl ClockSaver {
     /// Finds the clock in a data folder, and goes on from there.
     pub fn open(world: &World, data: &std::path::Path) -> std::io::Result<Self> {
         let files = Files::of(data);
         let machine = world.clock.clone();
         let (boot_id, now) = (machine.boot_id(), Awake::look(machine.as_ref()));
-        let saved = files.load(world.disk.as_ref())?;
-        let clock = NodeClock::resume(machine, saved.as_ref(), &boot_id, now);
+        let saved = files.read(world.disk.as_ref())?;
+        let clock = NodeClock::resume(machine, saved.as_ref().map(|it| &it.clock), &boot_id, now);
+        if let Some(Contents { clock: saved, last_led }) = saved {
+            // Older releases saved the clock each second for as long as they ran.
+            let stopped = LastLed { epoch: saved.epoch, shared: saved.shared, wall_ms: None };
+            clock.set_last_led(last_led.unwrap_or(stopped));
+        }
         Ok(Self { world: world.clone(), clock: Arc::new(clock), files, boot_id: boot_id.into() })
     }
 
@@ -41,35 +68,61 @@ impl ClockSaver {
     }
 
     /// Runs for as long as the node does.
-    pub async fn run(self) {
+    pub async fn run(self, group: Group) {
+        let mut written: Option<Written> = None;
+        let mut saves = 0_u32;
+        let mut synced_epoch = None;
         let mut has_failed = false;
-        for number in (0..SYNC_ONE_IN).cycle() {
+        loop {
             self.clock.notices_sleep();
-            let clock_saver = self.clone();
-            let save =
-                move || if number == 0 { clock_saver.save_synced() } else { clock_saver.save() };
-            // A disk that is slow must not hold up the clock, and one that is full must not stop
-            // the node: without the file, the next start takes a new epoch.
-            let saved = self.world.try_blocking(save).await;
-            if let (Err(error), false) = (&saved, has_failed) {
-                tracing::warn!(%error, "could not save the clock; retrying");
+            let clock = self.now().clock;
+            let last_stamp = group.read(|shard| shard.last_stamp());
+            // No room starts without a log entry. The save after the last song tells that it has ended.
+            let is_due = written.as_ref().is_none_or(|last| {
+                last.is_outdated(&clock, last_stamp)
+                    || last.was_playing && !self.clock.is_in_outage()
+            });
+            if is_due {
+                let now = self.clock.now();
+                let was_playing = group.read(|shard| shard.rooms_playing_at(now).next().is_some());
+                // After a power cut, only a synced date of this epoch tells how long the outage took.
+                let led_epoch =
+                    self.clock.last_led().filter(|it| it.wall_ms.is_some()).map(|it| it.epoch);
+                let is_synced = saves.is_multiple_of(SYNC_ONE_IN) || led_epoch != synced_epoch;
+                // A disk that is slow must not hold up the clock, and one that is full must not stop
+                // the node: without the file, the next start takes a new epoch.
+                let saved = self.save_in_background(is_synced).await;
+                if let (Err(error), false) = (&saved, has_failed) {
+                    tracing::warn!(%error, "could not save the clock; retrying");
+                }
+                has_failed = saved.is_err();
+                if is_synced && !has_failed {
+                    synced_epoch = led_epoch;
+                }
+                written = saved.ok().map(|()| Written { clock, last_stamp, was_playing });
+                saves = saves.wrapping_add(1);
             }
-            has_failed = saved.is_err();
             poll::pause(SAVE_EVERY).await;
         }
     }
 
+    async fn save_in_background(&self, is_synced: bool) -> std::io::Result<()> {
+        let saver = self.clone();
+        let save = move || if is_synced { saver.save_synced() } else { saver.save() };
+        self.world.try_blocking(save).await
+    }
+
     fn save(&self) -> std::io::Result<()> {
-        self.files.store(self.world.disk.as_ref(), &self.now())
+        self.files.write(self.world.disk.as_ref(), &self.now())
     }
 
     /// Saves it now, so that a power cut leaves it.
     pub fn save_synced(&self) -> std::io::Result<()> {
-        self.files.store_synced(self.world.disk.as_ref(), &self.now())
+        self.files.write_synced(self.world.disk.as_ref(), &self.now())
     }
 
-    fn now(&self) -> Saved {
+    fn now(&self) -> Contents {
         let now = Awake::look(self.world.clock.as_ref());
-        self.clock.to_save(&self.boot_id, now)
+        Contents { clock: self.clock.to_save(&self.boot_id, now), last_led: self.clock.last_led() }
     }
 }

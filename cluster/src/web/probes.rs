@@ -43,6 +43,7 @@ struct Report {
     underruns: u64,
     silences: u64,
     silent_ns: i64,
+    played_on_ns: Option<i64>,
     kbps: Option<u32>,
     #[serde(with = "hex")]
     receipt: Vec<u8>,
@@ -57,6 +58,7 @@ struct Reply {
     epoch: u64,
     /// `None`: this node does not know the time.
     bound_ns: Option<i64>,
+    is_in_outage: bool,
 }
 
 pub async fn connect(State(web): State<Arc<Web>>, request: Request) -> Response {
@@ -114,6 +116,7 @@ impl Report {
             need_ns: self.need_ns,
             changes: self.changes,
             wanted_kbps: PAGE_KBPS,
+            played_on_ns: self.played_on_ns,
         }
     }
 }
@@ -127,6 +130,7 @@ impl From<TimeReply> for Reply {
             sent_ns: SharedTime(reply.sent).as_nanos(),
             epoch: reply.epoch,
             bound_ns: knows_time.then_some(reply.error_bound_ns),
+            is_in_outage: reply.is_in_outage,
         }
     }
 }

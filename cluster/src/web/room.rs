@@ -7,8 +7,9 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use futures_util::FutureExt;
 use futures_util::future::{Fuse, FusedFuture};
-use jam_proto::author::Author;
+use jam_proto::author::{Author, User};
 use jam_proto::rules::{Role, Settings};
+use jam_proto::wire::v1::RemovedRequest;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
@@ -20,6 +21,7 @@ use super::messages::{encode, parse};
 use super::socket::{Conversation, End, Socket, Visitor, accept};
 use super::view::You;
 use crate::error::api_error::ApiError;
+use crate::library::order::removed;
 use crate::task::bucket::Bucket;
 
 const ALIVE_EVERY: Duration = Duration::from_secs(1);
@@ -39,6 +41,7 @@ struct Told {
     room_version: usize,
     here_version: usize,
     you: Option<(Author, Role, Settings)>,
+    removed: Vec<RemovedRequest>,
 }
 
 impl Conversation for Told {
@@ -110,6 +113,9 @@ impl Told {
             socket.send(encode(&you)).await?;
         }
         let mut bytes = 0;
+        if feed.room.version != self.room_version {
+            bytes += self.tell_removals(web, socket, visitor, &author).await?;
+        }
         for (newest, sent) in
             [(feed.room, &mut self.room_version), (feed.here, &mut self.here_version)]
         {
@@ -119,6 +125,28 @@ impl Told {
             }
             *sent = newest.version;
         }
+        Ok(bytes)
+    }
+
+    /// Sends the visitor's removed requests if they have changed. Returns the number of bytes.
+    async fn tell_removals(
+        &mut self,
+        web: &Web,
+        socket: &mut Socket,
+        visitor: &Visitor,
+        author: &Author,
+    ) -> Result<usize, End> {
+        let user = User::of(author);
+        let removed = web.rooms.group.read(|it| removed::requests_of(it, &visitor.room, &user));
+        if removed == self.removed {
+            return Ok(0);
+        }
+        let describe = |it: &RemovedRequest| json!({"row": it.row, "title": it.title, "by": it.by});
+        let requests: Vec<_> = removed.iter().map(describe).collect();
+        let message = encode(&json!({"type": "removed", "requests": requests}));
+        let bytes = message.len();
+        socket.send(message).await?;
+        self.removed = removed;
         Ok(bytes)
     }
 }

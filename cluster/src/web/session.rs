@@ -122,7 +122,11 @@ pub async fn session(
                 return Ok(answer(&web, &extensions, &headers, None));
             };
             let token = old.successor(blake3::keyed_hash(&salt, &old.0).into());
-            let request = RefreshRequest { refresh_token: old.0.to_vec(), next: token.0.to_vec() };
+            let request = RefreshRequest {
+                refresh_token: old.0.to_vec(),
+                next: token.0.to_vec(),
+                ..Default::default()
+            };
             match auth.refresh(call(&extensions, request)).await {
                 Err(ended) if ErrorCode::of(&ended) == Some(ErrorCode::LoggedOut) => {
                     return Ok(answer(&web, &extensions, &headers, None));
@@ -151,7 +155,11 @@ pub(super) async fn start_login(
 ) -> Result<Response, HttpError> {
     let (auth, first) = (AuthService(web.accounts.directory.clone()), first_token(attempt));
     let token = first.successor(blake3::keyed_hash(&attempt, &first.0).into());
-    let request = RefreshRequest { refresh_token: first.0.to_vec(), next: token.0.to_vec() };
+    let request = RefreshRequest {
+        refresh_token: first.0.to_vec(),
+        next: token.0.to_vec(),
+        ..Default::default()
+    };
     let login = auth.refresh(call(extensions, request)).await?.into_inner();
     let renewal = auth.0.renewal_for(&login).await?;
     Ok(answer(web, extensions, headers, Some((describe((login, renewal)), token))))

@@ -5,6 +5,7 @@ mod lan;
 mod machines;
 mod offer;
 mod restoring;
+mod resuming;
 
 use std::fs;
 use std::net::{TcpListener, TcpStream};

@@ -66,7 +66,10 @@ async fn backups_restore_whole() {
 fn releases() -> BTreeSet<String> {
     let name = |path: PathBuf| path.file_name().expect("a name").display().to_string();
     let names: BTreeSet<_> = files(Path::new(RELEASES)).map(name).collect();
-    assert!(["d1efb77", "3465e7e", "2e14079f", "dfd377b9"].iter().all(|it| names.contains(*it)), "{names:?}");
+    assert!(
+        ["d1efb77", "3465e7e", "2e14079f", "dfd377b9"].iter().all(|it| names.contains(*it)),
+        "{names:?}"
+    );
     names
 }
 

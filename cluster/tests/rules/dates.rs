@@ -24,7 +24,11 @@ impl Device {
     /// Gets an access token from a node, and uses it there.
     async fn visit(&mut self, site: &Site, node: usize) -> Result<(), ErrorCode> {
         let next = [&self.refresh_token[..16], &rand::random::<[u8; 32]>()].concat();
-        let request = RefreshRequest { refresh_token: self.refresh_token.clone(), next };
+        let request = RefreshRequest {
+            refresh_token: self.refresh_token.clone(),
+            next,
+            ..Default::default()
+        };
         let auth = AuthClient::new(site.cluster.channel(node));
         let login = settled(async || auth.clone().refresh(request.clone()).await).await?;
         self.refresh_token = request.next;

@@ -24,3 +24,16 @@ async fn a_room_is_paused_a_minute_after_its_last_listener_has_left() {
     sleep(Duration::from_secs(10)).await;
     assert!(!cluster.is_playing(&room).await);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_room_that_never_has_a_listener_is_paused_after_a_minute() {
+    let cluster = Cluster::start(1, &[]).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    session.surely(&cluster, &room, Command::Play { entry: None }).await;
+
+    sleep(Duration::from_secs(55)).await;
+    assert!(cluster.is_playing(&room).await);
+    sleep(Duration::from_secs(10)).await;
+    assert!(!cluster.is_playing(&room).await);
+}

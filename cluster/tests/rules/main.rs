@@ -19,6 +19,7 @@ mod site;
 mod cut_off;
 mod dates;
 mod edges;
+mod idle_disk;
 mod idle_rooms;
 mod pages;
 mod presence;

@@ -21,7 +21,8 @@ impl Order {
         rows.sort_by_key(|row| row.rank);
         let (mut next, mut rounds) = (BTreeMap::new(), BTreeMap::new());
         for row in rows {
-            let round = next.entry(&row.by).or_insert(usize::from(self.had_turn.contains(&row.by)));
+            let person = row.turn_of();
+            let round = next.entry(person).or_insert(usize::from(self.had_turn.contains(person)));
             rounds.insert(row.id, *round);
             *round += 1;
         }
@@ -131,11 +132,25 @@ impl Order {
             return;
         }
         let is_turn = self.is_fair && row.id.key().is_none() && row.placement == Placement::InTurn;
-        let is_over = self.had_turn.contains(&row.by) || self.had_turn.len() >= COUNTED_ENTRIES_MAX;
+        let is_over =
+            self.had_turn.contains(row.turn_of()) || self.had_turn.len() >= COUNTED_ENTRIES_MAX;
         if is_turn && is_over || !is_turn && self.rounds().is_empty() {
             self.had_turn.clear();
         }
-        self.had_turn.extend(is_turn.then(|| row.by.clone()));
+        self.had_turn.extend(is_turn.then(|| row.turn_of().clone()));
+    }
+
+    /// Keeps the turns of a person who is about to be forgotten, so that no request changes its position.
+    pub(super) fn appoint_stand_in(&mut self, person: &Author) {
+        let Some(first) = self.requests.iter().find(|row| row.by == *person) else { return };
+        let stand_in = Author::stand_in(first.id);
+        for row in self.requests.iter_mut().chain(&mut self.current).filter(|row| row.by == *person)
+        {
+            row.stand_in = Some(stand_in.clone());
+        }
+        if self.had_turn.remove(person) {
+            self.had_turn.insert(stand_in);
+        }
     }
 
     pub(crate) fn take_request(&mut self, id: RowId) -> Option<Row> {

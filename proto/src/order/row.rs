@@ -29,7 +29,7 @@ pub struct Row {
     pub item: Option<ItemId>,
     /// Set if it had a copy when it was requested. Such a row has a queue entry wherever it stands.
     pub track: Option<TrackId>,
-    /// Who asked for it, or started its list. It is played with their rights.
+    /// Who asked for it, or started its list.
     pub by: Author,
     /// Shared by the songs of one request; 0: a single song.
     pub group: u64,
@@ -43,6 +43,19 @@ pub struct Row {
     pub(crate) title: String,
     /// The note of a cleared entry, until the row has an entry again.
     pub(crate) note: String,
+    /// Set while it is among the room's removed requests.
+    pub(crate) removal: Option<Box<Removal>>,
+    /// Takes the turns of an author who was forgotten. All such authors are "someone", and would share one turn.
+    pub(crate) stand_in: Option<Author>,
+}
+
+/// How a request left its room.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Removal {
+    /// The default if the song could no longer be played.
+    pub by: Author,
+    /// The request that followed it.
+    pub before: Option<RowId>,
 }
 
 impl Row {
@@ -50,7 +63,36 @@ impl Row {
     pub(crate) fn of_item(item: Option<ItemId>, by: &Author) -> Self {
         let (track, group, upvotes, placement, rank, title, note) = Default::default();
         let (id, by) = (RowId::Request(0), by.clone());
-        Self { id, item, track, by, group, upvotes, placement, rank, title, note }
+        let (removal, stand_in) = (None, None);
+        Self {
+            id,
+            item,
+            track,
+            by,
+            group,
+            upvotes,
+            placement,
+            rank,
+            title,
+            note,
+            removal,
+            stand_in,
+        }
+    }
+
+    /// Whose turn it takes.
+    pub(crate) fn turn_of(&self) -> &Author {
+        self.stand_in.as_ref().unwrap_or(&self.by)
+    }
+
+    /// Who removed it, if it is a removed request. The default author is the cluster.
+    pub fn removed_by(&self) -> Option<&Author> {
+        self.removal.as_ref().map(|removal| &removal.by)
+    }
+
+    /// Whether somebody asked for this very song.
+    pub(crate) fn is_request(&self) -> bool {
+        self.id.key().is_none() && self.placement != Placement::Pick
     }
 
     pub(crate) fn of_song(song: &Song, item: Option<ItemId>, by: &Author) -> Self {

@@ -49,10 +49,15 @@ impl Orders {
         Ok(())
     }
 
-    /// A person has another name, or is forgotten.
-    pub fn rename(&mut self, was: &Author, now: &Author) {
+    /// A person has another name, or is forgotten. Without `keeps_songs`, only the queued songs of a forgotten person stay.
+    pub fn rename(&mut self, was: &Author, now: &Author, keeps_songs: bool) {
         for (code, order) in self.clone().iter().filter(|(_, order)| order.mentions(was)) {
             let mut order = order.clone();
+            if now.is_forgotten() && keeps_songs {
+                order.appoint_stand_in(was);
+            } else if now.is_forgotten() {
+                order.stop(|row| row.by == *was);
+            }
             order.rename(was, now);
             self.insert(code, order);
         }
@@ -73,6 +78,7 @@ impl Order {
 
     fn mentions(&self, person: &Author) -> bool {
         self.rows().any(|row| row.by == *person || row.upvotes.contains(person))
+            || self.requests.iter().any(|row| row.removed_by() == Some(person))
             || self.had_turn.contains(person)
             || self.list.iter().any(|list| list.by == *person)
             || self.switch.iter().any(|switch| switch.by == *person)
@@ -83,7 +89,6 @@ impl Order {
         let kept = Some(now).filter(|now| !now.is_forgotten());
         if kept.is_none() {
             self.station.take_if(|station| station.by == *was);
-            self.stop(|row| row.by == *was);
         }
         let (mut authors, mut sets) = (Vec::new(), vec![&mut self.had_turn]);
         let waiting = self.requests.iter_mut().chain(&mut self.picks);
@@ -92,6 +97,7 @@ impl Order {
                 row.note.clear();
             }
             authors.push(&mut row.by);
+            authors.extend(row.removal.iter_mut().map(|removal| &mut removal.by));
             sets.push(&mut row.upvotes);
         }
         authors.extend(self.list.iter_mut().map(|list| &mut list.by));

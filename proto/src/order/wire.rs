@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{List, Order, Orders, Row, RowId, Switch};
+use super::{List, Order, Orders, Removal, Row, RowId, Switch};
 use crate::author::Author;
 use crate::convert::Malformed;
 use crate::ids::{EntryId, RoomCode, TrackId};
@@ -89,6 +89,8 @@ impl Row {
             rank: self.rank,
             placement: self.placement.into(),
             note: self.note.clone(),
+            removal: self.removal.as_deref().map(Removal::to_wire),
+            stand_in: self.stand_in.as_ref().map(Author::to_ref),
         }
     }
 
@@ -104,7 +106,20 @@ impl Row {
             rank: wire.rank,
             placement: wire.placement(),
             note: wire.note.clone(),
+            removal: wire.removal.as_ref().map(Removal::from_wire).transpose()?.map(Box::new),
+            stand_in: wire.stand_in.as_ref().map(|it| person(Some(it))).transpose()?,
         })
+    }
+}
+
+impl Removal {
+    fn to_wire(&self) -> log::StoredRemoval {
+        let before = self.before.map(|row| row.to_string()).unwrap_or_default();
+        log::StoredRemoval { by: Some(self.by.to_ref()), before }
+    }
+
+    fn from_wire(wire: &log::StoredRemoval) -> Result<Self, Malformed> {
+        Ok(Self { by: person(wire.by.as_ref())?, before: RowId::parse(&wire.before) })
     }
 }
 

@@ -23,6 +23,21 @@ impl Room {
         }
     }
 
+    /// The current song at `time`, as commands and displays mean it: every event counts, also one that is not heard yet.
+    pub fn current_at(&self, time: SharedTime) -> Sounding {
+        let heard = self.at(time);
+        let lead = self.last_effective.since(time);
+        if lead <= Flicks::ZERO {
+            return heard;
+        }
+        let settled = self.at(self.last_effective);
+        let plays_on = heard.playing
+            && settled.playing
+            && heard.entry.as_ref().map(|it| it.id) == settled.entry.as_ref().map(|it| it.id)
+            && heard.position + lead == settled.position;
+        if plays_on { heard } else { settled }
+    }
+
     /// All that sounds from `time` on by what is known, in order: the span that holds `time`, and what follows it. In a room
     /// that repeats this has no end.
     pub fn spans(&self, time: SharedTime) -> Spans<'_> {

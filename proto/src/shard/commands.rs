@@ -196,6 +196,7 @@ impl Shard {
             invite.into_iter().for_each(|invite| self.people.end_invite(invite, times.aged));
         }
         self.record_feedback(code, &kind, user, times);
+        self.note_removed_entries(&kind, act);
         Ok(self.append_command(code, kind, user, times))
     }
 

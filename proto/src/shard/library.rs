@@ -82,13 +82,15 @@ impl Shard {
 
     pub(super) fn write_library(&self) -> log::LibrarySnapshot {
         let (orders, cleared) = (self.orders.to_wire(), self.cleared.to_wire());
-        log::LibrarySnapshot { orders, cleared, ..self.library.to_wire() }
+        let removed = self.removed.to_wire();
+        log::LibrarySnapshot { orders, cleared, removed, ..self.library.to_wire() }
     }
 
     pub(super) fn read_library(&mut self, wire: &log::LibrarySnapshot) -> Result<(), Malformed> {
         self.library = Library::from_wire(wire)?;
         self.orders = Orders::from_wire(&wire.orders)?;
         self.cleared = Orders::from_wire(&wire.cleared)?;
+        self.removed = Orders::from_wire(&wire.removed)?;
         for (track, item) in self.library.copies() {
             if !self.tracks.contains_key(&track) {
                 return Err(Malformed::Missing("the track of an item"));
@@ -103,8 +105,10 @@ impl Shard {
     /// A person has another name, or is forgotten. What they shared stays in the library, without their name.
     pub(super) fn rename_in_library(&mut self, was: &Author, now: &Author) {
         self.library.radio.rename(was, now);
-        self.orders.rename(was, now);
-        self.cleared.rename(was, now);
+        let keeps_songs = self.owns_requests();
+        for orders in [&mut self.orders, &mut self.cleared, &mut self.removed] {
+            orders.rename(was, now, keeps_songs);
+        }
         let own = self.library.cursors().filter(|(_, cursor)| cursor.by == *was);
         for code in own.map(|(code, _)| code.clone()).collect::<Vec<RoomCode>>() {
             self.edit_room_library(&code, |room| {

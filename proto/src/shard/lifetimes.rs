@@ -114,6 +114,7 @@ impl Shard {
         self.library.rooms.remove(code);
         self.orders.remove(code);
         self.cleared.remove(code);
+        self.removed.remove(code);
         self.library.radio.rooms.remove(code);
         self.lifetimes.close(code);
         for invite in self.people.invites_to(code) {

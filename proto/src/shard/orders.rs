@@ -8,6 +8,7 @@ mod changes;
 mod commands;
 mod dropped;
 mod entries;
+mod removed;
 mod requests;
 mod songs;
 
@@ -71,6 +72,11 @@ impl Shard {
         self.level >= FeatureLevel::LISTS
     }
 
+    /// Whether a request belongs to its room, and no longer depends on its author.
+    pub fn owns_requests(&self) -> bool {
+        self.level >= FeatureLevel::RESUME
+    }
+
     fn order_for(&self, act: Act<'_>) -> Result<Order, Rejection> {
         let order = self.order_at(act.code, act.times.audible);
         order.ok_or_else(|| Rejection::RoomUnknown(act.code.clone()))
@@ -130,7 +136,13 @@ impl Shard {
             // A song of the list stays in it, and is copied again if it can be.
             EventKind::Removed { entry } => {
                 if let Some(id @ RowId::Request(_)) = order.entries.remove(entry) {
+                    let before = order.clone();
                     order.take_request(id);
+                    self.note_removals(
+                        &before,
+                        &order,
+                        Act { code, by: &Author::default(), times },
+                    );
                 }
             }
             EventKind::MemberChanged { person, change: MemberChange::Kick | MemberChange::Ban } => {

@@ -2,9 +2,10 @@
 
 use super::Shard;
 use crate::convert::Malformed;
-use crate::level::FeatureLevel;
+use crate::level::{self, FeatureLevel};
 use crate::people::{Actor, Kind};
 use crate::wire::log::v1 as log;
+use log::log_entry::Op;
 
 impl Shard {
     /// Keeps rooms, tracks and accounts, and drops what only the old cluster could vouch for: logins, invites, signing keys,
@@ -15,6 +16,10 @@ impl Shard {
     /// # Errors
     /// If this state does not survive its own encoding, which is a bug.
     pub fn refounded(mut self) -> Result<Self, Malformed> {
+        // The backup may be from the moment in which a leader waited for listeners.
+        if self.outage().is_some() {
+            self.apply_own(Op::EndOutage(log::EndOutage::default()));
+        }
         self.forget_guests();
         let mut wire = self.to_wire();
         (wire.sessions, wire.replacements, wire.next_node, wire.machines) = Default::default();
@@ -42,11 +47,24 @@ impl Shard {
 
     /// A guest has no way back without the device, and is forgotten with it.
     fn forget_guests(&mut self) {
+        // Below this level, their requests would go with them.
+        if self.has_requests_of_guests() {
+            self.apply_own(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::RESUME.0 }));
+        }
         for guest in self.people.clone().iter().filter(|person| person.kind == Kind::Guest) {
             let forget = Actor::Admin.asks(log::people_change::Kind::Forget(guest.id.to_wire()));
-            let op = Some(log::log_entry::Op::People(Box::new(forget)));
-            let entry = log::LogEntry { op, level: FeatureLevel::PEOPLE.0, ..Default::default() };
-            self.apply(self.epoch.term, &entry);
+            self.apply_own(Op::People(Box::new(forget)));
         }
+    }
+
+    fn has_requests_of_guests(&self) -> bool {
+        let orders = self.orders.iter().chain(self.cleared.iter());
+        let mut requests = orders.flat_map(|(_, order)| &order.requests);
+        requests.any(|row| row.by.id().is_some_and(|id| self.is_guest(id)))
+    }
+
+    fn apply_own(&mut self, op: Op) {
+        let level = level::needed(&op).0;
+        self.apply(self.epoch.term, &log::LogEntry { op: Some(op), level, ..Default::default() });
     }
 }

@@ -9,7 +9,9 @@ mod evenings;
 mod faults;
 mod jam;
 mod migration;
+mod outages;
 mod people;
+mod requests;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -61,8 +63,11 @@ fn run(seed: u64, steps: &[u64]) -> Result<(), Vec<String>> {
     let mut story = Vec::new();
     let outcome = catch_unwind(AssertUnwindSafe(|| {
         let mut random = Random::new(seed);
-        let level =
-            if seed.is_multiple_of(2) { FeatureLevel::LISTS } else { FeatureLevel::HOUSEHOLD };
+        let level = match seed % 4 {
+            0 | 2 => FeatureLevel::LISTS,
+            1 => FeatureLevel::HOUSEHOLD,
+            _ => FeatureLevel::RESUME,
+        };
         let jam = Jam::at_level(level, LIBRARIES[random.below(LIBRARIES.len())]);
         let (start, diligence) = (random.start(&jam.albums), random.below(4));
         let mut opening = [Control::FairTurns(random.one_in(2)), start].into_iter();

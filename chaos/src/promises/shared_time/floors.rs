@@ -38,7 +38,8 @@ pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds, found: &mu
             {
                 found.judged();
                 cut(opened.epoch, before, step, found);
-                if step.mid_song {
+                // After an outage, rooms go on from where they were heard, whatever the new time is.
+                if step.mid_song && opened.stopped_at.is_none() {
                     goes_on(history, epoch, step, bounds, found);
                 }
             }

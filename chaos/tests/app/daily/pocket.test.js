@@ -156,6 +156,9 @@ test('a reload stays in the room that was chosen, also on its queue', async () =
   await tab.page.reload();
   await tab.says('#view', 'Up next');
   await tab.says('#room-name', 'Friday night');
+  await isMuted(true);
+  await tab.run(() => document.getElementById('mute').click());
+  await isMuted(false);
   await switchTo('My music');
   await tab.says('#queue', 'Open Parade');
   await tab.tap('#open-invite', 'Start a jam');

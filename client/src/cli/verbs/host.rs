@@ -61,8 +61,8 @@ pub(crate) struct HostArgs {
     /// The audio backend: alsa, or pulseaudio (also for PipeWire)
     #[arg(long)]
     pub host: Option<String>,
-    /// The volume on this machine, from 0 to 100
-    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u8).range(0..=100))]
+    /// The volume on this machine, from 0 to 100 [default: that of the last run, or 100]
+    #[arg(long, default_value_t = 100, hide_default_value = true, value_parser = clap::value_parser!(u8).range(0..=100))]
     pub volume: u8,
     /// Print one line per event instead of a live display
     #[arg(long)]

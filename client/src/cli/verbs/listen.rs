@@ -34,8 +34,8 @@ pub struct JoinArgs {
     /// Leave after this time, such as 90, 20s or 1h30m
     #[arg(long = "for", value_name = "TIME", value_parser = time_span)]
     pub stay: Option<Duration>,
-    /// The volume, from 0 to 100
-    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u8).range(0..=100))]
+    /// The volume, from 0 to 100 [default: that of the last run, or 100]
+    #[arg(long, default_value_t = 100, hide_default_value = true, value_parser = clap::value_parser!(u8).range(0..=100))]
     pub volume: u8,
     /// The best quality to fetch; a slow connection gets less
     #[arg(long, value_enum, default_value_t = QualityLimit::default())]

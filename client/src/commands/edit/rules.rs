@@ -24,7 +24,7 @@ impl Editor<'_> {
     ) -> Result<(), Failure> {
         let vote = |view: &View| {
             let entry = entry
-                .or_else(|| Some(view.shown()?.id))
+                .or_else(|| Some(view.current().entry?.id))
                 .ok_or_else(|| nothing_current(view, "vote on"))?;
             let song = song_of(entry, view.room.entry(entry));
             Edit::new(Command::Vote { entry, present: 0 }, format!("voted to skip {song}"))

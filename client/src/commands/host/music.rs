@@ -11,6 +11,7 @@ use super::banner::notice;
 use super::party::Party;
 use crate::commands::View;
 use crate::commands::edit::Editor;
+use crate::commands::order::read;
 use crate::commands::party::begin_evening;
 use crate::error::Failure;
 use crate::print::output::Output;
@@ -40,7 +41,7 @@ pub(super) async fn clear_dropped(party: &Party<'_>) -> Result<(), Failure> {
         if reply.cleared {
             let text = "Took the songs of folders that you did not name out of the queue.";
             notice(&party.user, "dropped", text).await;
-            // The song that was playing stays current until the change takes effect.
+            // The song that was playing sounds until the change takes effect.
             let view = View::of(&mut party.target().await?).await?;
             sleep(Duration::from_nanos(view.settled().as_nanos().abs_diff(view.now().as_nanos())))
                 .await;
@@ -108,7 +109,11 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
     let mut target = party.target().await?;
     let is_open = Box::pin(begin_evening(&party.user, &mut target)).await?;
     let view = View::of(&mut target).await?;
-    if view.heard().is_none() {
+    // A list has no queue entry while its next song is being copied, or its source is offline.
+    let order = read::head(&party.user, &mut target).await?;
+    let has_more =
+        |it: &wire::OrderPage| it.list.is_some() || it.current.is_some() || it.requests > 0;
+    if view.current().entry.is_none() && !order.as_ref().is_some_and(has_more) {
         if !is_open {
             let text =
                 "The last song has been played. `jam last-song --cancel` continues the party.";
@@ -132,7 +137,7 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
         });
         queued.await?;
         target.cluster.extend(party.user.deadline);
-    } else if view.sounding().playing || is_paused_by_hand(&view) && !party.folder.state().resumes {
+    } else if view.current().playing || is_paused_by_hand(&view) && !party.folder.state().resumes {
         return Ok(true);
     }
     Editor::of(&party.user, target, Output::silent()).play().await.map(|()| true)

@@ -1,10 +1,13 @@
 //! The `jamd` process behind `jam host`.
 
+use std::convert::Infallible;
 use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use std::future::pending;
+use std::io::{self, ErrorKind, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, ChildStdin, Command, Stdio};
+use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
@@ -29,6 +32,7 @@ const TUNING: &str = "BACKUP_EVERY BACKUP_KEEP BACKUP_STORE EAGER_RENDITIONS ELE
 /// The node stops when its standard input closes, so it never outlives this process.
 pub(super) struct Node {
     child: Child,
+    input: Option<Arc<ChildStdin>>,
     pub listen: SocketAddr,
     log: PathBuf,
 }
@@ -52,12 +56,26 @@ impl Node {
         let mut command = command(&jamd, folder, args, listen);
         command.arg("--data").arg(data).args(sources.flags(folder)?);
         command.arg(format!("--machine-name={}", machine_name(typed, folder)?));
-        let child = command.stderr(stderr).spawn().map_err(|error| {
+        let mut child = command.stderr(stderr).spawn().map_err(|error| {
             let what =
                 format!("can't start {}; install jamd in the same folder as jam", jamd.display());
             Failure::local(what, error)
         })?;
-        Ok(Self { child, listen, log })
+        let input = child.stdin.take().map(Arc::new);
+        Ok(Self { child, input, listen, log })
+    }
+
+    /// A shutdown sends SIGTERM to both processes. This has the node stay until the party is ended or handed over.
+    pub fn hold_at_shutdown(&self) -> impl Future<Output = Infallible> + use<> {
+        let input = self.input.clone();
+        async move {
+            if let (Ok(mut terminations), Some(input)) = (system::terminations(), input) {
+                terminations.recv().await;
+                // This fails only if the node has ended.
+                let _ = (&*input).write_all(b"quitting\n");
+            }
+            pending().await
+        }
     }
 
     /// Waits until the process ends, and says why it did.
@@ -85,7 +103,7 @@ impl Node {
     }
 
     pub async fn stop(mut self) {
-        drop(self.child.stdin.take());
+        self.input = None;
         if timeout(STOP_TIMEOUT, self.exited()).await.is_err() {
             // These fail only if it has just ended.
             let _ = self.child.kill().and_then(|()| self.child.wait());

@@ -17,6 +17,7 @@ use crate::cli::{HostArgs, JoinArgs, Options, RoomArg};
 use crate::commands::{for_join, podcasts};
 use crate::error::Failure;
 use crate::join::signals::EndSignals;
+use crate::join::{Identity, join_as};
 
 /// How long the player gets to close its device and restore the terminal.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -179,7 +180,7 @@ async fn play(party: &Party<'_>, leave_at: Option<Instant>) -> Result<(), Failur
             trace: None,
             cache_mb: CACHE_MB,
         };
-        crate::join::join(user, args, for_join(), user.output()).await
+        join_as(user, None, &args, Identity::of_host(), for_join(), user.output()).await
     };
     match listen(args.output.clone()).await {
         Err(failure) if failure.code() == ErrorCode::Audio => {

@@ -80,7 +80,7 @@ fn question(now: &ShowFailoverReply) -> String {
 async fn pause(local: &Options, folder: &Folder) -> Result<(), Failure> {
     let Some(user) = account::saved_login(local, folder)? else { return Ok(()) };
     let mut target = Target::new(&user, user.find().await?, RoomCode::parse(&folder.state().room)?);
-    if View::of(&mut target).await?.sounding().playing {
+    if View::of(&mut target).await?.current().playing {
         folder.update(|state| state.resumes = true)?;
         Editor::of(&user, target, Output::silent()).pause().await?;
     }

@@ -183,7 +183,7 @@ pub async fn tell_wait(
         _ => format!("after {}", text::count(ahead, "more song")),
     };
     let wait = match Shown::new(&view, &order).wait_ms(&order.rows[ahead]) {
-        _ if !view.sounding().playing => "; the room is paused".to_owned(),
+        _ if !view.current().playing => "; the room is paused".to_owned(),
         Some(ms) => format!(", in {}", text::clock(Flicks::from_millis(ms as i64))),
         None => String::new(),
     };

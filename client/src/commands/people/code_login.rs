@@ -25,7 +25,11 @@ pub(crate) async fn run(typed: &Options, device: Option<String>) -> Result<(), F
     let device = device.unwrap_or_else(machine_name);
     wait(options, &DeviceLoginRequest { refresh_token: first.0.to_vec(), device }).await?;
     let (token, dialer) = (first.successor(rand::random()), options.dialer()?);
-    let request = RefreshRequest { refresh_token: first.0.to_vec(), next: token.0.to_vec() };
+    let request = RefreshRequest {
+        refresh_token: first.0.to_vec(),
+        next: token.0.to_vec(),
+        ..Default::default()
+    };
     let reply = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
         node.auth().refresh(request.clone()).await
     });

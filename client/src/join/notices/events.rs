@@ -4,9 +4,13 @@ use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::EntryId;
 use jam_proto::room::Room;
 use jam_proto::rules::MemberChange;
+use jam_proto::time::Flicks;
 use serde_json::{Value, json};
 
 use crate::print::text;
+
+/// A room that is set back by more has been through an outage.
+const OUTAGE_MIN: Flicks = Flicks::from_secs(3);
 
 /// An event in words.
 pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
@@ -55,6 +59,9 @@ pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
         },
         EventKind::Closed if event.by.is_empty() => "the room has expired".to_owned(),
         EventKind::Closed => format!("{who} closed the room"),
+        EventKind::EpochBumped { floor, .. } if event.stamp.since(*floor) > OUTAGE_MIN => {
+            "the cluster is back, and the room resumes where it was last heard".to_owned()
+        }
         EventKind::EpochBumped { epoch, .. } => {
             format!("the cluster's clock was reset (epoch {epoch})")
         }

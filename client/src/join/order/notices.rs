@@ -17,6 +17,8 @@ const WAIT_NS_MAX: i64 = 3_000_000_000;
 
 #[derive(Default)]
 pub(in crate::join) struct OrderNotices {
+    /// The order is being read for the first time. Until then, a refill of the list would look like a request.
+    pub awaits_order: bool,
     /// Each with its text, and the raw time at which it came.
     waiting: VecDeque<(Event, String, i64)>,
     /// The order as of the last notices.
@@ -40,7 +42,7 @@ impl OrderNotices {
     ) -> Vec<(Option<Event>, String)> {
         let is_due = |(event, _, since_ns): &&(Event, String, i64)| {
             !matches!(event.kind, EventKind::Enqueued { .. } | EventKind::Cleared)
-                || order.is_none_or(|order| order.head.revision >= event.revision.0)
+                || order.map_or(!self.awaits_order, |order| order.head.revision >= event.revision.0)
                 || now_ns.saturating_sub(*since_ns) >= WAIT_NS_MAX
         };
         let due = self.waiting.iter().take_while(is_due).count();
@@ -127,5 +129,24 @@ mod tests {
         assert_eq!(take(&mut notices, 4, false), ["requests are open again"]);
         clear(&mut notices, 5);
         assert_eq!(take(&mut notices, 5, false), ["cleared"]);
+    }
+
+    #[test]
+    fn a_notice_waits_for_the_first_read_of_the_order() {
+        let mut notices = OrderNotices { awaits_order: true, ..OrderNotices::default() };
+        let at = jam_proto::time::SharedTime(0);
+        let revision = jam_proto::ids::Revision(2);
+        let event = Event {
+            revision,
+            stamp: at,
+            effective_at: at,
+            by: "ann".into(),
+            kind: EventKind::Cleared,
+        };
+        notices.push(&event, "ann cleared the queue".to_owned(), 0);
+
+        assert_eq!(notices.take(None, 0).len(), 0);
+        notices.awaits_order = false;
+        assert_eq!(notices.take(None, 0).len(), 1);
     }
 }

@@ -39,6 +39,8 @@ struct Need {
 pub(in crate::join) struct OrderReader {
     /// `None`: no node serves the order at the moment.
     pub window: Option<Arc<OrderWindow>>,
+    /// The first read has not ended yet.
+    pub is_starting: bool,
     nodes: Arc<NodeDirectory>,
     user: String,
     reading: JoinSet<Option<OrderWindow>>,
@@ -50,7 +52,16 @@ pub(in crate::join) struct OrderReader {
 impl OrderReader {
     pub fn new(nodes: Arc<NodeDirectory>, user: String) -> Self {
         let (window, reading, last, backoff) = Default::default();
-        Self { window, nodes, user, reading, last, started: Instant::now() - GAP, backoff }
+        Self {
+            window,
+            is_starting: true,
+            nodes,
+            user,
+            reading,
+            last,
+            started: Instant::now() - GAP,
+            backoff,
+        }
     }
 
     /// Starts a read if the window is outdated, or lacks one of the `visible` positions.
@@ -84,6 +95,7 @@ impl OrderReader {
     /// Returns when a read has ended. Cancel safe.
     pub async fn changed(&mut self) {
         let Some(read) = self.reading.join_next().await else { return pending().await };
+        self.is_starting = false;
         self.window = read.ok().flatten().map(Arc::new);
     }
 }

@@ -196,7 +196,7 @@ const OWN: &[Binding] = &[
     (Action::Lyrics, "lyrics", &["y"], "enlarge the lyrics"),
     (Action::Command, "command", &[":"], "run a jam command"),
     (Action::Help, "help", &["?"], "these keys"),
-    (Action::Redraw, "redraw", &["ctrl-l"], "draw anew"),
+    (Action::Redraw, "redraw", &["ctrl-l"], "redraw the screen"),
     (Action::Suspend, "suspend", &["ctrl-z"], "suspend"),
     (Action::Quit, "quit", &["q"], "quit"),
 ];

@@ -172,7 +172,7 @@ impl Edits {
             }
         } else if let Some(sent) = self.pending.iter_mut().find(|it| it.stage == Stage::Sent) {
             sent.stage = Stage::Seen;
-        } else {
+        } else if !matches!(event.kind, EventKind::MemberChanged { .. }) {
             // It came from the command line, or from another device.
             self.undo.clear();
             if let EventKind::Enqueued { entry, .. } = &event.kind {

@@ -128,7 +128,7 @@ pub(super) struct Model {
     pub health_log: Log,
     /// Of the last frame.
     pub targets: Vec<(Rect, Target)>,
-    notices: OrderNotices,
+    pub notices: OrderNotices,
     details: Option<Box<Details>>,
     /// The song that the mouse holds.
     grabbed: Option<EntryId>,

@@ -11,6 +11,7 @@ use jam_world::Clock;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::played_on::PlayedOn;
 use crate::audio::clocks::{differ, slept_ns};
 use crate::error::call_error::CallError;
 use crate::net::connection::OPTIONS;
@@ -38,6 +39,7 @@ pub(super) struct Link {
     pub nodes: Arc<NodeDirectory>,
     pub policy: watch::Receiver<ProbePolicy>,
     pub report: watch::Receiver<Option<ListenerReport>>,
+    pub played_on: Arc<PlayedOn>,
     pub answers: mpsc::Sender<Answer>,
 }
 
@@ -75,6 +77,8 @@ impl Link {
             let is_due = reported.is_none_or(|at: Instant| at.elapsed() >= REPORT_PAUSE);
             let reports = is_due && policy.leader == Some(self.id);
             let report = reports.then(|| self.report.borrow().clone()).flatten();
+            let played_on_ns = Some(self.played_on.ns());
+            let report = report.map(|report| ListenerReport { played_on_ns, ..report });
             if report.is_some() {
                 reported = Some(began);
             }

@@ -21,6 +21,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::ClockConfig;
 use super::link::{Answer, Link};
+use super::played_on::PlayedOn;
 use crate::audio::clocks::{differ, slept_ns};
 use crate::audio::{ClockStanding, ClockView};
 use crate::net::connection::nodes::{Departure, Ranked, parse_all};
@@ -65,6 +66,7 @@ struct ClockTask {
     slept_ns: i64,
     told_of_stranger: bool,
     silence: LeaderSilence,
+    played_on: Arc<PlayedOn>,
 }
 
 impl ClockTask {
@@ -81,6 +83,7 @@ impl ClockTask {
             edge_time: EdgeTime::default(),
             told_of_stranger: false,
             silence: LeaderSilence::new(Instant::now()),
+            played_on: Arc::default(),
         }
     }
 
@@ -116,6 +119,7 @@ impl ClockTask {
                     nodes: nodes.clone(),
                     policy: self.policy.subscribe(),
                     report: self.config.report.clone(),
+                    played_on: self.played_on.clone(),
                     answers: answers.clone(),
                 });
             }
@@ -177,6 +181,9 @@ impl ClockTask {
             }
             last.leads = false;
         }
+        if last.leads && !last.is_in_outage {
+            self.played_on.reset();
+        }
         // A follower's list may be stale, so it only adds addresses, and only while the leader is silent.
         if last.leads {
             nodes.set_members(parse_all(&last.members), address);
@@ -229,6 +236,7 @@ impl ClockTask {
         self.notice_sleep();
         let sounding = self.config.sounding.load(Ordering::Relaxed);
         let raw_ns = self.machine.raw_ns();
+        self.played_on.tick(raw_ns, sounding);
         if let Some(mut published) = self.follower.publish(raw_ns, sounding) {
             if place::is_edge(published.source.node) {
                 published.source.node = self.edge_time.leader;

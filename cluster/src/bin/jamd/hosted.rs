@@ -1,10 +1,28 @@
 //! What a node does for `jam host`: it announces a name on the LAN, and stops with its parent.
 
-use std::io;
+use std::io::{self, BufRead};
 use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
 use jam_world::system;
 use mdns_sd::{IfKind, ServiceDaemon, ServiceInfo};
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+/// The line by which `jam host` says that it has got SIGTERM too.
+const QUITTING: &[u8] = b"quitting";
+/// At a shutdown, both processes get their signals within this time.
+const NOTICE_WITHIN: Duration = Duration::from_secs(1);
+/// Longer than `jam host` takes to pause the party and move the votes, and shorter than systemd waits.
+const QUIT_WITHIN: Duration = Duration::from_secs(60);
+
+/// What standard input has told of the process that started this one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Parent {
+    Running,
+    Quitting,
+    Gone,
+}
 
 /// Answers mDNS queries for `NAME.local` while the process runs, and follows address changes. A node on loopback sends nothing.
 pub fn announce(name: &str, listen: SocketAddr) {
@@ -28,12 +46,30 @@ fn register(name: &str, listen: SocketAddr) -> mdns_sd::Result<()> {
     daemon.register(if fixed.is_empty() { service.enable_addr_auto() } else { service })
 }
 
-/// Stops the node as SIGTERM does, once standard input closes. A pipe closes however its writer ends.
-pub fn exit_with_stdin() -> io::Result<()> {
-    let wait = || {
+/// Resolves when the node is to stop: once standard input closes, or at a signal. A pipe closes however its writer ends.
+///
+/// A parent that is quitting needs its node until it has done so. Then the node waits for standard input, or for a second signal.
+pub fn stop_with_parent() -> io::Result<impl Future<Output = ()> + Send> {
+    let (sender, mut parent) = watch::channel(Parent::Running);
+    let read = move || {
         // An error ends the input too.
-        let _ = io::copy(&mut io::stdin(), &mut io::sink());
+        let lines = io::stdin().lock().split(b'\n').map_while(Result::ok);
+        for _ in lines.filter(|line| line == QUITTING) {
+            sender.send_replace(Parent::Quitting);
+        }
+        sender.send_replace(Parent::Gone);
         system::terminate_self();
     };
-    std::thread::Builder::new().name("jamd-stdin".into()).spawn(wait).map(drop)
+    std::thread::Builder::new().name("jamd-stdin".into()).spawn(read)?;
+    Ok(async move {
+        jam_cluster::node::terminated().await;
+        let _ = timeout(NOTICE_WITHIN, parent.wait_for(|it| *it != Parent::Running)).await;
+        if *parent.borrow() == Parent::Quitting {
+            // The end of standard input is a signal too.
+            tokio::select! {
+                _ = timeout(QUIT_WITHIN, parent.wait_for(|it| *it == Parent::Gone)) => {}
+                () = jam_cluster::node::terminated() => {}
+            }
+        }
+    })
 }

@@ -14,6 +14,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use anyhow::Context;
+use futures_util::future::BoxFuture;
 use jam_cli::Program;
 use jam_cluster::config::{CommandLine, ConfigError, LogFormat};
 use jam_cluster::disk::identity;
@@ -98,13 +99,14 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
     tracing::info!("the web app is at {}", page_url(config));
     make_store_private(&config.data);
     mdns.inspect(|name| hosted::announce(name, config.listen));
-    if exits_with_stdin {
-        hosted::exit_with_stdin().context("can't watch standard input").map_err(failed)?;
-    }
+    let stop: BoxFuture<'static, ()> = if exits_with_stdin {
+        Box::pin(hosted::stop_with_parent().context("can't watch standard input").map_err(failed)?)
+    } else {
+        Box::pin(node::terminated())
+    };
     let runtime = runtime(config.workers).context("can't start").map_err(failed)?;
     let hangups = runtime.block_on(async { system::hangups() });
     let hangups = hangups.context("can't handle SIGHUP").map_err(failed)?;
-    let stop = Box::pin(node::terminated());
     let running = node::run_with_reload(startup, world, observer, Some(log.lost()), hangups, stop);
     let ended = runtime.block_on(running);
     // What still runs (a song being decoded, a peer that does not answer) must not hold the exit up.

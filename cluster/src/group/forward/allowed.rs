@@ -46,6 +46,7 @@ fn leaders_own(op: &Op) -> Option<&'static str> {
         | Op::People(_) => None,
         Op::ForgetTrack(_) => Some("ForgetTrack"),
         Op::ClockEpoch(_) => Some("ClockEpoch"),
+        Op::EndOutage(_) => Some("EndOutage"),
         Op::PauseUnheard(_) => Some("PauseUnheard"),
         Op::SetDerived(_) => Some("SetDerived"),
         Op::RaiseLevel(_) => Some("RaiseLevel"),
@@ -161,6 +162,7 @@ mod tests {
             (Op::RemoveNode(Default::default()), "RemoveNode"),
             (Op::RaiseLevel(RaiseLevel { level: 1 }), "RaiseLevel"),
             (Op::TimeMark(TimeMark {}), "TimeMark"),
+            (Op::EndOutage(Default::default()), "EndOutage"),
             (Op::MarkLost(MarkLost::default()), "MarkLost"),
         ] {
             assert_eq!(code(&op, FeatureLevel::CURRENT), "forbidden", "{name}");

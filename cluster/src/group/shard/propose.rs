@@ -19,7 +19,7 @@ use jam_proto::people;
 use jam_proto::shard::Outcome;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::log::v1::{LogEntry, change_order, library_change};
+use jam_proto::wire::log::v1::{LogEntry, change_order, library_change, people_change};
 use jam_proto::wire::v1::command::Kind;
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver;
@@ -230,11 +230,12 @@ impl BatchSink for Proposer {
             }
             let leads = if opening { &opening_term } else { &term };
             let may = leads.clone().and_then(|term| self.leading.check_holders(&op).map(|()| term));
+            let is_held = !opening && self.waits_for_outage(&op);
             match may {
                 // All in one entry, so all in the term of the first one.
-                Ok(term) if *leads_in.get_or_insert(term) == term => {
+                Ok(term) if !is_held && *leads_in.get_or_insert(term) == term => {
                     requests.push((request, About::op(&op)));
-                    entries.push(self.stamp(op));
+                    entries.push(self.stamp(op, opening));
                     answers.push(answer);
                     passages.extend(passage);
                 }
@@ -295,7 +296,16 @@ fn log_applied(requests: &[(Option<RequestId>, About)], written: LogId) {
 }
 
 impl Proposer {
-    fn stamp(&self, mut op: Op) -> LogEntry {
+    /// Nothing may touch a room before it has resumed. A listener that played on may need a new token to say so.
+    fn waits_for_outage(&self, op: &Op) -> bool {
+        use people_change::Kind::{Refresh, SetKey};
+        let renews_login =
+            matches!(op, Op::People(change) if matches!(change.kind, Some(Refresh(_) | SetKey(_))));
+        let is_pending = self.leading.handle.state.read().shard.outage().is_some();
+        !self.stamper.is_current() || is_pending && !renews_login
+    }
+
+    fn stamp(&self, mut op: Op, opening: bool) -> LogEntry {
         let room = match &op {
             Op::Command(command) => RoomCode::parse(&command.room).ok(),
             Op::PauseUnheard(pause) => RoomCode::parse(&pause.room).ok(),
@@ -326,6 +336,8 @@ impl Proposer {
             Op::ClockEpoch(epoch) if self.stamper.opens_running_clock() => {
                 (SharedTime(epoch.floor), SharedTime(epoch.floor))
             }
+            // Before its `ClockEpoch`, a leader has no time. `apply` counts up from the last stamp instead.
+            Op::RaiseLevel(_) if opening => (SharedTime(0), SharedTime(0)),
             _ => (now, now + self.stamper.lead(room.as_ref(), foreseen)),
         };
         LogEntry {

@@ -65,6 +65,13 @@ impl Group {
         self.propose_level(Op::HoldLevel(HoldLevel { is_held })).await
     }
 
+    /// Raises the level ahead of this leader's `ClockEpoch`, if all members allow that now.
+    pub(crate) async fn raise_level_before_epoch(&self) -> Result<(), RaiseError> {
+        let level = self.allowed_level(false).await?;
+        self.propose_epoch(Op::RaiseLevel(RaiseLevel { level: level.0 }), PROPOSE_TIMEOUT).await?;
+        Ok(())
+    }
+
     async fn allowed_level(&self, force: bool) -> Result<FeatureLevel, RaiseError> {
         if !self.status().leads_with_lease {
             return Err(ProposeError::NotLeader { leader: None }.into());

@@ -16,6 +16,7 @@ use jam_proto::wire::log::v1::Placement;
 use jam_proto::wire::v1::{self as wire, OrderPage, OrderRow, PlayingList};
 
 use super::recent::Rest;
+use super::removed;
 use crate::error::api_error::ApiError;
 use crate::library::rows;
 
@@ -87,6 +88,8 @@ impl View {
             list: whole.map(|list| describe(list, rows::list_title(&self.state, code, list))),
             radio: station.map(|station| station.title.clone()).unwrap_or_default(),
             can_undo_clear: self.state.can_undo_clear(code),
+            can_restore_requests: self.state.owns_requests(),
+            removed: removed::requests_of(&self.state, code, &self.user),
             requests_closed: self.state.are_requests_closed(code),
         }
     }

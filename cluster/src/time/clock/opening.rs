@@ -83,6 +83,7 @@ impl NodeClock {
                         error_bound_ns: doubt.bound_ns,
                         drift_bound_ppb: doubt.drift_ppb,
                         since: shared.0,
+                        stopped_at: None,
                     }
                 }
                 Begun::Anew(floor) => {
@@ -102,10 +103,34 @@ impl NodeClock {
                         error_bound_ns,
                         drift_bound_ppb: 0,
                         since: floor.0,
+                        stopped_at: None,
                     }
                 }
             }
         })
+    }
+
+    /// Changes what [`Self::open`] has returned, so that the epoch after `committed` begins at `floor`.
+    pub(crate) fn open_at(
+        &self,
+        opened: ClockEpoch,
+        committed: u64,
+        floor: SharedTime,
+    ) -> ClockEpoch {
+        self.change(|state| {
+            state.set(SharedMap { raw_ns: self.raw_ns(), shared: floor, drift: state.map.drift() });
+            state.epoch = 0;
+            state.doubt = Doubt::UNKNOWN;
+            state.has_run_on = false;
+        });
+        ClockEpoch {
+            epoch: committed.saturating_add(1),
+            term: opened.term,
+            node: opened.node,
+            floor: floor.0,
+            since: floor.0,
+            ..ClockEpoch::default()
+        }
     }
 
     #[cfg(feature = "planted")]

@@ -37,14 +37,24 @@ impl Host {
 
     /// Kills the node first, which would otherwise hand back its vote.
     pub fn crash(mut self) {
+        kill_process(self.node(), Signal::KILL).expect("it runs");
+        self.end(Signal::KILL);
+    }
+
+    /// Sends SIGTERM to both processes, as systemd does.
+    pub fn shut_down(&mut self) -> ExitStatus {
+        kill_process(self.node(), Signal::TERM).expect("it runs");
+        self.end(Signal::TERM)
+    }
+
+    fn node(&self) -> Pid {
         let threads = fs::read_dir(format!("/proc/{}/task", self.0.0.id())).expect("it runs");
         let children: String = threads
             .flatten()
             .flat_map(|it| fs::read_to_string(it.path().join("children")))
             .collect();
         let node = children.split(' ').next().and_then(|it| Pid::from_raw(it.parse().ok()?));
-        kill_process(node.expect("a node"), Signal::KILL).expect("it runs");
-        self.end(Signal::KILL);
+        node.expect("a node")
     }
 }
 

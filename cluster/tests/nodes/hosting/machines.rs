@@ -42,6 +42,20 @@ async fn a_guest_whose_machine_joins_acts_as_that_machine_in_other_terminals() {
 }
 
 #[tokio::test]
+async fn a_shutdown_ends_the_party_if_the_host_has_said_so() {
+    let [ann, bob, cat] = ["ann", "bob", "cat"].map(Home::new);
+    let (mut host, _) = ann.silent(&["Music", "--on-quit=end"]).await;
+    let friends = join(&ann, [&bob, &cat]).await;
+    ann.line(|line| line["survives"] == true).await;
+
+    assert!(host.shut_down().success());
+    friends.into_iter().for_each(Host::crash);
+
+    let _alone = ann.silent(&[]).await;
+    voters(&ann, 1).await;
+}
+
+#[tokio::test]
 async fn the_printed_command_recovers_from_crashed_friends_who_then_join_again() {
     let [ann, bob, cat] = ["ann", "bob", "cat"].map(Home::new);
     let (mut host, first) = ann.silent(&["Music"]).await;

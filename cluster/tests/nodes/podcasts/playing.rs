@@ -53,6 +53,10 @@ async fn another_device_resumes_after_a_restart_and_chapters_are_seek_points() {
         phone.all(command);
     }
     wait("the entry's turn", async || (room_ms(&phone) == 240_250).then_some(())).await;
+    for command in ["back", "skip", "skip", "back"] {
+        phone.all(command);
+    }
+    assert_eq!(room_ms(&phone), 240_250, "it returns to its place by any command");
     let export = phone.last("me export");
     assert_eq!(export["positions"][0]["position_ms"], 240_250);
     assert_eq!(export["episodes"][0]["song"]["title"], "Comets");

@@ -65,8 +65,9 @@ async fn the_backup_of_a_party_restores_whole() {
             party.jam(user, &format!("login {user} {password} --servers=127.0.0.1:7701"));
         }
         party.wait_for_level().await;
-        // A restore revokes app passwords.
-        party.assert_state_except(&["app-password list"]);
+        // A restore revokes app passwords, and forgets guests.
+        party.assert_state_except(&["app-password list", "people"]);
+        party.assert_restored_accounts();
         party.assert_restored_requests();
         for list in &party.facts.lists {
             party.assert_plays_to_the_end(list).await;
@@ -255,12 +256,23 @@ impl Party {
         let party = &self.facts.lists[0].room;
         assert_eq!(self.last("ann", &format!("status {party}"))["queue"][0]["votes"], daily.votes);
         let urls = wait("the bridge", async || {
-            let ran = self.lan.run(MACHINE, &self.script("ann", &format!("jam --json -r {party} bridge urls")));
+            let ran = self
+                .lan
+                .run(MACHINE, &self.script("ann", &format!("jam --json -r {party} bridge urls")));
             Some(ran.stdout).filter(|urls| ran.code == 0 && !urls.is_empty())
         });
         let urls = urls.await;
         for then in &daily.stream_urls {
             assert!(urls.contains(text(&then["url"])), "{then} is not in {urls}");
+        }
+    }
+
+    fn assert_restored_accounts(&self) {
+        for answer in self.facts.answers.iter().filter(|it| it.words == ["people"]) {
+            let people = answer.lines.as_array().expect("people").iter();
+            let accounts: Value = people.filter(|it| it["kind"] != "guest").cloned().collect();
+            let now = self.jam(&answer.user, "people").into();
+            assert!(includes(&now, &accounts), "was {accounts}\nis  {now}");
         }
     }
 

@@ -7,9 +7,10 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::EventKind;
 use crate::ids::{PersonId, RoomCode, TrackId};
-use crate::library::{ItemId, Limits, Regions, Selection, Source, Viewer};
+use crate::library::{ItemId, Limits, Regions, Scope, Selection, Source, Viewer};
 use crate::people::Kind;
 use crate::shard::answers::{Answer, Sender};
+use crate::shard::orders::Act;
 use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 
@@ -58,6 +59,12 @@ impl Shard {
         limits
     }
 
+    /// What anybody's accepted request may have: all sources, within the room's own rules.
+    pub(in crate::shard) fn request_viewer(&self, code: &RoomCode) -> Viewer {
+        let limits = self.room_limits(Some(code));
+        Viewer { person: None, scope: Scope { limits, ..self.own_scope(None, true) } }
+    }
+
     fn room_limits(&self, room: Option<&RoomCode>) -> Limits {
         let room = room.and_then(|code| self.library.room(code));
         let limited = self.library.all_sources().filter(|(_, source)| !source.regions.is_empty());
@@ -85,7 +92,11 @@ impl Shard {
     }
 
     /// A track is available if one of its items is. Hidden items count only if it has no others.
-    fn restriction_on(&self, id: TrackId, limits: &Limits) -> Option<Rejection> {
+    pub(in crate::shard) fn restriction_on(
+        &self,
+        id: TrackId,
+        limits: &Limits,
+    ) -> Option<Rejection> {
         let (track, items) = (self.track(&id)?, self.library.items_of(id));
         let restriction = match items.min_by_key(|it| (it.is_hidden, limits.on_item(it).is_some()))
         {
@@ -110,7 +121,9 @@ impl Shard {
         let mut events = Vec::new();
         for entry in excluded {
             if self.room(code).and_then(|room| room.position_at(entry.id, at)) > Some(0) {
-                events.push(self.append(code, EventKind::Removed { entry: entry.id }, by, times));
+                let kind = EventKind::Removed { entry: entry.id };
+                self.note_removed_entries(&kind, Act { code, by: &Author::default(), times });
+                events.push(self.append(code, kind, by, times));
             }
         }
         if !events.is_empty() {

@@ -9,6 +9,7 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, RoomCode};
+use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId};
 use crate::shard::answers::{Answer, Sender};
 use crate::shard::{Applied, Shard, Times};
@@ -97,9 +98,44 @@ impl Shard {
             EventKind::Shuffled { .. } => self.waiting_episodes(code, times),
             _ => Vec::new(),
         };
+        let left = self.current_entry(code, times);
         let mut events = vec![self.append(code, kind, by, times)];
         events.extend(self.unshuffle(code, &episodes, by, times));
+        let current = self.current_entry(code, times);
+        if current != left {
+            // After *Previous*, the song that was left is waiting again.
+            for entry in left.into_iter().chain(current) {
+                events.extend(self.return_to_position(code, entry, by, times));
+            }
+        }
         events
+    }
+
+    fn current_entry(&self, code: &RoomCode, times: Times) -> Option<EntryId> {
+        let room = self.room(code)?;
+        room.at(times.effective_in(room)).entry.map(|entry| entry.id)
+    }
+
+    /// Makes a queued entry start where `by` or the person who added it has stopped, whichever was later.
+    pub(in crate::shard) fn return_to_position(
+        &mut self,
+        code: &RoomCode,
+        id: EntryId,
+        by: &Author,
+        times: Times,
+    ) -> Option<Event> {
+        if self.level < FeatureLevel::RESUME || self.library.spoken().next().is_none() {
+            return None;
+        }
+        let room = self.room(code)?;
+        room.position_at(id, times.effective_in(room))?;
+        let entry = room.entry(id)?;
+        let changed = |person: &&Author| {
+            let item = self.spoken_item_of(person, entry.track)?;
+            self.position_in(person, item).map(|position| position.changed)
+        };
+        let person = [&entry.added_by, by].into_iter().max_by_key(changed)?;
+        self.start_at_position(code, id, person, times)
     }
 
     /// Makes a new entry start at the position of the person who added it: now if it is current, else when its turn comes.
@@ -144,7 +180,12 @@ impl Shard {
         let code = RoomCode::parse(&saved.room).ok().filter(|_| !saved.finished)?;
         let (room, entry) = (self.room(&code)?, EntryId(saved.entry));
         let by = room.entry(entry)?.added_by.clone();
-        let seek = Command::Seek { entry, position: Flicks::from_millis(saved.position_ms.into()) };
+        let position = Flicks::from_millis(saved.position_ms.into());
+        let is_there = room.at(times.effective_in(room)).position == position;
+        if is_there && self.level >= FeatureLevel::RESUME {
+            return None;
+        }
+        let seek = Command::Seek { entry, position };
         let kind = room.judge(self.level, &seek, &by, None, times.effective_in(room)).ok()??;
         let event = self.append(&code, kind, &by, times);
         Some((code, event))
@@ -172,20 +213,18 @@ impl Shard {
         let has_resumed = self
             .position_in(by, item)
             .is_none_or(|it| it.entry != entry.id.0 || it.room != code.as_str());
+        let leaves = match kind {
+            EventKind::Skipped { .. } | EventKind::Jumped { .. } => true,
+            EventKind::WentBack { .. } => self.level >= FeatureLevel::RESUME,
+            _ => false,
+        };
+        let stops = leaves || matches!(kind, EventKind::Paused { .. });
         let at = match kind {
             EventKind::Sought { position, .. } => *position,
             // The room may have played on without them. If their player still runs, it reports the end.
-            EventKind::Skipped { .. } | EventKind::Jumped { .. }
-                if self.position_in(by, item).is_some_and(|it| it.reported) =>
-            {
-                return None;
-            }
+            _ if leaves && self.position_in(by, item).is_some_and(|it| it.reported) => return None,
             // A room that was paused long ago says nothing about where the person is now.
-            EventKind::Paused { .. } | EventKind::Skipped { .. } | EventKind::Jumped { .. }
-                if current.playing && has_resumed =>
-            {
-                current.position
-            }
+            _ if stops && current.playing && has_resumed => current.position,
             _ => return None,
         };
         let position_ms = ((at.as_nanos() + 500_000) / 1_000_000) as u32;

@@ -19,7 +19,7 @@ use crate::wire::log::v1 as log;
 use log::change_order::Kind;
 
 /// For a check of rights: an entry that is neither current nor the sender's.
-const ANY: EntryId = EntryId(0);
+pub(super) const ANY: EntryId = EntryId(0);
 
 /// The events, and the value of the answer.
 type Changed = Result<(Vec<Event>, usize), Rejection>;
@@ -102,6 +102,9 @@ impl Shard {
                 self.expect_right(&Command::Clear, act)?;
                 self.expect_requests_open(act.code)?;
                 Ok(uncounted(self.end_list(act)))
+            }
+            Kind::Restore(row) if self.owns_requests() && parse(row)?.key().is_none() => {
+                self.restore_request(parse(row)?, act).map(uncounted)
             }
             Kind::Restore(row) => {
                 self.expect_right(&Command::Remove { entry: ANY }, act)?;
@@ -218,6 +221,9 @@ impl Shard {
         if !self.has_plain_queue(act) {
             return Ok((self.store_edit(order, None, act), removed.len()));
         }
+        if let Some(before) = self.order_with_notes(act) {
+            self.note_removals(&before, &order, act);
+        }
         let entries = order.entries.into_iter().filter(|(_, row)| removed.contains(row));
         let kinds = entries.map(|(entry, _)| EventKind::Removed { entry });
         Ok((
@@ -252,7 +258,7 @@ impl Shard {
         }
     }
 
-    fn expect_right(&self, command: &Command, act: Act<'_>) -> Result<(), Rejection> {
+    pub(super) fn expect_right(&self, command: &Command, act: Act<'_>) -> Result<(), Rejection> {
         let person = act.by.id().and_then(|id| self.people.get(id));
         Ok(self.may(person, act.by, act.code, command, act.times.audible)?)
     }

@@ -163,14 +163,8 @@ impl Shard {
 
     /// Keeps what a clear is about to remove. If too much is kept already, this clear can't be undone.
     pub(in crate::shard) fn remember_cleared(&mut self, act: Act<'_>) {
-        let Ok(mut order) = self.order_for(act) else { return };
-        for (entry, id) in std::mem::take(&mut order.entries) {
-            if let Some(note) = self.rooms[act.code].note(entry)
-                && let Some(row) = order.requests.iter_mut().find(|row| row.id == id)
-            {
-                row.note = note.to_owned();
-            }
-        }
+        let Some(mut order) = self.order_with_notes(act) else { return };
+        order.entries.clear();
         order.history.clear();
         order.station = self.station(act.code).cloned();
         // Autoplay refills a cleared queue. Clearing only its picks leaves the earlier clear to undo.
@@ -181,6 +175,19 @@ impl Shard {
         if self.cleared.expect_space(act.code, &order).is_ok() {
             self.cleared.insert(act.code, order);
         }
+    }
+
+    /// The order, with the notes of the queue's entries in their rows.
+    pub(super) fn order_with_notes(&self, act: Act<'_>) -> Option<Order> {
+        let mut order = self.order_for(act).ok()?;
+        for (entry, id) in &order.entries {
+            if let Some(note) = self.rooms[act.code].note(*entry)
+                && let Some(row) = order.requests.iter_mut().find(|row| row.id == *id)
+            {
+                row.note = note.to_owned();
+            }
+        }
+        Some(order)
     }
 
     /// Also returns how many requests came back.
@@ -195,7 +202,18 @@ impl Shard {
             return Err(Rejection::other(ErrorCode::NoHistory, message));
         };
         order.restore(&cleared)?;
+        let events = self.store_restored(order, act)?;
+        if cleared.station.is_some() {
+            self.library.radio.room_mut(act.code).station = cleared.station;
+        }
+        self.cleared.remove(act.code);
+        Ok((events, cleared.requests.len()))
+    }
+
+    /// Stores an order to which removed requests have returned.
+    pub(super) fn store_restored(&mut self, order: Order, act: Act<'_>) -> Changed {
         self.orders.expect_space(act.code, &order)?;
+        self.forget_removals(&order, act.code);
         let is_plain = self.stored_order(act.code).is_none()
             && order.list.is_none()
             && order.groups.is_empty();
@@ -203,13 +221,9 @@ impl Shard {
         // A plain queue stays one, unless a song has found no space in it.
         let is_queued = |order: &Order| order.entries.len() > order.requests.len();
         if is_plain && self.stored_order(act.code).is_some_and(is_queued) {
-            self.orders.remove(act.code);
+            self.drop_order(act.code);
         }
-        if cleared.station.is_some() {
-            self.library.radio.room_mut(act.code).station = cleared.station;
-        }
-        self.cleared.remove(act.code);
-        Ok((events, cleared.requests.len()))
+        Ok(events)
     }
 
     pub(super) fn store_edit(

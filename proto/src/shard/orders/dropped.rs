@@ -47,7 +47,9 @@ impl Shard {
         if order.current.take_if(|row| self.is_dropped_row(row)).is_some() {
             order.switch = None;
         }
+        let before = order.clone();
         order.requests.retain(|row| !self.is_dropped_row(row));
+        self.note_removals(&before, &order, act);
         order.picks.retain(|row| !self.is_dropped_row(row));
         order.history.retain(|row| !self.is_dropped_row(row));
         order.version += 1;
@@ -66,6 +68,10 @@ impl Shard {
         for entry in entries.iter().rev() {
             order.entries.remove(&entry.id);
             events.push(self.append(code, EventKind::Removed { entry: entry.id }, act.by, times));
+        }
+        // Otherwise the queue would count as the order, and all its entries as removed requests.
+        if self.owns_requests() {
+            self.orders.insert(code, order.clone());
         }
         events.extend(self.store_order(order, Cause::Edit(None), act));
         applied.events.push((code.clone(), events));

@@ -13,7 +13,7 @@ use crate::command::Command;
 use crate::event::{Entry, Event, EventKind, Song};
 use crate::ids::{EntryId, RoomCode};
 use crate::library::ItemId;
-use crate::order::{Order, Row, Switch};
+use crate::order::{Order, Row, RowId, Switch};
 use crate::room::Room;
 use crate::shard::{Shard, Times};
 use crate::time::SharedTime;
@@ -75,6 +75,9 @@ impl Shard {
 
     /// Stores a changed order, and makes the room's queue follow it.
     pub(super) fn store_order(&mut self, order: Order, cause: Cause, act: Act<'_>) -> Vec<Event> {
+        let has_requests = |it: &Order| it.current.iter().chain(&it.requests).any(Row::is_request);
+        let may_lose = self.owns_requests() && self.stored_order(act.code).is_none_or(has_requests);
+        let before = may_lose.then(|| self.order_with_notes(act)).flatten();
         let mut update = Update::run(self, order, &cause, act);
         // Clients learn of a change by the revision, and a stored order has to be as of the last event.
         if update.events.is_empty()
@@ -83,6 +86,19 @@ impl Shard {
             update.append(EventKind::OrderChanged, &Author::upkeep());
         }
         let Update { order, events, .. } = update;
+        if let Some(mut before) = before {
+            // A jump into a list empties the history, where the current song has gone.
+            // Undoing a clear gives the current song back its former row.
+            let is_renamed = |(entry, row): (&EntryId, &RowId)| {
+                before.is_current(*row)
+                    && order.row_of(*entry).is_some_and(|it| order.is_current(it))
+            };
+            if cause == Cause::Jump || before.entries.iter().any(is_renamed) {
+                before.current = None;
+            }
+            let by = if cause == Cause::Upkeep { &Author::default() } else { act.by };
+            self.note_removals(&before, &order, Act { by, ..act });
+        }
         self.orders.insert(act.code, order);
         self.edit_room_library(act.code, |room| room.cursors.clear());
         events
@@ -234,6 +250,12 @@ impl<'a> Update<'a> {
             let noted = self.shard.edit(self.act.code, &note, &row.by, self.act.times);
             self.events.extend(noted.unwrap_or_default());
         }
+        self.events.extend(self.shard.return_to_position(
+            self.act.code,
+            id,
+            &row.by,
+            self.act.times,
+        ));
         id
     }
 

@@ -39,7 +39,13 @@ impl Shard {
         let mut order = self.order_for(act)?;
         let first =
             Row::of_song(&*self.first_song(ItemId(*first), act)?, Some(ItemId(*first)), act.by);
-        let rest = rest.iter().map(|item| Row::of_item(Some(ItemId(*item)), act.by));
+        let mut rest: Vec<ItemId> = rest.iter().copied().map(ItemId).collect();
+        // This is the last time that the author's rights count.
+        if self.owns_requests() {
+            let viewer = self.viewer(act.by.id(), false, Some(act.code));
+            rest.retain(|item| self.item_for(&viewer, *item).is_ok());
+        }
+        let rest = rest.into_iter().map(|item| Row::of_item(Some(item), act.by));
         let group = self.new_cursor(&order, act);
         order
             .groups

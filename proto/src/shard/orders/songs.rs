@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::author::Author;
 use crate::event::{Repeat, Song};
 use crate::ids::{RoomCode, TrackId};
-use crate::library::{ItemId, ItemState, Selection, Viewer};
+use crate::library::{Item, ItemId, ItemState, Selection, Viewer};
 use crate::limits::REPEATED_SECS_MIN;
 use crate::order::{List, Order, Row, RowId, Slot};
 use crate::room::Room;
@@ -24,13 +25,27 @@ pub(super) enum Readiness {
 }
 
 impl Shard {
-    /// What a list's songs are chosen from. That is nothing once its author may not enter the room.
+    /// What a list's songs are chosen from.
     pub fn list_viewer(&self, code: &RoomCode, list: &List) -> Viewer {
+        if let Some(viewer) = self.stand_in_for(&list.by, code) {
+            return viewer;
+        }
         match self.may_enter(list.by.id(), code) {
             Ok(()) if list.is_automatic() => self.automatic_viewer(list.by.id(), code),
             Ok(()) => self.viewer(list.by.id(), false, Some(code)),
             Err(_) => Viewer::default(),
         }
+    }
+
+    /// The list of somebody who has left goes on with what the room's owner would offer to guests.
+    fn stand_in_for(&self, author: &Author, code: &RoomCode) -> Option<Viewer> {
+        let room = self.room(code).filter(|_| self.owns_requests())?;
+        let has_left = author.is_forgotten() || self.role(author, room).is_err();
+        has_left.then(|| {
+            let mut viewer = self.viewer(room.owner().and_then(Author::id), false, Some(code));
+            viewer.scope = self.for_guests(viewer.scope, code);
+            viewer
+        })
     }
 
     /// All songs of a list. With `is_ordered` they are in the order of their selection, which takes longer. A plan's `sort` needs
@@ -96,7 +111,6 @@ impl Shard {
     }
 
     pub(super) fn readiness(&self, row: &Row, room: &Room) -> Readiness {
-        let (code, by) = (room.code(), &row.by);
         if let Some(track) = row.track.filter(|track| self.is_deferred(track)) {
             let item = self.library.items_of(track).next().filter(|_| self.is_replaceable(track));
             return item.map_or(Readiness::Offline, |item| Readiness::Uncopied(item.id));
@@ -104,11 +118,9 @@ impl Shard {
         let item = row.item.and_then(|id| self.library.item(id));
         let song = match row.track.and_then(|track| self.song(&track, &row.title)) {
             // Access to it was checked when it was requested.
-            Some(song) if self.expect_available(song.track, by, code).is_ok() => song,
+            Some(song) if self.allows_track(row, song.track, room) => song,
             _ => {
-                let viewer = self.viewer(by.id(), false, Some(code));
-                let usable = item.filter(|item| self.may_use(&viewer, item));
-                let Some(item) = usable.filter(|_| self.role(by, room).is_ok()) else {
+                let Some(item) = item.filter(|item| self.allows_item(row, item, room)) else {
                     return Readiness::Gone;
                 };
                 let copy = item.current_track().and_then(|track| self.song(&track, ""));
@@ -127,6 +139,30 @@ impl Shard {
             Some(item) => item.retagged(song),
             None => song,
         })
+    }
+
+    fn allows_track(&self, row: &Row, track: TrackId, room: &Room) -> bool {
+        if self.owns_requests() && row.is_request() {
+            let limits = self.request_viewer(room.code()).scope.limits;
+            return self.restriction_on(track, &limits).is_none();
+        }
+        self.expect_available(track, &row.by, room.code()).is_ok()
+    }
+
+    fn allows_item(&self, row: &Row, item: &Item, room: &Room) -> bool {
+        let code = room.code();
+        if self.owns_requests() && row.is_request() {
+            let viewer = self.request_viewer(code);
+            // An upload that is not shared counts as hidden.
+            let is_allowed_upload =
+                item.source.is_none() && viewer.scope.limits.on_item(item).is_none();
+            return is_allowed_upload || viewer.sees(item);
+        }
+        if let Some(viewer) = self.stand_in_for(&row.by, code) {
+            return self.may_use(&viewer, item);
+        }
+        let viewer = self.viewer(row.by.id(), false, Some(code));
+        self.may_use(&viewer, item) && self.role(&row.by, room).is_ok()
     }
 
     pub(super) fn track_of(&self, row: &Row) -> Option<TrackId> {

@@ -146,7 +146,7 @@ impl Model {
             _ if is_edit && self.queue.marked.len() > PENDING_MAX => {
                 self.tell(Tone::Refused, format!("mark {PENDING_MAX} songs at most"));
             }
-            Action::Remove => self.submit(self.queue.removals()),
+            Action::Remove => self.remove_queued(),
             Action::Shift(Shift::Up | Shift::Down) if !self.queue.query().is_empty() => {
                 self.tell(Tone::Refused, HIDDEN_NEIGHBOURS);
             }

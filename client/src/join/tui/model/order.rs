@@ -6,6 +6,7 @@ use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::EntryId;
+use jam_proto::order::RowId;
 use jam_proto::wire::v1::{OrderRow, Row};
 
 use super::Model;
@@ -297,6 +298,31 @@ impl Model {
         let entry = self.queue.selected()?;
         let song = Some(Row { title: text::entry_song(entry), ..Row::default() });
         Some(OrderRow { row: entry.id.to_string(), song, ..OrderRow::default() })
+    }
+
+    /// In a plain queue. Adding a song again would make it the user's, so only the nodes can undo the removal of somebody else's.
+    pub(super) fn remove_queued(&mut self) {
+        let edits = self.queue.removals();
+        let entries = edits.iter().filter_map(|edit| match edit.command {
+            Command::Remove { entry } => self.room()?.entry(entry),
+            _ => None,
+        });
+        let entries: Vec<_> = entries.collect();
+        let restores = self.order.window.as_ref().is_some_and(|it| it.head.can_restore_requests);
+        if !restores
+            || entries.iter().all(|it| it.added_by == self.user || it.added_by.is_automatic())
+        {
+            return self.submit(edits);
+        }
+        let removal = |entry: &jam_proto::event::Entry| Change {
+            call: Call::Remove(entry.id.to_string()),
+            subject: text::entry_song(entry),
+            undo: Some(Call::Restore(RowId::Request(entry.id.0).to_string())),
+        };
+        self.change(
+            Some(Command::Remove { entry: ANOTHERS }),
+            entries.iter().map(removal).collect(),
+        );
     }
 
     fn remove_rows(&mut self) {

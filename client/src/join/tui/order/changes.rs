@@ -20,7 +20,7 @@ pub(in crate::join::tui) enum Call {
     Play(String),
     Remove(String),
     RemoveGroup(String),
-    /// Undoes the removal of a song of the list.
+    /// Undoes the removal of a row.
     Restore(String),
     /// An empty `before` is the end of the row's section.
     Move {

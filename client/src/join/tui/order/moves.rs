@@ -8,15 +8,18 @@ use crate::join::order::{LIST, REQUEST};
 use crate::join::tui::action::Shift;
 
 impl OrderList {
-    /// The last row goes first, so an undo requests them again in their order. `may_move`: it also returns them to their positions.
+    /// The last row goes first, so an undo brings them back in their order. Below feature level 14 it requests them again, and with
+    /// `may_move` it also returns them to their positions.
     pub fn removals(&mut self, may_move: bool) -> Vec<Change> {
+        let restores_requests = self.shown().is_some_and(|it| it.head.can_restore_requests);
         let removal = |(at, row): (usize, OrderRow)| {
             let mut later = (at + 1..).map_while(|at| self.shown()?.rows.get(&at));
             let next = later.find(|it| !self.marked.contains_key(&it.row));
             let before =
                 next.filter(|it| may_move && it.section == REQUEST).map(|it| it.row.clone());
             let id = row.song.as_ref().map(|song| song.id.clone()).filter(|id| !id.is_empty());
-            let restore = (row.section == LIST).then(|| Call::Restore(row.row.clone()));
+            let is_restorable = row.section == LIST || row.section == REQUEST && restores_requests;
+            let restore = is_restorable.then(|| Call::Restore(row.row.clone()));
             let undo = restore.or(id.map(|id| Call::Request { id, before }));
             Change { call: Call::Remove(row.row.clone()), subject: song_name(&row), undo }
         };

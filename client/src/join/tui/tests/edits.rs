@@ -124,6 +124,17 @@ fn an_undo_that_makes_no_sense_any_more_says_so() {
 }
 
 #[test]
+fn a_change_of_a_member_from_another_terminal_leaves_the_undo() {
+    let mut scene = scene();
+    scene.press("J");
+    scene.settle();
+    scene.commit("ann", &Command::Member { person: "sam".into(), change: MemberChange::Ban });
+    scene.press("u");
+    scene.settle();
+    assert_eq!(scene.queue(), "ABCDE");
+}
+
+#[test]
 fn of_two_who_move_one_song_the_later_one_has_the_last_word() {
     let mut scene = scene();
     scene.press("J");

@@ -1,0 +1,85 @@
+//! What a device remembers from one run to the next: its volume, and whether it was silent.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use jam_world::{World, make_lasting_folder, replace_secret};
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+
+use crate::cli::Options;
+use crate::cli::volume::VolumeSource;
+use crate::error::Failure;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Remembered {
+    pub volume: u8,
+    pub is_muted: bool,
+    /// The sound was on other devices, or on none.
+    pub is_silent: bool,
+}
+
+/// Saves each change in the background, because a slow disk must not hold up the player.
+pub(super) struct DeviceMemory {
+    latest: watch::Sender<Remembered>,
+    writer: Option<JoinHandle<()>>,
+}
+
+impl DeviceMemory {
+    /// For the device of this `name` among the user's players. `volume` is that of the command line.
+    pub fn open(options: &Options, name: &str, volume: u8) -> Result<Self, Failure> {
+        let given = Remembered { volume, is_muted: false, is_silent: false };
+        let source = VolumeSource::take();
+        if source == VolumeSource::Caller {
+            return Ok(Self { latest: watch::Sender::new(given), writer: None });
+        }
+        let file = format!("{:.16}.json", blake3::hash(name.as_bytes()).to_hex().as_str());
+        let path = options.state_dir()?.join("devices").join(file);
+        let saved = read(&path).unwrap_or(Remembered { volume: 100, ..given });
+        let (latest, changes) = watch::channel(saved);
+        let memory = Self { latest, writer: Some(tokio::spawn(write_changes(path, changes))) };
+        if source == VolumeSource::Flag {
+            memory.note(Remembered { is_silent: saved.is_silent, ..given });
+        }
+        Ok(memory)
+    }
+
+    pub fn get(&self) -> Remembered {
+        *self.latest.borrow()
+    }
+
+    pub fn note(&self, now: Remembered) {
+        self.latest.send_if_modified(|known| std::mem::replace(known, now) != now);
+    }
+
+    /// Waits until the last change is saved.
+    pub async fn close(self) {
+        drop(self.latest);
+        if let Some(writer) = self.writer {
+            let _ = writer.await;
+        }
+    }
+}
+
+/// A damaged file is as good as none.
+fn read(path: &Path) -> Option<Remembered> {
+    let saved: Remembered = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
+    (saved.volume <= 100).then_some(saved)
+}
+
+async fn write_changes(path: PathBuf, mut changes: watch::Receiver<Remembered>) {
+    let world = World::real();
+    while changes.changed().await.is_ok() {
+        let now = *changes.borrow_and_update();
+        let disk = world.disk.clone();
+        let path = path.clone();
+        let write = move || -> io::Result<()> {
+            path.parent().map_or(Ok(()), |folder| make_lasting_folder(disk.as_ref(), folder))?;
+            replace_secret(disk.as_ref(), &path, &serde_json::to_vec(&now)?)
+        };
+        if let Err(error) = world.try_blocking(write).await {
+            tracing::warn!(%error, "could not save this device's volume");
+        }
+    }
+}

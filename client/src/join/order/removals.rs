@@ -1,0 +1,57 @@
+//! Tells the user when somebody else, or the cluster, has removed their requests.
+
+use std::collections::BTreeSet;
+
+use jam_proto::wire::v1::{OrderPage, RemovedRequest};
+
+use crate::print::text;
+
+#[derive(Default)]
+pub(in crate::join) struct Removals {
+    /// The rows of the last page. `None` before the first one, whose removals are from before this run.
+    known: Option<BTreeSet<String>>,
+}
+
+impl Removals {
+    /// A line for the removals that are new in `page`.
+    pub fn news(&mut self, page: &OrderPage) -> Option<String> {
+        let rows = page.removed.iter().map(|it| it.row.clone()).collect();
+        let known = self.known.replace(rows)?;
+        let new: Vec<_> = page.removed.iter().filter(|it| !known.contains(&it.row)).collect();
+        let RemovedRequest { title, by, .. } = new.last()?;
+        let what = match new.len() {
+            1 => format!("your request {}", text::clean(title)).trim_end().to_owned(),
+            count => format!("{count} of your requests"),
+        };
+        Some(match by.is_empty() {
+            true => format!("{what} can no longer be played here"),
+            false => format!("{} removed {what}", text::clean(by)),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_removal_is_told_once_and_earlier_ones_are_not() {
+        let page = |rows: &[(&str, &str)]| {
+            let removed = |(row, by): &(&str, &str)| RemovedRequest {
+                row: (*row).to_owned(),
+                title: "Reef".to_owned(),
+                by: (*by).to_owned(),
+            };
+            OrderPage { removed: rows.iter().map(removed).collect(), ..OrderPage::default() }
+        };
+        let mut removals = Removals::default();
+        let mut news = |rows| removals.news(&page(rows));
+
+        assert_eq!(news(&[("r1", "ann")]), None);
+        let told = news(&[("r1", "ann"), ("r2", "ann")]);
+        assert_eq!(told.as_deref(), Some("ann removed your request Reef"));
+        assert_eq!(news(&[("r1", "ann"), ("r2", "ann")]), None);
+        let told = news(&[("r3", ""), ("r4", "")]);
+        assert_eq!(told.as_deref(), Some("2 of your requests can no longer be played here"));
+    }
+}

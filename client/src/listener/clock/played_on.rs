@@ -1,0 +1,40 @@
+//! For how long this listener has played without a leader. After an outage, its room resumes that much later than it stopped.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// A longer time between two ticks means that the process stood still, and played nothing.
+const TICK_NS_MAX: i64 = 1_000_000_000;
+
+#[derive(Default)]
+pub(super) struct PlayedOn(Mutex<Count>);
+
+#[derive(Default)]
+struct Count {
+    played_ns: i64,
+    /// The raw clock at the last tick.
+    ticked_ns: i64,
+}
+
+impl PlayedOn {
+    /// To be called several times a second.
+    pub fn tick(&self, raw_ns: i64, is_sounding: bool) {
+        let mut count = self.lock();
+        let passed_ns = raw_ns - std::mem::replace(&mut count.ticked_ns, raw_ns);
+        if is_sounding {
+            count.played_ns += passed_ns.clamp(0, TICK_NS_MAX);
+        }
+    }
+
+    /// The cluster has a leader, which knows how far the room is.
+    pub fn reset(&self) {
+        self.lock().played_ns = 0;
+    }
+
+    pub fn ns(&self) -> i64 {
+        self.lock().played_ns
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Count> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

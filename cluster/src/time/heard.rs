@@ -1,0 +1,113 @@
+//! How much of a room a listener has heard during an outage, by its first report afterwards.
+
+use jam_proto::room::Room;
+use jam_proto::time::{Flicks, SharedTime};
+use jam_proto::wire::v1::Listener;
+
+use crate::time::clock::FAILOVER_MAX;
+
+/// A listener fetches so many songs ahead, the current one included.
+const SONGS_AHEAD: usize = 4;
+/// The device that `--output none` reports, in every release.
+const NO_DEVICE: &str = "no sound";
+
+/// What a listener says when it returns.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Return {
+    state: State,
+    /// All its silence since it started.
+    silent: Flicks,
+    /// `None`: it is of a release that does not count this.
+    played_on: Option<Flicks>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    Playing,
+    Starved,
+    Ended,
+}
+
+impl Return {
+    /// `None`: it has just joined, or makes no sound.
+    pub fn of(listener: &Listener) -> Option<Self> {
+        let state = match listener.state.as_str() {
+            _ if listener.device == NO_DEVICE => return None,
+            "playing" => State::Playing,
+            "starved" => State::Starved,
+            "ended" => State::Ended,
+            // It may have lost its clock or its output since. What it has counted, it has played.
+            _ if listener.played_on_ns.is_some_and(|ns| ns > 0) => State::Starved,
+            _ => return None,
+        };
+        let span = |ns: i64| Flicks::from_nanos(ns.max(0));
+        Some(Self {
+            state,
+            silent: span(listener.silent_ns),
+            played_on: listener.played_on_ns.map(span),
+        })
+    }
+}
+
+/// Later places are greater.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Heard {
+    Nothing,
+    Until(SharedTime),
+    /// The listener is where the room would be without an outage.
+    All,
+}
+
+/// The time without a leader.
+pub(super) struct Interval {
+    pub from: SharedTime,
+    pub passed: Flicks,
+    /// Only the time of day says how much has passed, and that may have been set meanwhile.
+    pub is_estimated: bool,
+}
+
+impl Interval {
+    /// A claim never exceeds the time that has passed.
+    pub fn heard(&self, room: &Room, listener: &Return) -> Heard {
+        let now = self.from + self.passed;
+        let span = room.spans(now).next();
+        let dry_since = span.filter(|span| span.entry.is_none()).map(|span| span.from);
+        let due = dry_since.unwrap_or(now).since(self.from);
+        let played = match listener.played_on {
+            Some(played_on) => played_on.min(due),
+            None if self.is_plausible(room, listener, dry_since.is_some()) => due - listener.silent,
+            None => return Heard::Nothing,
+        };
+        if played <= Flicks::ZERO {
+            Heard::Nothing
+        } else if listener.state != State::Starved && due - played <= FAILOVER_MAX {
+            Heard::All
+        } else {
+            Heard::Until(self.from + played)
+        }
+    }
+
+    /// Whether a listener that only tells its silence can have played for all the rest of the time.
+    fn is_plausible(&self, room: &Room, listener: &Return, is_dry: bool) -> bool {
+        let fetched_until = room.spans(self.from).nth(SONGS_AHEAD - 1).and_then(|span| span.until);
+        let claimed_until = self.from + (self.passed - listener.silent);
+        let is_past_its_songs = fetched_until.is_some_and(|until| until < claimed_until);
+        let contradicts = is_dry && listener.state == State::Playing;
+        !(self.is_estimated && (contradicts || is_past_its_songs && listener.state != State::Ended))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_device_with_sound_has_played_on() {
+        let returned = |device: &str| {
+            let (device, state) = (device.to_owned(), "playing".to_owned());
+            Return::of(&Listener { device, state, played_on_ns: Some(1), ..Listener::default() })
+        };
+        assert!(returned("kitchen").is_some());
+        assert!(returned("no sound").is_none());
+    }
+}

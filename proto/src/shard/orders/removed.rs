@@ -1,0 +1,185 @@
+//! The requests that were removed from a room lately. Their authors are told, and an undo restores them as they were.
+
+use std::collections::BTreeSet;
+
+use super::Act;
+use super::changes::ANY;
+use super::songs::Readiness;
+use crate::author::Author;
+use crate::command::{Command, Rejection};
+use crate::error_code::ErrorCode;
+use crate::event::{Event, EventKind};
+use crate::ids::{EntryId, RoomCode};
+use crate::limits::QUEUE_ENTRIES_MAX;
+use crate::order::{Order, Removal, Row, RowId};
+use crate::rules::Role;
+use crate::shard::Shard;
+use crate::wire::log::v1::{Placement, RequestGroup};
+
+/// For each room. The terminal removes at most so many with one key.
+const KEPT_MAX: usize = 200;
+
+impl Shard {
+    /// A room's removed requests, oldest first.
+    pub fn removed_requests(&self, code: &RoomCode) -> &[Row] {
+        self.removed.get(code).map_or(&[], |removed| &removed.requests)
+    }
+
+    /// Keeps the requests of `before` that have neither stayed nor been played in `after`.
+    pub(super) fn note_removals(&mut self, before: &Order, after: &Order, act: Act<'_>) {
+        let stayed = after.current.iter().chain(&after.requests).chain(&after.history);
+        let stayed: BTreeSet<RowId> = stayed.map(|row| row.id).collect();
+        let rows: Vec<&Row> = before.current.iter().chain(&before.requests).collect();
+        let mut removed = Vec::new();
+        for (at, row) in rows.iter().enumerate() {
+            if row.is_request() && row.placement != Placement::Repeated && !stayed.contains(&row.id)
+            {
+                let follower = rows.get(at + 1).map(|next| next.id);
+                // The song that was playing comes back as the next one.
+                let is_current = before.is_current(row.id);
+                let placement = if is_current { Placement::Pinned } else { row.placement };
+                removed.push(removed_row(Row { placement, ..Row::clone(row) }, follower, act.by));
+            }
+        }
+        self.keep_removed(removed, &before.groups, act.code);
+    }
+
+    /// The same for an event that a room without an order is about to get.
+    pub(in crate::shard) fn note_removed_entries(&mut self, kind: &EventKind, act: Act<'_>) {
+        if !self.owns_requests() || self.stored_order(act.code).is_some() {
+            return;
+        }
+        match *kind {
+            EventKind::Removed { entry } => {
+                let removed = Vec::from_iter(self.removed_entry(entry, act));
+                self.keep_removed(removed, &[], act.code);
+            }
+            EventKind::Cleared => {
+                let Some(before) = self.order_with_notes(act) else { return };
+                let after = Order { current: before.current.clone(), ..Order::default() };
+                self.note_removals(&before, &after, act);
+            }
+            _ => {}
+        }
+    }
+
+    /// This builds no order, so that removing a song from a long queue stays cheap.
+    fn removed_entry(&self, id: EntryId, act: Act<'_>) -> Option<Row> {
+        let room = self.room(act.code)?;
+        let at = act.times.effective_in(room);
+        let position = room.position_at(id, at)?;
+        let entry = room.entry(id).filter(|entry| !entry.added_by.is_automatic())?;
+        let is_pinned = position == 0 || room.is_pinned(id);
+        let row = Row {
+            placement: if is_pinned { Placement::Pinned } else { Placement::InTurn },
+            note: room.note(id).unwrap_or_default().to_owned(),
+            rank: position as u64,
+            ..Row::of_entry(&entry)
+        };
+        let follower = room.entry_after(position, at).map(|next| RowId::Request(next.0));
+        Some(removed_row(row, follower, act.by))
+    }
+
+    fn keep_removed(&mut self, rows: Vec<Row>, groups: &[RequestGroup], code: &RoomCode) {
+        if rows.is_empty() || !self.owns_requests() {
+            return;
+        }
+        let mut kept = self.removed.get(code).cloned().unwrap_or_default();
+        let ids: BTreeSet<RowId> = rows.iter().map(|row| row.id).collect();
+        kept.requests.retain(|row| !ids.contains(&row.id));
+        kept.requests.extend(rows);
+        kept.requests.drain(..kept.requests.len().saturating_sub(KEPT_MAX));
+        let mut used: BTreeSet<u64> = kept.requests.iter().map(|row| row.group).collect();
+        kept.groups.extend_from_slice(groups);
+        kept.groups.retain(|group| used.remove(&group.id));
+        // A cluster that is full of them still removes songs.
+        if self.removed.expect_space(code, &kept).is_ok() {
+            self.removed.insert(code, kept);
+        }
+    }
+
+    /// Drops the removed requests that are back in `order`.
+    pub(super) fn forget_removals(&mut self, order: &Order, code: &RoomCode) {
+        let Some(mut kept) = self.removed.get(code).cloned() else { return };
+        let present: BTreeSet<RowId> = order.requests.iter().map(|row| row.id).collect();
+        kept.requests.retain(|row| !present.contains(&row.id));
+        match kept.requests.is_empty() {
+            true => self.removed.remove(code),
+            false => self.removed.insert(code, kept),
+        }
+    }
+
+    /// Makes a room's queue a plain one again. There, rows are named after their entries.
+    pub(super) fn drop_order(&mut self, code: &RoomCode) {
+        if let Some((order, mut kept)) =
+            self.stored_order(code).zip(self.removed.get(code).cloned())
+        {
+            for removal in kept.requests.iter_mut().filter_map(|row| row.removal.as_mut()) {
+                let entry = order.entries.iter().find(|(_, row)| Some(**row) == removal.before);
+                removal.before = entry.map(|(id, _)| RowId::Request(id.0)).or(removal.before);
+            }
+            self.removed.insert(code, kept);
+        }
+        self.orders.remove(code);
+    }
+
+    /// A DJ may undo any removal, and anybody else that of their own request by themselves.
+    pub(super) fn restore_request(
+        &mut self,
+        id: RowId,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection> {
+        let unknown =
+            || Rejection::other(ErrorCode::Invalid, "that request was not removed lately");
+        let kept = self.removed.get(act.code).ok_or_else(unknown)?;
+        let mut row = kept.row(id).ok_or_else(unknown)?;
+        let mut order = self.order_for(act)?;
+        self.expect_requests_open(act.code)?;
+        if row.by == *act.by && row.removed_by() == Some(act.by) {
+            self.expect_role(act.code, act.by, Role::FOR_OWN_SONGS)?;
+            self.space_for_requests(&order, act)?;
+        } else {
+            self.expect_right(&Command::Remove { entry: ANY }, act)?;
+        }
+        if order.requests.len() >= QUEUE_ENTRIES_MAX {
+            return Err(Rejection::QueueFull { limit: QUEUE_ENTRIES_MAX });
+        }
+        if order.is_current(id) || order.row(id).is_some() {
+            return Err(unknown());
+        }
+        if matches!(self.readiness(&row, &self.rooms[act.code]), Readiness::Gone) {
+            let message = "that song can no longer be played in this room";
+            return Err(Rejection::other(ErrorCode::Invalid, message));
+        }
+        let at = former_position(&row, kept, &order);
+        // In a plain queue, a rank is only a position.
+        if self.stored_order(act.code).is_none() {
+            row.rank = order.requests.get(at).map_or(order.next_row, |follower| follower.rank);
+        }
+        if order.groups.iter().all(|group| group.id != row.group) {
+            order.groups.extend(kept.groups.iter().find(|group| group.id == row.group).cloned());
+        }
+        order.requests.insert(at, Row { removal: None, ..row });
+        self.store_restored(order, act)
+    }
+}
+
+fn removed_row(row: Row, before: Option<RowId>, by: &Author) -> Row {
+    let by = if by.is_upkeep() { Author::default() } else { by.clone() };
+    Row { removal: Some(Box::new(Removal { by, before })), ..row }
+}
+
+/// Ahead of the first of its followers that is still waiting. If they have begun to play, that is ahead of all.
+fn former_position(row: &Row, removed: &Order, order: &Order) -> usize {
+    let follower_of = |row: &Row| row.removal.as_ref().and_then(|removal| removal.before);
+    let mut follower = follower_of(row);
+    for _ in 0..=removed.requests.len() {
+        let Some(id) = follower else { return order.requests.len() };
+        if let Some(at) = order.requests.iter().position(|row| row.id == id) {
+            return at;
+        }
+        let Some(gone) = removed.row(id) else { break };
+        follower = follower_of(&gone);
+    }
+    0
+}
