@@ -43,6 +43,7 @@ mod listening;
 pub mod logins;
 mod operations;
 pub mod order;
+pub(crate) mod outages;
 mod page_rooms;
 pub(crate) mod play_order;
 pub(crate) mod playlists;

@@ -39,6 +39,7 @@ mod network_card;
 pub mod node;
 mod object_store;
 pub mod one;
+mod outages;
 pub mod plan;
 mod process;
 pub mod stage;

@@ -137,11 +137,15 @@ use_dist() {
 }
 
 simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --keep "$target/sim" "${@:2}"; }
-stage_sim() { simulate 5..6; }
+stage_sim() {
+    simulate 5..6
+    "$bin/jam-chaos" sim --outages --seeds 0..9
+}
 
 stage_seeds() {
     use_dist
     simulate 5..108 --twice
+    "$bin/jam-chaos" sim --outages --seeds 10..209
     simulate 1..20 --twice --edges 2
     simulate 21..40 --twice --edges 2 --store
 }

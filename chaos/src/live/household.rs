@@ -7,6 +7,7 @@ mod events;
 mod home;
 pub(super) mod lan;
 pub(super) mod laptop;
+mod outage;
 
 use std::fs;
 use std::path::Path;

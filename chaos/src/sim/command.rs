@@ -54,6 +54,9 @@ pub struct Sim {
     /// Instead, queue songs while two machines join a founder that has copied its library
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "twice", "shrink", "planted", "departures"])]
     growth: bool,
+    /// Instead, stop the cluster for minutes to days, with and without a listener that plays on; 10 seeds cover all cases
+    #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth"])]
+    outages: bool,
     /// How many seeds run at the same time
     #[arg(long, value_name = "N", default_value_t = std::thread::available_parallelism().map_or(1, usize::from))]
     jobs: usize,
@@ -108,6 +111,9 @@ fn simulated(text: &str) -> Result<Duration, String> {
 impl Sim {
     /// Runs it. The exit code after Jepsen's: 0 all held, 1 broken, 2 it can't be told.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
+        if self.outages {
+            return super::outages::run(&self.seeds.0, self.planted.as_deref(), output);
+        }
         if self.departures || self.growth {
             return super::departures::run(&self.seeds.0, self.growth, output);
         }

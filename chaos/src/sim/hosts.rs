@@ -23,6 +23,8 @@ pub struct SimHosts {
     links: Links,
     places: BTreeMap<String, Place>,
     draws: Stream,
+    /// The time that was passed over without steps.
+    leapt: Duration,
 }
 
 struct Place {
@@ -61,6 +63,7 @@ impl SimHosts {
             links: Links::default(),
             places: BTreeMap::new(),
             draws: Stream::new(seed, "order of processes"),
+            leapt: Duration::ZERO,
         }
     }
 
@@ -180,7 +183,7 @@ impl SimHosts {
     /// # Errors
     /// Those of turmoil.
     pub fn step(&mut self) -> anyhow::Result<()> {
-        self.time.set(self.sim.elapsed());
+        self.time.set(self.sim.elapsed() + self.leapt);
         self.sim.step().map_err(|error| anyhow::anyhow!("the network: {error}"))?;
         let mut running: Vec<&mut Process> =
             self.places.values_mut().filter_map(Place::running).collect();
@@ -193,6 +196,16 @@ impl SimHosts {
     }
 
     /// A process whose `main` has returned is gone, with all that it had spawned.
+    /// Lets a long time pass at once, in which all processes stand still.
+    pub(super) fn leap(&mut self, span: Duration) {
+        const LEAP: u64 = u64::MAX;
+        let machines: Vec<String> = self.places.keys().cloned().collect();
+        machines.iter().for_each(|machine| self.stop(LEAP, machine));
+        self.leapt += span;
+        self.time.set(self.sim.elapsed() + self.leapt);
+        self.heal(LEAP);
+    }
+
     fn bury_ended(&mut self) {
         let has_ended = |place: &Place| place.process.as_ref().is_some_and(|one| !one.is_running());
         let ended: Vec<String> = self

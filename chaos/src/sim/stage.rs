@@ -191,7 +191,7 @@ fn populate(
     Ok(director)
 }
 
-fn context(plan: &Plan, recorder: &HistoryRecorder) -> WorkloadContext {
+pub(super) fn context(plan: &Plan, recorder: &HistoryRecorder) -> WorkloadContext {
     let mut draws = Stream::new(plan.seed, "scene");
     let rooms = (0..ROOMS).map(|_| RoomCode::from_random(draws.draw())).collect();
     let songs = [2.0, 3.5].map(|secs| {

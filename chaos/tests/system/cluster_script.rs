@@ -212,6 +212,7 @@ fn the_walk_of_the_readme_works_as_it_stands() {
     let (said, told) = (stdout(&output), stderr(&output));
     assert!(output.status.success(), "{said}\n{told}");
     assert!(said.contains("0 underruns, 0 jumps, no silence"), "{said}\n{told}");
+    assert!(said.contains("resumed at 0:0"), "{said}\n{told}");
     assert_eq!(place.nodes(), Vec::<u32>::new(), "all of them were stopped");
 }
 

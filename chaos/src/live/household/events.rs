@@ -6,6 +6,7 @@ use anyhow::{Result, ensure};
 
 use super::home::Home;
 use super::laptop::{eventually, field};
+use super::outage;
 use crate::history::seed::Stream;
 
 /// More than a guest's access lasts.
@@ -23,6 +24,9 @@ pub(super) enum Event {
     Reset,
     Restore,
     Months,
+    /// A guest plays on through it.
+    ShortOutage,
+    LongOutage,
 }
 
 impl Event {
@@ -31,6 +35,7 @@ impl Event {
         let mut events = [Self::Join, Self::Join, Self::Quit, Self::Crash].repeat(2);
         events.extend([Self::Kick, Self::Remove, Self::Rename, Self::NewAddresses]);
         events.extend([Self::Reset, Self::Restore, Self::Months]);
+        events.extend([Self::ShortOutage, Self::LongOutage]);
         events.sort_by_cached_key(|_| draws.draw());
         events
     }
@@ -69,6 +74,8 @@ impl Event {
                 Ok("ann's password is reset".to_owned())
             }
             Self::Restore => restore(home),
+            Self::ShortOutage => outage::with_listener(home, draws),
+            Self::LongOutage => outage::without_listener(home, draws),
             Self::Months => {
                 while_off(home, false, |home| {
                     home.laptops().for_each(|laptop| laptop.days_ahead += DAYS_AWAY);
@@ -167,7 +174,11 @@ fn restore(home: &mut Home) -> Result<String> {
 }
 
 /// Stops all machines, makes a change, and starts those that ran.
-fn while_off(home: &mut Home, is_crash: bool, change: fn(&mut Home) -> Result<()>) -> Result<()> {
+pub(super) fn while_off(
+    home: &mut Home,
+    is_crash: bool,
+    change: impl FnOnce(&mut Home) -> Result<()>,
+) -> Result<()> {
     let were_on = home.friends.each_ref().map(|friend| friend.is_on());
     for laptop in home.friends.iter_mut().chain([&mut home.ann]) {
         if is_crash { laptop.crash() } else { laptop.quit()? }

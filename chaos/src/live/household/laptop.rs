@@ -26,6 +26,8 @@ pub(crate) struct Laptop {
     pub home: PathBuf,
     pub network: Namespace,
     pub days_ahead: u32,
+    /// All its clocks are further on by this much, as if it had been running meanwhile.
+    pub secs_ahead: u64,
     /// It has joined Ann's current cluster, and was not removed.
     pub is_member: bool,
     pub is_kicked: bool,
@@ -63,6 +65,7 @@ impl Laptop {
             home: dir.join(name),
             network: switch.connect(name)?,
             days_ahead: 0,
+            secs_ahead: 0,
             is_member: false,
             is_kicked: false,
             hosts: Vec::new(),
@@ -92,9 +95,14 @@ impl Laptop {
     }
 
     pub fn start_with(&mut self, adjust: impl FnOnce(&mut Command) -> &mut Command) -> Result<()> {
+        self.spawn(|command| adjust(command.args(["host", "--headless"])))
+    }
+
+    /// Starts a command that keeps running.
+    pub fn spawn(&mut self, adjust: impl FnOnce(&mut Command) -> &mut Command) -> Result<()> {
         self.starts += 1;
         let (log, mut command) = (File::create(self.log())?, self.command()?);
-        adjust(command.args(["host", "--headless"]));
+        adjust(&mut command);
         self.hosts.push(command.stdout(log.try_clone()?).stderr(log).spawn()?);
         Ok(())
     }
@@ -160,11 +168,13 @@ impl Laptop {
         for kind in ["DATA", "STATE", "CONFIG", "CACHE"] {
             command.env_remove(format!("XDG_{kind}_HOME"));
         }
-        if self.days_ahead > 0 {
-            command
-                .arg("env")
-                .args(SHIFTED_CALENDAR)
-                .arg(format!("FAKETIME=+{}d", self.days_ahead));
+        if self.secs_ahead > 0 {
+            let offsets = ["monotonic", "boottime"].map(|it| format!("--{it}={}", self.secs_ahead));
+            command.args(["unshare", "--time"]).args(offsets);
+        }
+        let calendar_secs = u64::from(self.days_ahead) * 86_400 + self.secs_ahead;
+        if calendar_secs > 0 {
+            command.arg("env").args(SHIFTED_CALENDAR).arg(format!("FAKETIME=+{calendar_secs}"));
         }
         command.arg(binaries()?.join("jam")).arg("--json");
         Ok(command)

@@ -1,0 +1,246 @@
+//! `jam-chaos sim --outages`: a room plays, the cluster has no leader for minutes to days, and then the room resumes.
+//!
+//! The checker sees only what listeners hear: one that was there before, and one that joins afterwards.
+
+mod audience;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::json;
+
+use self::audience::Ear;
+use super::director::Director;
+use super::entropy::SEED_VARIABLE;
+use super::node::SimNode;
+use super::plan::{Fault, FaultKind, OFFICE, Plan, Profile, listener_name, node_name};
+use super::{Machine, SimHosts, Time, log, stage};
+use crate::history::output::Output;
+use crate::history::recorder::HistoryRecorder;
+use crate::history::seed::Stream;
+use crate::promises::outages::Outage;
+use crate::workload::{Orders, WorkloadContext};
+
+/// For the workload's own deadlines, which this run never reaches.
+const PLAN_MS: u64 = 30 * 86_400_000;
+/// The room waits for its listeners, and a new one needs a moment to start.
+const SETTLE: Duration = Duration::from_secs(12);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+/// Two listeners are sampled this far apart at most.
+const APART_SECS_MAX: f64 = 0.5;
+
+#[derive(Clone, Copy, Debug)]
+enum Cause {
+    Kill,
+    PowerCut,
+    /// As by SIGSTOP, so that the leader outlasts the outage.
+    Stop,
+    Suspend,
+    /// Two of three nodes are killed.
+    NoQuorum,
+}
+
+#[derive(Debug)]
+struct Case {
+    cause: Cause,
+    has_listener: bool,
+    nodes: u64,
+    /// The part of the outage that is simulated step by step, in which a listener plays on and may run out of songs.
+    stepped: Duration,
+    leap: Duration,
+}
+
+impl Case {
+    /// Any 10 consecutive seeds cover each cause with and without a listener.
+    fn of(seed: u64, draws: &mut Stream) -> Self {
+        let causes = [Cause::Kill, Cause::PowerCut, Cause::Stop, Cause::Suspend, Cause::NoQuorum];
+        let cause = causes[(seed / 2 % 5) as usize];
+        let has_listener = seed % 2 == 1;
+        let nodes = if matches!(cause, Cause::NoQuorum) || draws.one_in(2) { 3 } else { 1 };
+        let leaps = !has_listener || draws.one_in(2);
+        let unit_secs = [60, 3_600, 86_400][draws.below(3) as usize];
+        let leap_secs = if leaps { unit_secs * (2 + draws.below(8)) } else { 0 };
+        let stepped_secs = if has_listener { 20 + draws.below(80) } else { 1 };
+        Self {
+            cause,
+            has_listener,
+            nodes,
+            stepped: Duration::from_secs(stepped_secs),
+            leap: Duration::from_secs(leap_secs),
+        }
+    }
+
+    fn faults(&self, draws: &mut Stream) -> Vec<FaultKind> {
+        let nodes: BTreeSet<u64> = (1..=self.nodes).collect();
+        let hosts = nodes.iter().copied().map(node_name);
+        match self.cause {
+            Cause::Kill => vec![FaultKind::Kill { nodes }],
+            Cause::PowerCut => vec![FaultKind::Power { nodes }],
+            Cause::Stop => vec![FaultKind::Stop { hosts: hosts.collect() }],
+            Cause::Suspend => hosts.map(|host| FaultKind::Sleep { host }).collect(),
+            Cause::NoQuorum => {
+                let survivor = 1 + draws.below(self.nodes);
+                vec![FaultKind::Kill { nodes: &nodes - &BTreeSet::from([survivor]) }]
+            }
+        }
+    }
+}
+
+/// Runs each seed in a process of its own, and returns the exit code.
+pub(super) fn run(seeds: &[u64], planted: Option<&str>, output: Output) -> Result<u8> {
+    if let Ok(seed) = std::env::var(SEED_VARIABLE) {
+        planted.map(plant).transpose()?;
+        output.say(simulate(seed.parse()?)?);
+        return Ok(0);
+    }
+    let mut code = 0;
+    for &seed in seeds {
+        let mut child = Command::new(std::env::current_exe()?);
+        child.args(["sim", "--outages"]).args(planted.map(|bug| format!("--planted={bug}")));
+        child.env_clear().env(SEED_VARIABLE, seed.to_string());
+        child.envs(std::env::var_os("JAM_LOG").map(|filter| ("JAM_LOG", filter)));
+        let ran = child.stderr(Stdio::inherit()).output().context("can't start a simulation")?;
+        let held = ran.status.success();
+        let said = if held { String::from_utf8_lossy(&ran.stdout) } else { "BROKEN".into() };
+        code |= u8::from(!held);
+        output.say(format_args!("seed {seed}: {}", said.trim()));
+        output.result(|| json!({"seed": seed, "held": held}));
+    }
+    Ok(code)
+}
+
+#[cfg(feature = "planted")]
+fn plant(bug: &str) -> Result<()> {
+    jam_proto::planted::plant(bug).map_err(anyhow::Error::msg)
+}
+
+#[cfg(not(feature = "planted"))]
+fn plant(_: &str) -> Result<()> {
+    anyhow::bail!("--planted needs a build with the feature `planted`")
+}
+
+fn simulate(seed: u64) -> Result<String> {
+    let mut draws = Stream::new(seed, "outage");
+    let case = Case::of(seed, &mut draws);
+    let outage = play(seed, &case, &mut draws).with_context(|| format!("{case:?}"))?;
+    outage.check().with_context(|| format!("{case:?}"))?;
+    let heard = outage.heard.map(|secs| format!(", of which a listener heard {secs:.0} s"));
+    Ok(format!(
+        "held: {:?} of {} nodes for {} s{}",
+        case.cause,
+        case.nodes,
+        (case.stepped + case.leap).as_secs(),
+        heard.unwrap_or_default()
+    ))
+}
+
+fn play(seed: u64, case: &Case, draws: &mut Stream) -> Result<Outage> {
+    let mut scene = Scene::new(seed, case.nodes)?;
+    let early = scene.listen(1)?;
+    scene.wait_until("music", || early.place().is_some())?;
+    scene.pass(Duration::from_millis(3_000 + draws.below(12_000)))?;
+
+    let stopped = early.place().context("the music has stopped before the outage")?;
+    let heard_before = early.heard_secs();
+    if !case.has_listener {
+        scene.hosts.kill(&listener_name(1));
+    }
+    let fault = |kind| Fault { at_ms: 0, until_ms: 0, kind };
+    let faults: Vec<Fault> = case.faults(draws).into_iter().map(fault).collect();
+    for (number, fault) in (1..).zip(&faults) {
+        scene.director.break_it(&mut scene.hosts, number, fault)?;
+    }
+    scene.pass(case.stepped)?;
+    scene.hosts.leap(case.leap);
+    // A listener notices that it has stood still.
+    scene.pass(Duration::from_secs(1))?;
+    let heard = case.has_listener.then(|| early.heard_secs() - heard_before);
+    for (number, fault) in (1..).zip(&faults) {
+        scene.director.heal(&mut scene.hosts, number, fault)?;
+    }
+
+    let late = scene.listen(2)?;
+    scene.pass(SETTLE)?;
+    let resumed = late.place().context("the room plays nothing after the outage")?;
+    if case.has_listener {
+        let place = early.place().context("the listener that played on is silent")?;
+        ensure!(
+            (place - resumed).abs() < APART_SECS_MAX,
+            "listeners are at {place} and {resumed} s"
+        );
+    }
+    Ok(Outage { stopped, heard, resumed, heard_since: SETTLE.as_secs_f64(), idle: 0.0 })
+}
+
+/// A cluster with a room that plays.
+struct Scene {
+    hosts: SimHosts,
+    director: Director,
+    context: WorkloadContext,
+    time: Arc<Time>,
+}
+
+impl Scene {
+    fn new(seed: u64, nodes: u64) -> Result<Self> {
+        let time = Time::new();
+        log::start(time.clone());
+        let calm = Plan::new(seed, Profile::Calm, 30_000);
+        let plan = Plan { nodes, for_ms: PLAN_MS, faults: Vec::new(), people: false, ..calm };
+        let recorder = HistoryRecorder::new(time.clone());
+        let mut hosts = SimHosts::new(seed, (plan.latency_ms_min, plan.latency_ms_max), &time);
+        let mut add = |name: &str| {
+            let machine = Machine::new(seed, name, &time);
+            hosts.add(&machine);
+            machine
+        };
+        let orders = Orders::default();
+        let mut sim_nodes = BTreeMap::new();
+        for id in 1..=nodes {
+            let machine = add(&node_name(id));
+            let node = SimNode::new(id, machine, recorder.clone(), orders.clone(), &plan, None)?;
+            sim_nodes.insert(id, node);
+        }
+        let office = add(OFFICE);
+        add(&listener_name(1));
+        add(&listener_name(2));
+
+        let director = Director::new(&recorder, sim_nodes, orders, None);
+        director.start_nodes(&mut hosts)?;
+        let context = stage::context(&plan, &recorder);
+        hosts.start(OFFICE, audience::fill_room(office.world(), context.clone()))?;
+        let mut scene = Self { hosts, director, context, time };
+        while scene.hosts.is_running(OFFICE) {
+            ensure!(scene.hosts.elapsed() < START_TIMEOUT, "the room was not filled");
+            scene.hosts.step()?;
+        }
+        Ok(scene)
+    }
+
+    fn listen(&mut self, number: u64) -> Result<Ear> {
+        let name = listener_name(number);
+        let ear = Ear::new(self.time.clone());
+        let world = self.hosts.machine(&name).world();
+        self.hosts.start(&name, ear.clone().listen(name.clone(), world, self.context.clone()))?;
+        Ok(ear)
+    }
+
+    fn pass(&mut self, span: Duration) -> Result<()> {
+        let end = self.hosts.elapsed() + span;
+        while self.hosts.elapsed() < end {
+            self.hosts.step()?;
+        }
+        Ok(())
+    }
+
+    fn wait_until(&mut self, what: &str, is_so: impl Fn() -> bool) -> Result<()> {
+        let deadline = self.hosts.elapsed() + START_TIMEOUT;
+        while !is_so() {
+            ensure!(self.hosts.elapsed() < deadline, "timed out waiting for {what}");
+            self.hosts.step()?;
+        }
+        Ok(())
+    }
+}
