@@ -174,9 +174,8 @@ impl<'a> Editor<'a> {
 
     /// Waits a moment while the next song is being copied, so that a command after this one finds it current.
     pub(super) async fn wait_for_copy(&mut self) {
-        let (options, target) = (self.options, &mut self.target);
         let copied = async {
-            while let Ok(Some(order)) = read::head(options, target).await
+            while let Ok(Some(order)) = read::head(self.options, &mut self.target).await
                 && show::awaited(&order).is_some()
             {
                 sleep(COPY_POLL_INTERVAL).await;
