@@ -250,7 +250,8 @@ impl Listener {
     /// Looks at how it goes, and passes on what the parts want of each other.
     pub fn look(&self) -> ListenerSnapshot {
         let status = self.player.status();
-        let (room, clock) = (self.room.load_full(), self.view.load_full());
+        let room = self.room.load_full();
+        let clock = self.view.load_full();
         let machine = &self.nodes.dialer().world().clock;
         let clock = clock.filter(|view| view.holds(machine.as_ref()));
         let raw_ns = machine.raw_ns();
@@ -316,7 +317,8 @@ impl Listener {
         let current = sounding.entry.as_ref().map(|current| current.id);
         for entry in sounding.entry.clone().into_iter().chain(following).take(SONGS_AHEAD) {
             let position = if current == Some(entry.id) { sounding.position } else { Flicks(0) };
-            let (frames, rate) = (entry.frames, entry.sample_rate);
+            let frames = entry.frames;
+            let rate = entry.sample_rate;
             let frame = u64::try_from(position.as_frames(rate)).unwrap_or(0).min(frames);
             if wishes.iter().all(|wish| wish.track != entry.track) {
                 wishes.push(WantedTrack { track: entry.track, frame, frames, rate });

@@ -220,7 +220,8 @@ impl Page {
 
     /// The same for a sum of time.
     pub fn seconds(&mut self, name: &str, help: &str, sum: f64) {
-        let (mut counter, mut metric) = (Counter::default(), Metric::default());
+        let mut counter = Counter::default();
+        let mut metric = Metric::default();
         counter.set_value(sum);
         metric.set_counter(counter);
         self.one(name, help, MetricType::COUNTER, metric);

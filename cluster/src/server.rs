@@ -140,7 +140,8 @@ impl Server {
         let is_proxy = |connection: &Connection| self.rules.proxies.trusts(connection.from.ip());
         if is_proxy(&connection) {
             // Whom it is for is known before anything counts for anybody.
-            let (from, hearing) = (connection.from, Box::pin(connection.hear_proxy()));
+            let from = connection.from;
+            let hearing = Box::pin(connection.hear_proxy());
             let Some(heard) = self.greet(from, hearing, &visit, stop.clone()).await else { return };
             connection = heard;
         }
@@ -148,10 +149,13 @@ impl Server {
             true => self.shares.tasks_of_proxy(visit.clone()),
             false => self.shares.tasks(connection.from, visit.clone()),
         };
-        let (server, serving, watched) = (self.clone(), tasks.clone(), visit.clone());
+        let server = self.clone();
+        let serving = tasks.clone();
+        let watched = visit.clone();
         let work = async move {
             if let Some(tls) = &server.rules.tls {
-                let (from, shaking) = (connection.from, Box::pin(connection.shake_hands(tls)));
+                let from = connection.from;
+                let shaking = Box::pin(connection.shake_hands(tls));
                 let Some(shaken) = server.greet(from, shaking, &visit, stop.clone()).await else {
                     return;
                 };
@@ -219,7 +223,8 @@ impl Server {
         line: &Line,
         mut stop: watch::Receiver<bool>,
     ) {
-        let (closing, pings) = (line.closing(), PingTimer::default());
+        let closing = line.closing();
+        let pings = PingTimer::default();
         let service = self.service(connection.caller(tasks.clone()), pings.clone());
         let mut driver = Driver::new(tasks);
         let protocols = protocols(driver.executor(), pings);
@@ -262,7 +267,8 @@ impl Server {
         Error = Infallible,
         Future: Send + 'static,
     > + use<> {
-        let (handler, proxies) = (self.handler.clone(), self.rules.proxies.clone());
+        let handler = self.handler.clone();
+        let proxies = self.rules.proxies.clone();
         let is_proxy = proxies.trusts(caller.from.ip());
         service_fn(move |request: Request<Incoming>| {
             pings.note_request(request.headers());

@@ -167,7 +167,8 @@ impl Room {
 
     /// Moves the songs that ended by `time` to the history, and begins those that follow.
     fn play_on(&mut self, time: SharedTime, turnover: &mut Turnover) {
-        let (first, mut ended) = (self.next_entry, 0);
+        let first = self.next_entry;
+        let mut ended = 0;
         // Each turn takes an entry from the queue. If the room repeats, songs last, and all but the last rounds pass at once.
         while let Some(end) = self.timeline.last().end().filter(|end| *end <= time) {
             match self.round.filter(|_| self.repeat == Repeat::One) {

@@ -252,7 +252,8 @@ impl Shard {
         self.follow_evening(code, &kind, times);
         self.follow_event(code, &kind, times);
         let room = Arc::make_mut(self.rooms.get_mut(code).expect("the caller has found the room"));
-        let (before, mut turnover) = (weight::of(room), Turnover::default());
+        let before = weight::of(room);
+        let mut turnover = Turnover::default();
         let event = room.append(kind, by, times.stamp, times.effective_in(room), &mut turnover);
         self.held = self.held - before + weight::of(room);
         self.count(code, &turnover, times.aged);

@@ -73,7 +73,8 @@ pub(super) fn settings_of(pcm: &str) -> BTreeMap<String, String> {
 
 /// ALSA prints one key on each line, nested by braces or joined by dots.
 fn settings_under(dump: &str, prefix: &str) -> BTreeMap<String, String> {
-    let (mut path, mut settings) = (Vec::new(), BTreeMap::new());
+    let mut path = Vec::new();
+    let mut settings = BTreeMap::new();
     for line in dump.lines().map(str::trim) {
         let (key, value) = line.split_once(' ').unwrap_or(("", line));
         if !matches!(line, "}" | "]") {

@@ -184,7 +184,8 @@ fn choose(
     buffer_frames: u32,
 ) -> Result<(StreamConfig, SampleFormat), AudioError> {
     let rated = |range: SupportedStreamConfigRange| {
-        let (least, most) = (range.min_sample_rate(), range.max_sample_rate());
+        let least = range.min_sample_rate();
+        let most = range.max_sample_rate();
         let usual = RATES.iter().position(|rate| (least..=most).contains(rate));
         let rate = usual.map_or_else(|| RATES[0].clamp(least, most), |index| RATES[index]);
         let format = FORMATS.iter().position(|format| *format == range.sample_format())?;
@@ -237,7 +238,8 @@ mod tests {
 
     #[test]
     fn stereo_fits_on_any_channels() {
-        let (stereo, top) = ([0.5, -0.5, 1.0, 0.0], f32::INFINITY);
+        let stereo = [0.5, -0.5, 1.0, 0.0];
+        let top = f32::INFINITY;
         let mut mono = [9.0f32; 2];
         spread(&stereo, &mut mono, 1, top);
         assert_eq!(mono, [0.0, 0.5]);

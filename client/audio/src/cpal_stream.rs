@@ -115,7 +115,8 @@ fn build<T: SizedSample + FromSample<f32>>(
     top: f32,
 ) -> Result<cpal::Stream, cpal::Error> {
     let channels = usize::from(config.channels);
-    let (xruns, lost) = (feed.xruns(), Arc::clone(lost));
+    let xruns = feed.xruns();
+    let lost = Arc::clone(lost);
     let mut stereo = [0.0; BLOCK_FRAMES * CHANNELS];
     let mut time = PlaybackTime::new();
     let mut outliers = is_server(device).then(OutlierFilter::default);
@@ -128,7 +129,8 @@ fn build<T: SizedSample + FromSample<f32>>(
     device.build_output_stream::<T, _, _>(
         config,
         move |out, info| {
-            let (raw_ns, mono_ns) = (machine.raw_ns(), machine.mono_ns());
+            let raw_ns = machine.raw_ns();
+            let mono_ns = machine.mono_ns();
             if !raised {
                 // Where it is not allowed, the player's own thread has told.
                 let _ = priority::raise();

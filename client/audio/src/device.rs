@@ -42,9 +42,12 @@ impl Device {
     ) -> Result<(Self, RingWriter), AudioError> {
         match &config.output {
             OutputSpec::Device(name) => {
-                let (name, host) = (name.as_deref(), config.host.as_deref());
+                let name = name.as_deref();
+                let host = config.host.as_deref();
                 let (device, line) = CpalDevice::open(world.clock.clone(), name, host, gain)?;
-                let (name, id, rate) = (device.name.clone(), device.id.clone(), device.rate);
+                let name = device.name.clone();
+                let id = device.id.clone();
+                let rate = device.rate;
                 Ok((
                     Self { name, id, rate, settle: CARD_SETTLES, kind: DeviceKind::Cpal(device) },
                     line,
@@ -72,7 +75,8 @@ impl Device {
         let (line, feed) = ring(rate, gain);
         let device = VirtualDevice::start(world, spec, feed, config.sink.take(), config.urgent)?;
         let kind = DeviceKind::Virtual { _device: device };
-        let (name, id) = (name.to_owned(), String::new());
+        let name = name.to_owned();
+        let id = String::new();
         Ok((Self { name, id, rate, settle: 0, kind }, line))
     }
 

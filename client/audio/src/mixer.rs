@@ -102,7 +102,8 @@ impl Mixer {
                 Part { entry: song.entry, frames: song.frames, sound, gain }
             }
         };
-        let (at, step) = (due.frame_at(playhead), step * song.frames_per_flick());
+        let at = due.frame_at(playhead);
+        let step = step * song.frames_per_flick();
         self.source =
             Some(SplicedSource::begin(resampler, part, at, step, lead_in.unwrap_or_default()));
         self.ends = ends;

@@ -128,8 +128,10 @@ mod tests {
     /// The worst error of the device clock from 10 s to 60 s. Fails if the clock restarts, which is a silence.
     fn worst_error_ns(card: Card) -> f64 {
         let mut random = StdRng::seed_from_u64(card.step_ms.into());
-        let (mut time, mut clock) = (PlaybackTime::new(), DeviceClock::new(48_000, 4));
-        let (step, speed) = (f64::from(card.step_ms) * 1e6, 1.0 + card.ppm * 1e-6);
+        let mut time = PlaybackTime::new();
+        let mut clock = DeviceClock::new(48_000, 4);
+        let step = f64::from(card.step_ms) * 1e6;
+        let speed = 1.0 + card.ppm * 1e-6;
         let mut worst: f64 = 0.0;
         for period in 2..2800 {
             // By the card's clock.

@@ -248,7 +248,8 @@ impl Playing {
         }
         // Taken first: the room has them already.
         let changes = std::mem::take(&mut *self.shared.changes());
-        let (room, view) = (self.inputs.room.load_full(), self.inputs.clock.load_full());
+        let room = self.inputs.room.load_full();
+        let view = self.inputs.clock.load_full();
         // Read after the room, so a player that starts silent renders nothing audible.
         self.renderer.window = *self.shared.window();
         // After a sleep, silence until the time is known again is better than the wrong place.

@@ -127,7 +127,8 @@ const SLEWED_NS_MAX: i64 = 10_000_000;
 impl SlewLimiter {
     /// The limited time of a callback whose frames last `length_ns`.
     pub fn filter(&mut self, mut at_ns: i64, length_ns: i64) -> i64 {
-        let (shift_ns, max_ns) = (at_ns - self.expected_ns, length_ns * SLEW_PPM_MAX / 1_000_000);
+        let shift_ns = at_ns - self.expected_ns;
+        let max_ns = length_ns * SLEW_PPM_MAX / 1_000_000;
         if self.callbacks > 2 * FILLING_CALLBACKS && shift_ns.abs() <= SLEWED_NS_MAX {
             at_ns = self.expected_ns + shift_ns.clamp(-max_ns, max_ns);
         }
@@ -146,7 +147,8 @@ mod tests {
     fn a_quick_shift_of_the_plugins_delay_is_followed_without_a_restart() {
         const PERIOD_NS: i64 = 40_000_000;
         for shift_ns in [-8_000_000, -3_000_000, 3_000_000, 8_000_000] {
-            let (mut limiter, mut clock) = (SlewLimiter::default(), DeviceClock::new(48_000, 4));
+            let mut limiter = SlewLimiter::default();
+            let mut clock = DeviceClock::new(48_000, 4);
             let mut error_ns = 0;
             for period in 0..3000 {
                 let at_ns = period * PERIOD_NS + shift_ns * (period - 50).clamp(0, 25) / 25;

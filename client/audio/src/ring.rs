@@ -202,7 +202,8 @@ impl RingWriter {
         even_late: bool,
     ) -> bool {
         let Some(from) = blocks.clone().next().map(|block| block.start) else { return true };
-        let (old, new) = (&self.shared.banks[self.bank], &self.shared.banks[1 - self.bank]);
+        let old = &self.shared.banks[self.bank];
+        let new = &self.shared.banks[1 - self.bank];
         let old_until = old.until.load(Ordering::Relaxed);
         for frame in self.claimed()..from {
             new.place(frame).store(old.read(frame, old_until), Ordering::Relaxed);
@@ -283,7 +284,8 @@ impl RingReader {
         let moves = self.shared.moves.load(Ordering::Relaxed);
         // No room means that the renderer has been asleep for long; it can do without these
         // stamps.
-        let (frame, frames) = (self.next, frames as u32);
+        let frame = self.next;
+        let frames = frames as u32;
         let _ = self.stamps.push(Stamp { frame, frames, at_ns, xruns, empty: self.empty, moves });
     }
 
@@ -292,7 +294,8 @@ impl RingReader {
         let bank = self.claim((out.len() / CHANNELS) as u64);
         let bank = &self.shared.banks[bank];
         let until = bank.until.load(Ordering::Acquire);
-        let (first, mut missing) = (self.next, 0);
+        let first = self.next;
+        let mut missing = 0;
         for sound in out.chunks_exact_mut(CHANNELS) {
             let bits = bank.read(self.next, until);
             if bits == NOTHING {

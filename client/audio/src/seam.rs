@@ -29,7 +29,8 @@ impl Seam {
         begins: &[Frame],
         following_rate: u32,
     ) -> Self {
-        let (ending_rate, following_rate) = (f64::from(ending_rate), f64::from(following_rate));
+        let ending_rate = f64::from(ending_rate);
+        let following_rate = f64::from(following_rate);
         let count = ends.len() as f64;
         let before =
             ends.iter().enumerate().map(|(n, frame)| ((n as f64 - count) / ending_rate, *frame));

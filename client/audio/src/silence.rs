@@ -64,7 +64,8 @@ impl SilenceMeter {
             Some(last) => (last.frame..stamp.frame, last),
             None => (0..0, stamp),
         };
-        let (mut sounding, mut starved) = (0, 0);
+        let mut sounding = 0;
+        let mut starved = 0;
         for piece in history.from(window.start).take_while(|piece| piece.block.start < window.end) {
             let frames = piece.block.end().min(window.end) - piece.block.start.max(window.start);
             match piece.state {

@@ -56,7 +56,8 @@ impl BridgeLink {
 
     /// Reports until it is dropped. `refusal` says why the cluster takes no reports, while it takes none.
     pub async fn run(&mut self, refusal: watch::Sender<Option<String>>) -> Infallible {
-        let (mut status, mut outcomes) = (self.bridge.status(), Vec::new());
+        let mut status = self.bridge.status();
+        let mut outcomes = Vec::new();
         loop {
             let current = status.borrow_and_update().clone();
             let report = self.report(&current, outcomes.clone());
@@ -113,7 +114,8 @@ impl BridgeLink {
         if let Some(known) = self.applied.iter().find(|it| it.request == change.request) {
             return known.clone();
         }
-        let (bridge, request) = (self.bridge.clone(), change.request.clone());
+        let bridge = self.bridge.clone();
+        let request = change.request.clone();
         let error = match self.world.blocking(move || apply(&bridge, &change)).await {
             Ok(Ok(())) => String::new(),
             Ok(Err(error)) => explain(&error).chars().take(ERROR_CHARS_MAX).collect(),

@@ -279,7 +279,8 @@ impl Follower {
             return Err("the node's state is older than this client's".into());
         }
         self.start_over = false;
-        let (name, revision) = (room.name().to_owned(), room.revision().0);
+        let name = room.name().to_owned();
+        let revision = room.revision().0;
         self.config.reporter.tell(News::Snapshot { room: room.code().clone(), name, revision });
         self.config.room.store(Some(Arc::new(room)));
         Ok(())

@@ -41,7 +41,8 @@ pub struct PlayReporter {
 impl PlayReporter {
     /// Notes what was audible since the last look, and sends a batch if one is due.
     pub fn step(&mut self, listener: &Listener, look: &ListenerSnapshot) {
-        let (status, window) = (&look.status, listener.player.window());
+        let status = &look.status;
+        let window = listener.player.window();
         let is_fed = !matches!(status.state, PlayerState::Joining | PlayerState::Starved);
         let now = look.now.filter(|_| is_fed && status.trouble.is_none());
         if let (Some((then, silent_ns)), Some(now), Some(room)) = (self.audible, now, &look.room)
@@ -113,13 +114,15 @@ impl PlayReporter {
     }
 
     fn send(&mut self, listener: &Listener) {
-        let (spans, nodes) =
-            (std::mem::take(&mut self.unsent), Retrying::new(listener.nodes.clone()));
-        let (room, user) = (listener.room_code.to_string(), listener.user.clone());
+        let spans = std::mem::take(&mut self.unsent);
+        let nodes = Retrying::new(listener.nodes.clone());
+        let room = listener.room_code.to_string();
+        let user = listener.user.clone();
         self.due = None;
         self.sending.spawn(async move {
             for batch in spans.chunks(BATCH_SPANS_MAX) {
-                let (room, user) = (room.clone(), user.clone());
+                let room = room.clone();
+                let user = user.clone();
                 let request = wire::RecordPlaysRequest { room, spans: batch.to_vec(), user };
                 let sent = nodes.clone().call(move |node| {
                     let request = request.clone();

@@ -41,7 +41,8 @@ struct Heard {
 impl PositionReporter {
     pub fn step(&mut self, listener: &Listener, look: &ListenerSnapshot) {
         let (Some(room), Some(now)) = (&look.room, look.now) else { return };
-        let (sounding, player) = (room.at(now), &listener.player);
+        let sounding = room.at(now);
+        let player = &listener.player;
         let is_audible = sounding.playing
             && look.status.state == PlayerState::Playing
             && !player.is_muted()
@@ -58,7 +59,8 @@ impl PositionReporter {
             }
             self.heard.take_if(|_| has_stopped);
         } else if let Some(entry) = sounding.entry.filter(|_| is_audible) {
-            let (position, reported) = (sounding.position, Instant::now());
+            let position = sounding.position;
+            let reported = Instant::now();
             self.heard = Some(Heard { entry, position, reported, reports: None });
         }
     }

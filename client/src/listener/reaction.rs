@@ -47,7 +47,8 @@ mod tests {
             own_gain: None,
             titled: false,
         };
-        let (id, added_by) = (EntryId(id), "ann".into());
+        let id = EntryId(id);
+        let added_by = "ann".into();
         let entry = Entry { id, song: Arc::new(song), added_by, gain: Gain(0) };
         EventKind::Enqueued { entry, before: None }
     }

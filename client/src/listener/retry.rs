@@ -36,7 +36,8 @@ impl Retrying {
     where
         F: Future<Output = Result<Response<T>, Status>>,
     {
-        let (mut pause, mut has_failed) = (PAUSE_MIN, false);
+        let mut pause = PAUSE_MIN;
+        let mut has_failed = false;
         loop {
             let mut wait = Duration::ZERO;
             if let Some(node) = self.connect(has_failed).await

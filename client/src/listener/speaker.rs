@@ -192,7 +192,8 @@ impl Speaker {
         if id == self.id() {
             self.handoff.wish = Some(also);
         } else {
-            let (speaker, room) = (id.to_owned(), self.handoff.own.room.clone());
+            let speaker = id.to_owned();
+            let room = self.handoff.own.room.clone();
             let send = wire::SendSoundRequest { speaker, room, also, request: request_id() };
             self.waiting.push_back(Request::Send(send));
         }
@@ -261,7 +262,8 @@ impl Speaker {
 
     fn start_calls(&mut self, look: &ListenerSnapshot) {
         if self.watch.is_empty() && self.handoff.listed().is_some() {
-            let (speaker, revision) = (self.id().to_owned(), self.list().revision);
+            let speaker = self.id().to_owned();
+            let revision = self.list().revision;
             let watch = self.nodes.clone().call(move |node| {
                 let request = wire::WatchSpeakersRequest { speaker: speaker.clone(), revision };
                 async move { node.speakers().watch(request).await }

@@ -69,7 +69,8 @@ impl DiskRoom {
             return Err(RoomError::Full { needed: bytes });
         }
         *promised += bytes;
-        let (disk, folder) = (self.disk.clone(), self.folder.clone());
+        let disk = self.disk.clone();
+        let folder = self.folder.clone();
         Ok(Promise { disk, folder, promised: self.promised.clone(), left: bytes })
     }
 }

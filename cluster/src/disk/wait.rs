@@ -36,7 +36,8 @@ impl Pauses {
     pub async fn until_there_is_room(&mut self) {
         sleep(self.next).await;
         loop {
-            let (world, folder) = (self.world.clone(), self.folder.clone());
+            let world = self.world.clone();
+            let folder = self.folder.clone();
             let advice = self.world.blocking(move || advice_if_full(&world, &folder)).await;
             let Ok(Some(advice)) = advice else { return };
             self.tell(format!(

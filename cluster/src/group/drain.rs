@@ -66,7 +66,8 @@ pub async fn follow(
 }
 
 async fn follow_drain(group: &Group, intake: &watch::Sender<Intake>) {
-    let (mut drained, mut statuses) = (group.drained().subscribe(), group.status_changes());
+    let mut drained = group.drained().subscribe();
+    let mut statuses = group.status_changes();
     let mut leases = group.edge_lease().subscribe();
     loop {
         statuses.mark_unchanged();

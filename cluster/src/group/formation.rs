@@ -136,8 +136,10 @@ impl Local {
         let links = RaftChannels::new(world, config.credential.clone());
         let has_seed = restore::has_seed(world, &config)?;
         let folder = Arc::new(Folder::open(world, &config.data, config.place)?);
-        let (running, unique) = (Arc::default(), Arc::new(Unique::begin()));
-        let (world, disk_wait) = (world.clone(), DiskWait::default());
+        let running = Arc::default();
+        let unique = Arc::new(Unique::begin());
+        let world = world.clone();
+        let disk_wait = DiskWait::default();
         let advertised = watch::Sender::new(config.addresses.clone());
         Ok(Self {
             world,
@@ -163,7 +165,8 @@ impl Local {
     /// The service for the peers. It must be served before `start` is awaited: peers ask.
     pub fn peer_service(&self) -> PeerServer<PeerService> {
         let founder = self.config.peers.keys().next().copied().unwrap_or(self.config.place);
-        let (running, unique) = (self.running.clone(), self.unique.clone());
+        let running = self.running.clone();
+        let unique = self.unique.clone();
         let addresses = self.config.addresses.clone();
         let service = PeerService::new(self.folder.clone(), founder, running, unique, addresses);
         PeerServer::new(service)
@@ -208,7 +211,9 @@ impl Local {
         tokio::spawn(asker.keep_asking_with(Arc::downgrade(&handle)));
         moved::follow(self, &own, &handle);
         if own.node != Some(own.place) {
-            let (config, links, group) = (self.config.clone(), self.links.clone(), group.clone());
+            let config = self.config.clone();
+            let links = self.links.clone();
+            let group = group.clone();
             let joining = join::join(config, own, links, group, holds_songs, self.is_managed);
             tokio::spawn(async move {
                 if let Some(reason) = joining.await {
@@ -228,7 +233,8 @@ impl Local {
         observer: Arc<dyn ApplyObserver>,
     ) -> Result<(Arc<PacedHandle>, bool), StartError> {
         let GroupConfig { timing, levels, .. } = self.config;
-        let (world, raft) = (&self.world, &self.folder.raft_path());
+        let world = &self.world;
+        let raft = &self.folder.raft_path();
         let open = |has_failed| async move {
             if has_failed {
                 rewrite(world, raft).await?;
@@ -269,13 +275,15 @@ impl Local {
     }
 
     fn asker(&self, own: &Identity) -> Asker {
-        let (unique, config, links) =
-            (self.unique.clone(), self.config.clone(), self.links.clone());
+        let unique = self.unique.clone();
+        let config = self.config.clone();
+        let links = self.links.clone();
         Asker { unique, config, links, own: own.clone() }
     }
 
     async fn incoming_snapshots(&self) -> Result<IncomingSnapshots, StoreError> {
-        let (world, folder) = (self.world.clone(), self.config.data.join(INCOMING_SNAPSHOTS));
+        let world = self.world.clone();
+        let folder = self.config.data.join(INCOMING_SNAPSHOTS);
         let path = folder.clone();
         let opening = move || IncomingSnapshots::open(&world, &path);
         let opened = self.world.try_blocking(opening).await;
@@ -284,7 +292,8 @@ impl Local {
 
     /// Asks the peers until this folder belongs to a cluster.
     async fn discover(&self) -> Result<(), StartError> {
-        let (mut refused, mut unknown) = (0, 0);
+        let mut refused = 0;
+        let mut unknown = 0;
         let mut adopted = self.folder.stage_changes();
         for round in 0_u32.. {
             let answers = self.ask_all().await;
@@ -305,7 +314,8 @@ impl Local {
                     Entry::Unknown => {}
                 }
             }
-            let (mut begun, mut taken) = (false, false);
+            let mut begun = false;
+            let mut taken = false;
             for answer in answers.values().flatten() {
                 let is_member = answer.stage() == WireStage::Member;
                 begun |= is_member;

@@ -106,7 +106,8 @@ impl Forwarder {
     /// Proposes `op` at the leader. An error other than [`ApiError::Unknown`] means that it was not
     /// and never will be applied.
     pub async fn propose(&self, op: Op, timeout: Duration) -> Result<Outcome, ApiError> {
-        let (began, about) = (Instant::now(), About::op(&op));
+        let began = Instant::now();
+        let about = About::op(&op);
         let deadline = began + timeout;
         if let Some(track) = self.group.read(|state| deferred::queued_by(&op, state)) {
             self.confirm(track, deadline).await?;
@@ -141,7 +142,8 @@ impl Forwarder {
         if let Op::ReplaceNode(replace) = &op {
             self.check_replaceable(replace).await?;
         }
-        let (began, traced) = (Instant::now(), Began::now().map(|at| (at, About::op(&op).what)));
+        let began = Instant::now();
+        let traced = Began::now().map(|at| (at, About::op(&op).what));
         let proposed = self.group.propose(op, deadline.saturating_duration_since(began)).await;
         if proposed.is_ok() {
             self.metrics.committed(began.elapsed());
@@ -301,8 +303,10 @@ impl Forwarder {
 /// whoever answers the client.
 fn log_outcome(about: About, outcome: &Result<Outcome, ApiError>, took: Duration) {
     let About { what, session, room } = about;
-    let (session, room) = (session.map(display), room.map(display));
-    let (request, took_ms) = (request::current().map(display), took.as_millis() as u64);
+    let session = session.map(display);
+    let room = room.map(display);
+    let request = request::current().map(display);
+    let took_ms = took.as_millis() as u64;
     let code = match outcome {
         Ok(Outcome::Command(reply)) => reply.rejection.as_ref().map(Rejection::code),
         Ok(Outcome::SessionsFull(_)) => Some(ErrorCode::SessionsFull),

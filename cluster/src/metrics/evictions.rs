@@ -46,7 +46,8 @@ impl Evictions {
     /// Logs what came since the last call, if anything did. Called once a second: a flood of sessions must not become a
     /// flood of lines.
     pub fn log(&self) {
-        let (never_used, idle) = (self.never_used.get(), self.idle.get());
+        let never_used = self.never_used.get();
+        let idle = self.idle.get();
         let closed = (never_used + idle).saturating_sub(self.logged.load(Relaxed));
         if closed > 0 {
             self.logged.fetch_add(closed, Relaxed);

@@ -27,7 +27,8 @@ impl Discovery {
         let prefix = format!("jam-{}-", &blake3::hash(ca_fingerprint.as_bytes()).to_hex()[..12]);
         // A new name each time, so that no cache has an old address for it.
         let name = format!("{prefix}{:08x}", rand::random::<u32>());
-        let (host, text) = (format!("{name}.local."), [("txtvers", "1")]);
+        let host = format!("{name}.local.");
+        let text = [("txtvers", "1")];
         let service = ServiceInfo::new(SERVICE, &name, &host, own.ip(), own.port(), &text[..])?;
         let daemon = ServiceDaemon::new()?;
         daemon.disable_interface(IfKind::All)?;

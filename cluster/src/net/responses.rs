@@ -243,7 +243,8 @@ mod tests {
     #[tokio::test]
     async fn pieces_are_the_same_on_the_wire() {
         let line = Lines::default().of(None);
-        let (small, large) = (list(1), list(20_000));
+        let small = list(1);
+        let large = list(20_000);
         let source = line.source(1).await;
         let encoded = prost::Message::encode_to_vec(&large).into();
         let messages =
@@ -271,7 +272,8 @@ mod tests {
     async fn no_piece_is_made_before_there_is_room_for_it() {
         let line = Lines::default().of(None);
         let source = line.source(1).await;
-        let (made, pieces) = (Arc::new(Mutex::new(0)), 1000);
+        let made = Arc::new(Mutex::new(0));
+        let pieces = 1000;
         let counted = made.clone();
         let make = move |_| {
             *counted.lock().expect("no panic") += 1;

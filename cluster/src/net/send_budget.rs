@@ -108,7 +108,8 @@ impl Default for Lines {
 impl Lines {
     /// A connection from `peer` begins. It counts as long as this is kept.
     pub fn open(&self, peer: SocketAddr) -> Arc<Line> {
-        let (prefix, mut open) = (Prefix::of(peer.ip()), lock(&self.open));
+        let prefix = Prefix::of(peer.ip());
+        let mut open = lock(&self.open);
         open.sweep();
         let shared = open.shared.get(&prefix).and_then(Weak::upgrade).unwrap_or_else(|| {
             let [pieces, sources] =

@@ -65,7 +65,8 @@ mod tests {
     #[test]
     fn an_admission_asks_for_the_log_as_it_was_when_it_began() {
         let admissions = Admissions::default();
-        let (folder, other) = (Id([1; 16]), Id([2; 16]));
+        let folder = Id([1; 16]);
+        let other = Id([2; 16]);
         assert_eq!(admissions.required(100, folder, 3, 40), 40);
         assert_eq!(admissions.required(100, folder, 3, 90), 40, "it need not chase the log");
         assert_eq!(admissions.required(101, folder, 3, 91), 91);

@@ -42,7 +42,8 @@ impl<C: TypeConfig> Handle<C> {
         change: ChangeMembers<u64, PeerNode>,
     ) -> Result<(), Status> {
         // Any change may complete an unfinished demotion, whose nodes must stay as learners.
-        let (this, retain) = (self.clone(), self.state.read().shard.grows_by_tokens());
+        let this = self.clone();
+        let retain = self.state.read().shard.grows_by_tokens();
         // A caller that hangs up must not stop a change between its two steps.
         let changing =
             tokio::spawn(async move { this.raft.change_membership(change, retain).await });

@@ -55,7 +55,8 @@ fn covered(db: &dyn Database) -> io::Result<Option<LogId>> {
 }
 
 fn copy_live(from: &dyn Database, to: &dyn Database, purged: Option<LogId>) -> io::Result<()> {
-    let (snapshot, mut batch) = (generation_in(from)?, Vec::new());
+    let snapshot = generation_in(from)?;
+    let mut batch = Vec::new();
     for pair in from.range(layout::all_keys()) {
         let (key, value) = pair?;
         let is_purged = purged.is_some_and(|id| layout::entry_keys(0..=id.index).contains(&key));

@@ -215,7 +215,8 @@ impl<C: TypeConfig> Handle<C> {
         let state = machine.state();
         let stored = store.clone();
         let own_term = Arc::new(move || stored.term());
-        let (reach, heard) = (Arc::<Reach>::default(), Arc::new(LastHeard::new(Instant::now())));
+        let reach = Arc::<Reach>::default();
+        let heard = Arc::new(LastHeard::new(Instant::now()));
         let lease = Lease::default();
         let network = Network {
             links: links.clone(),
@@ -226,7 +227,8 @@ impl<C: TypeConfig> Handle<C> {
         };
         let pace = links.pace().clone();
         pace.configure(Duration::from_millis(timing.election_ms_min), timing.lease());
-        let (network, log) = (adapt(network), store.log().retyped());
+        let network = adapt(network);
+        let log = store.log().retyped();
         let started = paced(pace, openraft::Raft::new(node, config, network, log, machine)).await;
         let raft = started.map_err(|error| match state.newer() {
             Some(newer) => newer.to_owned(),
@@ -280,7 +282,8 @@ impl<C: TypeConfig> Handle<C> {
     /// Whether the majority is known to be gone: this node has heard neither a live leader nor a majority of the voters for
     /// [`reach::timeout`]. A leader counts as live while it has its lease.
     pub fn lacks_majority(&self) -> bool {
-        let (now, timeout) = (Instant::now(), reach::timeout(self.election_max()));
+        let now = Instant::now();
+        let timeout = reach::timeout(self.election_max());
         let silent = self.heard.silent_for(now).duration();
         if silent < timeout {
             return false;

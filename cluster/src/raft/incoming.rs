@@ -54,7 +54,8 @@ impl<C: TypeConfig> Handle<C> {
 
     /// Checks what the membership and the log say of a caller now. They may change while a stream is open.
     fn check_sender(&self, header: &PeerHeader) -> Result<(), Status> {
-        let (from, place) = (header.from, place::of(header.from));
+        let from = header.from;
+        let place = place::of(header.from);
         if from == 0 || self.own.node == Some(from) {
             let message = format!("a call in the name of node {place} can't come from there");
             return Err(Status::failed_precondition(message));
@@ -89,7 +90,8 @@ impl<C: TypeConfig> Handle<C> {
         let bounds = {
             let metrics = self.raft.metrics();
             let metrics = metrics.borrow_watched();
-            let (own_term, committed) = (metrics.current_term, metrics.local_committed);
+            let own_term = metrics.current_term;
+            let committed = metrics.local_committed;
             Bounds { from: header.from, own_term, committed }
         };
         check(&bounds).map_err(|refusal| self.refusals.refuse(refusal))?;
@@ -157,9 +159,11 @@ impl<C: TypeConfig> Handle<C> {
         requests: impl Stream<Item = RaftMessage> + Send + 'static,
     ) -> impl Stream<Item = Result<RaftMessage, Status>> + Send + 'static {
         let reason = Arc::<Mutex<Option<Status>>>::default();
-        let (this, refused) = (self.clone(), reason.clone());
+        let this = self.clone();
+        let refused = reason.clone();
         let checked = requests.scan((), move |(), request| {
-            let (lacks_lease, lease_ms) = (request.leader_lacks_lease, request.lease_ms);
+            let lacks_lease = request.leader_lacks_lease;
+            let lease_ms = request.lease_ms;
             let request = decode::<AppendEntriesRequest<C>>(&request).and_then(|request| {
                 this.check(&from, |bounds| bounds.check_append(&request))?;
                 this.note_leader(&request, lacks_lease);

@@ -137,7 +137,8 @@ impl Incoming {
         if at < announced {
             return Err(Status::invalid_argument("the snapshot was cut off"));
         }
-        let (disk, path) = (self.snapshots.world.disk.clone(), self.path.clone());
+        let disk = self.snapshots.world.disk.clone();
+        let path = self.path.clone();
         let read = self.snapshots.world.try_blocking(move || disk.read(&path)).await;
         read.map(Bytes::from).map_err(failed)
     }
@@ -146,7 +147,8 @@ impl Incoming {
         &self,
         announced: u64,
     ) -> io::Result<Result<(Arc<dyn File>, Promise), Status>> {
-        let (snapshots, path) = (self.snapshots.clone(), self.path.clone());
+        let snapshots = self.snapshots.clone();
+        let path = self.path.clone();
         let make = move || match snapshots.room.promise_above(FREE_BYTES_MIN, announced) {
             Ok(room) => Ok(Ok((snapshots.world.disk.open(&path, Open::Anew)?, room))),
             Err(RoomError::Disk(error)) => Err(error),

@@ -100,7 +100,8 @@ impl Found {
 
 /// Reads what the generations after `done` hold: sled has those up to `done`.
 pub fn read(disk: &dyn Disk, folder: &Path, done: u64) -> Result<Found, JournalError> {
-    let (generation, successor) = (done.checked_add(1), done.checked_add(2));
+    let generation = done.checked_add(1);
+    let successor = done.checked_add(2);
     let (Some(generation), Some(successor)) = (generation, successor) else {
         let why = format!("the journal can't be at generation {done}");
         return Err(JournalError::Damaged(why));
@@ -185,7 +186,8 @@ impl Journal {
     /// Goes on in the other file. What that one held must be in sled.
     pub fn next_generation(&mut self) -> io::Result<()> {
         debug_assert_eq!(self.record.len(), HEAD_BYTES, "no step is lost");
-        let (finished, end) = (self.generation, self.at);
+        let finished = self.generation;
+        let end = self.at;
         self.record.extend(self.records.to_le_bytes());
         let next = finished.checked_add(1);
         self.generation = next.ok_or_else(|| io::Error::other("the journal can't continue"))?;
@@ -199,7 +201,8 @@ impl Journal {
 
     /// Says behind the end of the `finished` generation that its successor has begun.
     fn close(&mut self, finished: u64, end: usize) -> io::Result<()> {
-        let (generation, at) = (self.generation, self.at);
+        let generation = self.generation;
+        let at = self.at;
         (self.generation, self.at) = (finished, end);
         self.record.extend(generation.to_le_bytes());
         let closed = self.write(0);

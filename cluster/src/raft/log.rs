@@ -182,7 +182,8 @@ impl<C: TypeConfig> Log<C> {
         let (first, disk_last, tail) = {
             let memory = self.memory();
             let Some((start, end)) = memory.bounds() else { return Ok(Vec::new()) };
-            let (first, last) = (first.max(start), last.min(end));
+            let first = first.max(start);
+            let last = last.min(end);
             if first > last {
                 return Ok(Vec::new());
             }

@@ -199,7 +199,9 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
         meta: &SnapshotMeta,
         snapshot: Bytes,
     ) -> Result<(), io::Error> {
-        let (bytes, known, state) = (snapshot.clone(), self.known, self.state());
+        let bytes = snapshot.clone();
+        let known = self.known;
+        let state = self.state();
         let shard = self
             .snapshots
             .blocking(move || {

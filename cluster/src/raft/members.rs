@@ -115,7 +115,8 @@ pub async fn follow_status(
             lacking_since = None;
         }
         let lacking = hopes.then(|| *lacking_since.get_or_insert_with(tokio::time::Instant::now));
-        let (pause, lease) = (ticks.adjust(&handle, now.state.is_leader()), handle.election_max());
+        let pause = ticks.adjust(&handle, now.state.is_leader());
+        let lease = handle.election_max();
         // A leader that was elected a moment ago has the votes of a majority, which say as much.
         handle.lease.set_lost(lacking.is_some_and(|since| since.elapsed() > lease * 2));
         changes.send_if_modified(|last| {
@@ -217,7 +218,8 @@ impl<C: TypeConfig> Handle<C> {
             ..JoinReply::default()
         };
         let is_changing = membership.membership().get_joint_config().len() > 1;
-        let (term, last_index) = (metrics.current_term, metrics.last_log_index.unwrap_or(0));
+        let term = metrics.current_term;
+        let last_index = metrics.last_log_index.unwrap_or(0);
         let required = self.admissions.required(request.node, incarnation, term, last_index);
         let Some(known) = membership.get_node(&request.node) else {
             if is_changing {

@@ -137,7 +137,8 @@ impl<C: TypeConfig> Peer<C> {
         let (owner, input) = revocable::split(input);
         let input = futures_util::stream::iter([first]).chain(input);
         let open = Open::default();
-        let (opens, lease) = (open.clone(), self.lease.clone());
+        let opens = open.clone();
+        let lease = self.lease.clone();
         let requests = input.filter_map(move |request| {
             opens.asked(&request);
             // Openraft's own types always encode; were it otherwise, the missing answer would end the stream.
@@ -150,8 +151,9 @@ impl<C: TypeConfig> Peer<C> {
         let opened = opened.map_err(|_| self.timeout(RPCTypes::AppendEntries, setup))?;
         let answers = opened.map_err(failed)?.into_inner();
 
-        let (link, own_term, reach) =
-            (self.link.clone(), self.own_term.clone(), self.reach.clone());
+        let link = self.link.clone();
+        let own_term = self.own_term.clone();
+        let reach = self.reach.clone();
         let lease = self.lease.clone();
         let peer = Self { link, own_term, reach, lease, pulse: None, ..*self };
         let state = Some((answers, open, peer, owner));

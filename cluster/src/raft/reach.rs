@@ -57,7 +57,8 @@ mod tests {
 
     #[test]
     fn a_majority_is_reachable_until_its_members_fall_silent() {
-        let (start, reach) = (Instant::now(), Reach::default());
+        let start = Instant::now();
+        let reach = Reach::default();
         let voters = [BTreeSet::from([1, 2, 3])];
         let reaches = |at| reach.has_majority(1, &voters, timeout(MS(95)), start + at);
         assert!(!reaches(MS(0)), "nobody was heard");
@@ -73,7 +74,8 @@ mod tests {
 
     #[test]
     fn both_sets_of_voters_count_during_a_change_of_the_members() {
-        let (start, reach) = (Instant::now(), Reach::default());
+        let start = Instant::now();
+        let reach = Reach::default();
         reach.note(2, start);
         let changing = [BTreeSet::from([1, 2, 3]), BTreeSet::from([3, 4, 5])];
         assert!(!reach.has_majority(1, &changing, MS(500), start));

@@ -54,7 +54,8 @@ impl Opened {
         let promised = vote_file.promise().clone();
         let found = stands(db.as_ref()).map_err(|error| errors.unusable(error))?;
         if found.vote < promised.vote || found.last < promised.last {
-            let (found, promised) = (describe(&found), describe(&promised));
+            let found = describe(&found);
+            let promised = describe(&promised);
             return Err(StoreError::Behind { place, found, promised });
         }
 
@@ -115,7 +116,8 @@ fn open_vote_file(
     errors: &Errors,
     journal_bytes: usize,
 ) -> Result<VoteFile, StoreError> {
-    let (folder, io) = (errors.folder, |error| errors.io(error));
+    let folder = errors.folder;
+    let io = |error| errors.io(error);
     let path = folder.join("vote");
     if !exists(disk, &path).map_err(io)? {
         // The vote file is made last. Without it, sled may hold nothing yet.

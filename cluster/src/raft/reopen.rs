@@ -53,8 +53,9 @@ impl Files {
     /// Starts a checkpointer, and lets readers at the database.
     pub fn start(&self, db: Arc<dyn Database>, vote_file: VoteFile) -> io::Result<()> {
         let (jobs, todo) = unbounded_channel();
-        let (world, fault, written) =
-            (self.world.clone(), self.fault.clone(), self.written.clone());
+        let world = self.world.clone();
+        let fault = self.fault.clone();
+        let written = self.written.clone();
         let checkpointer = Checkpointer { world, db: db.clone(), vote_file, fault, written };
         self.world.worker("raft-checkpoint", Box::pin(checkpointer.run(todo)))?;
         self.open.store(Some(Arc::new(OpenDatabase { db, jobs })));
@@ -95,13 +96,16 @@ impl Files {
     async fn open_again(&self, acknowledged: &Promise) -> Result<(Journal, Promise), StoreError> {
         let io = |source| StoreError::Io { folder: self.folder.clone(), source };
         rewrite(&self.world, &self.folder).await?;
-        let (world, folder) = (self.world.clone(), self.folder.clone());
-        let (place, journal_bytes) = (self.place, self.journal_bytes);
+        let world = self.world.clone();
+        let folder = self.folder.clone();
+        let place = self.place;
+        let journal_bytes = self.journal_bytes;
         let open = move || Opened::open(&world, &folder, place, journal_bytes);
         let Opened { db, vote_file, journal, promise, .. } =
             self.world.blocking(open).await.map_err(io)??;
         if promise.vote < acknowledged.vote || promise.last < acknowledged.last {
-            let (found, promised) = (describe(&promise), describe(acknowledged));
+            let found = describe(&promise);
+            let promised = describe(acknowledged);
             return Err(StoreError::Behind { place, found, promised });
         }
         // The journal may have had a cut that the last checkpointer never came to.
@@ -113,7 +117,8 @@ impl Files {
 
 /// Makes the disk hold what the files of a closed store read as.
 pub async fn rewrite(world: &World, folder: &Path) -> Result<(), StoreError> {
-    let (disk, path) = (world.disk.clone(), folder.to_owned());
+    let disk = world.disk.clone();
+    let path = folder.to_owned();
     let rewritten = world.try_blocking(move || rewrite_all(disk.as_ref(), &path)).await;
     rewritten.map_err(|source| StoreError::Io { folder: folder.to_owned(), source })
 }

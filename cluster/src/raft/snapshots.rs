@@ -46,7 +46,8 @@ impl Snapshots {
         if covered.is_some_and(|covered| covered >= meta.last_log_id) {
             return Ok(());
         }
-        let (covers, size) = (meta.clone(), body.len() as u64);
+        let covers = meta.clone();
+        let size = body.len() as u64;
         let encode = move || {
             let bytes = postcard::to_stdvec(&Stored { meta, body }).map_err(io::Error::other)?;
             Ok((crc32fast::hash(&bytes), bytes))

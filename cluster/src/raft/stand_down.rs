@@ -34,7 +34,8 @@ impl<C: TypeConfig> Handle<C> {
 
     /// Whether this node leads by a lease that is longer than the configured one. A transfer releases the followers from it.
     fn has_granted_lease(&self, metrics: &RaftMetrics<C>) -> bool {
-        let (term, now) = (metrics.current_term, Instant::now());
+        let term = metrics.current_term;
+        let now = Instant::now();
         let voters = metrics.membership_config.membership().get_joint_config();
         metrics.state.is_leader()
             && metrics.current_leader == Some(metrics.id)

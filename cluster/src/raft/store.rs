@@ -38,7 +38,8 @@ impl Store {
         place: u64,
         journal_bytes: usize,
     ) -> Result<Self, StoreError> {
-        let (asked, path) = (world.clone(), folder.to_owned());
+        let asked = world.clone();
+        let path = folder.to_owned();
         let opened =
             world.blocking(move || Opened::open(&asked, &path, place, journal_bytes)).await;
         let io = |source| StoreError::Io { folder: folder.to_owned(), source };
@@ -57,8 +58,10 @@ impl Store {
 
     fn start(files: Arc<Files>, opened: Opened) -> io::Result<Self> {
         let Opened { db, vote_file, journal, memory, promise } = opened;
-        let (world, figures) = (files.world.clone(), StoreFigures::default());
-        let ((queue, ops), (committed, commits)) = (unbounded_channel(), watch::channel(None));
+        let world = files.world.clone();
+        let figures = StoreFigures::default();
+        let (queue, ops) = unbounded_channel();
+        let (committed, commits) = watch::channel(None);
         let writer = Writer::new(files.clone(), journal, promise, figures.syncs.clone());
         files.start(db, vote_file)?;
         world.worker("raft-store", Box::pin(writer.run(Inbox { ops, commits })))?;

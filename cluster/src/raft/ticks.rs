@@ -16,7 +16,8 @@ pub(super) struct Ticks {
 impl Ticks {
     /// Pauses or resumes the timer, and returns when to call again. No election is due before the configured lease has ended.
     pub fn adjust(&mut self, handle: &PacedHandle, leads: bool) -> Duration {
-        let (now, lease) = (Instant::now(), handle.timing.lease());
+        let now = Instant::now();
+        let lease = handle.timing.lease();
         let silent = match handle.heard.silent_for(now) {
             Silence::For(silent) => silent,
             Silence::SinceStart(_) => Duration::MAX,

@@ -41,7 +41,8 @@ impl Transfers {
     /// Whether the leader asked this candidate. The leader tells all voters at the same time, so the candidate may be heard
     /// first: then this waits for so long.
     pub async fn is_announced(&self, candidate: &Vote, wait: Duration) -> bool {
-        let (term, node) = (candidate.leader_id.term, candidate.leader_id.voted_for);
+        let term = candidate.leader_id.term;
+        let node = candidate.leader_id.voted_for;
         let asked = |transfer: &Option<Transfer>| {
             transfer.is_some_and(|Transfer { leader, to, until }| {
                 to == node

@@ -153,7 +153,8 @@ mod tests {
 
     #[test]
     fn the_newest_promise_comes_back() -> Result<(), VoteFileError> {
-        let (world, folder) = (jam_world::World::real(), tempfile::tempdir()?);
+        let world = jam_world::World::real();
+        let folder = tempfile::tempdir()?;
         let disk = world.disk.as_ref();
         let path = folder.path().join("vote");
         let mut file = VoteFile::create(disk, &path)?;
@@ -168,7 +169,8 @@ mod tests {
     #[test]
     fn any_damage_to_one_slot_leaves_a_promise_and_to_both_is_an_error() -> Result<(), VoteFileError>
     {
-        let (world, folder) = (jam_world::World::real(), tempfile::tempdir()?);
+        let world = jam_world::World::real();
+        let folder = tempfile::tempdir()?;
         let disk = world.disk.as_ref();
         let path = folder.path().join("vote");
         let mut file = VoteFile::create(disk, &path)?;

@@ -52,7 +52,8 @@ impl Expiry {
         now: SharedTime,
         people: impl FnOnce() -> Option<usize>,
     ) -> Option<Op> {
-        let (code, revision) = (room.code(), room.revision().0);
+        let code = room.code();
+        let revision = room.revision().0;
         let idle = idle_for(state, code, now).filter(|idle| *idle >= self.mark_every)?;
         if people()? > 0 {
             return Some(Op::MarkHeard(MarkHeard { room: code.to_string() }));
@@ -78,7 +79,8 @@ impl Job for ExpireRooms {
     }
 
     async fn run(&mut self, leader: &Leader) {
-        let (Self { expiry, presence }, Leader { group, clock }) = (self, leader);
+        let Self { expiry, presence } = self;
+        let Leader { group, clock } = leader;
         let state = group.read(Shard::clone);
         let mut rooms = state.rooms().peekable();
         while leader.has(Self::NEEDS) && rooms.peek().is_some() {

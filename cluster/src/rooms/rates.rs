@@ -77,7 +77,8 @@ mod tests {
 
     #[test]
     fn who_sends_without_waiting_is_told_to_wait_and_nobody_else() {
-        let (rates, now) = (Rates::default(), Instant::now());
+        let rates = Rates::default();
+        let now = Instant::now();
         for _ in 0..COMMANDS.burst {
             assert_eq!(rates.take(session(1), 1, now), Ok(()));
         }
@@ -89,7 +90,8 @@ mod tests {
 
     #[test]
     fn many_in_flight_from_many_sessions_are_not_refused() {
-        let (rates, begin) = (Rates::default(), Instant::now());
+        let rates = Rates::default();
+        let begin = Instant::now();
         // 256 sessions that wait for each answer, 20,000 commands in a second, for a minute.
         for number in 0..1_200_000_u32 {
             let now = begin + number * Duration::from_micros(50);
@@ -99,7 +101,8 @@ mod tests {
 
     #[test]
     fn made_up_sessions_are_not_kept() {
-        let (rates, begin) = (Rates::default(), Instant::now());
+        let rates = Rates::default();
+        let begin = Instant::now();
         for number in 0..100_000_u32 {
             let now = begin + number * Duration::from_micros(10);
             assert_eq!(rates.take(session(u128::from(number)), 1, now), Ok(()));

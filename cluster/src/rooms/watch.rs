@@ -223,8 +223,10 @@ impl Inner {
         traced: Option<lag::Traced>,
     ) {
         let (Some(first), Some(last)) = (events.first(), events.last()) else { return };
-        let (stamp, closes) = (last.stamp, last.kind == EventKind::Closed);
-        let (after, last) = (first.revision.0 - 1, last.revision.0);
+        let stamp = last.stamp;
+        let closes = last.kind == EventKind::Closed;
+        let after = first.revision.0 - 1;
+        let last = last.revision.0;
         if events.iter().any(|event| matches!(event.kind, EventKind::AuthorChanged { .. })) {
             // The events so far have the old name.
             self.feeds.get_mut(room).into_iter().for_each(|feed| feed.start_over(last));

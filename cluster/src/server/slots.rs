@@ -293,7 +293,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_address_above_its_share_makes_room_for_itself_and_for_others() {
         let mut slots = Slots::new(None, Proxies::default());
-        let (now, crowded) = (Instant::now(), ip(1));
+        let now = Instant::now();
+        let crowded = ip(1);
         slots.arrive(ip(0), 0, now).expect("a slot");
         for number in 1..STRANGERS_MAX {
             assert_eq!(slots.arrive(crowded, number, now).expect("a slot").1, None);

@@ -96,7 +96,8 @@ impl Driver {
         mut connection: Pin<&mut impl Future>,
         end: impl Future<Output = T>,
     ) -> Option<T> {
-        let (mut end, for_end) = (pin!(end), Signal::new());
+        let mut end = pin!(end);
+        let for_end = Signal::new();
         for_end.waker.wake_by_ref();
         self.for_connection.waker.wake_by_ref();
         poll_fn(|context| {
@@ -204,14 +205,16 @@ mod tests {
     use super::*;
 
     fn driver() -> Driver {
-        let (door, from) = (Door::new(None, Proxies::default()), ([192, 0, 2, 1], 1).into());
+        let door = Door::new(None, Proxies::default());
+        let from = ([192, 0, 2, 1], 1).into();
         let visit = Arc::new(door).arrive(from).expect("a place");
         Driver::new(Arc::new(Shares::new(World::real().clock)).tasks(from, visit))
     }
 
     #[tokio::test]
     async fn one_stream_at_a_time_shares_the_task_of_its_connection() {
-        let (mut driver, (tell, mut told)) = (driver(), mpsc::unbounded_channel());
+        let mut driver = driver();
+        let (tell, mut told) = mpsc::unbounded_channel();
         let executor = driver.executor();
         let connection = async move {
             let mut shares_task = async |until: Option<oneshot::Receiver<()>>| {
@@ -236,7 +239,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_stream_that_never_rests_lets_its_connection_and_other_tasks_go_on() {
-        let (mut driver, (held, dropped)) = (driver(), oneshot::channel::<()>());
+        let mut driver = driver();
+        let (held, dropped) = oneshot::channel::<()>();
         let executor = driver.executor();
         let connection = async move {
             executor.execute(poll_fn(move |context| {
@@ -253,7 +257,8 @@ mod tests {
 
     #[tokio::test]
     async fn the_end_comes_while_a_connection_is_busy() {
-        let (mut driver, (end, ended)) = (driver(), oneshot::channel());
+        let mut driver = driver();
+        let (end, ended) = oneshot::channel();
         let busy = poll_fn(|context| {
             context.waker().wake_by_ref();
             Poll::<()>::Pending

@@ -260,7 +260,8 @@ async fn unanswered_pings_end_grpc_soon_and_a_download_late() {
     let door = Open::new();
     let grpc = [&[0x83, 0x86, 0x84, 0, 12][..], b"content-type", &[16], b"application/grpc"];
     for (more, secs) in [(frame(1, 5, 3, &grpc.concat()), 10), (Vec::new(), 1210)] {
-        let (began, mut stream) = (Instant::now(), door.raw_client("/never").await);
+        let began = Instant::now();
+        let mut stream = door.raw_client("/never").await;
         stream.write_all(&more).await.expect("sent");
         // An error is an end, too.
         let _ = stream.read_to_end(&mut Vec::new()).await;

@@ -56,9 +56,11 @@ pub async fn run_batches<C: BatchSink>(
     let limits = C::LIMITS;
     let mut waiting = FairQueue::new(limits.each);
     let mut under_way = FuturesUnordered::new();
-    let (mut latest_items, mut is_open) = (0, true);
+    let mut latest_items = 0;
+    let mut is_open = true;
     loop {
-        let (now, has_place) = (Instant::now(), under_way.len() < limits.in_flight);
+        let now = Instant::now();
+        let has_place = under_way.len() < limits.in_flight;
         // All of it: who came last may have its turn first.
         while has_place && let Ok((sender, item)) = queue.try_recv() {
             waiting.push(sender, item, now);
@@ -66,7 +68,8 @@ pub async fn run_batches<C: BatchSink>(
         let may_go = under_way.is_empty() || (has_place && waiting.count() >= latest_items);
         let rest = if may_go { waiting.wait(now) } else { None };
         if rest == Some(Duration::ZERO) {
-            let (mut items, mut bytes) = (0, 0);
+            let mut items = 0;
+            let mut bytes = 0;
             let fits = |item: &C::Item| {
                 items += 1;
                 bytes += C::size(item);

@@ -106,7 +106,8 @@ struct Had {
 impl<T> FairQueue<T> {
     /// Nothing waits. While others are there, `each` of one origin are taken in 16 ms.
     pub fn new(each: usize) -> Self {
-        let (lines, turns) = (BTreeMap::new(), VecDeque::new());
+        let lines = BTreeMap::new();
+        let turns = VecDeque::new();
         Self { each, lines, turns, company: Company::default(), had: BTreeMap::new(), count: 0 }
     }
 
@@ -151,7 +152,8 @@ impl<T> FairQueue<T> {
     /// Takes as much as `fits` allows of what may be taken now, and the first of it in any case.
     pub fn take(&mut self, mut fits: impl FnMut(&T) -> bool, now: Instant) -> Vec<T> {
         self.had.retain(|_, had| now < had.since + SPAN);
-        let (mut taken, mut resting) = (Vec::new(), Vec::new());
+        let mut taken = Vec::new();
+        let mut resting = Vec::new();
         while let Some(line) = self.turns.pop_front() {
             if !self.rest(line, now).is_zero() {
                 resting.push(line);

@@ -43,7 +43,8 @@ mod tests {
     #[tokio::test]
     async fn what_waits_for_a_runtime_that_ends_does_not_panic() {
         let apart = World::real().apart("ends").expect("a thread");
-        let (handle, begun) = (apart.handle().clone(), Arc::new(tokio::sync::Notify::new()));
+        let handle = apart.handle().clone();
+        let begun = Arc::new(tokio::sync::Notify::new());
         let begins = begun.clone();
         let never = run(&handle, async move {
             begins.notify_one();

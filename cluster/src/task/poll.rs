@@ -38,7 +38,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn loops_that_began_apart_wake_together_and_keep_their_rates() {
-        let (origin, ms) = (Instant::now(), Duration::from_millis);
+        let origin = Instant::now();
+        let ms = Duration::from_millis;
         let ends = |interval| (pause(ms(interval)).deadline() - origin).as_millis();
         assert_eq!([0, 250, 1000, 5000].map(ends), [0, 250, 1000, 5000]);
         advance(ms(1003)).await;

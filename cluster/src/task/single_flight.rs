@@ -121,7 +121,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn who_comes_meanwhile_shares_the_next_answer() {
-        let (together, count) = (SingleFlight::default(), Arc::default());
+        let together = SingleFlight::default();
+        let count = Arc::default();
         let first = tokio::spawn(ask(&together, &count, TAKES));
         sleep(TAKES / 2).await;
         let later = join_all((0..100).map(|_| ask(&together, &count, TAKES))).await;
@@ -132,7 +133,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_question_that_hangs_holds_up_the_next_one_for_a_moment_only() {
-        let (together, count) = (SingleFlight::default(), Arc::default());
+        let together = SingleFlight::default();
+        let count = Arc::default();
         let hangs = tokio::spawn(ask(&together, &count, TAKES * 1000));
         sleep(TAKES).await;
         let began = Instant::now();
@@ -143,7 +145,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn nobody_asks_for_who_has_gone() {
-        let (together, count) = (SingleFlight::default(), Arc::default());
+        let together = SingleFlight::default();
+        let count = Arc::default();
         drop(ask(&together, &count, TAKES));
         assert_eq!(ask(&together, &count, TAKES).await, 0);
     }

@@ -104,7 +104,8 @@ mod tests {
     #[test]
     fn only_a_device_with_sound_has_played_on() {
         let returned = |device: &str| {
-            let (device, state) = (device.to_owned(), "playing".to_owned());
+            let device = device.to_owned();
+            let state = "playing".to_owned();
             Return::of(&Listener { device, state, played_on_ns: Some(1), ..Listener::default() })
         };
         assert!(returned("kitchen").is_some());

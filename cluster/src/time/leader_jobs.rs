@@ -49,7 +49,8 @@ pub(crate) struct Leader {
 impl Leader {
     /// Runs a job for as long as the node runs.
     pub async fn repeat<J: Job>(self, mut job: J) {
-        let (mut statuses, mut doze) = (self.group.status_changes(), Doze::default());
+        let mut statuses = self.group.status_changes();
+        let mut doze = Doze::default();
         loop {
             let interval = job.interval();
             if interval < FOLLOWER_INTERVAL_MIN && !leads(&statuses.borrow()) {

@@ -86,7 +86,8 @@ async fn open(
     // What the leaders before committed must be known: the last stamp, and the epoch in force.
     group.read_barrier(ATTEMPT_TIMEOUT).await?;
     let shard = group.read(Shard::clone);
-    let (succession, last_stamp) = (shard.succession(), shard.last_stamp());
+    let succession = shard.succession();
+    let last_stamp = shard.last_stamp();
     let committed = succession.epoch;
     clock.set_round_trip(group.distance().round_trip());
     // Before the first epoch there is nothing to continue.

@@ -140,8 +140,8 @@ impl Changes {
             return Some(LogLine::NoLeader { term, leaderless });
         };
         self.told = Some((leader, term));
-        let (leaders, leaderless) =
-            (std::mem::take(&mut self.leaders), std::mem::take(&mut self.leaderless));
+        let leaders = std::mem::take(&mut self.leaders);
+        let leaderless = std::mem::take(&mut self.leaderless);
         Some(LogLine::Leads { leader, term, leaders, leaderless })
     }
 }

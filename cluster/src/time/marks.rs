@@ -36,8 +36,10 @@ impl Job for MarkTime {
     }
 
     async fn run(&mut self, Leader { group, clock }: &Leader) {
-        let (shard, now) = (group.read(Shard::clone), clock.now());
-        let (stamp, silent) = (shard.last_stamp(), now.since(shard.last_stamp()));
+        let shard = group.read(Shard::clone);
+        let now = clock.now();
+        let stamp = shard.last_stamp();
+        let silent = now.since(shard.last_stamp());
         if self.quiet_since == Some(stamp) && silent < IDLE_EVERY {
             return;
         }
@@ -75,7 +77,8 @@ mod tests {
     }
 
     fn apply(shard: &mut Shard, secs: i64, op: Op) {
-        let (stamp, level) = (at(secs).0, level::needed(&op).0);
+        let stamp = at(secs).0;
+        let level = level::needed(&op).0;
         let entry =
             log::LogEntry { proposed_stamp: stamp, proposed_effective: stamp, level, op: Some(op) };
         shard.apply(1, &entry);
@@ -85,11 +88,14 @@ mod tests {
     fn with_room(level: u32) -> Shard {
         let mut shard = Shard::default();
         apply(&mut shard, 10, Op::RaiseLevel(log::RaiseLevel { level }));
-        let (session, track) = (SessionId([1; 16]), TrackId([2; 32]));
+        let session = SessionId([1; 16]);
+        let track = TrackId([2; 32]);
         let user = "ann".to_owned();
         let open = log::OpenSession { session: session.to_wire(), user, ..Default::default() };
         apply(&mut shard, 10, Op::OpenSession(open));
-        let (id, frames, sample_rate) = (track.to_wire(), 60 * 48_000, 48_000);
+        let id = track.to_wire();
+        let frames = 60 * 48_000;
+        let sample_rate = 48_000;
         let song = Track { id, frames, sample_rate, bytes: 1, ..Default::default() };
         let register = log::RegisterTrack { track: Some(song), ..Default::default() };
         apply(&mut shard, 10, Op::RegisterTrack(register));

@@ -155,7 +155,8 @@ impl Saved {
     /// Why it can't be used.
     pub fn parse(bytes: &[u8]) -> Result<Self, Unusable> {
         let newline = bytes.iter().position(|byte| *byte == b'\n').ok_or(Unusable::Headless)?;
-        let (header, body) = (&bytes[..newline], &bytes[newline + 1..]);
+        let header = &bytes[..newline];
+        let body = &bytes[newline + 1..];
         let header: Header = serde_json::from_slice(header).map_err(|_| Unusable::Headless)?;
         if header.format > FORMAT {
             return Err(Unusable::Newer(header.format));
@@ -212,7 +213,8 @@ pub struct Files {
 impl Files {
     /// In this data folder.
     pub fn of(data: &Path) -> Self {
-        let (last, synced) = (data.join("clock.json"), data.join("clock.synced.json"));
+        let last = data.join("clock.json");
+        let synced = data.join("clock.synced.json");
         Self { data: data.to_owned(), last, synced }
     }
 
@@ -247,7 +249,8 @@ impl Files {
     }
 
     pub(super) fn read(&self, disk: &dyn Disk) -> io::Result<Option<Contents>> {
-        let (last, synced) = (read(disk, &self.last)?, read(disk, &self.synced)?);
+        let last = read(disk, &self.last)?;
+        let synced = read(disk, &self.synced)?;
         let is_first_release = synced.is_none();
         let parse = |bytes: Vec<u8>| {
             let parsed = match Saved::parse(&bytes) {

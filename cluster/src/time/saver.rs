@@ -51,7 +51,8 @@ impl ClockSaver {
     pub fn open(world: &World, data: &std::path::Path) -> std::io::Result<Self> {
         let files = Files::of(data);
         let machine = world.clock.clone();
-        let (boot_id, now) = (machine.boot_id(), Awake::look(machine.as_ref()));
+        let boot_id = machine.boot_id();
+        let now = Awake::look(machine.as_ref());
         let saved = files.read(world.disk.as_ref())?;
         let clock = NodeClock::resume(machine, saved.as_ref().map(|it| &it.clock), &boot_id, now);
         if let Some(Contents { clock: saved, last_led }) = saved {

@@ -110,7 +110,8 @@ impl Voters {
     ) -> Result<Reading, Status> {
         let mut request = self.links.request(ReadClockRequest {});
         self.group.sign(node, request.metadata_mut())?;
-        let (watch, sent_ns) = (self.clock.watch_for_sleep(), self.clock.raw_ns());
+        let watch = self.clock.watch_for_sleep();
+        let sent_ns = self.clock.raw_ns();
         let reply = client.read(request).await?.into_inner();
         let back_ns = self.clock.raw_ns();
         if watch.has_slept() {

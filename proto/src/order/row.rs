@@ -62,8 +62,10 @@ impl Row {
     /// A request gets its id and rank when it is added.
     pub(crate) fn of_item(item: Option<ItemId>, by: &Author) -> Self {
         let (track, group, upvotes, placement, rank, title, note) = Default::default();
-        let (id, by) = (RowId::Request(0), by.clone());
-        let (removal, stand_in) = (None, None);
+        let id = RowId::Request(0);
+        let by = by.clone();
+        let removal = None;
+        let stand_in = None;
         Self {
             id,
             item,

@@ -61,9 +61,11 @@ impl Following<'_> {
         let Some(current) = self.current.filter(|_| self.round.is_some() && offset >= lasts) else {
             return self.queue.sounding(offset);
         };
-        let (first, round) = (current.length(), current.length() + lasts);
+        let first = current.length();
+        let round = current.length() + lasts;
         let beyond = (offset - lasts).0;
-        let (rounds, rest) = (beyond / round.0, Flicks(beyond % round.0));
+        let rounds = beyond / round.0;
+        let rest = Flicks(beyond % round.0);
         let (place, begin) = match rest < first {
             true => (0, Flicks::ZERO),
             false => {

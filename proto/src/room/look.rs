@@ -70,7 +70,8 @@ impl Room {
         }
         if !self.is_playing() {
             // Where the clock stands, the queue waits.
-            let (left, following) = (count.saturating_sub(starts.len()), self.following());
+            let left = count.saturating_sub(starts.len());
+            let following = self.following();
             starts.extend((0..left).map_while(|at| following.get(at)).map(|entry| (None, entry)));
         }
         starts

@@ -82,7 +82,8 @@ impl Room {
         change: MemberChange,
         cap: usize,
     ) -> Result<Option<EventKind>, Denial> {
-        let (role, is_banned) = (self.member_role(person), self.rules.banned.contains(person));
+        let role = self.member_role(person);
+        let is_banned = self.rules.banned.contains(person);
         let is_private = self.settings().access == Access::Private;
         let is_news = match change {
             MemberChange::Unban => is_banned,

@@ -57,15 +57,17 @@ impl Iterator for Parts {
             self.next = Some(0);
             return Some(self.room.write_but_entries(Entry::to_wire));
         };
-        let (upcoming, history) = (&self.room.upcoming, &self.room.history);
+        let upcoming = &self.room.upcoming;
+        let history = &self.room.history;
         let mut part = wire::RoomSnapshot::default();
-        let (songs, end) = (self.songs(), self.entries().min(from + ENTRIES_MAX));
+        let songs = self.songs();
+        let end = self.entries().min(from + ENTRIES_MAX);
         if from >= end {
             return None;
         }
         for at in from..end.min(songs) {
-            let (past_upcoming, past_history) =
-                (at.checked_sub(upcoming.len()), at.checked_sub(upcoming.len() + history.len()));
+            let past_upcoming = at.checked_sub(upcoming.len());
+            let past_history = at.checked_sub(upcoming.len() + history.len());
             match (past_upcoming, past_history) {
                 (_, Some(at)) => part.leaving.push(self.leaving[at].to_wire()),
                 (Some(at), None) => part.history.push(history[at].write(Entry::to_wire)),
@@ -124,7 +126,8 @@ mod tests {
             let whole = room.to_wire();
             assert_eq!(whole.leaving.len(), 1);
             let parts = Parts::new(room);
-            let (entries, bytes) = (parts.entries(), parts.encoded_len());
+            let entries = parts.entries();
+            let bytes = parts.encoded_len();
             let mut joined = Vec::new();
             for (number, part) in parts.clone().enumerate() {
                 assert_eq!(parts.part(number).as_ref(), Some(&part));

@@ -153,7 +153,8 @@ fn write_list<T, W>(
     list: impl ExactSizeIterator<Item = T>,
     write: impl Fn(T) -> W,
 ) -> Vec<W> {
-    let (Range { start, end }, length) = (range.clone(), list.len());
+    let Range { start, end } = range.clone();
+    let length = list.len();
     *range = start.saturating_sub(length)..end.saturating_sub(length);
     list.skip(start).take(end.min(length).saturating_sub(start)).map(write).collect()
 }

@@ -253,7 +253,8 @@ mod tests {
     }
 
     fn sounding(timeline: &Timeline, time: SharedTime) -> Option<(Option<EntryId>, Flicks, bool)> {
-        let (queue, repeat) = (Queue::default(), Repeat::Off);
+        let queue = Queue::default();
+        let repeat = Repeat::Off;
         let following =
             Following { queue: &queue, current: None, repeat, round: None, next_entry: 1 };
         let span = timeline.spans(following, time).next()?;
@@ -269,7 +270,8 @@ mod tests {
             let silence = Piece { from: SharedTime(0), entry: None, position: Flicks::ZERO, playing: false };
             let mut timeline = Timeline::new(silence.clone());
             let mut all = vec![silence];
-            let (long, short) = (entry(5 * 48_000), entry(96));
+            let long = entry(5 * 48_000);
+            let short = entry(96);
             for (wait, is_long, position, playing) in pieces {
                 let last = timeline.last();
                 // As a room plays on: a song ends where it ends.

@@ -88,7 +88,8 @@ impl Room {
             return Err(Malformed::Contradiction("entries wait and none is current"));
         }
         let timeline = read_pieces(&snapshot.pieces, &entries)?;
-        let (last, current) = (timeline.last(), current.map(|entry| entry.id));
+        let last = timeline.last();
+        let current = current.map(|entry| entry.id);
         if last.playing != snapshot.playing || last.entry.as_ref().map(|entry| entry.id) != current
         {
             return Err(Malformed::Contradiction("the last piece is not what is current"));

@@ -37,7 +37,8 @@ impl Shard {
                 return Ok(Applied::only(Outcome::Command(reply)));
             }
         };
-        let (code, command) = (&request.room, &request.command);
+        let code = &request.room;
+        let command = &request.command;
         let allowed = self.may(sender, &user, code, command, times.audible);
         let (reply, events) = match (allowed, command) {
             (Err(denial), _) => (self.unchanged(code, Some(denial.into()), times), Vec::new()),
@@ -178,7 +179,8 @@ impl Shard {
         {
             return Ok(events);
         }
-        let (room, mut judged) = (&self.rooms[code], judged?);
+        let room = &self.rooms[code];
+        let mut judged = judged?;
         judged.iter().try_for_each(|kind| self.expect_confirmed(room, kind))?;
         if let Some(EventKind::Enqueued { before: before @ None, .. }) = &mut judged {
             *before = self.first_background_entry(room, times.effective_in(room));

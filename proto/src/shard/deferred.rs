@@ -80,7 +80,8 @@ impl Shard {
         let parse = |ids: &[Vec<u8>]| -> Result<Vec<_>, _> {
             ids.iter().map(|id| TrackId::from_wire(id)).collect()
         };
-        let (defer, confirm) = (parse(&set.defer)?, parse(&set.confirm)?);
+        let defer = parse(&set.defer)?;
+        let confirm = parse(&set.confirm)?;
         for track in defer {
             if self.may_defer(track, times.stamp) {
                 self.deferred.insert(track);

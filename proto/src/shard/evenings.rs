@@ -56,7 +56,8 @@ impl Shard {
         times: Times,
         applied: &mut Applied,
     ) -> Result<Answer, Rejection> {
-        let (by, now_unix) = (&sender.author, change.now_unix);
+        let by = &sender.author;
+        let now_unix = change.now_unix;
         check_user_name(by).map_err(Malformed::from)?;
         let closes = match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
             Kind::Wish(text) => return self.add_wish(&change.room, text, by, now_unix),

@@ -32,7 +32,8 @@ impl Shard {
             return Vec::new();
         };
         let is_idle_guest = |person: &&Person| person.kind == Kind::Guest && is_idle(person);
-        let (mut in_room, mut anywhere) = (Vec::new(), Vec::new());
+        let mut in_room = Vec::new();
+        let mut anywhere = Vec::new();
         if room.member_count() + CANDIDATES >= self.settings.cap(Cap::Members) {
             let members =
                 room.members().into_iter().filter_map(|(it, _)| self.people.get(it.id()?));
@@ -58,7 +59,9 @@ impl Shard {
         let Some(room) = self.joined_by(request).filter(|_| !candidates.is_empty()) else {
             return Events::new();
         };
-        let (code, mut trial, mut events) = (room.code().clone(), self.clone(), Events::new());
+        let code = room.code().clone();
+        let mut trial = self.clone();
+        let mut events = Events::new();
         while let Err(denial) = trial.try_out(request.clone()) {
             let evicted = candidates.iter().find_map(|id| trial.evict(*id, &denial, &code, times));
             let Some(evicted) = evicted else { return Events::new() };
@@ -86,7 +89,8 @@ impl Shard {
         if cap == Cap::Members {
             self.room(code)?.member_role(&guest.author).filter(|role| *role != Role::Owner)?;
             if self.roles_of(guest).count() > 1 {
-                let (person, cluster) = (guest.author.clone(), Author::default());
+                let person = guest.author.clone();
+                let cluster = Author::default();
                 let kick = EventKind::MemberChanged { person, change: MemberChange::Kick };
                 let event = self.append(code, kick, &cluster, times.without_lead());
                 return Some(vec![(code.clone(), vec![event])]);

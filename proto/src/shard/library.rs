@@ -81,7 +81,8 @@ impl Shard {
     }
 
     pub(super) fn write_library(&self) -> log::LibrarySnapshot {
-        let (orders, cleared) = (self.orders.to_wire(), self.cleared.to_wire());
+        let orders = self.orders.to_wire();
+        let cleared = self.cleared.to_wire();
         let removed = self.removed.to_wire();
         log::LibrarySnapshot { orders, cleared, removed, ..self.library.to_wire() }
     }

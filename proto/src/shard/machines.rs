@@ -55,7 +55,8 @@ mod tests {
 
     #[test]
     fn the_latest_record_holds_and_no_restored_cluster_inherits_it() {
-        let (mut shard, level) = (Shard::default(), FeatureLevel::HOUSEHOLD.0);
+        let mut shard = Shard::default();
+        let level = FeatureLevel::HOUSEHOLD.0;
         let mut apply =
             |op| shard.apply(1, &LogEntry { op: Some(op), level, ..Default::default() }).outcome;
         let here = Machine { node: 10_002, is_personal: true, ..Default::default() };

@@ -139,7 +139,8 @@ mod tests {
 
     #[test]
     fn an_id_tells_the_role_which_a_replacement_keeps() {
-        let (mut shard, level) = (Shard::default(), FeatureLevel::LIBRARY.0);
+        let mut shard = Shard::default();
+        let level = FeatureLevel::LIBRARY.0;
         let mut apply = |op| {
             shard.apply(1, &log::LogEntry { op: Some(op), level, ..Default::default() }).outcome
         };

@@ -123,7 +123,8 @@ impl Shard {
             EventKind::Enqueued { entry, .. } => {
                 let row =
                     order.numbered(Row { placement: Placement::Pick, ..Row::of_entry(entry) });
-                let (id, is_dry) = (row.id, room.queue_len_at(at) == 0);
+                let id = row.id;
+                let is_dry = room.queue_len_at(at) == 0;
                 order.entries.insert(entry.id, id);
                 order.picks.push(row);
                 // An empty room plays it at once, also ahead of a song that waits for its copy.
@@ -166,7 +167,8 @@ impl Shard {
 
     /// Brings the queues of the rooms that an operation has changed in step with their orders.
     pub(super) fn settle_orders(&mut self, applied: &mut Applied, times: Times) {
-        let (mut settled, by) = (BTreeSet::new(), Author::default());
+        let mut settled = BTreeSet::new();
+        let by = Author::default();
         for (code, events) in applied.events.iter_mut().rev() {
             let act = Act { code, by: &by, times: times.without_lead() };
             if self.stored_order(code).is_some()

@@ -104,7 +104,8 @@ impl Shard {
             return;
         }
         let room = &self.rooms[code];
-        let (revision, next_entry) = (room.revision(), room.next_entry_at(at));
+        let revision = room.revision();
+        let next_entry = room.next_entry_at(at);
         self.parties.edit(code, |party| {
             let since = |entry| (entry, party.played.get(&entry).copied().unwrap_or(revision));
             party.played = room.history_at(at).iter().map(|entry| since(entry.id)).collect();
@@ -131,7 +132,8 @@ impl Shard {
 
     /// `None`: this person is not a guest of the room.
     fn arrival(&self, person: Option<PersonId>, code: &RoomCode) -> Option<(&Party, Arrival)> {
-        let (id, party) = (person?, self.parties.0.get(code)?);
+        let id = person?;
+        let party = self.parties.0.get(code)?;
         Some((party, *party.arrivals.get(&id).filter(|_| self.is_guest(id))?))
     }
 }
@@ -174,7 +176,8 @@ impl Parties {
                 .played
                 .extend(stored.played.iter().map(|it| (EntryId(it.entry), Revision(it.revision))));
             for it in &stored.arrivals {
-                let (revision, next_entry) = (Revision(it.revision), EntryId(it.next_entry));
+                let revision = Revision(it.revision);
+                let next_entry = EntryId(it.next_entry);
                 let arrival =
                     Arrival { revision, next_entry, at: instant("a guest's arrival", it.at)? };
                 party.arrivals.insert(PersonId::from_wire(&it.guest)?, arrival);

@@ -30,7 +30,8 @@ impl Shard {
     /// What the log would say to a request now. Changes nothing.
     pub fn try_out(&self, request: Request) -> Result<(), Denial> {
         self.check_references(&request)?;
-        let (now, level) = (self.aged(self.last_stamp), self.level);
+        let now = self.aged(self.last_stamp);
+        let level = self.level;
         self.people
             .clone()
             .apply(
@@ -216,7 +217,8 @@ impl Shard {
         let NameChange { was, now, rooms } = change;
         let mut codes = rooms.unwrap_or_else(|| self.rooms_mentioning(&was));
         codes.retain(|code| self.room(code).is_some_and(|room| room.mentions(&was)));
-        let (mut told, cluster) = (Vec::new(), Author::default());
+        let mut told = Vec::new();
+        let cluster = Author::default();
         for code in codes {
             // Listening to a personal room is not recorded, so its idle time starts when it can expire.
             if self.level >= FeatureLevel::GUESTS && self.is_personal(&code) {

@@ -124,8 +124,8 @@ impl Shard {
         let user = User::of(person);
         self.playlists.put_play_queue(&user, Arc::default());
         self.playlists.forget_inbox(&user);
-        let (own, followed) =
-            (self.playlists.collections.get(&user).cloned(), Mark::Person(user.clone()));
+        let own = self.playlists.collections.get(&user).cloned();
+        let followed = Mark::Person(user.clone());
         if own.is_none() && self.playlists.followers(followed.clone()).next().is_none() {
             return;
         }

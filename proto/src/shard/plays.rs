@@ -106,7 +106,8 @@ impl Shard {
             let message = format!("a batch has {BATCH_SPANS_MAX} spans at most; send several");
             return Err(Rejection::other(ErrorCode::Limit, message));
         }
-        let (code, key) = (self.entered_room(sender.author.id(), &record.room)?, sender.key());
+        let code = self.entered_room(sender.author.id(), &record.room)?;
+        let key = sender.key();
         let room = self.rooms[&code].clone();
         self.role(&sender.author, &room)?;
         if !self.plays.privacy(&key).history {
@@ -122,7 +123,8 @@ impl Shard {
                 self.plays.edit(&code, &key, |history| history.hear(play, span));
             }
         }
-        let (owner, is_personal) = (room.owner().map(key_of), self.is_personal(&code));
+        let owner = room.owner().map(key_of);
+        let is_personal = self.is_personal(&code);
         self.plays.describe(&code, room.name(), owner.unwrap_or_default(), is_personal);
         Ok(())
     }
@@ -192,12 +194,15 @@ fn reported(claim: &wire::ReportedPlay, item: &Item, now_unix: i64) -> Play {
 /// A room remembers its timeline only from shortly before its last event. An earlier part is believed unless the entry is still
 /// waiting, or is known to have begun later.
 fn sounded(room: &Room, claim: &wire::HeardSpan, now: SharedTime) -> Vec<Range<i64>> {
-    let (id, now_ms) = (EntryId(claim.entry), now.as_millis());
+    let id = EntryId(claim.entry);
+    let now_ms = now.as_millis();
     let claimed = claim.from_ms.max(now_ms - LATE_MS_MAX).max(0)..claim.until_ms.min(now_ms);
     if claimed.is_empty() {
         return Vec::new();
     }
-    let (mut parts, mut forgotten, mut first_position) = (Vec::new(), None, None);
+    let mut parts = Vec::new();
+    let mut forgotten = None;
+    let mut first_position = None;
     let spans = room.spans(SharedTime::from_millis(claimed.start)).take(2 * PIECES_MAX);
     for span in spans.take_while(|span| span.from <= now) {
         let until_ms = span.until.map_or(now_ms, SharedTime::as_millis);

@@ -197,7 +197,8 @@ impl Sessions {
     pub fn settle(&mut self, request: RoomCommand, reply: Reply, stamp: SharedTime) {
         let RoomCommand { session: id, number, room, command } = request;
         let Some(session) = self.by_id.get_mut(&id) else { return };
-        let (used_before, origin) = (session.used, session.origin);
+        let used_before = session.used;
+        let origin = session.origin;
         session.used = stamp;
         let first = session.last.is_none();
         session.last = Some(Arc::new(Settled { number, room, command, reply }));

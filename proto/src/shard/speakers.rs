@@ -143,7 +143,8 @@ impl Shard {
         mut new: wire::Speaker,
         known: u64,
     ) -> Result<(), Rejection> {
-        let (id, now_ms) = (new.id.clone(), new.at_ms);
+        let id = new.id.clone();
+        let now_ms = new.at_ms;
         // A laptop that wakes up stays silent if the sound has moved on meanwhile.
         let successors = account.sounding().filter(|speaker| speaker.room == new.room);
         if let Some(at_ms) = successors.map(|speaker| speaker.at_ms).min()

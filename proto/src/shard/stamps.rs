@@ -97,7 +97,8 @@ mod tests {
     }
 
     fn apply(shard: &mut Shard, secs: i64, op: Op) -> Outcome {
-        let (stamp, level) = (at(secs).0, crate::level::needed(&op).0);
+        let stamp = at(secs).0;
+        let level = crate::level::needed(&op).0;
         let entry =
             log::LogEntry { proposed_stamp: stamp, proposed_effective: stamp, level, op: Some(op) };
         shard.apply(1, &entry).outcome
@@ -190,7 +191,9 @@ mod tests {
     #[test]
     fn a_track_that_nobody_needs_keeps_its_grace_over_a_jump() {
         let mut shard = guarded();
-        let (id, frames, sample_rate) = (TrackId([1; 32]).to_wire(), 48_000, 48_000);
+        let id = TrackId([1; 32]).to_wire();
+        let frames = 48_000;
+        let sample_rate = 48_000;
         let track = Track { id: id.clone(), frames, sample_rate, bytes: 1, ..Default::default() };
         let register = log::RegisterTrack { track: Some(track), ..Default::default() };
         apply(&mut shard, HOUR, Op::RegisterTrack(register));

@@ -150,8 +150,11 @@ mod tests {
     }
 
     fn register(shard: &mut Shard, number: u8, derived: &[Derived]) -> Applied {
-        let (sample_rate, frames, bytes) = (48_000, 48_000, u64::from(number));
-        let (id, derived) = (id(number).to_wire(), derived.to_vec());
+        let sample_rate = 48_000;
+        let frames = 48_000;
+        let bytes = u64::from(number);
+        let id = id(number).to_wire();
+        let derived = derived.to_vec();
         let track = Track { id, frames, sample_rate, bytes, derived, ..Default::default() };
         apply(
             shard,

@@ -122,7 +122,8 @@ mod tests {
 
         fn send(&mut self, room: u64, command: Command) -> Reply {
             self.sent += 1;
-            let (session, room) = (SessionId([1; 16]), RoomCode::from_random(room));
+            let session = SessionId([1; 16]);
+            let room = RoomCode::from_random(room);
             let command = RoomCommand { session, number: self.sent, room, command };
             match self.apply(Op::Command(command.to_wire())) {
                 Outcome::Command(reply) => reply,
@@ -154,7 +155,8 @@ mod tests {
         assert_eq!(cluster.send(1, ENQUEUE).rejection, None);
         assert_eq!(cluster.shard.held(), limits::ROOMS_BYTES_MAX);
         assert_eq!(cluster.send(1, ENQUEUE).rejection, full);
-        let (first, second) = (EntryId(1), EntryId(2));
+        let first = EntryId(1);
+        let second = EntryId(2);
         for command in [
             Command::Play { entry: Some(first) },
             Command::Seek { entry: first, position: Flicks(7) },
@@ -192,11 +194,9 @@ mod tests {
     #[test]
     fn an_entry_with_a_title_of_its_own_weighs_its_tags() {
         let mut cluster = Cluster::new(FeatureLevel::NAMED);
-        let (empty, called) = (cluster.shard.held(), |title: &str| Command::Enqueue {
-            track: TRACK,
-            next: false,
-            title: title.to_owned(),
-        });
+        let empty = cluster.shard.held();
+        let called =
+            |title: &str| Command::Enqueue { track: TRACK, next: false, title: title.to_owned() };
         assert_eq!(cluster.send(1, called("song")).rejection, None);
         assert_eq!(cluster.shard.held(), empty + ENTRY_BYTES, "that is its track's title");
         let own = 256 + ("other".len() + "Album".len()) as u64;

@@ -218,7 +218,9 @@ impl Session {
             }
             None => Default::default(),
         };
-        let (session, user, person) = (id.to_wire(), self.user.to_string(), self.user.id_to_wire());
+        let session = id.to_wire();
+        let user = self.user.to_string();
+        let person = self.user.id_to_wire();
         let origin = self.origin.map_or(Vec::new(), Origin::to_wire);
         log::Session { session, user, number, payload, reply, used: self.used.0, origin, person }
     }

@@ -37,7 +37,8 @@ impl Shard {
 
     /// What a person has wished for. Looks at all lists.
     pub fn wishes_by(&self, user: &User) -> Vec<&StoredWish> {
-        let (person, all) = (user.to_string(), self.wishes.0.values());
+        let person = user.to_string();
+        let all = self.wishes.0.values();
         all.flat_map(|list| &list.wishes).filter(|wish| wish.by.contains(&person)).collect()
     }
 
@@ -49,7 +50,8 @@ impl Shard {
         added_unix: i64,
     ) -> Result<Answer, Rejection> {
         check_text("a wish", TEXT_BYTES_MAX, text).map_err(Malformed::from)?;
-        let (mut list, person) = (self.wish_list_for(room, by)?, User::of(by).to_string());
+        let mut list = self.wish_list_for(room, by)?;
+        let person = User::of(by).to_string();
         let known = list.wishes.iter().position(|wish| wish.text.eq_ignore_ascii_case(text));
         if let Some(wish) = known.map(|at| &list.wishes[at])
             && (wish.by.contains(&person) || wish.by.len() >= NAMES_MAX)
@@ -64,7 +66,8 @@ impl Shard {
         if known.is_none() {
             self.wishes.expect_space(&list)?;
             list.last_id += 1;
-            let (id, text) = (list.last_id, text.to_owned());
+            let id = list.last_id;
+            let text = text.to_owned();
             list.wishes.push(StoredWish { id, text, by: Vec::new(), added_unix });
         }
         list.wishes[at].by.push(person);
@@ -82,8 +85,10 @@ impl Shard {
         if ids.len() > WISHES_MAX {
             return Err(Denial::Full("wishes in one request", WISHES_MAX).into());
         }
-        let (mut list, person) = (self.wish_list_for(room, by)?, User::of(by).to_string());
-        let (is_host, mut removed) = (person == list.host, 0_u64);
+        let mut list = self.wish_list_for(room, by)?;
+        let person = User::of(by).to_string();
+        let is_host = person == list.host;
+        let mut removed = 0_u64;
         list.wishes.retain_mut(|wish| {
             if !(ids.contains(&wish.id) && (is_host || wish.by.contains(&person))) {
                 return true;

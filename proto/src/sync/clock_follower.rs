@@ -219,7 +219,8 @@ impl ClockFollower {
 
     /// Takes a burst that was complete at a raw reading, over one of the links. Callers leave out nodes of other clusters.
     pub fn observe(&mut self, link: LinkId, burst: &Burst, raw_now_ns: i64) -> Vec<LeaderChange> {
-        let (last, source) = (&burst.last, burst.source());
+        let last = &burst.last;
+        let source = burst.source();
         let leads = last.leads && last.term >= self.term_max;
         if leads || last.error_bound_ns <= WARM_BOUND_NS_MAX {
             let map = MapId::of(last);

@@ -128,7 +128,8 @@ impl Envelope {
     }
 
     fn line(&self) -> Option<Fit> {
-        let (first, last) = (self.points.front()?, self.points.back()?);
+        let first = self.points.front()?;
+        let last = self.points.back()?;
         let span_ns = last.raw_ns - first.raw_ns;
         if self.points.len() < POINTS_MIN || span_ns < SPAN_NS_MIN {
             return None;
@@ -170,10 +171,10 @@ impl Envelope {
     /// Where the floors of both ways probably lie for a slope whose envelopes lie at these levels, and how well that is known: ns.
     /// The lowest point lies above its floor by about as much as the next one lies above it.
     fn settled(&self, (out, back): (f64, f64), slope: f64) -> ((f64, f64), f64) {
-        let (out_gap, back_gap) = (
-            spacing(self.points.iter().map(|point| point.out_ns - slope * point.out_s - out)),
-            spacing(self.points.iter().map(|point| back - (point.back_ns - slope * point.back_s))),
-        );
+        let out_gap =
+            spacing(self.points.iter().map(|point| point.out_ns - slope * point.out_s - out));
+        let back_gap =
+            spacing(self.points.iter().map(|point| back - (point.back_ns - slope * point.back_s)));
         ((out - out_gap, back + back_gap), CAUTION * out_gap.hypot(back_gap) / 2.0 + STAMP_NS)
     }
 }
@@ -203,9 +204,12 @@ impl Hulls {
     /// The slope at which they lie furthest apart.
     fn furthest_apart(&self) -> f64 {
         let golden = (5.0f64.sqrt() - 1.0) / 2.0;
-        let (mut low, mut high) = (-SLOPE_MAX, SLOPE_MAX);
-        let (mut left, mut right) = (high - golden * (high - low), low + golden * (high - low));
-        let (mut at_left, mut at_right) = (self.apart(left), self.apart(right));
+        let mut low = -SLOPE_MAX;
+        let mut high = SLOPE_MAX;
+        let mut left = high - golden * (high - low);
+        let mut right = low + golden * (high - low);
+        let mut at_left = self.apart(left);
+        let mut at_right = self.apart(right);
         for _ in 0..SECTIONS {
             if at_left > at_right {
                 (high, right, at_right) = (right, left, at_left);
@@ -257,7 +261,8 @@ fn likely_slope(floors: &Floors, (least, most): (f64, f64), gap: f64) -> f64 {
     };
     let slopes: Vec<(f64, f64)> = (0..=SLOPES_WEIGHED).map(weighed).collect();
     let highest = slopes.iter().map(|(_, log)| *log).fold(f64::NEG_INFINITY, f64::max);
-    let (mut sum, mut weights) = (0.0, 0.0);
+    let mut sum = 0.0;
+    let mut weights = 0.0;
     for (slope, log) in slopes {
         let weight = (log - highest).exp();
         sum += weight * slope;

@@ -209,7 +209,8 @@ impl ClockFilter {
     fn sigma_ns(&self, rtt_ns: i64) -> f64 {
         let mut sorted: Vec<i64> = self.rtts_ns.iter().copied().collect();
         sorted.sort_unstable();
-        let (min, tenth) = (sorted[0], sorted[sorted.len() / 10]);
+        let min = sorted[0];
+        let tenth = sorted[sorted.len() / 10];
         let warm = (self.rtts_ns.len() as f64 / WARM_PROBES).min(1.0);
         NOISE_FLOOR_NS
             + EXCESS_SHARE * (rtt_ns - min) as f64
@@ -279,7 +280,8 @@ impl State {
             self.wild = 0;
         }
         let total = predicted.offset + noise;
-        let (gain_offset, gain_drift) = (predicted.offset / total, predicted.cross / total);
+        let gain_offset = predicted.offset / total;
+        let gain_drift = predicted.cross / total;
         self.map = SharedMap {
             raw_ns,
             shared: map.shared + Flicks::from_nanos((gain_offset * innovation_ns).round() as i64),

@@ -49,8 +49,8 @@ impl Reading {
     /// What it would say at a later reading of the reader's raw clock, as if both machines' crystals were alike.
     fn later(&self, raw_ns: i64) -> Self {
         let span_ns = raw_ns.saturating_sub(self.raw_ns);
-        let (shared, doubt) =
-            (self.shared + Flicks::from_nanos(span_ns), self.doubt.after(span_ns));
+        let shared = self.shared + Flicks::from_nanos(span_ns);
+        let doubt = self.doubt.after(span_ns);
         Self { raw_ns, shared, doubt, ..*self }
     }
 

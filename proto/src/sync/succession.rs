@@ -60,7 +60,8 @@ pub struct Succession {
 impl Succession {
     /// With the leader that opens with this `ClockEpoch`.
     pub fn followed_by(&self, opened: &log::ClockEpoch) -> Self {
-        let (term, since) = (opened.term, within_range(opened.since).max(self.since));
+        let term = opened.term;
+        let since = within_range(opened.since).max(self.since);
         if opened.epoch > self.epoch {
             return Self { epoch: opened.epoch, term, since, doubt: Doubt::default() };
         }
@@ -71,7 +72,8 @@ impl Succession {
     /// How far the time of its last leader may be, at `now`, from the time that the last leader of `earlier` would have.
     /// Unknown if that is of another epoch, or if a leader in between knew nothing.
     pub fn doubt_from(&self, earlier: &Self, now: SharedTime) -> Doubt {
-        let (then, here) = (earlier.doubt_at(now), self.doubt_at(now));
+        let then = earlier.doubt_at(now);
+        let here = self.doubt_at(now);
         if self.epoch != earlier.epoch || here.bound_ns == i64::MAX {
             return Doubt::UNKNOWN;
         }
@@ -143,8 +145,8 @@ mod tests {
         assert_eq!(third.doubt_from(&third, at(100)), Doubt::default());
         // Whoever knows less of the past may be closer than it says, not farther away.
         for now in [40, 50, 4_000] {
-            let (far, near) =
-                (third.doubt_from(&first, at(now)), third.doubt_from(&second, at(now)));
+            let far = third.doubt_from(&first, at(now));
+            let near = third.doubt_from(&second, at(now));
             assert!(far.bound_ns >= near.bound_ns && far.drift_ppb >= near.drift_ppb);
         }
     }

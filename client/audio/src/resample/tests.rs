@@ -33,7 +33,8 @@ fn off_db(in_rate: u32, out_rate: u32, hz: f64) -> f64 {
     let mut tone = Tone::new(hz, in_rate);
     let nominal = f64::from(in_rate) / f64::from(out_rate);
     resampler.begin(resampler.preroll() as f64 + 0.3, nominal);
-    let (mut power, mut wrong) = (0.0, 0.0);
+    let mut power = 0.0;
+    let mut wrong = 0.0;
     for round in 0..200 {
         let step = nominal * (1.0 + 400e-6 * (f64::from(round) * 0.2).sin());
         let first = resampler.next_position(step);

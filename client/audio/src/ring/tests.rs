@@ -67,7 +67,8 @@ fn what_comes_too_late_replaces_nothing_unless_it_has_to() {
 fn the_banks_go_round_for_any_rate() {
     for rate in [8_000, 44_100, 96_000, 768_000] {
         let (mut line, mut feed) = ring(rate, 1.0);
-        let (mut written, mut heard) = (0, 0);
+        let mut written = 0;
+        let mut heard = 0;
         for _ in 0..200 {
             while line.has_room(written) {
                 line.push(&block(written, BLOCK_FRAMES as u16, (written / 128) as f32));
@@ -97,7 +98,8 @@ fn a_device_that_takes_its_frames_meanwhile_changes_at_the_replaced_one() {
     // From which frame on there was what.
     let mut replaced = vec![(0, 1.0)];
     while !device.is_finished() {
-        let (value, ahead) = (replaced.len() as f32 + 1.0, replaced.len() as u64 * 37 % 96);
+        let value = replaced.len() as f32 + 1.0;
+        let ahead = replaced.len() as u64 * 37 % 96;
         let from = line.claimed() + ahead;
         if line.replace([block(from, 128, value), block(from + 128, 128, value)].iter(), false) {
             replaced.push((from, value));
@@ -105,7 +107,8 @@ fn a_device_that_takes_its_frames_meanwhile_changes_at_the_replaced_one() {
         std::thread::yield_now();
     }
     let heard = device.join().expect("it did not panic");
-    let (mut due, mut until) = (vec![0.0; heard.len()], heard.len());
+    let mut due = vec![0.0; heard.len()];
+    let mut until = heard.len();
     for (from, value) in replaced.into_iter().rev() {
         let from = until.min(from as usize);
         due[from..until].fill(value);

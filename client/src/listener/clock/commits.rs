@@ -55,7 +55,8 @@ mod tests {
 
     #[test]
     fn what_was_named_two_seconds_ago_is_due() {
-        let (commits, start) = (Commits::default(), Instant::now());
+        let commits = Commits::default();
+        let start = Instant::now();
         let after = |ms| start + Duration::from_millis(ms);
         commits.name(0, start);
         assert_eq!(commits.due(after(9000)), 0);

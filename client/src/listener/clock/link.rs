@@ -72,7 +72,8 @@ impl Link {
         let mut exchange = self.open().await?;
         let mut reported = None;
         loop {
-            let (policy, began) = (*self.policy.borrow_and_update(), Instant::now());
+            let policy = *self.policy.borrow_and_update();
+            let began = Instant::now();
             let pause = exchange.prober.begin(policy, exchange.machine.raw_ns());
             let is_due = reported.is_none_or(|at: Instant| at.elapsed() >= REPORT_PAUSE);
             let reports = is_due && policy.leader == Some(self.id);
@@ -97,7 +98,8 @@ impl Link {
         let dialer = self.nodes.dialer();
         let dialed = dialer.dial_stream(&self.address, PROBES).await;
         let (connection, _) = dialed.map_err(|no_answer| no_answer.why)?;
-        let (machine, prober) = (dialer.world().clock.clone(), Prober::new(self.id));
+        let machine = dialer.world().clock.clone();
+        let prober = Prober::new(self.id);
         let sync = |probes| async move { TimeClient::new(connection).sync(probes).await };
         let opening = ProbeStream::open(machine.clone(), sync);
         match timeout(prober.reply_timeout(), opening).await {
@@ -139,7 +141,8 @@ impl Exchange {
     async fn burst(&mut self, mut report: Option<ListenerReport>) -> Result<Burst, String> {
         let mut slept_before_ns = slept_ns(self.machine.as_ref());
         loop {
-            let (immediate, longest) = (self.prober.is_immediate(), self.prober.reply_timeout());
+            let immediate = self.prober.is_immediate();
+            let longest = self.prober.reply_timeout();
             let probe = TimeProbe { immediate, report: report.take(), ..TimeProbe::default() };
             let answers = match self.prober.train() {
                 Some(train) => self.probes.train(train, longest).await,

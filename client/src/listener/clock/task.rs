@@ -95,7 +95,8 @@ impl ClockTask {
 
     /// Opens and closes links, and tells them what to do.
     fn update_links(&mut self, answers: &mpsc::Sender<Answer>) {
-        let (nodes, source) = (&self.config.nodes, self.source());
+        let nodes = &self.config.nodes;
+        let source = self.source();
         let wanted = self.choice.update(&Situation {
             nodes: &nodes.ranked(),
             source: source.as_ref(),
@@ -164,7 +165,9 @@ impl ClockTask {
 
     fn take_burst(&mut self, link: LinkId, address: &Address, mut burst: Burst) {
         self.check_pace(link, address, &burst);
-        let (nodes, last, raw_ns) = (&self.config.nodes, &mut burst.last, self.machine.raw_ns());
+        let nodes = &self.config.nodes;
+        let last = &mut burst.last;
+        let raw_ns = self.machine.raw_ns();
         self.silence.answered(address, last, Instant::now());
         nodes.note_reply(address, last);
         self.config.commits.name(last.commit_index, Instant::now());
@@ -197,7 +200,8 @@ impl ClockTask {
 
     /// Leaves a slow edge, and returns to one that works again.
     fn check_pace(&mut self, link: LinkId, address: &Address, burst: &Burst) {
-        let (nodes, pace) = (&self.config.nodes, self.links.answered(link, burst));
+        let nodes = &self.config.nodes;
+        let pace = self.links.answered(link, burst);
         let is_candidate = self.choice.candidate.as_ref() == Some(address);
         if pace.is_slow() && self.choice.edge.as_ref() == Some(address) {
             nodes.leave(address, Departure::Slow);
@@ -301,7 +305,8 @@ mod tests {
             commits: Arc::default(),
             reporter,
         });
-        let (link, answers) = (LinkId(0), mpsc::channel(1).0);
+        let link = LinkId(0);
+        let answers = mpsc::channel(1).0;
         task.update_links(&answers);
         let stranger =
             TimeReply { cluster_id: vec![9], leads: true, term: 1, ..Default::default() };

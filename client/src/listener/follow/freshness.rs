@@ -91,7 +91,8 @@ mod tests {
 
     #[test]
     fn one_leaves_after_a_moment_and_asks_again_ever_more_rarely() {
-        let (mut leaving, start) = (Leaving::default(), Instant::now());
+        let mut leaving = Leaving::default();
+        let start = Instant::now();
         let after = |ms| start + Duration::from_millis(ms);
         assert!(!leaving.is_due(false, start, 0.5));
         assert!(!leaving.is_due(true, start, 0.5));

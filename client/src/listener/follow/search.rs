@@ -130,7 +130,8 @@ impl Search {
         let Some(wire::WatchMessage { kind: Some(Kind::Hello(hello)) }) = first else {
             return Err(Ended::Lost("the node does not say which cluster it belongs to".into()));
         };
-        let (wanted, node) = (&self.request.cluster_id, place::of(hello.node));
+        let wanted = &self.request.cluster_id;
+        let node = place::of(hello.node);
         if !wanted.is_empty() && *wanted != hello.cluster_id {
             let why = format!("node {node} belongs to another cluster than the room");
             return Err(Ended::Lost(why));

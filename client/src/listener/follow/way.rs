@@ -68,7 +68,11 @@ mod tests {
             let shared = SharedTime(Flicks::from_secs(100).0);
             let map = SharedMap { raw_ns: machine.raw_ns(), shared, drift: -1.0 };
             let standing = ClockStanding::default();
-            let (bound_ns, leader, term, epoch, slept_ns) = (0, 1, 1, 1, 0);
+            let bound_ns = 0;
+            let leader = 1;
+            let term = 1;
+            let epoch = 1;
+            let slept_ns = 0;
             let view_now = ClockView { map, bound_ns, leader, term, epoch, slept_ns, standing };
             view.store(Some(Arc::new(view_now)));
             way.mark((shared - Flicks::from_millis(late_ms)).0);

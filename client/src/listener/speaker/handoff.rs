@@ -149,7 +149,8 @@ impl Handoff {
             self.window.open(SharedTime::from_millis(at_ms), now);
         }
         (self.wish, self.takes) = (None, self.takes + 1);
-        let (speaker, take) = (self.own.speaker.clone(), self.takes);
+        let speaker = self.own.speaker.clone();
+        let take = self.takes;
         self.taking = Some(wire::TakeSoundRequest { speaker, take, at_ms, also, delay_ms });
     }
 

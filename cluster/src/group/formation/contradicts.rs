@@ -39,7 +39,8 @@ fn silent(
     answers: &BTreeMap<u64, Result<HelloReply, String>>,
 ) -> String {
     let silent = answers.iter().filter_map(|(place, answer)| {
-        let (why, address) = (answer.as_ref().err()?, peers.get(place)?);
+        let why = answer.as_ref().err()?;
+        let address = peers.get(place)?;
         Some(format!("node {place} at {address}: {why}"))
     });
     silent.collect::<Vec<_>>().join("; ")

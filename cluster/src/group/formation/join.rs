@@ -93,7 +93,8 @@ pub(super) async fn join(
     keeps_voters_odd: bool,
 ) -> Option<String> {
     let mut addresses: Vec<String> = Vec::new();
-    let (mut told, failures) = (String::new(), LogLimit::default());
+    let mut told = String::new();
+    let failures = LogLimit::default();
     let mut warn_at = Some(tokio::time::Instant::now() + UNREACHED_AFTER);
     loop {
         if group.is_stopped() {

@@ -27,8 +27,11 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Has moved nodes found, this one and others, for as long as Raft runs.
 pub(super) fn follow(local: &Local, own: &Identity, raft: &Arc<PacedHandle>) {
-    let (config, own, links) = (local.config.clone(), own.clone(), local.links.clone());
-    let (advertised, greets) = (local.advertised.subscribe(), local.is_managed);
+    let config = local.config.clone();
+    let own = own.clone();
+    let links = local.links.clone();
+    let advertised = local.advertised.subscribe();
+    let greets = local.is_managed;
     raft.whereabouts.lock().own = Some(config.addresses.peers.clone());
     let seeker = Seeker { config: config.clone(), own: own.clone(), links: links.clone(), greets };
     tokio::spawn(seeker.run(Arc::downgrade(raft)));
@@ -47,7 +50,8 @@ struct Teller {
 
 impl Teller {
     async fn run(mut self, raft: Weak<PacedHandle>, advertised: watch::Receiver<Addresses>) {
-        let (mut last, began) = (String::new(), Instant::now());
+        let mut last = String::new();
+        let began = Instant::now();
         while let Some(handle) = raft.upgrade() {
             self.config.addresses = advertised.borrow().clone();
             let node = self.own.node.unwrap_or(0);

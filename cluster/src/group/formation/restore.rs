@@ -69,11 +69,13 @@ impl Local {
                 self.seed_path().display()
             )));
         }
-        let (disk, path) = (self.world.disk.clone(), self.seed_path());
+        let disk = self.world.disk.clone();
+        let path = self.seed_path();
         let read = move || {
             let file = BufReader::new(Cursor::new(disk.open(&path, Open::Read)?));
             let state = read_state(file, &path).map_err(io::Error::other)?;
-            let (from, index) = (hex::encode(&state.head.cluster_id), state.head.index);
+            let from = hex::encode(&state.head.cluster_id);
+            let index = state.head.index;
             tracing::info!(from, index, "bootstrapping a new cluster from a backup");
             let shard = state.shard.refounded().map_err(io::Error::other)?;
             Ok(Bytes::from(shard.to_wire().encode_to_vec()))
@@ -105,8 +107,9 @@ impl Local {
             seed(store, own.place, members, state).await.map_err(failed)?;
             tracing::info!(cluster = ?own.cluster.map(String::from), "formed a new cluster");
         }
-        let (disk, path, data) =
-            (self.world.disk.clone(), self.seed_path(), self.config.data.clone());
+        let disk = self.world.disk.clone();
+        let path = self.seed_path();
+        let data = self.config.data.clone();
         let remove = move || disk.remove(&path).and_then(|()| disk.sync_folder(&data));
         Ok(self.world.try_blocking(remove).await.map_err(failed)?)
     }

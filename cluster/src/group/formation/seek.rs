@@ -40,7 +40,8 @@ pub(super) struct Seeker {
 impl Seeker {
     pub(super) async fn run(self, raft: Weak<PacedHandle>) {
         while let Some(handle) = raft.upgrade() {
-            let (sightings, greeted) = (self.sightings(&handle), self.to_greet(&handle));
+            let sightings = self.sightings(&handle);
+            let greeted = self.to_greet(&handle);
             let own = handle.whereabouts.lock().own.clone().filter(|_| self.greets);
             let own = own.unwrap_or_default();
             let interval = POLL_INTERVAL * if handle.heard.is_alone() { 2 } else { 1 };

@@ -219,11 +219,13 @@ impl BatchSink for Proposer {
 
     /// Stamps a batch and hands it to Raft.
     async fn hand_over(&mut self, batch: Vec<Waiting>) -> BoxFuture<'static, ()> {
-        let (term, opening_term) = (self.leading.term(false), self.leading.term(true));
+        let term = self.leading.term(false);
+        let opening_term = self.leading.term(true);
         let mut entries = Vec::with_capacity(batch.len());
         let mut answers: Vec<Answer> = Vec::with_capacity(batch.len());
         let mut requests = Vec::with_capacity(batch.len());
-        let (mut leads_in, mut passages) = (None, Vec::new());
+        let mut leads_in = None;
+        let mut passages = Vec::new();
         for Waiting { op, request, opening, claimed, answer, passage } in batch {
             if claimed.swap(true, Ordering::AcqRel) {
                 continue;
@@ -280,9 +282,11 @@ fn log_applied(requests: &[(Option<RequestId>, About)], written: LogId) {
     if !tracing::enabled!(tracing::Level::DEBUG) {
         return;
     }
-    let (entry, term) = (written.index, written.leader_id.term);
+    let entry = written.index;
+    let term = written.leader_id.term;
     for (request, About { what, session, room }) in requests {
-        let (session, room) = (session.map(display), room.map(display));
+        let session = session.map(display);
+        let room = room.map(display);
         tracing::debug!(
             request = request.map(display),
             what,
@@ -314,8 +318,8 @@ impl Proposer {
         if let Op::Command(command) = &mut op
             && let Some(Kind::Vote(vote)) = command.command.as_mut().and_then(|it| it.kind.as_mut())
         {
-            let (state, entry) =
-                (self.leading.handle.state.read().shard.clone(), EntryId(vote.entry));
+            let state = self.leading.handle.state.read().shard.clone();
+            let entry = EntryId(vote.entry);
             let people = room.as_ref().and_then(|room| {
                 electorate::count(&state, &*self.stamper, room, &command.session, entry)
             });

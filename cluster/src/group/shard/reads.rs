@@ -38,7 +38,8 @@ impl Group {
     /// the call (ReadIndex). Leader only.
     pub async fn read_barrier(&self, timeout: Duration) -> Result<(), ProposeError> {
         let Reads { leading, runtime, questions } = &self.inner.reads;
-        let (deadline, leading) = (Instant::now() + timeout, leading.clone());
+        let deadline = Instant::now() + timeout;
+        let leading = leading.clone();
         let confirmed =
             questions.ask((), runtime.clone(), move || async move { leading.confirm().await });
         timeout_at(deadline, confirmed).await.unwrap_or(Err(ProposeError::NoQuorum))
@@ -47,7 +48,8 @@ impl Group {
 
 impl Leading {
     async fn confirm(&self) -> Result<(), ProposeError> {
-        let (deadline, raft) = (Instant::now() + TIMEOUT_MAX, &self.handle.raft);
+        let deadline = Instant::now() + TIMEOUT_MAX;
+        let raft = &self.handle.raft;
         self.check_running(&raft.metrics().borrow_watched())?;
         // Openraft stretches this as it does the lease.
         let wait = self.handle.timing.lease() * LEASES_PER_READ;

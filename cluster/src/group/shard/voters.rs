@@ -41,7 +41,8 @@ impl Group {
     pub(crate) async fn settled_voters(&self) -> Result<SettledVoters, ApiError> {
         let handle = &self.inner.handle;
         let _fence = handle.admissions.song_fence.close(&[]).await;
-        let (latest, state) = (self.membership(), handle.state.read());
+        let latest = self.membership();
+        let state = handle.state.read();
         let is_settled = latest.log_id() == state.membership.log_id()
             && latest.membership().get_joint_config().len() == 1
             && latest.nodes().all(|(_, it)| state.shard.replacement(it.place) != Some(VACANT));

@@ -28,7 +28,8 @@ impl Group {
     pub async fn whole_log(&self) -> io::Result<WholeLog> {
         let handle = &self.inner.handle;
         let state = handle.state.read().clone();
-        let (mut shard, first) = (state.shard, after(state.applied));
+        let mut shard = state.shard;
+        let first = after(state.applied);
         let entries = handle.store.log().try_get_log_entries(first..).await?;
         if entries.first().is_some_and(|entry| entry.log_id.index != first) {
             return Err(io::Error::other("the log was purged meanwhile"));

@@ -263,7 +263,8 @@ mod tests {
                 if game.draw(10) == 0 {
                     game.members[to] = Callers::default();
                 }
-                let (lost, age_ms) = (game.draw(3) == 0, game.draw(1000));
+                let lost = game.draw(3) == 0;
+                let age_ms = game.draw(1000);
                 game.call(from, to, lost, age_ms, now_ms);
             }
             // From now on all works: whoever still runs asks everybody.

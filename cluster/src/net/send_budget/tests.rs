@@ -18,7 +18,8 @@ async fn give(line: &Arc<Line>, bytes: usize) -> Bytes {
 #[tokio::test]
 async fn who_takes_nothing_is_given_no_more_and_is_closed() {
     let lines = Lines::default();
-    let (stuck, quick) = (lines.open(peer(1)), lines.open(peer(2)));
+    let stuck = lines.open(peer(1));
+    let quick = lines.open(peer(2));
     let untaken = give(&stuck, LINE_PIECES_BYTES).await;
     assert!(stuck.piece(1).now_or_never().is_none(), "it has all that it may");
     drop(give(&quick, LINE_PIECES_BYTES).await);
@@ -38,7 +39,8 @@ async fn who_takes_nothing_is_given_no_more_and_is_closed() {
 async fn a_connection_that_keeps_what_was_ended_is_closed() {
     let lines = Lines::default();
     let line = lines.open(peer(1));
-    let (later, giving) = (Instant::now() + STUCK_TIMEOUT * 2, line.clone());
+    let later = Instant::now() + STUCK_TIMEOUT * 2;
+    let giving = line.clone();
     let (tell, told) = tokio::sync::oneshot::channel();
     tokio::spawn(abort::endable(async move {
         // As the connection has it, whatever becomes of the answer.
@@ -111,7 +113,8 @@ async fn sound_may_be_left_while_nobody_needs_the_room() {
 #[tokio::test]
 async fn sources_are_bounded_for_each_connection() {
     let lines = Lines::default();
-    let (greedy, honest) = (lines.open(peer(1)), lines.open(peer(2)));
+    let greedy = lines.open(peer(1));
+    let honest = lines.open(peer(2));
     let held = greedy.source(usize::MAX).await;
     assert!(greedy.source(1).now_or_never().is_none());
     assert!(honest.source(LINE_SOURCES_BYTES).now_or_never().is_some());

@@ -25,7 +25,8 @@ async fn what_comes_is_bounded_and_leaves_nothing_behind() -> TestResult {
     let whole = snapshots.begin()?.receive(5, parts(&[b"abc", b"de"])).await?;
     assert_eq!(&whole[..], b"abcde");
     let code = |announced, bytes: &[&'static [u8]]| {
-        let (snapshots, parts) = (snapshots.clone(), parts(bytes));
+        let snapshots = snapshots.clone();
+        let parts = parts(bytes);
         async move {
             let received = snapshots.begin()?.receive(announced, parts).await;
             Ok::<_, Status>(received.err().map(|status| status.code()))
@@ -43,7 +44,8 @@ async fn what_comes_is_bounded_and_leaves_nothing_behind() -> TestResult {
 async fn few_are_on_their_way_at_one_time() -> TestResult {
     let folder = tempfile::tempdir()?;
     let snapshots = IncomingSnapshots::open(&World::real(), folder.path())?;
-    let (first, second) = (snapshots.begin()?, snapshots.begin()?);
+    let first = snapshots.begin()?;
+    let second = snapshots.begin()?;
     let refused = snapshots.begin().err().map(|status| status.code());
     assert_eq!(refused, Some(Code::ResourceExhausted));
     drop(first);

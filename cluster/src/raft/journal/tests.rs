@@ -34,7 +34,8 @@ type TestResult = Result<(), Box<dyn std::error::Error>>;
 
 #[test]
 fn what_was_synced_comes_back_in_order() -> TestResult {
-    let (world, folder) = (jam_world::World::real(), tempfile::tempdir()?);
+    let world = jam_world::World::real();
+    let folder = tempfile::tempdir()?;
     let disk = world.disk.as_ref();
     let mut journal = Journal::create(disk, folder.path(), FILE_BYTES)?;
     fill(&mut journal, 1, 3)?;
@@ -61,7 +62,8 @@ fn what_was_synced_comes_back_in_order() -> TestResult {
 
 #[test]
 fn a_torn_end_is_dropped_and_damage_before_it_is_not() -> TestResult {
-    let (world, folder) = (jam_world::World::real(), tempfile::tempdir()?);
+    let world = jam_world::World::real();
+    let folder = tempfile::tempdir()?;
     let disk = world.disk.as_ref();
     let mut journal = Journal::create(disk, folder.path(), FILE_BYTES)?;
     fill(&mut journal, 1, 3)?;
@@ -82,7 +84,8 @@ fn a_torn_end_is_dropped_and_damage_before_it_is_not() -> TestResult {
 
 #[test]
 fn the_end_of_a_finished_generation_is_not_lost_unnoticed() -> TestResult {
-    let (world, folder) = (jam_world::World::real(), tempfile::tempdir()?);
+    let world = jam_world::World::real();
+    let folder = tempfile::tempdir()?;
     let disk = world.disk.as_ref();
     let mut journal = Journal::create(disk, folder.path(), FILE_BYTES)?;
     fill(&mut journal, 1, 3)?;
@@ -94,7 +97,8 @@ fn the_end_of_a_finished_generation_is_not_lost_unnoticed() -> TestResult {
 
 #[test]
 fn old_generations_behind_the_end_are_not_read() -> TestResult {
-    let (world, folder) = (jam_world::World::real(), tempfile::tempdir()?);
+    let world = jam_world::World::real();
+    let folder = tempfile::tempdir()?;
     let disk = world.disk.as_ref();
     let mut journal = Journal::create(disk, folder.path(), FILE_BYTES)?;
     fill(&mut journal, 1, 9)?;
@@ -107,7 +111,8 @@ fn old_generations_behind_the_end_are_not_read() -> TestResult {
 
 #[test]
 fn a_long_last_record_makes_no_later_generation_longer() -> TestResult {
-    let (world, folder) = (jam_world::World::real(), tempfile::tempdir()?);
+    let world = jam_world::World::real();
+    let folder = tempfile::tempdir()?;
     let disk = world.disk.as_ref();
     let mut journal = Journal::create(disk, folder.path(), 4 * ALIGN)?;
     journal.push(&Step::Append { id: LogId::new(1.into(), 1), entry: &[7; 64 * ALIGN] })?;
@@ -129,7 +134,8 @@ fn forget(folder: &Path, generation: u64, at: usize) -> io::Result<()> {
 
 #[test]
 fn a_generation_that_lost_its_beginning_is_told_from_one_that_never_began() -> TestResult {
-    let (world, folder) = (jam_world::World::real(), tempfile::tempdir()?);
+    let world = jam_world::World::real();
+    let folder = tempfile::tempdir()?;
     let disk = world.disk.as_ref();
     let mut journal = Journal::create(disk, folder.path(), FILE_BYTES)?;
     fill(&mut journal, 1, 3)?;
@@ -154,7 +160,8 @@ fn a_generation_that_lost_its_beginning_is_told_from_one_that_never_began() -> T
 
 #[test]
 fn nothing_may_be_missing_in_front_of_a_closing_record() -> TestResult {
-    let (world, folder) = (jam_world::World::real(), tempfile::tempdir()?);
+    let world = jam_world::World::real();
+    let folder = tempfile::tempdir()?;
     let disk = world.disk.as_ref();
     let mut journal = Journal::create(disk, folder.path(), FILE_BYTES)?;
     fill(&mut journal, 1, 3)?;
@@ -168,7 +175,8 @@ fn nothing_may_be_missing_in_front_of_a_closing_record() -> TestResult {
 
 #[test]
 fn a_generation_at_the_end_of_the_numbers_is_damage() -> TestResult {
-    let (world, folder) = (jam_world::World::real(), tempfile::tempdir()?);
+    let world = jam_world::World::real();
+    let folder = tempfile::tempdir()?;
     let disk = world.disk.as_ref();
     Journal::create(disk, folder.path(), FILE_BYTES)?;
     for done in [u64::MAX, u64::MAX - 1] {

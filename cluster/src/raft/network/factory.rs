@@ -69,7 +69,8 @@ impl Network {
     fn peer<C>(&self, target: u64, node: &PeerNode, lane: Traffic) -> Peer<C> {
         let link = Link::new(self.links.clone(), &self.own, target, node);
         let id = self.own.node.unwrap_or(0);
-        let (own_term, reach) = (self.own_term.clone(), self.reach.clone());
+        let own_term = self.own_term.clone();
+        let reach = self.reach.clone();
         let lease = self.lease.clone();
         Peer { link, lane, id, target, own_term, reach, lease, pulse: None, config: PhantomData }
     }

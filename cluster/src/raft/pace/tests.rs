@@ -69,7 +69,8 @@ fn each_promise_is_kept_to_its_end_and_is_not_passed_on() {
 #[test]
 fn a_longer_lease_needs_grants_from_a_majority_in_its_term() {
     let now = Instant::now();
-    let (pace, voters) = (pace(now), [BTreeSet::from([1, 2, 3])]);
+    let pace = pace(now);
+    let voters = [BTreeSet::from([1, 2, 3])];
     pace.note_grant(4, 7, now + MS(760));
     pace.note_grant(3, 6, now + MS(760));
     assert!(!pace.has_lease(1, 7, &voters, now));

@@ -83,8 +83,10 @@ mod tests {
 
     #[test]
     fn a_commit_overtakes_nothing_and_is_taken_once() {
-        let ((queue, ops), (committed, commits)) = (unbounded_channel(), watch::channel(None));
-        let (mut inbox, id) = (Inbox { ops, commits }, log_id::<Types>(1, 1, 1));
+        let (queue, ops) = unbounded_channel();
+        let (committed, commits) = watch::channel(None);
+        let mut inbox = Inbox { ops, commits };
+        let id = log_id::<Types>(1, 1, 1);
         assert!((0..=BATCH_OPS_MAX).all(|_| queue.send(Op::Purge { upto: id }).is_ok()));
         committed.send_replace(Some(id));
         let [full, rest, none] = [(); 3].map(|()| {

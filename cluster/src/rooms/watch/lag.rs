@@ -35,7 +35,8 @@ impl WatchHub {
 
     /// Records that the command with these events was applied, if this process has traces.
     pub(super) fn trace(&self, events: &[Event]) -> Option<Traced> {
-        let (applied, node) = (Began::now()?, *self.node.get()?);
+        let applied = Began::now()?;
+        let node = *self.node.get()?;
         let trace = Trace::of_event(events.last()?)?;
         applied.end(Some(trace), Step::Apply(node));
         Some(Traced { applied, trace, node })

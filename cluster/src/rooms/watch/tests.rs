@@ -95,11 +95,9 @@ fn all_rooms_together_are_bounded() {
 #[test]
 fn a_watcher_that_takes_nothing_is_dropped() {
     let hub = Arc::new(WatchHub::default());
-    let (slow, quick, idle) = (
-        hub.subscribe(&code(1), Revision(0)),
-        hub.subscribe(&code(1), Revision(0)),
-        hub.subscribe(&code(1), Revision(0)),
-    );
+    let slow = hub.subscribe(&code(1), Revision(0));
+    let quick = hub.subscribe(&code(1), Revision(0));
+    let idle = hub.subscribe(&code(1), Revision(0));
     assert!(slow.asked() && quick.asked() && idle.asked());
     slow.given();
     quick.given();

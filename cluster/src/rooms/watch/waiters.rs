@@ -98,7 +98,8 @@ mod tests {
 
     #[test]
     fn who_came_first_is_woken_first_and_who_has_left_is_not() {
-        let (waiters, (tell, woken)) = (Waiters::default(), channel());
+        let waiters = Waiters::default();
+        let (tell, woken) = channel();
         let mut all: Vec<_> = (0..4).map(|_| waiters.join()).collect();
         for number in [2, 0, 3, 1, 0] {
             let waker = Waker::from(Arc::new(Tells(number, tell.clone())));

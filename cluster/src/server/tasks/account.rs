@@ -61,7 +61,8 @@ impl Account {
     }
 
     fn reserve_in_turn(&self) -> Option<Reservation> {
-        let (own, now) = (self.own.load_full(), Instant::now());
+        let own = self.own.load_full();
+        let now = Instant::now();
         let contested = self.contested(&own, now);
         let step_us = contested.first()?.used().step_us.max(1);
         let wait = take(contested, step_us, now);

@@ -47,7 +47,8 @@ impl Clock for Worked {
 
 /// How long a hundred steps of a millisecond take, besides the work itself.
 async fn rested(tasks: &Tasks, clock: &Arc<Worked>) -> Duration {
-    let (began, clock) = (Instant::now(), clock.clone());
+    let began = Instant::now();
+    let clock = clock.clone();
     let work = async move {
         for _ in 0..100 {
             clock.0.fetch_add(STEP.as_nanos() as i64, Ordering::Relaxed);
@@ -60,14 +61,16 @@ async fn rested(tasks: &Tasks, clock: &Arc<Worked>) -> Duration {
 
 #[tokio::test(start_paused = true)]
 async fn who_has_used_up_its_share_rests_while_others_are_there() {
-    let (clock, door) = (Arc::<Worked>::default(), Arc::new(Door::new(None, Proxies::default())));
+    let clock = Arc::<Worked>::default();
+    let door = Arc::new(Door::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock.clone()));
     let come = |last| {
         let from = ([192, 0, 2, last], 1).into();
         let visit = door.arrive(from).expect("a place");
         (shares.tasks(from, visit.clone()), visit)
     };
-    let ((busy, visit), (other, _other)) = (come(1), come(2));
+    let (busy, visit) = come(1);
+    let (other, _other) = come(2);
     assert_eq!(rested(&busy, &clock).await, Duration::ZERO, "it is alone");
     other.task(async {}).await;
     let rest = rested(&busy, &clock).await;
@@ -80,12 +83,14 @@ async fn who_has_used_up_its_share_rests_while_others_are_there() {
 
 #[tokio::test(start_paused = true)]
 async fn those_behind_one_proxy_have_a_share_each() {
-    let (clock, door) = (Arc::<Worked>::default(), Arc::new(Door::new(None, Proxies::default())));
+    let clock = Arc::<Worked>::default();
+    let door = Arc::new(Door::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock.clone()));
     let visit = door.arrive(([10, 0, 0, 1], 1).into()).expect("a place");
     let proxy = shares.tasks_of_proxy(visit);
     let request = async |last, steps| {
-        let (began, clock) = (Instant::now(), clock.clone());
+        let began = Instant::now();
+        let clock = clock.clone();
         let client = proxy.charged_to(([192, 0, 2, last], 1).into());
         let work = client.part(async move {
             for _ in 0..steps {
@@ -105,7 +110,8 @@ async fn those_behind_one_proxy_have_a_share_each() {
 
 #[tokio::test(start_paused = true)]
 async fn the_pieces_of_an_answer_count_for_whom_it_is() {
-    let (clock, door) = (Arc::<Worked>::default(), Arc::new(Door::new(None, Proxies::default())));
+    let clock = Arc::<Worked>::default();
+    let door = Arc::new(Door::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock.clone()));
     let visit = door.arrive(([10, 0, 0, 1], 1).into()).expect("a place");
     let proxy = shares.tasks_of_proxy(visit);
@@ -125,13 +131,15 @@ async fn the_pieces_of_an_answer_count_for_whom_it_is() {
 
 #[tokio::test(start_paused = true)]
 async fn what_others_do_for_a_connection_is_charged_to_it() {
-    let (clock, door) = (Arc::<Worked>::default(), Arc::new(Door::new(None, Proxies::default())));
+    let clock = Arc::<Worked>::default();
+    let door = Arc::new(Door::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock.clone()));
     let come = |last| {
         let from = ([192, 0, 2, last], 1).into();
         shares.tasks(from, door.arrive(from).expect("a place"))
     };
-    let (busy, other) = (come(1), come(2));
+    let busy = come(1);
+    let other = come(2);
     other.task(async {}).await;
     let began = Instant::now();
     let asks = async move {
@@ -146,7 +154,8 @@ async fn what_others_do_for_a_connection_is_charged_to_it() {
 
 #[tokio::test(start_paused = true)]
 async fn what_was_reserved_for_a_task_that_is_called_off_comes_back() {
-    let (clock, door) = (Arc::<Worked>::default(), Arc::new(Door::new(None, Proxies::default())));
+    let clock = Arc::<Worked>::default();
+    let door = Arc::new(Door::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock));
     let from = ([192, 0, 2, 1], 1).into();
     let tasks = shares.tasks(from, door.arrive(from).expect("a place"));
@@ -170,8 +179,8 @@ impl Party {
     const ADDRESS: ([u8; 4], u16) = ([192, 0, 2, 1], 1);
 
     async fn new() -> Self {
-        let (clock, door) =
-            (Arc::<Worked>::default(), Arc::new(Door::new(None, Proxies::default())));
+        let clock = Arc::<Worked>::default();
+        let door = Arc::new(Door::new(None, Proxies::default()));
         let visit = door.arrive(Self::ADDRESS.into()).expect("a slot");
         let stranger = Arc::new(Shares::new(clock.clone())).tasks(Self::ADDRESS.into(), visit);
         stranger.task(async {}).await;
@@ -186,7 +195,9 @@ impl Party {
 
     /// How long a client waits before it may work for `steps` milliseconds in one piece.
     async fn wait_of(&self, tasks: &Tasks, steps: u32) -> Duration {
-        let (began, clock, nanos) = (Instant::now(), self.clock.clone(), (STEP * steps).as_nanos());
+        let began = Instant::now();
+        let clock = self.clock.clone();
+        let nanos = (STEP * steps).as_nanos();
         tasks.part(async move { clock.0.fetch_add(nanos as i64, Ordering::Relaxed) }).await;
         began.elapsed()
     }
@@ -203,7 +214,8 @@ async fn devices_behind_one_address_have_a_share_each() {
 
 #[tokio::test(start_paused = true)]
 async fn all_guests_of_one_link_get_half_of_the_thread() {
-    let (party, began) = (Party::new().await, Instant::now());
+    let party = Party::new().await;
+    let began = Instant::now();
     for device in 0..100 {
         party.wait_of(&party.guest(device, 1), 5).await;
     }
@@ -215,7 +227,8 @@ async fn all_guests_of_one_link_get_half_of_the_thread() {
 #[tokio::test(start_paused = true)]
 async fn a_client_over_its_share_waits_only_between_the_stamps_of_a_probe() {
     let party = Party::new().await;
-    let (probes, busy) = (party.guest(1, 1), party.guest(1, 1));
+    let probes = party.guest(1, 1);
+    let busy = party.guest(1, 1);
     probes.task(async { cpu_share::expect_first_probe() }).await;
     for _ in 0..20 {
         party.wait_of(&party.stranger, 0).await;
@@ -236,7 +249,8 @@ async fn a_client_over_its_share_waits_only_between_the_stamps_of_a_probe() {
 
 #[tokio::test(start_paused = true)]
 async fn the_page_loads_of_invited_guests_do_not_use_up_their_address() {
-    let (party, began) = (Party::new().await, Instant::now());
+    let party = Party::new().await;
+    let began = Instant::now();
     for device in 0..100 {
         let phone = party.stranger.charged_to(Party::ADDRESS.into());
         party.wait_of(&phone, 5).await;

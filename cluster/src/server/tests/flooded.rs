@@ -42,10 +42,13 @@ async fn evicted_connections_do_not_pile_up() {
         shares: Arc::new(Shares::new(Arc::<Slow>::default())),
         refusals: LogLimit::default(),
     });
-    let (flood, other) = (([192, 0, 2, 66], 1).into(), ([192, 0, 2, 1], 1).into());
+    let flood = ([192, 0, 2, 66], 1).into();
+    let other = ([192, 0, 2, 1], 1).into();
     let bystander = server.shares.tasks(other, door.arrive(other).expect("a slot"));
     let (_stop, stopped) = watch::channel(false);
-    let (mut held, mut open, mut most) = (Vec::new(), JoinSet::new(), 0);
+    let mut held = Vec::new();
+    let mut open = JoinSet::new();
+    let mut most = 0;
     for number in 0..5 * STRANGERS_MAX {
         // Shares apply only while somebody else is active.
         if number % 100 == 0 {

@@ -28,7 +28,8 @@ async fn answer(lines: Arc<Lines>, request: Request) -> Response {
 
 /// Where it is, its connections, and what ends it.
 pub async fn open_door(rules: Rules) -> (SocketAddr, Arc<Lines>, watch::Sender<bool>) {
-    let (world, lines) = (World::real(), Arc::<Lines>::default());
+    let world = World::real();
+    let lines = Arc::<Lines>::default();
     let free = std::net::TcpListener::bind("127.0.0.1:0");
     let at = free.and_then(|free| free.local_addr()).expect("a port");
     let listener = world.net.listen(at).await.expect("listens");

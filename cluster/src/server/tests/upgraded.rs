@@ -14,7 +14,8 @@ const ENABLE_CONNECT_PROTOCOL: u16 = 8;
 /// Sends back what comes; under another path than `/echo` it sends without end, and takes nothing.
 pub async fn answer(mut request: Request) -> Response {
     let tasks = request.extensions().get::<Tasks>().expect("for what follows").clone();
-    let (upgrading, echoes) = (upgrade::on(&mut request), request.uri().path() == "/echo");
+    let upgrading = upgrade::on(&mut request);
+    let echoes = request.uri().path() == "/echo";
     tokio::spawn(tasks.task(async move {
         let stream = TokioIo::new(upgrading.await.expect("another protocol"));
         let (mut read, mut write) = split(stream);
@@ -94,7 +95,8 @@ async fn an_upgraded_connection_has_a_budget_of_bytes() {
 #[tokio::test(start_paused = true)]
 async fn an_upgraded_connection_that_says_nothing_for_long_is_closed() {
     let door = Open::new();
-    let (mut lively, mut silent) = (upgraded(&door, "/echo").await, upgraded(&door, "/echo").await);
+    let mut lively = upgraded(&door, "/echo").await;
+    let mut silent = upgraded(&door, "/echo").await;
     let began = Instant::now();
     let silent = tokio::spawn(async move {
         let _ = silent.read_to_end(&mut Vec::new()).await;

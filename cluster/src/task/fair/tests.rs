@@ -17,7 +17,8 @@ fn take<T>(queue: &mut FairQueue<T>, most: usize, now: Instant) -> Vec<T> {
 
 #[test]
 fn who_comes_behind_hundreds_is_in_the_next_batch() {
-    let (mut queue, now) = (FairQueue::new(64), Instant::now());
+    let mut queue = FairQueue::new(64);
+    let now = Instant::now();
     for number in 0..400 {
         queue.push(client(1, number as u8 % 40), "one of many", now);
     }
@@ -32,7 +33,8 @@ fn who_comes_behind_hundreds_is_in_the_next_batch() {
 
 #[test]
 fn who_is_alone_may_have_all() {
-    let (mut queue, now) = (FairQueue::new(64), Instant::now());
+    let mut queue = FairQueue::new(64);
+    let now = Instant::now();
     let fill = |queue: &mut FairQueue<u32>, at| {
         for number in 0..400 {
             queue.push(client(1, 1), number, at);
@@ -51,7 +53,8 @@ fn who_is_alone_may_have_all() {
 
 #[test]
 fn while_others_are_there_one_origin_has_so_much_in_a_second() {
-    let (mut queue, now) = (FairQueue::new(3), Instant::now());
+    let mut queue = FairQueue::new(3);
+    let now = Instant::now();
     assert_eq!(queue.wait(now), None);
     (0..9).for_each(|number| queue.push(client(1, number), number, now));
     queue.push(client(2, 1), 100, now);
@@ -68,7 +71,8 @@ fn while_others_are_there_one_origin_has_so_much_in_a_second() {
 
 #[test]
 fn what_does_not_fit_comes_next() {
-    let (mut queue, now) = (FairQueue::new(9), Instant::now());
+    let mut queue = FairQueue::new(9);
+    let now = Instant::now();
     (0..5).for_each(|number| queue.push(client(1, 1), number, now));
     assert_eq!(take(&mut queue, 0, now), [0], "one in any case");
     assert_eq!(take(&mut queue, 3, now), [1, 2, 3]);
@@ -85,7 +89,8 @@ proptest! {
         batches in prop::collection::vec(1_usize..20, 1..40),
         each in 1_usize..8,
     ) {
-        let (mut queue, mut now) = (FairQueue::new(each), Instant::now());
+        let mut queue = FairQueue::new(each);
+        let mut now = Instant::now();
         for (number, (origin, session)) in pushes.iter().enumerate() {
             queue.push(client(*origin, *session), (*origin, *session, number), now);
         }

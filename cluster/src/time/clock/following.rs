@@ -36,12 +36,14 @@ impl NodeClock {
         } else {
             known.observe(burst);
         }
-        let (source, now_ns) = (known.source(), self.raw_ns());
+        let source = known.source();
+        let now_ns = self.raw_ns();
         if let Some(estimate) = known.estimate(now_ns)
             && let Some(off_ns) =
                 self.discipline(&estimate, known.bursts(), (source.term, source.epoch), now_ns)
         {
-            let (sigma_ns, rtt_ns) = (estimate.sigma_ns, estimate.rtt_min_ns);
+            let sigma_ns = estimate.sigma_ns;
+            let rtt_ns = estimate.rtt_min_ns;
             tracing::trace!(off_ns, sigma_ns, rtt_ns, "time");
         }
         if stood_still { Learned::StoodStill } else { Learned::Time }

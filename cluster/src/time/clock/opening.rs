@@ -71,7 +71,8 @@ impl NodeClock {
                     begin_with_others(state, succession, last_stamp, others, raw_ns, adopts)
                 }
             };
-            let (shared, drift) = (state.map.at(raw_ns), state.map.drift());
+            let shared = state.map.at(raw_ns);
+            let drift = state.map.drift();
             match begun {
                 Begun::Continued(doubt) => {
                     state.map = SlewedMap::settled(SharedMap { raw_ns, shared, drift });

@@ -83,7 +83,8 @@ impl State {
         last_stamp: SharedTime,
         raw_ns: i64,
     ) -> Option<Doubt> {
-        let (here, doubt) = (self.map.at(raw_ns), self.doubt_at(raw_ns));
+        let here = self.map.at(raw_ns);
+        let doubt = self.doubt_at(raw_ns);
         let goes_on = succession.epoch > 0
             && self.epoch == succession.epoch
             && doubt.bound_ns < self.bound_ns_max

@@ -79,7 +79,8 @@ impl Log {
     /// Another node is elected in this term, and goes on with time, off by so much.
     fn elect_another(&mut self, term: u64, since: SharedTime, doubt: Doubt) {
         let Doubt { bound_ns: error_bound_ns, drift_ppb: drift_bound_ppb } = doubt;
-        let (epoch, since) = (self.0.epoch, since.0);
+        let epoch = self.0.epoch;
+        let since = since.0;
         let opened = ClockEpoch {
             epoch,
             term,
@@ -94,7 +95,8 @@ impl Log {
 
 /// A leader's clock in term 1 and epoch 1, and its log.
 fn leader_at(raw_ns: i64) -> (NodeClock, Log) {
-    let (clock, mut log) = (resume(None, "boot", awake(raw_ns)), Log::default());
+    let clock = resume(None, "boot", awake(raw_ns));
+    let mut log = Log::default();
     log.elect(&clock, 1, raw_ns);
     (clock, log)
 }
@@ -239,7 +241,8 @@ fn a_clock_that_stood_still_is_contradicted_by_the_first_probe() {
     clock.discipline(&estimate(0), 1, (1, 1), SECOND);
     let probe = |late_ns: i64| {
         let shared = SharedTime(Flicks::from_nanos(2 * SECOND + late_ns).0);
-        let (sent_ns, back_ns) = (2 * SECOND - 50_000, 2 * SECOND + 50_000);
+        let sent_ns = 2 * SECOND - 50_000;
+        let back_ns = 2 * SECOND + 50_000;
         Probe { sent_ns, received: shared, replied: shared, back_ns }
     };
     let burst = [probe(0), probe(5 * SECOND), probe(90_000_000), probe(-5 * SECOND)];
@@ -362,7 +365,8 @@ fn whoever_measures_a_map_is_told_when_it_was_set_to_another_time() {
     let mut log = Log::with_epochs(1);
     log.0.doubt = Doubt::default();
     let doubt = Doubt::new(3_000_000, 1_000);
-    let (reference, raw_ns) = (log.0, 6 * SECOND);
+    let reference = log.0;
+    let raw_ns = 6 * SECOND;
     let shared = SharedTime(Flicks::from_secs(56).0);
     let reading = Reading { raw_ns, shared, epoch: 1, continued: true, doubt, reference };
     let opened = rebooted.open(&log.0, SharedTime(0), (2, 1), &[reading], raw_ns);

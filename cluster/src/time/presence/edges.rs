@@ -37,7 +37,8 @@ impl Presence {
         let EdgePresence { node, session, sequence, rooms, guests, guests_gone } = report;
         let codes: Vec<RoomCode> =
             rooms.iter().map(|it| RoomCode::parse(&it.room)).collect::<Result<_, _>>()?;
-        let (guests, guests_gone) = (ids(&guests)?, ids(&guests_gone)?);
+        let guests = ids(&guests)?;
+        let guests_gone = ids(&guests_gone)?;
         let inner = &mut *self.lock();
         let known = inner.edges.get(&node).filter(|it| it.session == session);
         let expected = known.map_or(0, |it| it.next_sequence);

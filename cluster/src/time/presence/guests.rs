@@ -86,10 +86,12 @@ mod tests {
 
     #[test]
     fn a_guest_is_idle_only_when_no_node_has_a_connection() {
-        let (presence, now) = (Arc::<Presence>::default(), Instant::now());
+        let presence = Arc::<Presence>::default();
+        let now = Instant::now();
         let guests = [1, 2, 3].map(|byte| PersonId([byte; 16]));
         let idle = |now| guests.map(|guest| presence.is_idle(guest, now));
-        let (first, second) = (presence.connect(guests[0]), presence.connect(guests[0]));
+        let first = presence.connect(guests[0]);
+        let second = presence.connect(guests[0]);
         presence.report_guest(guests[1], now);
         drop(first);
         assert_eq!(idle(now), [false, false, true]);

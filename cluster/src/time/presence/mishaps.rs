@@ -75,7 +75,8 @@ mod tests {
 
     #[test]
     fn pages_are_counted_apart() {
-        let (presence, room) = (Presence::default(), RoomCode::from_random(1));
+        let presence = Presence::default();
+        let room = RoomCode::from_random(1);
         for stream in [StreamId(7), StreamId::of_page(0), StreamId::of_page(7)] {
             presence.report(stream, &room, &Default::default(), Default::default(), Instant::now());
         }

@@ -104,7 +104,9 @@ impl Outbox {
     /// The report that takes `bytes` more.
     fn report(&mut self, bytes: usize) -> &mut EdgePresence {
         if self.pending.is_empty() || self.bytes >= REPORT_BYTES {
-            let (node, session, sequence) = (self.node, self.session, self.next_sequence);
+            let node = self.node;
+            let session = self.session;
+            let sequence = self.next_sequence;
             self.pending.push_back(EdgePresence { node, session, sequence, ..Default::default() });
             (self.next_sequence, self.bytes) = (sequence + 1, 0);
         }

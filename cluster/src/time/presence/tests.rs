@@ -16,7 +16,9 @@ const MINUTE: Duration = Duration::from_secs(60);
 
 #[test]
 fn the_last_one_out_starts_the_minute() {
-    let (presence, room, start) = (Presence::default(), code(1), Instant::now());
+    let presence = Presence::default();
+    let room = code(1);
+    let start = Instant::now();
     presence.report(StreamId(1), &room, &report("ann"), hears(5), start);
     presence.report(StreamId(2), &room, &report("bob"), hears(7), start);
     presence.end(StreamId(1), start);
@@ -31,7 +33,9 @@ fn the_last_one_out_starts_the_minute() {
 
 #[test]
 fn the_silent_are_dropped() {
-    let (presence, room, start) = (Presence::default(), code(1), Instant::now());
+    let presence = Presence::default();
+    let room = code(1);
+    let start = Instant::now();
     presence.report(StreamId(1), &room, &report("ann"), hears(5), start);
     presence.report(StreamId(2), &room, &report("bob"), hears(5), start + SILENCE_TIMEOUT / 2);
     presence.drop_silent(start + SILENCE_TIMEOUT);
@@ -41,7 +45,8 @@ fn the_silent_are_dropped() {
 
 #[test]
 fn a_stream_is_in_one_room() {
-    let (presence, start) = (Presence::default(), Instant::now());
+    let presence = Presence::default();
+    let start = Instant::now();
     presence.report(StreamId(1), &code(1), &report("ann"), hears(5), start);
     presence.report(StreamId(1), &code(2), &report("ann"), hears(5), start);
     assert_eq!((presence.count(&code(1)), presence.count(&code(2))), (0, 1));
@@ -49,7 +54,8 @@ fn a_stream_is_in_one_room() {
 
 #[test]
 fn a_new_leader_waits_for_everybody() {
-    let (presence, start) = (Presence::default(), Instant::now());
+    let presence = Presence::default();
+    let start = Instant::now();
     presence.report(StreamId(1), &code(1), &report("ann"), hears(5), start);
     presence.begin_leading(vec![code(1), code(2)], start);
     assert_eq!(presence.unheard_for(MINUTE, start + MINUTE), [code(2)]);
@@ -57,7 +63,8 @@ fn a_new_leader_waits_for_everybody() {
 
 #[test]
 fn the_lead_is_the_rooms_own() {
-    let (presence, start) = (Presence::default(), Instant::now());
+    let presence = Presence::default();
+    let start = Instant::now();
     presence.report(StreamId(1), &code(1), &report("ann"), hears(400), start);
     let lead = |room: Option<&RoomCode>, now| presence.lead(room, true, 0, now);
     assert_eq!(lead(Some(&code(1)), start), Flicks::from_millis(850));
@@ -79,7 +86,8 @@ fn the_lead_is_the_rooms_own() {
 
 #[test]
 fn who_reports_a_need_is_announced_to_as_far_ahead() {
-    let (presence, start) = (Presence::default(), Instant::now());
+    let presence = Presence::default();
+    let start = Instant::now();
     presence.begin_leading(Vec::new(), start);
     let needs = ListenerReport { need_ns: Some(45_000_000), ..report("ann") };
     presence.report(StreamId(1), &code(1), &needs, hears(2), start);
@@ -98,7 +106,8 @@ fn who_reports_a_need_is_announced_to_as_far_ahead() {
     // It is remembered from report to report, and fades.
     presence.report(StreamId(1), &code(1), &needs, hears(2), later + 2 * LOOK_FOR);
     assert_eq!(lead(room, true, later + 2 * LOOK_FOR), 105);
-    let (half, whole) = (later + MINUTE / 2, later + 2 * MINUTE);
+    let half = later + MINUTE / 2;
+    let whole = later + 2 * MINUTE;
     presence.report(StreamId(1), &code(1), &needs, hears(2), half);
     assert!((84..88).contains(&lead(room, true, half)));
     presence.report(StreamId(1), &code(1), &needs, hears(2), whole);
@@ -119,11 +128,15 @@ fn round(edge: &Presence, outbox: &mut Outbox, leader: &Presence, now: Instant) 
 
 #[test]
 fn a_summary_gives_the_same_answers_as_direct_reports() {
-    let (edge, leader, mut outbox) = (Presence::default(), Presence::default(), Outbox::new(4));
-    let (room, now) = (code(1), Instant::now());
+    let edge = Presence::default();
+    let leader = Presence::default();
+    let mut outbox = Outbox::new(4);
+    let room = code(1);
+    let now = Instant::now();
     for nth in 0..200_u8 {
         let needs = ListenerReport { need_ns: Some(i64::from(nth) * 500_000), ..report("ann") };
-        let (origin, person) = (Some(Origin([nth; 8])), Some(PersonId([nth / 2; 16])));
+        let origin = Some(Origin([nth; 8]));
+        let person = Some(PersonId([nth / 2; 16]));
         edge.report(
             StreamId(nth.into()),
             &room,
@@ -146,8 +159,11 @@ fn a_summary_gives_the_same_answers_as_direct_reports() {
 
 #[test]
 fn the_rooms_and_guests_of_an_edge_last_as_long_as_it_reports() {
-    let (edge, leader) = (std::sync::Arc::<Presence>::default(), Presence::default());
-    let (mut outbox, guest, start) = (Outbox::new(4), PersonId([1; 16]), Instant::now());
+    let edge = std::sync::Arc::<Presence>::default();
+    let leader = Presence::default();
+    let mut outbox = Outbox::new(4);
+    let guest = PersonId([1; 16]);
+    let start = Instant::now();
     let _connected = edge.connect(guest);
     edge.report(StreamId(1), &code(1), &report("ann"), hears(5), start);
     for now in [start, start + MINUTE] {

@@ -24,7 +24,8 @@ struct Plain {
 
 impl Plain {
     fn of(room: &Room) -> Self {
-        let (upcoming, current) = (room.upcoming.iter().collect(), room.current().cloned());
+        let upcoming = room.upcoming.iter().collect();
+        let current = room.current().cloned();
         Self { upcoming, current, begun: room.begun().collect() }
     }
 
@@ -198,7 +199,8 @@ impl Long {
     /// What each kind of edit costs, by name.
     fn costs(&mut self) -> Vec<(&'static str, usize)> {
         let id = EntryId;
-        let (middle, late) = (self.queued / 2, self.queued * 9 / 10);
+        let middle = self.queued / 2;
+        let late = self.queued * 9 / 10;
         let mut costs = vec![
             ("enqueue a louder song", self.enqueue("album", None)),
             ("enqueue it next", self.enqueue("album", Some(2))),

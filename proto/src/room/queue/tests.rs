@@ -41,7 +41,8 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 proptest! {
     #[test]
     fn it_is_a_list(steps in steps()) {
-        let (mut queue, mut list) = (Queue::default(), Vec::<Entry>::new());
+        let mut queue = Queue::default();
+        let mut list = Vec::<Entry>::new();
         let mut popped = None;
         for (id, step) in (1..).zip(steps) {
             let new = entry(id, 1 + id % 7);

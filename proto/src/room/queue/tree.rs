@@ -79,7 +79,8 @@ impl Tree {
 
     /// The slot at an index.
     pub fn get(&self, mut index: usize) -> Option<Slot> {
-        let (mut tree, mut gain) = (self, None);
+        let mut tree = self;
+        let mut gain = None;
         loop {
             let node = tree.node()?;
             gain = gain.or(node.gain);
@@ -98,7 +99,8 @@ impl Tree {
 
     /// The index of the slot with this label; where it would be if it is not in the tree.
     pub fn index_of(&self, label: i128) -> usize {
-        let (mut tree, mut before) = (self, 0);
+        let mut tree = self;
+        let mut before = 0;
         while let Some(node) = tree.node() {
             let left = node.left.len();
             match label.cmp(&node.slot.label) {
@@ -129,7 +131,9 @@ impl Tree {
     /// The index of the song that sounds `offset` after the first one began, and when it begins. Past the last one: the
     /// length of the sequence, and that of all its songs.
     pub fn sounding(&self, mut offset: Flicks) -> (usize, Flicks) {
-        let (mut tree, mut index, mut begin) = (self, 0, Flicks::ZERO);
+        let mut tree = self;
+        let mut index = 0;
+        let mut begin = Flicks::ZERO;
         while let Some(node) = tree.node() {
             let left = node.left.length();
             let own = left + node.slot.entry.length();
@@ -246,7 +250,8 @@ impl Tree {
     #[cfg(test)]
     pub fn is_balanced(&self) -> bool {
         self.node().is_none_or(|node| {
-            let (left, right) = (&node.left, &node.right);
+            let left = &node.left;
+            let right = &node.right;
             !is_heavier(left, right)
                 && !is_heavier(right, left)
                 && left.is_balanced()
@@ -270,7 +275,8 @@ fn is_heavier(one: &Tree, other: &Tree) -> bool {
 
 /// A root over two trees that are balanced with each other.
 fn node(left: Tree, slot: Slot, right: Tree) -> Tree {
-    let (below_left, below_right) = (left.node(), right.node());
+    let below_left = left.node();
+    let below_right = right.node();
     let album = slot.entry.from_album();
     let is_same = |below: Option<&Node>| {
         below.is_none_or(|node| node.is_one_album && node.slot.entry.from_album() == album)

@@ -21,7 +21,8 @@ impl Shard {
         user: &User,
         code: &RoomCode,
     ) -> Result<Option<(&StoredRecap, &[SetListSong])>, Denial> {
-        let (recap, person) = (self.recap(code), user.to_string());
+        let recap = self.recap(code);
+        let person = user.to_string();
         let reader = recap.and_then(|recap| recap.readers.iter().find(|it| it.person == person));
         if reader.is_none() {
             self.may_enter(user.id(), code)?;
@@ -37,7 +38,8 @@ impl Shard {
 
     /// For an export: each room whose set list or recap names a person, with their requests there. Looks at all rooms.
     pub fn evenings_of(&self, user: &User) -> Vec<(&RoomCode, Vec<&SetListSong>)> {
-        let (person, mut found) = (user.to_string(), Vec::new());
+        let person = user.to_string();
+        let mut found = Vec::new();
         for (code, evening) in self.evenings.iter() {
             let recaps = || evening.recap.iter().chain(&evening.earlier_recap);
             let songs = recaps().flat_map(|recap| &recap.songs).chain(&evening.songs);

@@ -66,8 +66,8 @@ impl Shard {
     pub(in crate::shard) fn date_set_list(&mut self, report: &RecordPlays, now: SharedTime) {
         let Ok(code) = RoomCode::parse(&report.room) else { return };
         let Some(evening) = self.evenings.get(&code) else { return };
-        let (heard, passed_secs) =
-            (evening.heard, report.now_unix.saturating_sub(evening.heard_unix));
+        let heard = evening.heard;
+        let passed_secs = report.now_unix.saturating_sub(evening.heard_unix);
         if passed_secs < DATED_EVERY_SECS || evening.songs.is_empty() {
             return;
         }

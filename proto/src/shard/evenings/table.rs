@@ -77,7 +77,8 @@ impl Evenings {
 
     /// Their requests remain, as by "someone". The recap of a closed room goes with its last reader.
     pub fn forget(&mut self, user: &User) {
-        let (person, someone) = (user.to_string(), User::new(None, FORGOTTEN_NAME).to_string());
+        let person = user.to_string();
+        let someone = User::new(None, FORGOTTEN_NAME).to_string();
         for (code, _) in self.clone().iter().filter(|(_, evening)| mentions(evening, &person)) {
             self.edit(code, |evening| {
                 evening.recap.take_if(|it| it.readers.len() == 1 && it.readers[0].person == person);
@@ -125,7 +126,8 @@ mod tests {
 
     #[test]
     fn the_oldest_set_lists_make_space_and_their_requests_stay_closed() {
-        let (mut evenings, code) = (Evenings::default(), RoomCode::from_random);
+        let mut evenings = Evenings::default();
+        let code = RoomCode::from_random;
         for room in 0..5 {
             evenings.edit(&code(room), |evening| {
                 evening.changed = room as i64;

@@ -14,7 +14,8 @@ use crate::wire::log::v1 as log;
 impl Shard {
     /// Keeps one encoding of each song: the best of those that can be played now.
     pub fn keep_best_encodings(&self, items: &mut Vec<&Arc<Item>>) {
-        let (encodings, mut best) = (&self.library.albums.encodings, BTreeMap::new());
+        let encodings = &self.library.albums.encodings;
+        let mut best = BTreeMap::new();
         for item in items.iter() {
             if let Some(encoding) = encodings.get(&item.id) {
                 let known: &mut &Item = best.entry(encoding.song).or_insert(&***item);

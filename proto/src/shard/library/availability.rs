@@ -97,7 +97,8 @@ impl Shard {
         id: TrackId,
         limits: &Limits,
     ) -> Option<Rejection> {
-        let (track, items) = (self.track(&id)?, self.library.items_of(id));
+        let track = self.track(&id)?;
+        let items = self.library.items_of(id);
         let restriction = match items.min_by_key(|it| (it.is_hidden, limits.on_item(it).is_some()))
         {
             Some(item) => limits.on_item(item),
@@ -115,7 +116,8 @@ impl Shard {
         applied: &mut Applied,
     ) {
         let Some(room) = self.room(code) else { return };
-        let (limits, at) = (self.room_limits(Some(code)), times.effective_in(room));
+        let limits = self.room_limits(Some(code));
+        let at = times.effective_in(room);
         let mut excluded = room.queue_at(at);
         excluded.retain(|entry| self.restriction_on(entry.track, &limits).is_some());
         let mut events = Vec::new();

@@ -69,8 +69,8 @@ impl Shard {
         copy: &log::SetCopy,
         times: Times,
     ) -> Result<Answer, Rejection> {
-        let (id, track) =
-            (ItemId(copy.item), TrackId::from_wire(&copy.track).map_err(Malformed::from)?);
+        let id = ItemId(copy.item);
+        let track = TrackId::from_wire(&copy.track).map_err(Malformed::from)?;
         let item = self.library.item(id).filter(|item| item.source.is_some() && !item.is_hidden);
         if item.ok_or_else(|| Rejection::item_unknown(&id))?.details().fingerprint()
             != copy.fingerprint

@@ -28,7 +28,8 @@ impl Shard {
         {
             return Err(Malformed::Contradiction("mixes beyond their limits").into());
         }
-        let (user, radio) = (User::of(&sender.author), &mut self.library.radio);
+        let user = User::of(&sender.author);
+        let radio = &mut self.library.radio;
         if radio.mixes(&user, &set.kind).map_or(0, |old| old.until_unix) == store.replaces_unix {
             let sets = &mut radio.profile_mut(user)?.sets;
             sets.retain(|old| old.kind != set.kind);

@@ -46,7 +46,8 @@ impl Shard {
         sender: &Sender,
         times: Times,
     ) -> Result<Answer, Rejection> {
-        let (person, id) = (&sender.author, ItemId(set.item));
+        let person = &sender.author;
+        let id = ItemId(set.item);
         if *person == Author::default() {
             return Err(Denial::NeedsLogin.into());
         }
@@ -178,7 +179,8 @@ impl Shard {
         let settled = log::StoredPosition { room: String::new(), entry: 0, ..saved.clone() };
         self.library.positions.put(person, settled).ok()?;
         let code = RoomCode::parse(&saved.room).ok().filter(|_| !saved.finished)?;
-        let (room, entry) = (self.room(&code)?, EntryId(saved.entry));
+        let room = self.room(&code)?;
+        let entry = EntryId(saved.entry);
         let by = room.entry(entry)?.added_by.clone();
         let position = Flicks::from_millis(saved.position_ms.into());
         let is_there = room.at(times.effective_in(room)).position == position;

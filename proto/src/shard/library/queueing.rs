@@ -40,7 +40,8 @@ impl Shard {
         times: Times,
         applied: &mut Applied,
     ) -> Result<Answer, Rejection> {
-        let (code, by) = (&RoomCode::parse(&queue.room).map_err(Malformed::from)?, &sender.author);
+        let code = &RoomCode::parse(&queue.room).map_err(Malformed::from)?;
+        let by = &sender.author;
         check_user_name(by).map_err(Malformed::from)?;
         let room = self.expect_enqueue(code, by, queue.next, times)?;
         let is_background = queue.plan.as_ref().is_some_and(|plan| plan.background);
@@ -96,7 +97,8 @@ impl Shard {
         }
         events.extend(self.start_at_position(code, entry, by, times));
         if let Some(plan) = queue.plan.clone() {
-            let (by, taken) = (by.clone(), OrdSet::unit(queue.member));
+            let by = by.clone();
+            let taken = OrdSet::unit(queue.member);
             let cursor =
                 Cursor { id: entry, plan, by, taken, entries: vec![entry], has_ended: false };
             self.edit_room_library(code, |room| room.cursors.push(cursor));
@@ -151,7 +153,8 @@ impl Shard {
         times: Times,
         applied: &mut Applied,
     ) -> Result<Answer, Rejection> {
-        let (code, by) = (&RoomCode::parse(&change.room).map_err(Malformed::from)?, &sender.author);
+        let code = &RoomCode::parse(&change.room).map_err(Malformed::from)?;
+        let by = &sender.author;
         let stopped =
             self.cursors_of(code).iter().find(|it| it.id.0 == change.stop_cursor).cloned();
         let needed = match &stopped {
@@ -304,7 +307,8 @@ impl Shard {
             unreachable!("an enqueue that is not refused makes an entry")
         };
         let before = if let Position::Before(chosen) = position { chosen } else { before };
-        let (id, kind) = (entry.id, EventKind::Enqueued { entry, before });
+        let id = entry.id;
+        let kind = EventKind::Enqueued { entry, before };
         self.expect_within_limits(code, &kind, by)?;
         Ok((id, self.append(code, kind, by, times)))
     }

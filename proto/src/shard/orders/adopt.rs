@@ -14,7 +14,8 @@ use crate::wire::log::v1::{ListPlan, Placement, RequestGroup};
 impl Shard {
     /// Each entry becomes a request with the entry's number.
     pub(super) fn adopt(&self, room: &Room, time: SharedTime) -> Order {
-        let (queue, radio) = (room.queue_at(time), self.library.radio.room(room.code()));
+        let queue = room.queue_at(time);
+        let radio = self.library.radio.room(room.code());
         let row = |(rank, entry): (u64, &Entry)| {
             let placement = match radio.is_some_and(|radio| radio.entries.contains(&entry.id)) {
                 true => Placement::Pick,
@@ -47,7 +48,8 @@ impl Shard {
 
     /// The rest of it follows its last entry.
     fn adopt_album(&self, order: &mut Order, cursor: &Cursor, room: &Room) {
-        let (plan, group) = (&cursor.plan, cursor.id.0);
+        let plan = &cursor.plan;
+        let group = cursor.id.0;
         let is_own = |row: &Row| cursor.entries.iter().any(|it| RowId::Request(it.0) == row.id);
         order.requests.iter_mut().filter(|row| is_own(row)).for_each(|row| row.group = group);
         let at = match order.requests.iter().rposition(is_own) {
@@ -60,15 +62,18 @@ impl Shard {
         let rows: Vec<Row> = rows.take(QUEUE_ENTRIES_MAX).map(|row| order.numbered(row)).collect();
         order.requests.splice(at..at, rows);
         (0..).zip(&mut order.requests).for_each(|(rank, row)| row.rank = rank);
-        let (selection, title) = (plan.selection.clone(), plan.title.clone());
+        let selection = plan.selection.clone();
+        let title = plan.title.clone();
         order.groups.push(RequestGroup { id: group, selection, title, shuffle: plan.seed != 0 });
     }
 
     /// The list goes on with its waiting entries as they stand, and then with the songs that it had not taken.
     fn adopt_list(&self, order: &mut Order, cursor: &Cursor, room: &Room, queue: &[Entry]) {
-        let (plan, songs) = (&cursor.plan, self.cursor_songs(cursor, room));
+        let plan = &cursor.plan;
+        let songs = self.cursor_songs(cursor, room);
         let (current, waiting) = self.adopt_entries(order, cursor, room, queue, &songs);
-        let (selection, title) = (plan.selection.clone(), plan.title.clone());
+        let selection = plan.selection.clone();
+        let title = plan.title.clone();
         let list_plan = ListPlan { selection, title, ..ListPlan::default() };
         let mut list = List::new(list_plan, cursor.by.clone(), plan.seed, plan.first as u32);
         (list.id, list.songs) = (cursor.id.0, songs.clone());
@@ -112,7 +117,9 @@ impl Shard {
             let track = self.library.item(slot.item).and_then(|item| item.track);
             taken.entry(track).or_default().push(*slot);
         }
-        let (mut current, mut waiting, mut adopted) = (None, Vec::new(), BTreeSet::new());
+        let mut current = None;
+        let mut waiting = Vec::new();
+        let mut adopted = BTreeSet::new();
         for (at, entry) in queue.iter().enumerate().rev() {
             let is_own = cursor.entries.contains(&entry.id);
             // Repeat has queued its played songs again, and the list's next pass has them.

@@ -34,7 +34,8 @@ impl Shard {
         applied: &mut Applied,
     ) -> Result<Answer, Rejection> {
         let code = &RoomCode::parse(&change.room).map_err(Malformed::from)?;
-        let (act, excerpt) = (Act { code, by: &sender.author, times }, change.excerpt.as_ref());
+        let act = Act { code, by: &sender.author, times };
+        let excerpt = change.excerpt.as_ref();
         let (events, value) = match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
             Kind::Fill(fill) => (self.fill(ItemId(fill.unplayable), excerpt, act)?, 0),
             kind => {
@@ -149,8 +150,8 @@ impl Shard {
             Kind::Next(_) => order.upcoming().next(),
             _ => None,
         };
-        let (before, entry_of) =
-            (before.map(|row| row.id), |row| self.waiting_entry(&order, row, act));
+        let before = before.map(|row| row.id);
+        let entry_of = |row| self.waiting_entry(&order, row, act);
         let entry = entry_of(id).unwrap_or(ANY);
         let command = match kind {
             Kind::Play(_) => Command::Jump { entry },
@@ -239,7 +240,8 @@ impl Shard {
     }
 
     fn withdraw_vote(&mut self, act: Act<'_>) -> Vec<Event> {
-        let (room, times) = (&self.rooms[act.code], act.times.without_lead());
+        let room = &self.rooms[act.code];
+        let times = act.times.without_lead();
         let heard = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
         let voted = heard.filter(|entry| room.votes(*entry).voters.contains(act.by));
         let kind = voted.map(|entry| EventKind::VoteWithdrawn { entry });

@@ -121,7 +121,8 @@ impl<'a> Update<'a> {
     }
 
     fn choose_current(&mut self, cause: &Cause) {
-        let (order, room) = (&mut self.order, &self.shard.rooms[self.act.code]);
+        let order = &mut self.order;
+        let room = &self.shard.rooms[self.act.code];
         order.sort_requests();
         let waited = order.current.as_ref().filter(|_| order.is_switching());
         if waited.is_some_and(|row| !self.shard.is_playable(order, row, room)) {
@@ -238,7 +239,8 @@ impl<'a> Update<'a> {
     }
 
     fn enqueue(&mut self, row: &Row, song: Arc<Song>, before: Option<EntryId>) -> EntryId {
-        let (id, gain) = (self.room().next_entry_at(self.at()), song.own_gain.unwrap_or_default());
+        let id = self.room().next_entry_at(self.at());
+        let gain = song.own_gain.unwrap_or_default();
         let entry = Entry { id, song, added_by: row.by.clone(), gain };
         self.append(EventKind::Enqueued { entry, before }, &row.by);
         if let Some(item) = row.item {

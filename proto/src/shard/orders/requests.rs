@@ -153,7 +153,8 @@ impl Shard {
         act: Act<'_>,
     ) -> Result<(), Rejection> {
         let command = Command::Enqueue { track: song.track, next: false, title: String::new() };
-        let (room, song) = (&self.rooms[act.code], Some(song.clone()));
+        let room = &self.rooms[act.code];
+        let song = Some(song.clone());
         let kind = room.judge(self.level, &command, act.by, song, act.times.effective_in(room))?;
         kind.map_or(Ok(()), |kind| self.expect_within_limits(act.code, &kind, act.by))
     }
@@ -167,7 +168,8 @@ impl Shard {
     fn store_with_entry(&mut self, order: Order, row: RowId, cause: Cause, act: Act<'_>) -> Added {
         self.orders.expect_space(act.code, &order)?;
         let events = self.store_order(order, cause, act);
-        let (room, order) = (&self.rooms[act.code], self.stored_order(act.code));
+        let room = &self.rooms[act.code];
+        let order = self.stored_order(act.code);
         let mut entries = room.queue_at(room.last_effective()).into_iter().map(|entry| entry.id);
         let entry = entries.find(|entry| order.and_then(|it| it.row_of(*entry)) == Some(row));
         Ok((events, entry.unwrap_or(EntryId(0))))

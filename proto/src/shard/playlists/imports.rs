@@ -78,7 +78,9 @@ impl Shard {
         records: &[(Subject, &ImportedRecord)],
         edit: &Edit,
     ) -> Stars {
-        let (run, mut stars, mut saved) = (ratings.run.number, Stars::default(), None);
+        let run = ratings.run.number;
+        let mut stars = Stars::default();
+        let mut saved = None;
         for &(subject, record) in records {
             let stored = ratings.imported.entry(subject).or_default();
             let mut is_liked = || match subject {
@@ -114,7 +116,8 @@ impl Shard {
         if !stars.songs.is_empty() {
             let id = self.likes_with_space(stars.songs.len(), edit)?;
             let earlier = self.playlists.list_mut(id).entries.clone();
-            let (mut older, mut dated) = (earlier.iter().peekable(), edit.clone());
+            let mut older = earlier.iter().peekable();
+            let mut dated = edit.clone();
             stars.songs.sort_by_key(|(_, date)| Reverse(*date));
             for (song, date) in stars.songs {
                 while older.next_if(|entry| entry.added_unix >= date).is_some() {}
@@ -133,7 +136,8 @@ impl Shard {
 
     fn remove_earlier_runs(&mut self, ratings: &mut Ratings, edit: &Edit) {
         ratings.follow_renames(&self.library);
-        let (run, saved) = (ratings.run.number, self.saved_groups(&edit.user));
+        let run = ratings.run.number;
+        let saved = self.saved_groups(&edit.user);
         let mut songs = Vec::new();
         for (&subject, record) in ratings.imported.clone().iter() {
             let has_lost_star = record.is_starred() && record.starred_in != run;

@@ -93,11 +93,12 @@ impl Shard {
         {
             return;
         }
-        let (person, mut runs) =
-            (edit.user.to_string(), self.playlists.edit_runs(edit.id).to_vec());
+        let person = edit.user.to_string();
+        let mut runs = self.playlists.edit_runs(edit.id).to_vec();
         let own = runs.iter().position(|run| run.person == person).map(|at| runs.remove(at));
         let own = own.filter(|run| edit.now_unix.saturating_sub(run.at_unix) < RUN_BREAK_SECS);
-        let (revision, at_unix) = (self.playlists.revision, edit.now_unix);
+        let revision = self.playlists.revision;
+        let at_unix = edit.now_unix;
         let mut run = log::EditRun { person, revision, at_unix, ..own.unwrap_or_default() };
         note(&mut run);
         runs.push(run);

@@ -84,7 +84,8 @@ impl Shard {
 
     /// An editor who leaves or is removed can't return by an earlier invitation.
     pub(super) fn end_editor_invitation(&mut self, editor: &User, id: PlaylistId) {
-        let (inbox, target) = (self.playlists.inbox(editor), id.to_string());
+        let inbox = self.playlists.inbox(editor);
+        let target = id.to_string();
         if let Some(at) =
             inbox.invitations.iter().position(|it| it.target == target && it.role == EDITOR)
         {
@@ -99,7 +100,8 @@ impl Shard {
         times: Times,
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
-        let (user, inbox) = (&edit.user, self.playlists.inbox(&edit.user));
+        let user = &edit.user;
+        let inbox = self.playlists.inbox(&edit.user);
         let found = inbox.invitations.iter().find(|it| it.id() == id);
         let found = found.filter(|it| self.is_invitation_open(user, it, edit.now_unix));
         let found = found.ok_or(Denial::InviteVoid)?;
@@ -160,7 +162,8 @@ impl Shard {
     }
 
     fn deliver_invitation(&mut self, to: &User, new: StoredInvitation) -> Result<(), Rejection> {
-        let (sender, inbox) = (self.check_invitation(to, &new)?, self.playlists.inbox(to));
+        let sender = self.check_invitation(to, &new)?;
+        let inbox = self.playlists.inbox(to);
         let mut all = inbox.invitations.clone();
         all.retain(|it| {
             new.sent_unix.saturating_sub(it.sent_unix) < RESEND_AFTER_SECS
@@ -190,7 +193,8 @@ impl Shard {
     /// Returns the sender.
     fn check_invitation(&self, to: &User, it: &StoredInvitation) -> Result<User, Rejection> {
         let sender = User::parse(&it.sender).ok_or(Denial::PersonUnknown)?;
-        let (inviter, invited) = (self.invitation_party(&sender)?, self.invitation_party(to)?);
+        let inviter = self.invitation_party(&sender)?;
+        let invited = self.invitation_party(to)?;
         if sender == *to {
             return Err(invalid("you can't invite yourself"));
         }

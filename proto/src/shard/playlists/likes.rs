@@ -32,13 +32,15 @@ impl Shard {
         mut marks: BTreeSet<Mark>,
         edit: &Edit,
     ) -> Result<u64, Rejection> {
-        let (user, mut seen) = (&edit.user, BTreeSet::new());
+        let user = &edit.user;
+        let mut seen = BTreeSet::new();
         let mut songs = self.expect_songs(Some(songs), edit)?;
         let items = songs.iter().filter_map(|song| match song {
             Song::Item(id) => Some(id.0),
             Song::Track(_) => None,
         });
-        let (named_items, named_marks) = (items.collect::<Vec<_>>(), marks.clone());
+        let named_items = items.collect::<Vec<_>>();
+        let named_marks = marks.clone();
         songs.retain(|song| {
             seen.insert(*song) && !matches!(*song, Song::Item(id) if self.playlists.likes(user, id))
         });

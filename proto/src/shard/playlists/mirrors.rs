@@ -32,7 +32,8 @@ impl Shard {
             return Ok(());
         };
         let list = described(list, settings)?;
-        let (keep, more) = (list.entries.len().min(mirror.keep as usize), mirror.items.len());
+        let keep = list.entries.len().min(mirror.keep as usize);
+        let more = mirror.items.len();
         let stale: Vec<_> = list.entries.iter().skip(keep).map(|entry| entry.id).collect();
         expect_batch(more)?;
         expect_at_most(keep + more, ENTRIES_MAX, "songs in a playlist")?;

@@ -65,7 +65,8 @@ impl Shard {
 
     /// Two items turned out to be one song. Runs before their likes are merged.
     pub(super) fn merge_ratings(&mut self, keep: ItemId, drop: ItemId) {
-        let (kept, dropped) = (Subject::Song(keep), Subject::Song(drop));
+        let kept = Subject::Song(keep);
+        let dropped = Subject::Song(drop);
         for (user, own) in &self.playlists.collections.clone() {
             if !own.ratings.has(dropped) && !own.ratings.has(kept) {
                 continue;

@@ -46,8 +46,8 @@ impl Shard {
         };
         let list =
             if *settings == leaving { self.expect_editor(edit)? } else { self.expect_owner(edit)? };
-        let (mut added, removed) =
-            (people(&settings.add_editors)?, people(&settings.remove_editors)?);
+        let mut added = people(&settings.add_editors)?;
+        let removed = people(&settings.remove_editors)?;
         added.retain(|user| !list.has_member(user));
         added.iter().try_for_each(|user| self.expect_reachable(user, &edit.user))?;
         expect_at_most(
@@ -62,7 +62,8 @@ impl Shard {
         if list.visibility == Visibility::Private {
             self.playlists.drop_followers(&Mark::Playlist(edit.id));
         }
-        let (revision, changed_unix) = (self.playlists.revision, edit.now_unix);
+        let revision = self.playlists.revision;
+        let changed_unix = edit.now_unix;
         self.playlists.lists.insert(edit.id, Playlist { revision, changed_unix, ..list }.into());
         added.iter().for_each(|user| self.playlists.add_editor(edit.id, user));
         removed.iter().for_each(|user| self.playlists.remove_editor(edit.id, user));

@@ -201,7 +201,8 @@ enum Act {
 }
 
 fn act() -> impl Strategy<Value = Act> {
-    let (flag, client) = (any::<bool>, || 0..3usize);
+    let flag = any::<bool>;
+    let client = || 0..3usize;
     prop_oneof![
         6 => (client(), 0..3u8, flag(), flag())
             .prop_map(|(client, from, lost, opened_twice)| Act::Send { client, from, lost, opened_twice }),

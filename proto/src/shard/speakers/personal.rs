@@ -63,7 +63,8 @@ impl Shard {
         let is_alone = room.member_count() == 0 && room.settings().access == Access::Private;
         let is_left = sounded && sounding.is_none() && is_alone && room.is_playing();
         let is_new = matches!(change, Kind::Attach(it) if it.revision == 0 && !it.sounds);
-        let (mut kinds, mut by) = (Vec::new(), Author::default());
+        let mut kinds = Vec::new();
+        let mut by = Author::default();
         match (change, sounding, bookmark) {
             (Kind::Take(_), Some(speaker), _) if !sounded && is_waiting(room) => {
                 times.audible = times.stamp.max(SharedTime::from_millis(speaker.at_ms));

@@ -35,7 +35,8 @@ impl Handover {
             return None;
         }
         let moved = clocks.and_then(|(old, new)| {
-            let (old, new) = (old.estimate(raw_now_ns)?, new.estimate(raw_now_ns)?);
+            let old = old.estimate(raw_now_ns)?;
+            let new = new.estimate(raw_now_ns)?;
             Some(Moved {
                 phase_ns: new.map.at(raw_now_ns).since(old.map.at(raw_now_ns)).as_nanos(),
                 bound_ns: old.bound_ns() + new.bound_ns(),

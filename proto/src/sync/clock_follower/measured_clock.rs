@@ -32,7 +32,8 @@ impl MeasuredClock {
 
     /// Takes a burst to it. `leads`: it runs evenly from now on.
     pub fn observe(&mut self, burst: &Burst, leads: bool) {
-        let (last, map) = (&burst.last, MapId::of(&burst.last));
+        let last = &burst.last;
+        let map = MapId::of(&burst.last);
         self.filter.loosen(self.slewed_ppb(last.term, leads));
         if map != self.map || self.is_refuted_by(&burst.probes) {
             *self = Self::new(map);
@@ -63,7 +64,8 @@ impl MeasuredClock {
     fn is_refuted_by(&self, probes: &[Probe]) -> bool {
         let Some(best) = probes.iter().min_by_key(|probe| probe.rtt_ns()) else { return false };
         let Some(estimate) = self.filter.estimate(best.back_ns) else { return false };
-        let (from_ns, to_ns) = (best.sent_ns, best.back_ns);
+        let from_ns = best.sent_ns;
+        let to_ns = best.back_ns;
         let early_ns = best.received.since(estimate.map.at(from_ns)).as_nanos();
         let late_ns = estimate.map.at(to_ns).since(best.replied).as_nanos();
         // Each would be at least 0 if the estimate were exact.

@@ -66,7 +66,8 @@ impl Listener {
             back_ns,
         };
         let probes = (0..probes).map(|back| probe(self.raw_ns - back * 1000)).collect();
-        let (link, burst) = (link(last.node), Burst { probes, last });
+        let link = link(last.node);
+        let burst = Burst { probes, last };
         self.changes.extend(self.follower.observe(link, &burst, self.raw_ns));
         self.publishes();
     }
@@ -230,7 +231,8 @@ fn a_node_that_leads_again_with_another_map_is_measured_anew() {
     let ahead = truth(4 * MILLI);
     for _ in 0..4 {
         listener.takes(leads(2, 9), 8, 20 * MILLI, &ahead);
-        let (off_ns, published) = (listener.off_by(&ahead).abs(), listener.published());
+        let off_ns = listener.off_by(&ahead).abs();
+        let published = listener.published();
         let is_honest = published.source.term == 1 || off_ns <= published.bound_ns;
         assert!(is_honest, "{off_ns} ns off, {published:?}");
     }
@@ -251,7 +253,8 @@ fn a_follower_that_drew_near_another_leader_is_not_believed_to_run_evenly() {
     listener.raw_ns += SECOND;
     for _ in 0..2 {
         listener.hears(source(2, 3, 1), &truth(MILLI));
-        let (off_ns, published) = (listener.off_by(&truth(MILLI)).abs(), listener.published());
+        let off_ns = listener.off_by(&truth(MILLI)).abs();
+        let published = listener.published();
         assert!(off_ns <= published.bound_ns, "{off_ns} ns off, {published:?}");
     }
 }
@@ -312,7 +315,8 @@ fn a_leader_is_asked_quickly_at_first_and_more_often_where_round_trips_scatter()
 
 #[test]
 fn while_the_music_waits_one_burst_follows_the_other() {
-    let (mut listener, mut prober) = (Listener::new(), Prober::new(link(1)));
+    let mut listener = Listener::new();
+    let mut prober = Prober::new(link(1));
     let leads = TimeReply { leads: true, ..reply(source(1, 1, 1)) };
     listener.takes(leads, 8, 5 * MILLI, &truth(0));
     assert!(listener.published.is_none(), "the machine was busy");
@@ -367,12 +371,14 @@ fn what_was_asked_before_a_sleep_does_not_count() {
 fn only_a_long_and_uneven_path_gets_trains() {
     let policy = ProbePolicy { leader: Some(link(1)), eager: true, urgent: false };
     for (rtts_ms, in_train) in [([25, 55], 22), ([40, 41], 0), ([2, 55], 0)] {
-        let (mut prober, mut trains) = (Prober::new(link(1)), Vec::new());
+        let mut prober = Prober::new(link(1));
+        let mut trains = Vec::new();
         for _ in 0..4 {
             prober.begin(policy, 0);
             for (number, rtt_ms) in (0..).zip(rtts_ms.iter().cycle()) {
                 trains.extend(prober.train());
-                let (sent_ns, at) = (number * 40 * MILLI, SharedTime(0));
+                let sent_ns = number * 40 * MILLI;
+                let at = SharedTime(0);
                 let probe =
                     Probe { sent_ns, received: at, replied: at, back_ns: sent_ns + rtt_ms * MILLI };
                 if prober.take(probe, TimeReply::default()).is_some() {

@@ -20,7 +20,8 @@ fn probes(ppm: f64, every_ns: i64, count: u64, seed: u64) -> Vec<Probe> {
             let sent_ns = 1_000_000_000 + n as i64 * every_ns;
             let there_ns = sent_ns + delay(2 * n);
             let back_ns = there_ns + 50_000 + delay(2 * n + 1);
-            let (received, replied) = (shared(there_ns), shared(there_ns + 50_000));
+            let received = shared(there_ns);
+            let replied = shared(there_ns + 50_000);
             Probe { sent_ns, received, replied, back_ns }
         })
         .collect()
@@ -28,7 +29,8 @@ fn probes(ppm: f64, every_ns: i64, count: u64, seed: u64) -> Vec<Probe> {
 
 #[test]
 fn a_path_that_scatters_by_20_ms_is_seen_through_to_a_tenth_of_one() {
-    let (mut within, mut worst) = (0, 0.0f64);
+    let mut within = 0;
+    let mut worst = 0.0f64;
     for seed in 0..200 {
         let ppm = 200.0 * dice(seed + 77) - 100.0;
         let taken = probes(ppm, 60_000_000, 1000, seed);
@@ -50,7 +52,8 @@ fn a_path_that_scatters_by_20_ms_is_seen_through_to_a_tenth_of_one() {
 
 /// The root mean square of the error after so many exchanges, ns, and the share of errors within two sigmas.
 fn error_after(count: u64, ppm: f64) -> (f64, f64) {
-    let (mut squares, mut within) = (0.0, 0.0);
+    let mut squares = 0.0;
+    let mut within = 0.0;
     for seed in 0..200 {
         let mut envelope = Envelope::default();
         envelope.observe(&probes(ppm, 45_000_000, count, seed));

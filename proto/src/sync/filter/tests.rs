@@ -33,7 +33,8 @@ impl Path {
             let there_ns = sent_ns + self.delay_ns();
             let left_ns = there_ns + 20_000;
             let back_ns = left_ns + self.delay_ns();
-            let (received, replied) = (self.truth.at(there_ns), self.truth.at(left_ns));
+            let received = self.truth.at(there_ns);
+            let replied = self.truth.at(left_ns);
             probes.push(Probe { sent_ns, received, replied, back_ns });
             sent_ns = back_ns;
         }
@@ -163,7 +164,8 @@ fn one_slow_exchange_moves_little() {
         filter.observe(&path.burst(step * 1_000_000_000));
     }
     let sent_ns = 30_000_000_000;
-    let (there_ns, back_ns) = (sent_ns + 80_000_000, sent_ns + 80_100_000);
+    let there_ns = sent_ns + 80_000_000;
+    let back_ns = sent_ns + 80_100_000;
     let received = path.truth.at(there_ns);
     filter.observe(&[Probe { sent_ns, received, replied: received, back_ns }]);
     let estimate = filter.estimate(back_ns).expect("observed");

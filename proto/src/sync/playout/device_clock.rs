@@ -225,7 +225,8 @@ impl DeviceClock {
     fn follow_shift(&mut self, innovation: f64) -> f64 {
         let Window { taken, earliest_ns, latest_ns } =
             std::mem::replace(&mut self.shifted, Window::EMPTY);
-        let (earliest_ns, latest_ns) = (earliest_ns.min(innovation), latest_ns.max(innovation));
+        let earliest_ns = earliest_ns.min(innovation);
+        let latest_ns = latest_ns.max(innovation);
         if !(SHIFTED_NS..STRANGE_NS).contains(&innovation.abs())
             || latest_ns - earliest_ns > SHIFTED_NS / 2.0
         {
@@ -360,7 +361,8 @@ impl DeviceClock {
     fn update(&mut self, innovation: f64) {
         let [[p00, p01], [p10, p11]] = self.p;
         let total = p00 + self.noise();
-        let (gain_offset, gain_drift) = (p00 / total, p10 / total);
+        let gain_offset = p00 / total;
+        let gain_drift = p10 / total;
         self.offset_ns += gain_offset * innovation;
         self.drift += gain_drift * innovation;
         self.p = [

@@ -148,7 +148,9 @@ const PERIOD_NS: f64 = 1024.0 / 48_000.0 * 1e9;
 fn with_late_stamps(ppm: f64, late: impl Fn(u64) -> f64) -> (u32, f64, f64) {
     let card = Card { ppm, jitter_ns: 12e3 };
     let mut clock = DeviceClock::new(48_000, 4);
-    let (mut moved, mut least, mut most) = (0, f64::INFINITY, f64::NEG_INFINITY);
+    let mut moved = 0;
+    let mut least = f64::INFINITY;
+    let mut most = f64::NEG_INFINITY;
     for buffer in 0..90 * 48_000 / 1024 {
         let frame = buffer * 1024;
         let stamp = card.stamp(frame) + (PERIOD_NS * late(buffer)) as i64;

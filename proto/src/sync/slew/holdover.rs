@@ -105,7 +105,8 @@ mod tests {
         #[test]
         fn never_steps(moves in prop::collection::vec((-2_000_000i64..2_000_000, -50e-6..50e-6f64, 1i64..20), 1..60)) {
             let mut holdover = Holdover::default();
-            let (mut raw_ns, mut offset_ns) = (0, 0);
+            let mut raw_ns = 0;
+            let mut offset_ns = 0;
             let mut before: Option<SharedMap> = None;
             for (by_ns, drift, ticks) in moves {
                 offset_ns = (offset_ns + by_ns).clamp(-40_000_000, 40_000_000);

@@ -18,14 +18,16 @@ impl Sim {
     }
 
     fn seek(&mut self, millis: i64) -> f64 {
-        let (entry, position) = (EntryId(1), Flicks::from_millis(millis));
+        let entry = EntryId(1);
+        let position = Flicks::from_millis(millis);
         self.press(EventKind::Sought { entry, position })
     }
 }
 
 /// Each change takes effect at its frame, whatever was pressed before, and no frame of what was left sounds behind it.
 fn assert_followed(sim: &Sim, changes: &[f64]) {
-    let (first, last) = (changes[0], changes[changes.len() - 1]);
+    let first = changes[0];
+    let last = changes[changes.len() - 1];
     let worst = sim.worst(first - 0.5, last + 0.5, changes);
     assert!(worst < CLOSE, "{worst}");
     let steepest = sim.steepest(first - 0.5, last + 0.5);
@@ -164,7 +166,8 @@ fn a_device_that_is_quicker_than_the_player_plays_on_until_there_is_new_sound() 
     let first = sim.feed.next_frame();
     *busy.lock().expect("nobody panicked") =
         Busy { feed: Some(std::mem::replace(&mut sim.feed, spare)), periods: 3, heard: Vec::new() };
-    let (room, now_ns) = (sim.published.clone(), (sim.sounds(first) * 1e9) as i64);
+    let room = sim.published.clone();
+    let now_ns = (sim.sounds(first) * 1e9) as i64;
     sim.renderer.advance(room, Some(Arc::new(sim.view)), now_ns, now_ns);
     let mut busy = busy.lock().expect("nobody panicked");
     assert_eq!(busy.periods, 0);

@@ -66,7 +66,8 @@ impl Links {
     pub fn open(&mut self, link: impl FnOnce(LinkId) -> Link) {
         let link = link(LinkId(self.opened));
         self.opened += 1;
-        let (id, address) = (link.id, link.address.clone());
+        let id = link.id;
+        let address = link.address.clone();
         let task = self.tasks.spawn(link.run());
         self.open.insert(id, Open { address, task, pace: Pace::default() });
     }

@@ -111,7 +111,8 @@ mod tests {
 
     #[test]
     fn a_leader_that_does_not_answer_is_named_within_two_seconds() {
-        let (all, began) = ([address(1), address(2)], Instant::now());
+        let all = [address(1), address(2)];
+        let began = Instant::now();
         let mut silence = LeaderSilence::new(began);
         let second = |tenths: u64| began + Duration::from_millis(100 * tenths);
         for tenths in 0..15 {
@@ -129,7 +130,8 @@ mod tests {
 
     #[test]
     fn without_a_majority_the_silent_ones_are_named() {
-        let (all, began) = ([address(1), address(2), address(3)], Instant::now());
+        let all = [address(1), address(2), address(3)];
+        let began = Instant::now();
         let mut silence = LeaderSilence::new(began);
         let later = began + TELL_AFTER;
         silence.answered(&all[0], &names(0), later);
@@ -142,7 +144,8 @@ mod tests {
 
     #[test]
     fn where_nobody_answers_that_is_said() {
-        let (all, began) = ([address(1)], Instant::now());
+        let all = [address(1)];
+        let began = Instant::now();
         let mut silence = LeaderSilence::new(began);
         silence.answered(&all[0], &names(1), began);
         let much_later = began + 2 * ANSWERED_WITHIN;

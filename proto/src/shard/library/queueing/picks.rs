@@ -35,7 +35,8 @@ impl Shard {
         times: Times,
         applied: &mut Applied,
     ) -> Result<Answer, Rejection> {
-        let (code, by) = (&RoomCode::parse(&pick.room).map_err(Malformed::from)?, &sender.author);
+        let code = &RoomCode::parse(&pick.room).map_err(Malformed::from)?;
+        let by = &sender.author;
         let text: String = pick.reason.chars().take(NOTE_CHARS_MAX).collect();
         check_text("the reason for a pick", 4 * NOTE_CHARS_MAX, &text).map_err(Malformed::from)?;
         let song = self.item_song(&self.expect_pick(code, pick, by, times)?, ItemId(pick.item))?;
@@ -57,7 +58,8 @@ impl Shard {
                 Some(Station { id: entry, seed, title, by: by.clone() });
             self.mark_used(code, times);
         }
-        let (room, radio) = (&self.rooms[code], self.library.radio.room_mut(code));
+        let room = &self.rooms[code];
+        let radio = self.library.radio.room_mut(code);
         radio.entries.retain(|id| room.position_at(*id, times.effective_in(room)).is_some());
         radio.entries.push(entry);
         radio.picks += 1;
@@ -146,7 +148,8 @@ impl Shard {
         if self.stored_order(code).is_some() {
             return Vec::new();
         }
-        let (waiting, by) = (radio.waiting(room, at), self.picker(code));
+        let waiting = radio.waiting(room, at);
+        let by = self.picker(code);
         if waiting.first().is_none_or(|(first, _)| first + waiting.len() == room.queue_len_at(at)) {
             return Vec::new();
         }

@@ -41,7 +41,8 @@ impl Shard {
         }
         (new.added_unix, new.used) =
             (absent.added_unix.min(present.added_unix), absent.used.max(present.used));
-        let (keep, drop) = (absent.id.min(present.id), absent.id.max(present.id));
+        let keep = absent.id.min(present.id);
+        let drop = absent.id.max(present.id);
         // Both get the new details first, so that the id of the old album leads to the new one.
         self.put_item(Item { id: present.id, ..new.clone() });
         self.put_item(new);
@@ -52,7 +53,8 @@ impl Shard {
     }
 
     fn with_file(&self, old: &Item, found: &Item, has_moved: bool) -> Item {
-        let (was, is) = (old.details(), found.details());
+        let was = old.details();
+        let is = found.details();
         let copy_state = match old.copy_state {
             state if (was.file_version(), was.sound()) == (is.file_version(), is.sound()) => state,
             state if has_moved || state == CopyState::Moved => CopyState::Moved,

@@ -106,7 +106,8 @@ impl Shard {
     /// a scan finds them again.
     pub(super) fn forget_source(&mut self, id: SourceId, source: Source) {
         self.drop_mirrors(id);
-        let (before, referenced) = (self.library.clone(), self.referenced_items());
+        let before = self.library.clone();
+        let referenced = self.referenced_items();
         for item in before.items().filter(|item| item.source == Some(id)) {
             if referenced.contains(&item.id) || before.is_limited(item) || !item.regions.is_empty()
             {

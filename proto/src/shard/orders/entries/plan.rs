@@ -35,7 +35,8 @@ type Queued<'a> = BTreeMap<RowId, Vec<&'a Entry>>;
 
 impl Plan {
     pub fn of(shard: &Shard, order: &Order, room: &Room, waiting: &[Entry]) -> Self {
-        let (mut plan, mut queued) = (Self::default(), Queued::new());
+        let mut plan = Self::default();
+        let mut queued = Queued::new();
         for entry in waiting.iter().rev() {
             order.row_of(entry.id).inspect(|row| queued.entry(*row).or_default().push(entry));
         }
@@ -55,7 +56,9 @@ impl Plan {
         queued: &mut Queued<'_>,
         rows: &mut dyn Iterator<Item = Row>,
     ) {
-        let (mut length, mut count, mut has_gap) = (Flicks::ZERO, 0, false);
+        let mut length = Flicks::ZERO;
+        let mut count = 0;
+        let mut has_gap = false;
         for row in rows {
             let is_near = length < Cursor::READY && count < Cursor::READY_ENTRIES_MAX;
             if !is_near && row.id.key().is_some() {
@@ -120,7 +123,8 @@ fn is_outdated(shard: &Shard, row: &Row, entry: &Entry) -> bool {
 /// Each entry to move, and the one that it goes before. A longest increasing subsequence stays where it is.
 pub(super) fn moves(actual: &[EntryId], wanted: &[EntryId]) -> Vec<(EntryId, Option<EntryId>)> {
     let index: BTreeMap<EntryId, usize> = wanted.iter().copied().zip(0..).collect();
-    let (mut ends, mut earlier) = (Vec::<usize>::new(), vec![None; wanted.len()]);
+    let mut ends = Vec::<usize>::new();
+    let mut earlier = vec![None; wanted.len()];
     for at in actual.iter().filter_map(|entry| index.get(entry).copied()) {
         let length = ends.partition_point(|end| *end < at);
         earlier[at] = ends[..length].last().copied();

@@ -11,7 +11,9 @@ impl Update<'_> {
     /// Runs in every update, since an undone clear or an excerpt that was on its way can bring such songs back.
     pub(super) fn drop_withheld(&mut self) {
         let Some(scope) = self.shard.party_scope(self.act.code) else { return };
-        let (queue, shard, order) = (self.queue(), &*self.shard, &mut self.order);
+        let queue = self.queue();
+        let shard = &*self.shard;
+        let order = &mut self.order;
         let is_outside = |id: ItemId| shard.library.item(id).is_some_and(|it| !scope.includes(it));
         let is_automatic = order.list.as_ref().is_some_and(|list| list.is_automatic());
         let is_withheld = |row: &Row| match row.id.key() {
